@@ -10,7 +10,7 @@ import { takeSlice, type SliceClock } from '../../src/base/slices.ts'
 import { noteWork } from '../../src/base/work.ts'
 import type { Appender } from '../../src/model/appender.ts'
 import type { Scope } from '../../src/model/scope.ts'
-import { cacheSize } from '../remote/series-cache.ts'
+import { cacheSize, receivedIdleMs } from '../remote/series-cache.ts'
 import { otlpTypes, type OtlpOutcome } from './response.ts'
 import { OtlpDecoder, type OtlpOptions } from './decoder.ts'
 import { protobufOfJson } from './json.ts'
@@ -90,10 +90,10 @@ export class OtlpReceiver {
     return appending
   }
 
-  /** Releases idle and refused series. Must be called every `refusedRetryMs`. */
-  async sweep(): Promise<void> {
+  /** Releases ended, idle and refused series. Must be called every `refusedRetryMs`. */
+  async sweep(idleMs?: number): Promise<void> {
     while (this.#turn !== null) await this.#turn
-    this.#decoder?.sweep(this.#deps.clock.nowMs())
+    this.#decoder?.sweep(this.#deps.clock.nowMs(), idleMs)
   }
 
   /** Releases all series handles. */
@@ -109,7 +109,7 @@ export class OtlpReceiver {
     if (this.#decoder === null || options !== this.#options) {
       this.close()
       const size = cacheSize({ bytesMax: 256 << 20, entriesMax: 2_000_000 }, this.#deps.headBytes)
-      const cache = { ...size, idleMs: 10 * 60_000, seed: this.#deps.seed }
+      const cache = { ...size, idleMs: receivedIdleMs, seed: this.#deps.seed }
       this.#decoder = new OtlpDecoder(this.#deps.appender, cache, options)
       this.#options = options
     }

@@ -25,6 +25,9 @@ export type SeriesCacheOptions = Readonly<{
   seed: number
 }>
 
+/** Receivers release a series that was not sent for this time. Until then it cannot make room for others. */
+export const receivedIdleMs = 300_000
+
 /** The size of a receiver's cache: the usual one, or less if the memory for series is small. */
 export function cacheSize(usual: Pick<SeriesCacheOptions, 'bytesMax' | 'entriesMax'>, headBytes = Infinity): typeof usual {
   const bytesMax = Math.min(usual.bytesMax, headBytes / 3)
@@ -186,16 +189,17 @@ export class SeriesCache {
   }
 
   /** Removes all idle entries, also those of the current segment, and those with unwanted handles. */
-  sweep(nowMs: number, isUnwanted: (handle: number) => boolean): void {
+  sweep(nowMs: number, isUnwanted: (handle: number) => boolean, idleMs = this.#options.idleMs): void {
     this.#nowMs = nowMs
-    const before = seconds(nowMs - this.#options.idleMs)
+    const before = seconds(nowMs - idleMs)
     const { evictions } = this
     for (let entry = 0; entry < this.#entryEnd; entry++) {
       const offset = this.#offsets[entry]!
       if (offset !== none && (this.#used[entry]! < before || isUnwanted(this.#handles[entry]!)))
         this.#evict(entry, this.#segments[offset >>> 20]!)
     }
-    if (this.evictions > evictions) for (let n = this.#segments.length; n > 0; n--) this.#collect(false)
+    // A few evictions are not worth a walk through all segments: `begin` gets to them in turn
+    if (this.evictions - evictions > this.#count / 16) for (let n = this.#segments.length; n > 0; n--) this.#collect(false)
   }
 
   /** Removes all entries. */

@@ -1,5 +1,6 @@
 import { growTo } from '../../src/base/grow-column.ts'
 import type { ExemplarSample, HistogramSample, SampleBatch } from '../../src/model/appender.ts'
+import { isStale } from '../../src/model/staleness.ts'
 
 /** A batch that is being filled. The columns are reused for every request. Sample i belongs to handles[i]. */
 export class WriteColumns {
@@ -11,8 +12,18 @@ export class WriteColumns {
   startTimes: Float64Array | null = null
   histograms: HistogramSample[] = []
   exemplars: ExemplarSample[] = []
+  #areEndedTaken = false
 
+  /** Adds the handles that have a staleness marker, once for each batch. */
+  takeEnded(into: Set<number>): void {
+    if (this.#areEndedTaken || this.isEmpty) return
+    this.#areEndedTaken = true
+    const { values, handles, length } = this
+    for (let i = 0; i < length; i++) if (Number.isNaN(values[i]) && isStale(values[i]!)) into.add(handles[i]!)
+    for (const { handle, histogram } of this.histograms) if (isStale(histogram.sum)) into.add(handle)
+  }
   clear(): void {
+    this.#areEndedTaken = false
     this.length = 0
     this.startTimes = null
     if (this.histograms.length > 0) this.histograms = []

@@ -21,6 +21,9 @@ const problemsMax = 20
 /** The number of scopes whose cache partitions are remembered. Series of forgotten ones are opened again. */
 const partitionsMax = 10_000
 
+/** A sweep reads the whole cache, so ended series start one only when they are this part of it. */
+const endedPartMax = 1 / 64
+
 export const tooFarAhead = 'out of bounds: timestamp is too far in the future'
 
 /**
@@ -51,6 +54,8 @@ export abstract class WriteDecoder {
   #partitionLast = 0
   /** Whether the cache may have series that a limit has refused. */
   #hasRefused = false
+  /** The series that have got a staleness marker since the last sweep. */
+  readonly #ended = new Set<SeriesHandle>()
   #missesAtSweep = 0
   readonly #missesPerSweep: number
 
@@ -77,6 +82,7 @@ export abstract class WriteDecoder {
   }
 
   protected begin(bytes: Uint8Array, view: DataView, end: number, nowMs: number, start: number): void {
+    this.columns.takeEnded(this.#ended)
     this.columns.clear()
     this.problems = []
     this.problemCount = 0
@@ -84,7 +90,8 @@ export abstract class WriteDecoder {
     this.firstInvalid = ''
     this.timeMaxMs = nowMs + aheadMaxMs
     // A flood of refused series must not push the others out of the cache
-    if (this.#hasRefused && this.cache.misses - this.#missesAtSweep > this.#missesPerSweep) this.sweep(nowMs)
+    const isFlooded = this.#hasRefused && this.cache.misses - this.#missesAtSweep > this.#missesPerSweep
+    if (isFlooded || this.#ended.size > this.cache.size * endedPartMax) this.sweep(nowMs)
     this.releaseLoose()
     this.cache.begin(nowMs)
     this.reader.reset(bytes, view, start, end)
@@ -97,12 +104,18 @@ export abstract class WriteDecoder {
     this.#loose = []
   }
 
-  /** Releases idle series, which count for the limits until then, and refused ones, so that they are tried again. Not during decoding. */
-  sweep(nowMs: number): void {
+  /**
+   * Releases ended and idle series, which count for the limits until then, and refused ones, so that they are tried again.
+   * Not during decoding.
+   */
+  sweep(nowMs: number, idleMs?: number): void {
+    const ended = this.#ended
+    this.columns.takeEnded(ended)
     const hasRefused = this.#hasRefused
     this.#hasRefused = false
     this.#missesAtSweep = this.cache.misses
-    this.cache.sweep(nowMs, (handle) => hasRefused && this.appender.isRefused(handle))
+    this.cache.sweep(nowMs, (handle) => (ended.size > 0 && ended.has(handle)) || (hasRefused && this.appender.isRefused(handle)), idleMs)
+    ended.clear()
     this.releaseLoose()
   }
 

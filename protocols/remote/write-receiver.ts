@@ -13,7 +13,7 @@ import type { AppendResult, Appender } from '../../src/model/appender.ts'
 import type { Scope } from '../../src/model/scope.ts'
 import { ProtoReader } from './protobuf.ts'
 import { ReplicaAppender, type ReplicaOptions } from './replica-appender.ts'
-import { cacheSize, type SeriesCache } from './series-cache.ts'
+import { cacheSize, receivedIdleMs, type SeriesCache } from './series-cache.ts'
 import { decodeSlackBytes, decodeSnappy, snappyLength } from './snappy.ts'
 import type { WriteDecoder } from './write-decoder.ts'
 import { WriteV1Decoder } from './write-v1.ts'
@@ -84,7 +84,7 @@ export class WriteReceiver {
     this.#options = options
     const cache = {
       ...cacheSize({ bytesMax: options.cacheBytesMax ?? 512 << 20, entriesMax: options.cacheEntriesMax ?? 4_000_000 }, options.headBytes),
-      idleMs: options.cacheIdleMs ?? 10 * 60_000,
+      idleMs: options.cacheIdleMs ?? receivedIdleMs,
       seed: options.seed,
     }
     this.#replicas = options.replicas === undefined ? null : new ReplicaAppender(options.appender, options.replicas)
@@ -199,9 +199,9 @@ export class WriteReceiver {
     return worst ?? outcomes[0]!
   }
 
-  /** Releases idle and refused series. Must be called every `refusedRetryMs`. */
-  sweep(): void {
-    for (const decoder of [this.#v1, this.#v2]) decoder.sweep(this.#options.nowMs())
+  /** Releases ended, idle and refused series. Must be called every `refusedRetryMs`. */
+  sweep(idleMs?: number): void {
+    for (const decoder of [this.#v1, this.#v2]) decoder.sweep(this.#options.nowMs(), idleMs)
   }
 
   /** Releases all series handles. */

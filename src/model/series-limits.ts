@@ -16,7 +16,13 @@ export type SeriesLimits = Readonly<{ seriesMax: number; labels: readonly LabelL
 export const noSeriesLimits: SeriesLimits = { seriesMax: 0, labels: [] }
 
 /** The limits as a record carries them to its shard. `headBytesMax` is the memory for the series of this one shard, or Infinity. */
-export type ShardLimits = SeriesLimits & Readonly<{ shards: number; headBytesMax: number }>
+export type ShardLimits = SeriesLimits & Readonly<{ shards: number; headBytesMax: number; accounting?: Accounting }>
+
+/**
+ * How memory is counted. With 1, the default and all that release 0.2 knows, ended series never make room, and all native histograms cost
+ * the same. Records name it, so that a replay after an upgrade, and the replicas of a hive during one, refuse the same series.
+ */
+export type Accounting = 1 | 2
 
 /** These stand in the place of a label name for the limits that concern all series. */
 export const byTotal = '__total__'

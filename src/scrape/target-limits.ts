@@ -4,11 +4,15 @@ import { causeText } from '../model/series-limits.ts'
 import type { BodyBuffer } from '../ports/body-buffer.ts'
 import { BodyWatch, type ScrapeMemory } from './scrape-memory.ts'
 
+/** In a rollout, room appears a few scrapes after the first refusal, when the old targets have ended. So the wait begins short. */
+const firstRetryMs = 1_000
+
 export class TargetLimits {
   readonly #memory: ScrapeMemory
   #provenBytes = 0
   #refusedSeries = 0
   #retryMs = Infinity
+  #waitMs = firstRetryMs
   /** Why series of the last scrape were refused; '' if none were. */
   refusal = ''
 
@@ -26,10 +30,14 @@ export class TargetLimits {
   appended({ overLimit, firstOverLimit, pending }: AppendResult, watchedBytes: number, nowMs: number): void {
     if (firstOverLimit) {
       this.refusal = causeText(firstOverLimit.cause)
-      this.#retryMs = Math.min(this.#retryMs, nowMs + refusedRetryMs)
+      if (this.#retryMs === Infinity) {
+        this.#retryMs = nowMs + this.#waitMs
+        this.#waitMs = Math.min(2 * this.#waitMs, refusedRetryMs)
+      }
       this.#setRefused(overLimit)
     } else if (!pending) {
       this.refusal = ''
+      this.#waitMs = firstRetryMs
       this.forget()
       // Only a watched size counts, so that the allowance for growth is not granted again and again
       if (watchedBytes > 0) this.#provenBytes = watchedBytes

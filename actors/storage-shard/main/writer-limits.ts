@@ -46,9 +46,9 @@ export class WriterLimits {
   readonly #shardBits: number
   /**
    * By handle: `exempt`; or the sequence number of the first record that can concern the series, since an earlier series may have had the
-   * same handle; or, for a refused series, the negative number of the cause.
+   * same handle; or, for a refused series, the negative number of the cause. A busy writer passes 2^32 records within a year.
    */
-  #states = new Int32Array(0)
+  #states = new Float64Array(0)
   readonly #causes = new CauseTable<LimitRefusals>()
   /** The cause of the previous refusal, which most refusals of an ack share. */
   #last: Readonly<{ cause: LimitCause; id: number }> | null = null

@@ -70,6 +70,8 @@ export type QueriedResponse = Readonly<{ sinceMs: number; lastMs: readonly numbe
 export type LimitUsage = Readonly<{
   shards: number
   series: number
+  /** Those of the series that would make room for new ones. */
+  ended: number
   bytes: number
   active: number
   groups: readonly Readonly<{ by: string; value: string; used: number; limit: number }>[]

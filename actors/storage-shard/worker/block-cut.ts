@@ -104,7 +104,7 @@ export class BlockCut {
     yield* this.#collect(shard.dropUntil(end))
     this.#metrics.cuts++
     yield
-    if (given.dropped()) yield* this.#outOfOrder(shard, given)
+    if (given.dropped()) yield* this.lateSamples(shard, given)
   }
 
   /**
@@ -134,7 +134,9 @@ export class BlockCut {
         const end = start + chunkRangeMs
         const ulid = blockUlid(shard.id, start, end, kind, offset)
         if (present(ulid)) continue
-        const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.staleSeries] }
+        // A block that reached into the future would be read by every rule and instant query
+        const bounds = (): Bounds => ({ minTime: start, maxTime: Math.min(end, shard.maxTime + 1) })
+        const target: Target = { directory, ulid, bounds, hints: [blockHints.staleSeries] }
         whole = yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
         if (whole) written(ulid)
       }
@@ -223,7 +225,8 @@ export class BlockCut {
     return chunks
   }
 
-  *#outOfOrder(shard: Shard, { directory, chunkRangeMs, present, written }: Parameters<BlockCut['oldestWindow']>[1]): Steps {
+  /** Writes the shard's late samples to blocks, one per window, and drops them from the head. */
+  *lateSamples(shard: Shard, { directory, chunkRangeMs, present, written }: Parameters<BlockCut['oldestWindow']>[1]): Steps {
     const late = shard.head.outOfOrder
     for (;;) {
       const { applied } = shard

@@ -34,6 +34,10 @@ export type HeadCutsDependencies = Readonly<{
   onCut: () => void
 }>
 
+function retiredSeries(shard: Shard): number[] {
+  return shard.members().filter((series) => shard.limiter.usage.isRetired(series))
+}
+
 export class HeadCuts {
   readonly #deps: HeadCutsDependencies
   readonly #cut: BlockCut
@@ -58,13 +62,13 @@ export class HeadCuts {
     this.#afterMs.delete(shard)
   }
 
-  isCutting({ id }: Shard): boolean {
-    return this.#deps.jobs.has(`cut ${id}`) || this.#deps.jobs.has(`stale cut ${id}`)
-  }
-
   /** Whether the oldest window of the shard can be cut now. */
   canCut(shard: Shard): boolean {
-    return shard.windowPassed && this.#deps.clock.monotonicMs() >= (this.#afterMs.get(shard.id) ?? -Infinity)
+    return shard.windowPassed && !this.#hasJustFailed(shard)
+  }
+
+  #hasJustFailed({ id }: Shard): boolean {
+    return this.#deps.clock.monotonicMs() < (this.#afterMs.get(id) ?? -Infinity)
   }
 
   /**
@@ -106,20 +110,55 @@ export class HeadCuts {
     const stale = shard.endedSeries()
     if (stale.length === 0) return
     shard.retiring = new Set(stale)
-    this.#deps.jobs.start(name, this.#staleCutSteps(shard, new Set(stale), offset), { urgent: true, done: () => (shard.retiring = null) })
+    const steps = this.#cut.staleSeries(shard, new Set(stale), offset, this.#target(shard))
+    this.#deps.jobs.start(name, this.#reported(shard, stale.length, steps), { urgent: true, done: () => (shard.retiring = null) })
     if (replaying) this.#deps.jobs.finish(name)
   }
 
-  *#staleCutSteps(shard: Shard, stale: ReadonlySet<number>, offset: number): Steps {
+  /**
+   * Removes the series that no longer count for the limits from the head. Those with samples are written to blocks first. This is
+   * synchronous during a replay, and when new series arrive faster than it makes room.
+   */
+  removeUnused(shard: Shard, replaying: boolean): void {
+    const { jobs } = this.#deps
+    const name = `stale cut ${shard.id}`
+    if (this.#hasJustFailed(shard)) return
+    if (!jobs.has(name)) jobs.start(name, this.#unusedSteps(shard), { urgent: true, done: () => (shard.retiring = null) })
+    if (!replaying && !shard.limiter.needsUnused) return
+    jobs.finish(`cut ${shard.id}`)
+    jobs.finish(name)
+  }
+
+  *#unusedSteps(shard: Shard): Steps {
+    const { unusedBytes } = shard.limiter
+    shard.dropUnused()
+    const { length } = retiredSeries(shard)
+    if (length > 0) yield* this.#reported(shard, length, this.#retireSteps(shard))
+    if (!this.#hasJustFailed(shard)) shard.limiter.unusedBytes -= unusedBytes
+  }
+
+  *#retireSteps(shard: Shard): Steps {
+    const { head } = shard
+    const target = this.#target(shard)
+    if (retiredSeries(shard).some((series) => head.outOfOrder.has(series)) && target.dropped()) yield* this.#cut.lateSamples(shard, target)
+    const retired = retiredSeries(shard).filter((series) => !head.outOfOrder.has(series))
+    shard.retiring = new Set(retired)
+    // A replay may retire other series at this offset, and must not take these blocks for theirs
+    const digest = retired.reduce((sum, series) => (sum + head.hashes[series]!) % 2 ** 52, 0)
+    yield* this.#cut.staleSeries(shard, new Set(retired), shard.applied, target, `${retired.length} retired series ${digest}`)
+  }
+
+  /** Runs a cut of `count` stale series, and reports how it ends. */
+  *#reported(shard: Shard, count: number, steps: Steps): Steps {
     const started = this.#deps.clock.monotonicMs()
-    const count = stale.size
     try {
-      yield* this.#cut.staleSeries(shard, stale, offset, this.#target(shard))
+      yield* steps
       const seconds = (this.#deps.clock.monotonicMs() - started) / 1000
       this.#deps.metrics.staleDuration.observe(seconds)
       this.#deps.log.info({ shard: shard.id, series: count, seconds }, 'stale series are cut into blocks')
     } catch (thrown) {
       this.#deps.metrics.staleFailures++
+      this.#afterMs.set(shard.id, this.#deps.clock.monotonicMs() + cutRetryMs)
       this.#deps.log.error({ shard: shard.id, series: count, err: messageOf(thrown) }, 'cannot cut stale series: they stay in the head')
     }
   }

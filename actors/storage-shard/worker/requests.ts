@@ -14,7 +14,7 @@ import { cardinality } from '../../../src/tsdb/head/cardinality.ts'
 import { labelNames, labelValues, seriesInRange, writeSeriesJson } from '../../../src/tsdb/head/metadata.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
 import { selectSeries } from '../../../src/tsdb/head/select.ts'
-import { endedSeries, openChunks, staleSeries } from '../../../src/tsdb/head/series-counts.ts'
+import { endedSeries, histogramCounts, openChunks, staleSeries } from '../../../src/tsdb/head/series-counts.ts'
 import { writeLabelSets } from '../shared/label-sets-json.ts'
 import { chunksOf } from './chunks.ts'
 import { latestOf } from './latest.ts'
@@ -371,8 +371,7 @@ function status(state: WorkerState): WorkerStatus {
     seriesCreated: head.seriesCreated,
     seriesRemoved: head.seriesRemoved,
     staleSeries: staleSeries(head),
-    histogramSeries: head.histogramSeries,
-    histogramBuckets: head.histogramBuckets,
+    ...histogramCounts(head),
     chunks: head.chunks.live + openChunks(head),
     chunksCreated: head.chunksCreated,
     chunksRemoved: head.chunksRemoved,

@@ -332,7 +332,6 @@ export class Shard {
 
   /** Removes the series that have neither samples nor refs. */
   dropUnused(): void {
-    this.limiter.unused = 0
     this.forget(this.head.removeUnused(this.id))
   }
 
@@ -461,7 +460,7 @@ export class Shard {
     const series = (publisher.refs[ref] ?? 0) - 1
     if (series < 0) return this.#lack(applying, batch.length + index, ref, time)
     if (this.#isDuplicate(applying, batch.length + index, series, time, isStale(histogram.sum))) return
-    this.limiter.beforeHistogram(series)
+    this.limiter.beforeHistogram(series, histogram)
     let result: number = this.head.appendHistogram(series, time, histogram, bounds.minValidMs)
     if (result === outcome.appended) {
       this.histogramsAppended++

@@ -202,7 +202,8 @@ export class WorkerShards {
       if (cuts.canCut(shard)) {
         this.#machines.get(record.shard)!.send({ type: 'windowPassed' })
         cuts.catchUp(shard)
-      } else if (shard.limiter.hasManyUnused && !cuts.isCutting(shard)) shard.dropUnused()
+      }
+      if (shard.limiter.hasManyUnused) cuts.removeUnused(shard, !this.#caughtUp.has(shard.id))
     })
     send({ kind: 'applied', offsets, refusals: refused, headBytes: headBytes(this.#deps.head) })
   }

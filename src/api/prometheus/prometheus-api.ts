@@ -38,10 +38,13 @@ import { cardinalityRoutes } from './cardinality-routes.ts'
 /** The dependencies of the API, besides its options and backend. */
 export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifications: Notifications }>
 
+/** `releaseIdle` makes remote write release the series that were not sent for this time. */
+export type PrometheusApi = Api & Readonly<{ releaseIdle(idleMs: number): void }>
+
 const apiPrefix = '/api/v1/'
 
 /** Starts to listen. Throws the same errors as startEdge. */
-export async function startApi(options: ApiOptions, backend: ApiBackend, tools: ApiTools): Promise<Api> {
+export async function startApi(options: ApiOptions, backend: ApiBackend, tools: ApiTools): Promise<PrometheusApi> {
   const { clock, logger, metrics } = tools
   const receiver = options.enableRemoteWriteReceiver
     ? new WriteReceiver({
@@ -76,6 +79,7 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
     if (receiver !== null) sweep()
     return {
       addresses: api.addresses,
+      releaseIdle: (idleMs) => receiver?.sweep(idleMs),
       close: async (graceMs) => {
         await api.close(graceMs)
         sweeps?.cancel()

@@ -26,7 +26,7 @@ import {
   type PeerRequest,
   type PeerView,
 } from '../../../protocols/bus/peer-message.ts'
-import { decodeTable, firstShardsOf, logOf, shardHeadBytes, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { accountingOf, decodeTable, firstShardsOf, logOf, shardHeadBytes, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { RecordAcks } from '../../../actors/hive/record-acks.ts'
 import { broughtTransferId, distributeBroughtBlocks } from '../../../actors/hive/brought-blocks.ts'
@@ -472,6 +472,8 @@ export class MemberStorage implements HivePart {
   refusal(): string | null {
     return this.#deps.membership.isAdmitted ? null : 'this node has joined the hive, and no member knows of it yet'
   }
+
+  accounting: HivePart['accounting'] = () => accountingOf(this.#deps.membership.table)
 
   shardHeadBytes(shard: ShardId): number | null {
     return shardHeadBytes(this.#deps.membership.table, shard)

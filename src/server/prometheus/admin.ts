@@ -24,6 +24,7 @@ export type AdminDependencies = Readonly<{
   clock: Clock
   random: Random
   dataDirectory: string
+  onDeleted: () => void
   /** Null on a node that is alone. */
   orderOthers: OrderOthers | null
 }>
@@ -43,6 +44,7 @@ export class Admin implements AdminBackend {
 
   async deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<void> {
     await this.#deps.appender.deleteSeries(matchers, startMs, endMs)
+    this.#deps.onDeleted()
   }
 
   async cleanTombstones(): Promise<void> {

@@ -9,10 +9,9 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { budgetMetrics } from '../../base/memory-budget.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
-import type { Api } from '../../api/edge/server.ts'
 import type { AccessFile } from '../access/access-file.ts'
 import { dialMetrics, listenerMetrics } from '../connection-metrics.ts'
-import { startApi } from '../../api/prometheus/prometheus-api.ts'
+import { startApi, type PrometheusApi } from '../../api/prometheus/prometheus-api.ts'
 import { Notifications, notices } from '../../api/prometheus/notifications.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
 import { refusedRetryMs } from '../../model/appender.ts'
@@ -35,6 +34,7 @@ import { decompressors } from '../storage/decompressors.ts'
 import type { EmbeddedAlertmanager } from '../alertmanager/embedded.ts'
 import { Admin } from './admin.ts'
 import { apiBackend, type BackendDependencies } from './backend.ts'
+import { DeletedSeries } from './deleted-series.ts'
 import { apiOptions } from './api-options.ts'
 import { buildInfo } from './build-info.ts'
 import { reloadConfiguration, sharedChecksumOf, type Loaded } from './configuration.ts'
@@ -119,7 +119,8 @@ export class Server {
   #opened: Opened | null = null
   #dashboardMaps: DashboardMaps | null = null
   #dashboardReplication: DashboardReplication | null = null
-  #api: Api | null = null
+  #api: PrometheusApi | null = null
+  #deleted: DeletedSeries | null = null
   #otlp: OtlpReceiver | null = null
   #timers: Timer[] = []
 
@@ -272,7 +273,11 @@ export class Server {
     })
     const { workers, appender } = storage
     const orderOthers = member === null ? null : member.storage.order.bind(member.storage)
-    const admin = new Admin({ workers, appender, disk, clock, random, dataDirectory, orderOthers })
+    const deleted = (this.#deleted = new DeletedSeries(clock, member?.hive.bus ?? null, (idleMs) => {
+      this.#api?.releaseIdle(idleMs)
+      void this.#otlp?.sweep(idleMs)
+    }))
+    const admin = new Admin({ workers, appender, disk, clock, random, dataDirectory, orderOthers, onDeleted: () => deleted.notifyAll() })
     if (member === null) return { storage, roles, history, admin, everyone: null }
     const { control } = roles
     member.storage.obey = (order) => admin.obey(order)
@@ -299,6 +304,7 @@ export class Server {
     this.#notifications.add(notices.stopping)
     for (const timer of this.#timers) timer.cancel()
     this.#opened?.everyone?.close()
+    this.#deleted?.stop()
     this.#configuration.end()
     this.#dashboardMaps?.stop()
     this.#dashboardReplication?.stop()

@@ -1,4 +1,5 @@
 // The functions of a hive that a node's storage needs.
+import type { Accounting } from '../../model/series-limits.ts'
 import type { HiveRemoteWriteDependencies } from '../../../actors/hive/remote-write.ts'
 import type { RetentionHorizon } from '../../../actors/hive/retention-horizon.ts'
 import type { RemoteWrite } from '../../../actors/remote-write/manager.ts'
@@ -36,6 +37,8 @@ export interface HivePart extends OtherReplicas {
   refusal(): string | null
   /** The memory for the series of one shard; null while a member runs a release without series limits. */
   shardHeadBytes(shard: ShardId): number | null
+  /** The newest accounting of memory that all members know. */
+  accounting(): Accounting
   /** The log rejects larger records. */
   readonly recordBytesMax: number
   /** Called when a replica on this node has applied a record. */

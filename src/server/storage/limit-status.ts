@@ -13,7 +13,7 @@ const limitsShownMax = 100
 export async function limitStatus({ workers, appender, settings, shards }: Storage, budget: MemoryBudget): Promise<LimitsResponse> {
   const { seriesLimits = noSeriesLimits } = settings
   const usages = await workers.requestAll(operations.limitUsage, seriesLimits)
-  const total = (field: 'shards' | 'series' | 'bytes' | 'active'): number => usages.reduce((sum, usage) => sum + usage[field], 0)
+  const total = (field: 'shards' | 'series' | 'ended' | 'bytes' | 'active'): number => usages.reduce((sum, usage) => sum + usage[field], 0)
   // A node of a hive has only some shards, which stand for all
   const whole = (own: number): number => Math.round((own * shards) / Math.max(1, total('shards')))
   const groups = Map.groupBy(
@@ -32,7 +32,7 @@ export async function limitStatus({ workers, appender, settings, shards }: Stora
     // The number of series that would fit if all were like the present ones
     const seriesBytes = total('series') === 0 ? seriesCost.series : total('bytes') / total('series')
     const limit = Math.round((headBytesMax * reserveFrom * shards) / seriesBytes)
-    limits.push({ by: byMemory, value: '', limit, used: whole(total('series')), enforced: true })
+    limits.push({ by: byMemory, value: '', limit, used: whole(total('series') - total('ended')), enforced: true })
   }
   limits.sort((a, b) => b.used / b.limit - a.used / a.limit)
   const refusals = appender.limits.refusals().map(({ cause, samples, lastMs }): LimitRefusal => {

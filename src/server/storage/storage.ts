@@ -372,7 +372,7 @@ function shardLimits(
   const { seriesMax, labels } = settings.seriesLimits ?? noSeriesLimits
   const enforced = labels.filter(({ isEnforced }) => isEnforced)
   if (headBytesMax === null || (headBytesMax === Infinity && seriesMax === 0 && enforced.length === 0)) return null
-  return { seriesMax, labels: enforced, shards, headBytesMax }
+  return { seriesMax, labels: enforced, shards, headBytesMax, accounting: hive?.accounting() ?? 2 }
 }
 
 const noFiles: LogFiles = {

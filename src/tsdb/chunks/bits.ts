@@ -83,6 +83,13 @@ export class BitWriter {
     this.reserve(10)
     this.position = putUvarint64(this.bytes, this.position, high, low)
   }
+  /** Replaces the stream by these bytes, of which `position` bits are used. */
+  load(bytes: Uint8Array, position: number): void {
+    this.bytes.fill(0, bytes.length, (this.position + 7) >>> 3)
+    this.position = position
+    this.reserve(0)
+    this.bytes.set(bytes)
+  }
   /** What was written, padded to whole bytes; a copy. */
   written(): Uint8Array {
     return this.bytes.slice(0, (this.position + 7) >>> 3)

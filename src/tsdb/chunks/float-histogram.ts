@@ -7,7 +7,8 @@ import { isStaleAt } from '../../model/staleness.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
 import { bucketCount, emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
-import { histogramHeader, histogramHeaderBytes, resetHint, staleHistogram } from './histogram.ts'
+import { atBuckets, atCount, atSum, atZeroCount, histogramHeader, histogramHeaderBytes, resetHint, staleHistogram } from './histogram.ts'
+import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'
 import { putVarbitInt, readVarbitInt } from './varbit.ts'
 import { chunkTimeMax } from './xor-append.ts'
@@ -15,11 +16,6 @@ import { XorValues } from './xor-values.ts'
 
 const reader = new BitReader()
 const starts = new StartTimes()
-// Indexes of a sample's floats
-const atCount = 0
-const atZeroCount = 1
-const atSum = 2
-const atBuckets = 3
 
 /**
  * Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the damage were appended.
@@ -72,15 +68,19 @@ export function decodeFloatHistogram(chunk: Uint8Array, startMs: number, endMs: 
 export class FloatHistogramSamples {
   readonly writer = new BitWriter(histogramHeaderBytes)
   #values = new XorValues(0, false)
-  #positives = 0
   #time = 0
   #delta = 0
+
+  /** The numbers of the newest sample. The array may be longer. */
+  get last(): Float64Array {
+    return this.#values.numbers
+  }
 
   first(time: number, histogram: Histogram, stale: boolean): void {
     const layout = stale ? emptyLayout : layoutOf(histogram)
     putLayout(this.writer, layout)
-    this.#positives = bucketCount(layout.positiveSpans)
-    this.#values = new XorValues(atBuckets + this.#positives + bucketCount(layout.negativeSpans), false)
+    const positives = bucketCount(layout.positiveSpans)
+    this.#values = new XorValues(atBuckets + positives + bucketCount(layout.negativeSpans), false)
     this.#time = time
     putVarbitInt(this.writer, time)
     this.#values.putFirst(this.writer, atCount, stale ? 0 : histogram.count)
@@ -88,7 +88,7 @@ export class FloatHistogramSamples {
     this.#values.putFirst(this.writer, atSum, histogram.sum)
     if (stale) return
     histogram.positiveBuckets.forEach((bucket, b) => this.#values.putFirst(this.writer, atBuckets + b, bucket))
-    histogram.negativeBuckets.forEach((bucket, b) => this.#values.putFirst(this.writer, atBuckets + this.#positives + b, bucket))
+    histogram.negativeBuckets.forEach((bucket, b) => this.#values.putFirst(this.writer, atBuckets + positives + b, bucket))
   }
 
   next(time: number, histogram: Histogram, stale: boolean): void {
@@ -100,7 +100,22 @@ export class FloatHistogramSamples {
     this.#values.put(this.writer, atZeroCount, stale ? 0 : histogram.zeroCount)
     this.#values.put(this.writer, atSum, histogram.sum)
     if (stale) return
-    histogram.positiveBuckets.forEach((bucket, b) => this.#values.put(this.writer, atBuckets + b, bucket))
-    histogram.negativeBuckets.forEach((bucket, b) => this.#values.put(this.writer, atBuckets + this.#positives + b, bucket))
+    const { positiveBuckets: positive, negativeBuckets: negative } = histogram
+    for (let b = 0; b < positive.length; b++) this.#values.put(this.writer, atBuckets + b, positive[b]!)
+    for (let b = 0; b < negative.length; b++) this.#values.put(this.writer, atBuckets + positive.length + b, negative[b]!)
+  }
+
+  /** Saves the state besides the writer and the newest time. */
+  pack(into: PackedNumbers, buckets: number): void {
+    this.#values.pack(into, atBuckets + buckets)
+    into.reserve(1)
+    into.put(this.#delta)
+  }
+
+  unpack(from: PackedNumbers, buckets: number, time: number): void {
+    if (this.last.length < atBuckets + buckets) this.#values = new XorValues(atBuckets + buckets, false)
+    this.#values.unpack(from, atBuckets + buckets)
+    this.#time = time
+    this.#delta = from.next()
   }
 }

@@ -6,6 +6,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
 import type { BitReader, BitWriter } from './bits.ts'
+import type { PackedNumbers } from './packed-numbers.ts'
 import { putVarbitInt, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
 
 export type HistogramLayout = Readonly<{
@@ -58,6 +59,44 @@ export function spansOf(indices: ArrayLike<number>): Span[] {
     else spans.push({ offset: index - next, length: 1 })
     next = index + 1
   }
+  return spans
+}
+
+export function packLayout(
+  into: PackedNumbers,
+  { schema, zeroThreshold, positiveSpans, negativeSpans, customBounds }: HistogramLayout,
+): void {
+  into.reserve(5 + 2 * (positiveSpans.length + negativeSpans.length) + (customBounds?.length ?? 0))
+  into.put(schema)
+  into.put(zeroThreshold)
+  packSpans(into, positiveSpans)
+  packSpans(into, negativeSpans)
+  if (customBounds === null) return
+  into.put(customBounds.length)
+  for (let i = 0; i < customBounds.length; i++) into.put(customBounds[i]!)
+}
+
+export function unpackLayout(from: PackedNumbers): HistogramLayout {
+  const schema = from.next()
+  const zeroThreshold = from.next()
+  const positiveSpans = unpackSpans(from)
+  const negativeSpans = unpackSpans(from)
+  const customBounds = schema === customBucketsSchema ? new Float64Array(from.next()) : null
+  if (customBounds !== null) for (let i = 0; i < customBounds.length; i++) customBounds[i] = from.next()
+  return { schema, zeroThreshold, positiveSpans, negativeSpans, customBounds }
+}
+
+function packSpans(into: PackedNumbers, spans: readonly Span[]): void {
+  into.put(spans.length)
+  for (const { offset, length } of spans) {
+    into.put(offset)
+    into.put(length)
+  }
+}
+
+function unpackSpans(from: PackedNumbers): Span[] {
+  const spans: Span[] = []
+  for (let left = from.next(); left > 0; left--) spans.push({ offset: from.next(), length: from.next() })
   return spans
 }
 

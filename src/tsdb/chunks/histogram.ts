@@ -13,6 +13,7 @@ import { isStaleAt } from '../../model/staleness.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
 import { bucketCount, emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema, type HistogramLayout } from './histogram-layout.ts'
+import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'
 import { putVarbitInt, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
 import { chunkTimeMax } from './xor-append.ts'
@@ -23,6 +24,12 @@ export const histogramHeaderBytes = 3
 /** What the top two bits of a chunk's header say about counter resets before its first sample. */
 export const resetHeader = { unknown: 0x00, notReset: 0x40, reset: 0x80, gauge: 0xc0 } as const
 export type ResetHeader = (typeof resetHeader)[keyof typeof resetHeader]
+
+// Indexes of a sample's numbers in the state of an encoder. The negative buckets follow the positive ones
+export const atCount = 0
+export const atZeroCount = 1
+export const atSum = 2
+export const atBuckets = 3
 
 export const staleHistogram = {
   schema: 0,
@@ -158,33 +165,25 @@ function absolute(differences: Float64Array): Float64Array {
 /** Writes consecutive samples that have the same layout. open-histogram.ts decides which samples may share a chunk. */
 export class HistogramSamples {
   readonly writer = new BitWriter(histogramHeaderBytes)
+  /** The numbers of the newest sample that is not stale. The array may be longer. */
+  last = new Float64Array(0)
+  /** How they changed with that sample. For a bucket, this is the change of its difference from the bucket before it. */
+  #deltas = new Float64Array(0)
   readonly #sum = new XorValues(1, false)
   #time = 0
   #delta = 0
-  #count = 0
-  #countDelta = 0
-  #zeroCount = 0
-  #zeroDelta = 0
-  #positive: Float64Array = new Float64Array(0)
-  #negative: Float64Array = new Float64Array(0)
-  #positiveDeltas = new Float64Array(0)
-  #negativeDeltas = new Float64Array(0)
 
   first(time: number, histogram: Histogram, stale: boolean): void {
+    const { count, zeroCount, positiveBuckets, negativeBuckets } = stale ? staleHistogram : histogram
     putLayout(this.writer, stale ? emptyLayout : layoutOf(histogram))
-    this.#time = time
-    this.#count = stale ? 0 : histogram.count
-    this.#zeroCount = stale ? 0 : histogram.zeroCount
-    this.#positive = stale ? new Float64Array(0) : differences(histogram.positiveBuckets)
-    this.#negative = stale ? new Float64Array(0) : differences(histogram.negativeBuckets)
-    this.#positiveDeltas = new Float64Array(this.#positive.length)
-    this.#negativeDeltas = new Float64Array(this.#negative.length)
-    putVarbitInt(this.writer, time)
-    putVarbitUint(this.writer, this.#count)
-    putVarbitUint(this.writer, this.#zeroCount)
-    this.#sum.putFirst(this.writer, 0, histogram.sum)
-    for (const bucket of this.#positive) putVarbitInt(this.writer, bucket)
-    for (const bucket of this.#negative) putVarbitInt(this.writer, bucket)
+    this.#reserve(atBuckets + positiveBuckets.length + negativeBuckets.length)
+    putVarbitInt(this.writer, (this.#time = time))
+    putVarbitUint(this.writer, (this.last[atCount] = count))
+    putVarbitUint(this.writer, (this.last[atZeroCount] = zeroCount))
+    this.#sum.putFirst(this.writer, 0, (this.last[atSum] = histogram.sum))
+    this.#putBuckets(positiveBuckets, atBuckets)
+    this.#putBuckets(negativeBuckets, atBuckets + positiveBuckets.length)
+    this.#deltas.fill(0)
   }
 
   next(time: number, histogram: Histogram, stale: boolean): void {
@@ -198,35 +197,62 @@ export class HistogramSamples {
       this.#sum.put(this.writer, 0, histogram.sum)
       return
     }
-    const countDelta = histogram.count - this.#count
-    const zeroDelta = histogram.zeroCount - this.#zeroCount
-    putVarbitInt(this.writer, countDelta - this.#countDelta)
-    putVarbitInt(this.writer, zeroDelta - this.#zeroDelta)
-    this.#countDelta = countDelta
-    this.#zeroDelta = zeroDelta
-    this.#count = histogram.count
-    this.#zeroCount = histogram.zeroCount
-    this.#sum.put(this.writer, 0, histogram.sum)
-    this.#put(differences(histogram.positiveBuckets), this.#positive, this.#positiveDeltas)
-    this.#put(differences(histogram.negativeBuckets), this.#negative, this.#negativeDeltas)
+    this.#putCount(histogram.count, atCount)
+    this.#putCount(histogram.zeroCount, atZeroCount)
+    this.#sum.put(this.writer, 0, (this.last[atSum] = histogram.sum))
+    this.#putBuckets(histogram.positiveBuckets, atBuckets)
+    this.#putBuckets(histogram.negativeBuckets, atBuckets + histogram.positiveBuckets.length)
   }
 
-  #put(next: Float64Array, before: Float64Array, deltas: Float64Array): void {
-    for (let b = 0; b < next.length; b++) {
-      const delta = next[b]! - before[b]!
-      putVarbitInt(this.writer, delta - deltas[b]!)
-      deltas[b] = delta
-      before[b] = next[b]!
+  /** Saves the state besides the writer and the newest time. */
+  pack(into: PackedNumbers, buckets: number): void {
+    this.#sum.pack(into, 1)
+    into.reserve(1 + 2 * (atBuckets + buckets))
+    into.put(this.#delta)
+    for (let i = 0; i < atBuckets + buckets; i++) {
+      if (i === atSum) continue
+      into.put(this.last[i]!)
+      into.put(this.#deltas[i]!)
     }
   }
-}
 
-function differences(buckets: Float64Array): Float64Array {
-  const out = new Float64Array(buckets.length)
-  let before = 0
-  for (let b = 0; b < out.length; b++) {
-    out[b] = buckets[b]! - before
-    before = buckets[b]!
+  unpack(from: PackedNumbers, buckets: number, time: number): void {
+    this.#reserve(atBuckets + buckets)
+    this.#sum.unpack(from, 1)
+    this.last[atSum] = this.#sum.numbers[0]!
+    this.#time = time
+    this.#delta = from.next()
+    for (let i = 0; i < atBuckets + buckets; i++) {
+      if (i === atSum) continue
+      this.last[i] = from.next()
+      this.#deltas[i] = from.next()
+    }
   }
-  return out
+
+  #reserve(numbers: number): void {
+    if (numbers <= this.last.length) return
+    this.last = new Float64Array(numbers)
+    this.#deltas = new Float64Array(numbers)
+  }
+
+  #putCount(count: number, at: number): void {
+    const delta = count - this.last[at]!
+    putVarbitInt(this.writer, delta - this.#deltas[at]!)
+    this.#deltas[at] = delta
+    this.last[at] = count
+  }
+
+  #putBuckets(buckets: Float64Array, from: number): void {
+    const { last, writer } = this
+    const deltas = this.#deltas
+    let neighbour = 0
+    let lastNeighbour = 0
+    for (let b = 0, at = from; b < buckets.length; b++, at++) {
+      const delta = buckets[b]! - neighbour - (last[at]! - lastNeighbour)
+      putVarbitInt(writer, delta - deltas[at]!)
+      deltas[at] = delta
+      lastNeighbour = last[at]!
+      last[at] = neighbour = buckets[b]!
+    }
+  }
 }

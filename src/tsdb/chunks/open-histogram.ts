@@ -9,11 +9,21 @@ import { assert } from '../../base/assert.ts'
 import { compact, equals } from '../../model/histogram-arithmetic.ts'
 import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
 import { SampleColumns } from '../../model/samples.ts'
-import { isStale } from '../../model/staleness.ts'
+import { isStale, staleNaN } from '../../model/staleness.ts'
 import { decodeChunk } from './decode.ts'
 import { FloatHistogramSamples } from './float-histogram.ts'
-import { bucketIndices, emptyLayout, layoutOf, spansOf, type HistogramLayout } from './histogram-layout.ts'
-import { histogramHeader, HistogramSamples, resetHeader, type ResetHeader } from './histogram.ts'
+import {
+  bucketCount,
+  bucketIndices,
+  emptyLayout,
+  layoutOf,
+  packLayout,
+  spansOf,
+  unpackLayout,
+  type HistogramLayout,
+} from './histogram-layout.ts'
+import { atBuckets, atCount, atSum, atZeroCount, histogramHeader, HistogramSamples, resetHeader, type ResetHeader } from './histogram.ts'
+import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimesWriter } from './start-times.ts'
 
 /**
@@ -30,6 +40,7 @@ export function isFloatChunk(histogram: Histogram): boolean {
  */
 type Fit = Readonly<{ positive: Union; negative: Union }>
 type Union = Readonly<{ indices: readonly number[]; chunkLacks: boolean; sampleLacks: boolean }>
+const sameBuckets: Union = { indices: [], chunkLacks: false, sampleLacks: false }
 
 export class OpenHistogramChunk {
   readonly isFloat: boolean
@@ -38,13 +49,13 @@ export class OpenHistogramChunk {
   maxTime = 0
   #header: ResetHeader = resetHeader.unknown
   #layout: HistogramLayout = emptyLayout
-  #last: Histogram | null = null
   #lastStale = false
   #samples: HistogramSamples | FloatHistogramSamples
   /** Null: the chunk has no start times. */
   #starts: StartTimesWriter | null
 
-  private constructor(isFloat: boolean, withStarts: boolean) {
+  /** An empty chunk, for `unpack`. Others are made by `start` or `resume`. */
+  constructor(isFloat: boolean, withStarts: boolean) {
     this.isFloat = isFloat
     this.#samples = isFloat ? new FloatHistogramSamples() : new HistogramSamples()
     this.#starts = withStarts ? new StartTimesWriter() : null
@@ -82,7 +93,27 @@ export class OpenHistogramChunk {
 
   /** Number of buckets of the newest sample. */
   get lastBuckets(): number {
-    return this.#last === null ? 0 : this.#last.positiveBuckets.length + this.#last.negativeBuckets.length
+    return this.#lastStale ? 0 : this.#buckets
+  }
+
+  get #buckets(): number {
+    return bucketCount(this.#layout.positiveSpans) + bucketCount(this.#layout.negativeSpans)
+  }
+
+  /** The newest sample, with all buckets of the chunk. */
+  last(): Histogram {
+    const { last } = this.#samples
+    const negativeFrom = atBuckets + bucketCount(this.#layout.positiveSpans)
+    return {
+      isFloat: this.isFloat,
+      ...this.#layout,
+      zeroCount: last[atZeroCount]!,
+      count: last[atCount]!,
+      sum: this.#lastStale ? staleNaN : last[atSum]!,
+      positiveBuckets: last.slice(atBuckets, negativeFrom),
+      negativeBuckets: last.slice(negativeFrom, atBuckets + this.#buckets),
+      counterReset: counterReset.unknown,
+    }
   }
 
   get byteLength(): number {
@@ -97,12 +128,42 @@ export class OpenHistogramChunk {
   /** Whether the newest sample is this histogram. Empty buckets do not count, because the chunk may have added some. */
   endsWith(histogram: Histogram): boolean {
     if (this.#lastStale || isStale(histogram.sum)) return this.#lastStale && isStale(histogram.sum)
-    return equals(compact(this.#last!), compact(histogram))
+    return equals(compact(this.last()), compact(histogram))
   }
 
   /** A copy of the chunk's data. */
   bytes(): Uint8Array {
-    const out = this.#samples.writer.written()
+    return this.#withHeader(this.#samples.writer.written())
+  }
+
+  /** Replaces the content of `into` by the chunk's data and the state of its encoder. Only for chunks without start times. */
+  pack(into: PackedNumbers): void {
+    const { writer } = this.#samples
+    into.at = this.byteLength
+    into.reserve(2)
+    into.bytes.set(writer.bytes.subarray(0, into.at))
+    this.#withHeader(into.bytes)
+    into.put(writer.position)
+    into.put(Number(this.#lastStale))
+    packLayout(into, this.#layout)
+    this.#samples.pack(into, this.#buckets)
+  }
+
+  /** Becomes the chunk that was packed. `from` must stand at the end of its data. */
+  unpack(from: PackedNumbers, { minTime, maxTime }: Readonly<{ minTime: number; maxTime: number }>): void {
+    const data = from.bytes.subarray(0, from.at)
+    const { count, reset } = histogramHeader(data, false)
+    this.count = count
+    this.#header = reset
+    this.minTime = minTime
+    this.maxTime = maxTime
+    this.#samples.writer.load(data, from.next())
+    this.#lastStale = from.next() === 1
+    this.#layout = unpackLayout(from)
+    this.#samples.unpack(from, this.#buckets, maxTime)
+  }
+
+  #withHeader(out: Uint8Array): Uint8Array {
     out[0] = this.count >>> 8
     out[1] = this.count & 0xff
     if (this.#starts === null) out[2] = this.#header
@@ -163,7 +224,6 @@ export class OpenHistogramChunk {
     this.#starts?.put(this.#samples.writer, this.count, time, this.maxTime, startTime)
     this.count++
     this.maxTime = time
-    this.#last = histogram
     this.#lastStale = stale
   }
 
@@ -200,12 +260,13 @@ export class OpenHistogramChunk {
     if (histogram.counterReset === counterReset.reset) return { fit: null, header: reset }
     if (isStale(histogram.sum)) return { fit: 'stale', header: notReset }
     if (this.#lastStale) return { fit: null, header: unknown }
-    const last = this.#last!
-    if (histogram.count < last.count) return { fit: null, header: reset }
+    const { last } = this.#samples
+    if (histogram.count < last[atCount]!) return { fit: null, header: reset }
     if (!this.#sameShape(histogram)) return { fit: null, header: unknown }
-    if (!this.#sameBounds(histogram) || histogram.zeroCount < last.zeroCount) return { fit: null, header: reset }
-    const positive = follow(last.positiveSpans, last.positiveBuckets, histogram.positiveSpans, histogram.positiveBuckets)
-    const negative = follow(last.negativeSpans, last.negativeBuckets, histogram.negativeSpans, histogram.negativeBuckets)
+    if (!this.#sameBounds(histogram) || histogram.zeroCount < last[atZeroCount]!) return { fit: null, header: reset }
+    const { positiveSpans, negativeSpans } = this.#layout
+    const positive = follow(positiveSpans, last, atBuckets, histogram.positiveSpans, histogram.positiveBuckets)
+    const negative = follow(negativeSpans, last, atBuckets + bucketCount(positiveSpans), histogram.negativeSpans, histogram.negativeBuckets)
     if (positive === null || negative === null) return { fit: null, header: reset }
     return { fit: { positive, negative }, header: notReset }
   }
@@ -215,9 +276,11 @@ export class OpenHistogramChunk {
     if (this.count > 0 && this.#header !== resetHeader.gauge) return { fit: null, header }
     if (isStale(histogram.sum)) return { fit: 'stale', header }
     if (this.#lastStale || !this.#sameShape(histogram) || !this.#sameBounds(histogram)) return { fit: null, header }
-    const last = this.#last!
-    const positive = union(bucketIndices(last.positiveSpans), bucketIndices(histogram.positiveSpans))
-    const negative = union(bucketIndices(last.negativeSpans), bucketIndices(histogram.negativeSpans))
+    const { positiveSpans, negativeSpans } = this.#layout
+    if (sameSpans(positiveSpans, histogram.positiveSpans) && sameSpans(negativeSpans, histogram.negativeSpans))
+      return { fit: { positive: sameBuckets, negative: sameBuckets }, header }
+    const positive = union(bucketIndices(positiveSpans), bucketIndices(histogram.positiveSpans))
+    const negative = union(bucketIndices(negativeSpans), bucketIndices(histogram.negativeSpans))
     return { fit: { positive, negative }, header }
   }
 }
@@ -240,12 +303,16 @@ function union(chunk: Int32Array, sample: Int32Array): Union {
   return { indices, chunkLacks, sampleLacks }
 }
 
-/** The union of both histograms' buckets, or null if a bucket has shrunk or disappeared, which is a counter reset. */
-function follow(spansBefore: readonly Span[], before: Float64Array, spans: readonly Span[], buckets: Float64Array): Union | null {
+/**
+ * The union of both histograms' buckets, or null if a bucket has shrunk or disappeared, which is a counter reset.
+ * The earlier histogram's buckets are in `last`, from index `at` on.
+ */
+function follow(spansBefore: readonly Span[], last: Float64Array, at: number, spans: readonly Span[], buckets: Float64Array): Union | null {
   if (sameSpans(spansBefore, spans)) {
-    for (let i = 0; i < before.length; i++) if (before[i]! > buckets[i]!) return null
-    return { indices: [], chunkLacks: false, sampleLacks: false }
+    for (let i = 0; i < buckets.length; i++) if (last[at + i]! > buckets[i]!) return null
+    return sameBuckets
   }
+  const before = last.subarray(at)
   const from = bucketIndices(spansBefore)
   const to = bucketIndices(spans)
   let b = 0

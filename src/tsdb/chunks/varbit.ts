@@ -7,6 +7,8 @@
 import { highHalf, type BitReader, type BitWriter } from './bits.ts'
 
 const widths = [3, 6, 9, 12, 18, 25, 56] as const
+/** The largest signed number of each width. */
+const tops = Float64Array.from(widths, (width) => 2 ** (width - 1))
 
 /** @param value an integer within ±2^53. */
 export function putVarbitInt(writer: BitWriter, value: number): void {
@@ -15,7 +17,7 @@ export function putVarbitInt(writer: BitWriter, value: number): void {
     return
   }
   for (let row = 0; row < widths.length; row++) {
-    const top = 2 ** (widths[row]! - 1)
+    const top = tops[row]!
     if (value > -top && value <= top) return putRow(writer, row, value)
   }
   putRow(writer, widths.length, value)
@@ -27,14 +29,16 @@ export function putVarbitUint(writer: BitWriter, value: number): void {
     writer.put(0, 1)
     return
   }
-  for (let row = 0; row < widths.length; row++) if (value < 2 ** widths[row]!) return putRow(writer, row, value)
+  for (let row = 0; row < widths.length; row++) if (value < 2 * tops[row]!) return putRow(writer, row, value)
   putRow(writer, widths.length, value)
 }
 
 function putRow(writer: BitWriter, row: number, value: number): void {
-  if (row === widths.length) writer.put(0xff, 8)
-  else writer.put((2 << (row + 1)) - 2, row + 2)
   const width = widths[row] ?? 64
+  const prefix = (2 << (row + 1)) - 2
+  // The fast path: prefix and number fit into 32 bits
+  if (width <= 25) return writer.put((prefix << width) | (value & ((1 << width) - 1)), row + 2 + width)
+  writer.put(row === widths.length ? 0xff : prefix, 8)
   writer.put64(highHalf(value), value >>> 0, width)
 }
 
@@ -62,7 +66,7 @@ export function readVarbitInt(reader: BitReader): number {
     const negative = reader.high > 0x800000 || (reader.high === 0x800000 && low > 0)
     return (negative ? reader.high - 0x1000000 : reader.high) * 4294967296 + low
   }
-  return low > 2 ** (width - 1) ? low - 2 ** width : low
+  return low > 1 << (width - 1) ? low - (1 << width) : low
 }
 
 /** Exact up to 2^53, rounded beyond. */

@@ -2,6 +2,7 @@
 // The bits are the same as in XOR chunks.
 import { staleHigh, staleLow } from '../../model/staleness.ts'
 import type { BitReader, BitWriter } from './bits.ts'
+import type { PackedNumbers } from './packed-numbers.ts'
 import { putWindow, trailingZeros } from './xor-append.ts'
 import { PromhiveError } from '../../base/errors.ts'
 
@@ -11,6 +12,7 @@ const noWindow = 0xff
 export class XorValues {
   readonly numbers: Float64Array
   readonly bits: Uint32Array
+  #bytes: Uint8Array | null = null
   readonly #leading: Uint8Array
   readonly #trailing: Uint8Array
   constructor(count: number, forReading: boolean) {
@@ -56,6 +58,18 @@ export class XorValues {
     if (reader.bit() === 0) return
     if (reader.bit() === 1) readWindow(reader, this.#leading, this.#trailing, i)
     readWithin(reader, this.bits, this.#leading[i]!, this.#trailing[i]!, i)
+  }
+  /** Saves the first `count` values with their windows. As bytes, because a NaN may change when it passes through a number. */
+  pack(into: PackedNumbers, count: number): void {
+    into.reserve(count * 2)
+    into.putBytes((this.#bytes ??= new Uint8Array(this.numbers.buffer)), count * 8)
+    into.putBytes(this.#leading, count)
+    into.putBytes(this.#trailing, count)
+  }
+  unpack(from: PackedNumbers, count: number): void {
+    from.readBytes((this.#bytes ??= new Uint8Array(this.numbers.buffer)), count * 8)
+    from.readBytes(this.#leading, count)
+    from.readBytes(this.#trailing, count)
   }
   #set(i: number, value: number): void {
     this.numbers[i] = value

@@ -4,7 +4,7 @@
 //   series i   labels → pair ids   open chunk: arena address, size class, first time, XOR state (its newest time and value stay when the chunk closes)
 //              full chunks: a list in the chunk store, newest first
 //
-// A float sample costs a few reads of columns, and its bits in the open chunk. Native histograms are rarer: their open chunks are objects.
+// A float sample costs a few reads of columns, and its bits in the open chunk. Native histograms are in open-histograms.ts.
 // The head knows neither logs nor threads: shards apply batches in the order of the log, and the result depends only on the batches.
 import { viewOf } from '../../base/byte-ranges.ts'
 import { assert } from '../../base/assert.ts'
@@ -18,7 +18,6 @@ import type { Labels } from '../../model/labels.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { highAt, isStale, isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
 import { chunkEncoding } from '../chunks/decode.ts'
-import { isFloatChunk, OpenHistogramChunk } from '../chunks/open-histogram.ts'
 import { chunkTimeMax } from '../chunks/xor-append.ts'
 import { chunkWindowMs, type ChunkStore } from './chunk-store.ts'
 import { nextCapacity } from './columns.ts'
@@ -27,6 +26,7 @@ import { KnownLabels } from './known-labels.ts'
 import { LabelLists } from './label-lists.ts'
 import { LabelPairs } from './label-pairs.ts'
 import { OpenFloats, type RefSamples } from './open-floats.ts'
+import { OpenHistograms, type HistogramSlot } from './open-histograms.ts'
 import { OutOfOrder } from './out-of-order.ts'
 import { Postings } from './postings.ts'
 import { ReadViews } from './read-view.ts'
@@ -86,7 +86,7 @@ export class Head {
    */
   readonly xor = this.#open.xor
   /** Number of refs that publishers and others have to each series. Only series without refs are removed. */
-  holders = new Uint16Array(firstCapacity)
+  holders = new Uint32Array(firstCapacity)
   newestChunk = new Uint32Array(firstCapacity)
   /** 1 if the open float chunk of a series may have staleness markers. */
   marked = new Uint8Array(firstCapacity)
@@ -97,21 +97,23 @@ export class Head {
   #isIndexed = false
   /** Memory of open float chunks. */
   readonly arena = this.#open.arena
-  /** Open histogram chunks, by series. */
-  readonly #histograms = new Map<number, OpenHistogramChunk>()
+  readonly histograms: OpenHistograms
   readonly #windowMs: number
   readonly #pairScratch: number[] = []
   /** The bytes that `series` was last called with, which most callers use again, and a view of them. */
   #labelBytes: Uint8Array = new Uint8Array(0)
   #labelView = viewOf(this.#labelBytes)
-  /** Called before a sample is added to an open histogram chunk. */
-  readonly beforeHistogram = new Set<(series: number, open: OpenHistogramChunk) => void>()
 
   constructor(chunks: ChunkStore, options: HeadOptions) {
     this.chunks = chunks
     this.outOfOrder = new OutOfOrder(chunks)
     this.options = options
     this.#windowMs = chunkWindowMs(options.chunkRangeMs)
+    this.histograms = new OpenHistograms({
+      samplesPerChunk: options.samplesPerChunk,
+      windowMs: this.#windowMs,
+      onClosed: (series, chunk) => this.#keepChunk(series, chunk.encoding, chunk.bytes(), chunk.minTime, chunk.maxTime, 0),
+    })
   }
 
   // ---- series
@@ -223,7 +225,7 @@ export class Head {
       return time === last ? outcome.duplicate : outcome.outOfOrder
     }
     if (!isWithinBounds || !(Math.abs(time) < chunkTimeMax)) return outcome.outOfBounds
-    if (this.#histograms.size > 0 && this.#histograms.has(series)) this.closeChunk(series)
+    if (open === 0) this.histograms.close(series)
     if (
       open > 0 &&
       (open >= this.options.samplesPerChunk || this.#open.isFull(series) || this.#leavesWindow(this.firstTimes[series]!, time))
@@ -272,29 +274,14 @@ export class Head {
 
   appendHistogram(series: number, time: number, histogram: Histogram, minValidMs: number): Outcome {
     const last = this.xor.times[series]!
-    if (time === last && this.#histograms.get(series)?.endsWith(histogram) === true) return outcome.unchanged
+    const stale = isStale(histogram.sum)
+    if (time === last && (stale ? this.isStaleSeries(series) : this.openHistogram(series)?.load().endsWith(histogram)))
+      return outcome.unchanged
     if (time < minValidMs || !(Math.abs(time) < chunkTimeMax)) return outcome.outOfBounds
     if (time <= last) return time === last ? outcome.duplicate : outcome.outOfOrder
     if (this.xor.counts[series]! > 0) this.closeChunk(series)
-    const open = this.#histograms.get(series)
-    if (open !== undefined) for (const look of this.beforeHistogram) look(series, open)
-    if (open === undefined) this.#histograms.set(series, OpenHistogramChunk.start(time, histogram, null))
-    else if (
-      open.isFull(this.options.samplesPerChunk) ||
-      this.#leavesWindow(open.minTime, time) ||
-      open.isFloat !== isFloatChunk(histogram)
-    ) {
-      this.closeChunk(series)
-      this.#histograms.set(series, OpenHistogramChunk.start(time, histogram, open))
-    } else {
-      const next = open.append(time, histogram)
-      if (next !== open) {
-        this.closeChunk(series)
-        this.#histograms.set(series, next)
-      }
-    }
+    this.histograms.append(series, time, histogram)
     // Keeps the bits by which isStaleSeries recognizes the staleness marker
-    const stale = isStale(histogram.sum)
     this.xor.times[series] = time
     this.xor.values[series * 2] = stale ? staleHigh : 0
     this.xor.values[series * 2 + 1] = stale ? staleLow : 0
@@ -306,7 +293,7 @@ export class Head {
   /** True if the newest sample of the series is a native histogram. A float staleness marker is then stored as a histogram. */
   isHistogram(series: number): boolean {
     return (
-      this.#histograms.has(series) ||
+      this.histograms.slots.has(series) ||
       (this.xor.counts[series] === 0 &&
         this.newestChunk[series] !== 0 &&
         this.chunks.encoding(this.newestChunk[series]! - 1) !== chunkEncoding.xor)
@@ -320,13 +307,7 @@ export class Head {
 
   /** Moves the open chunk, if there is one, to the chunk store. */
   closeChunk(series: number): void {
-    const open = this.#histograms.get(series)
-    if (open !== undefined) {
-      this.#histograms.delete(series)
-      this.#keepChunk(series, open.encoding, open.bytes(), open.minTime, open.maxTime, 0)
-      return
-    }
-    if (this.xor.counts[series] === 0) return
+    if (this.xor.counts[series] === 0) return this.histograms.close(series)
     const samples = this.marked[series] === 1 ? 0 : this.xor.counts[series]!
     this.#keepChunk(series, chunkEncoding.xor, this.openChunk(series), this.firstTimes[series]!, this.xor.times[series]!, samples)
     this.#open.release(series)
@@ -343,8 +324,8 @@ export class Head {
     this.#open.read(series, startMs, endMs, into)
   }
 
-  openHistogram(series: number): OpenHistogramChunk | undefined {
-    return this.#histograms.get(series)
+  openHistogram(series: number): HistogramSlot | undefined {
+    return this.histograms.slots.get(series)
   }
 
   #keepChunk(series: number, encoding: number, bytes: Uint8Array, minTime: number, maxTime: number, samples: number): void {
@@ -415,7 +396,7 @@ export class Head {
 
   /** Time of the first sample in the open chunk; Infinity if there is none. */
   openFrom(series: number): number {
-    const open = this.#histograms.get(series)
+    const open = this.histograms.slots.get(series)
     if (open !== undefined) return open.minTime
     return this.xor.counts[series]! > 0 ? this.firstTimes[series]! : Infinity
   }
@@ -436,7 +417,8 @@ export class Head {
   /** Drops all samples of a series, as if it had just been created. */
   clearSamples(series: number): void {
     this.views.beforeRemoval()
-    if (!this.#histograms.delete(series) && this.xor.counts[series]! > 0) this.#open.release(series)
+    this.histograms.drop(series)
+    if (this.xor.counts[series]! > 0) this.#open.release(series)
     this.#dropChunks(series, Infinity)
     this.xor.clear(series)
     this.xor.times[series] = -Infinity
@@ -453,7 +435,7 @@ export class Head {
   }
 
   #hasOpen(series: number): boolean {
-    return this.xor.counts[series]! > 0 || this.#histograms.has(series)
+    return this.xor.counts[series]! > 0 || this.histograms.slots.has(series)
   }
 
   #dropChunks(series: number, beforeMs: number): void {
@@ -528,16 +510,6 @@ export class Head {
     this.labelLists.grow(n)
   }
 
-  /** Number of series with an open histogram chunk; then the number of buckets in their newest samples. */
-  get histogramSeries(): number {
-    return this.#histograms.size
-  }
-  get histogramBuckets(): number {
-    let buckets = 0
-    for (const open of this.#histograms.values()) buckets += open.lastBuckets
-    return buckets
-  }
-
   /** Whether a series is stale and has neither refs nor late samples, so that it may be removed. */
   hasEnded(series: number): boolean {
     return this.alive[series] === 1 && this.holders[series] === 0 && this.isStaleSeries(series) && !this.outOfOrder.has(series)
@@ -545,12 +517,12 @@ export class Head {
 
   /** Memory of all columns, lists and arenas in bytes, by purpose. Includes room to grow, but not the JavaScript heap. */
   get memory(): HeadMemory {
-    const perSeries = 1 + 8 + 2 + 4 + 8 + 32 + 2 + 4 + 1 + 4 + 1 + 4
+    const perSeries = 1 + 8 + 2 + 4 + 8 + 32 + 4 + 4 + 1 + 4 + 1 + 4
     return {
       series: this.alive.length * perSeries + this.#table.byteLength + this.starts.byteLength + this.replicas.byteLength,
       labels: this.labelLists.byteLength + this.pairs.byteLength,
       postings: this.postings.byteLength,
-      open_chunks: this.arena.byteLength,
+      open_chunks: this.arena.byteLength + this.histograms.byteLength,
       full_chunks: this.chunks.residentBytes,
     }
   }
@@ -564,9 +536,6 @@ export class Head {
   /** Memory of open chunks that close or move from now on is not used again before the returned function is called. */
   holdOpenChunks(): () => void {
     return this.arena.hold()
-  }
-  get openHistograms(): ReadonlyMap<number, OpenHistogramChunk> {
-    return this.#histograms
   }
 
   /**
@@ -624,10 +593,6 @@ export class Head {
       for (let series = first; series < this.count; series++) this.#table.add(series, this.hashes[series]!)
     else this.#rebuildTable()
     this.onLabels()
-  }
-
-  restoreHistogram(series: number, open: OpenHistogramChunk): void {
-    this.#histograms.set(series, open)
   }
 }
 

@@ -1,14 +1,18 @@
 // Keeps the series of one shard within their memory. Below nine tenths of it, all new series are admitted. The last tenth is a reserve, of
 // which each job may take only a part of what is left, so the job that grows fastest is refused first, and others can still add a target.
+// Before a series is admitted to the reserve or refused, the series that have ended are retired to make room.
 //
 // An exact figure takes a pass over the head. So new series are added with their highest possible cost, and the pass is made only when this
 // upper bound reaches the reserve. When that happens is part of the state, which follows from the log alone and is kept in snapshots.
-import { seriesCost, type SeriesUsage } from './series-usage.ts'
+import { seriesCost, type Retirement, type SeriesUsage } from './series-usage.ts'
 
 export type MemoryState = Readonly<{
   bytes: number
   unsureBytes: number
   leavingBytes: number
+  /** These two are missing before release 0.3. */
+  releasedBytes?: number
+  retiredBytes?: number
   bytesMax: number
   growth: readonly (readonly [job: string | null, growth: Growth])[]
 }>
@@ -18,6 +22,13 @@ type Growth = Readonly<{ bytes: number; wasRefused: boolean }>
 export const reserveFrom = 0.9
 /** Within the reserve, the upper bound may be too high by this part of the memory. */
 const unsureMax = 0.01
+/** Series are retired only if that frees this part of the memory, because each retirement writes blocks. */
+const retiredMin = 0.02
+/**
+ * Retirements may free so many times the memory in a burst, and then so many for each `age`. Without this bound, a target that invents all
+ * its series anew for each scrape would never be refused, and would fill the disk with blocks that no query can read.
+ */
+const retiredMax = { burst: 10, perAge: 0.5 }
 
 export class MemoryAccount {
   readonly #usage: SeriesUsage
@@ -26,6 +37,10 @@ export class MemoryAccount {
   #unsureBytes: number
   /** The memory of series that have just ceased to count, and stay in the head until their block is written. */
   #leavingBytes: number
+  /** An estimate for the series that may have ended since a retirement was last considered. */
+  #releasedBytes: number
+  /** What recent retirements have freed. */
+  #retiredBytes: number
   /** What each job has taken of the reserve. Jobs with hardly any series share the key null, so inventing jobs gains nothing. */
   readonly #growth: Map<string | null, Growth>
   /** The limit of the newest record. */
@@ -36,13 +51,23 @@ export class MemoryAccount {
     this.#bytes = state?.bytes ?? usage.keptBytes()
     this.#unsureBytes = state?.unsureBytes ?? 0
     this.#leavingBytes = state?.leavingBytes ?? 0
+    this.#releasedBytes = state?.releasedBytes ?? Infinity
+    this.#retiredBytes = state?.retiredBytes ?? 0
     this.#growth = new Map(state?.growth)
     this.bytesMax = state?.bytesMax ?? Infinity
   }
 
   state(): MemoryState {
     const { bytesMax } = this
-    return { bytes: this.#bytes, unsureBytes: this.#unsureBytes, leavingBytes: this.#leavingBytes, bytesMax, growth: [...this.#growth] }
+    return {
+      bytes: this.#bytes,
+      unsureBytes: this.#unsureBytes,
+      leavingBytes: this.#leavingBytes,
+      releasedBytes: this.#releasedBytes,
+      retiredBytes: this.#retiredBytes,
+      bytesMax,
+      growth: [...this.#growth],
+    }
   }
 
   /** A lower bound for the memory in use. */
@@ -67,6 +92,42 @@ export class MemoryAccount {
     return this.freeBytes < reserveBytes
   }
 
+  /** Whether retirements are within their bound. */
+  get mayRetire(): boolean {
+    return this.#usage.accounting > 1 && this.#retiredBytes < this.bytesMax * retiredMax.burst
+  }
+
+  /** Decides whether to retire series, and books it. Returns the memory that this frees; 0 if they are not to be retired. */
+  retire(retirement: Retirement): number {
+    if (!this.mayRetire || this.#releasedBytes < this.bytesMax * unsureMax) return 0
+    this.#releasedBytes = 0
+    const leftBytes = this.#usage.keptBytes(retirement)
+    const freedBytes = this.#bytes + this.#leavingBytes - leftBytes
+    if (freedBytes < this.bytesMax * retiredMin) return 0
+    this.#retiredBytes += freedBytes
+    this.#leavingBytes = 0
+    this.#recount(leftBytes)
+    return freedBytes
+  }
+
+  /** Whether any job has taken some of the reserve. */
+  get hasGrowth(): boolean {
+    return this.#growth.size > 0
+  }
+
+  /** Takes a retired series off its job's growth: a job that only replaces its series does not grow. */
+  refund(job: string, bytes: number): void {
+    const before = this.#growth.get(job)
+    if (before === undefined) return
+    if (before.bytes <= bytes) this.#growth.delete(job)
+    else this.#growth.set(job, { ...before, bytes: before.bytes - bytes })
+  }
+
+  /** Notes that a series has lost its last ref. */
+  released(bytes: number): void {
+    this.#releasedBytes += bytes
+  }
+
   /** Decides whether a job may take more of the reserve. */
   admits(job: string | null, bytes: number): boolean {
     const before = this.#growth.get(job) ?? { bytes: 0, wasRefused: false }
@@ -82,13 +143,15 @@ export class MemoryAccount {
     this.#unsureBytes += bytesAtMost
   }
 
-  /** Notes that a series has ceased to count; without a number, that any may have. */
-  remove(series = Infinity): void {
-    this.#unsureBytes += series * seriesCost.series
+  /** Notes that about so much has ceased to count; without a number, that any series may have. */
+  remove(bytes = Infinity): void {
+    this.#unsureBytes += bytes
   }
 
   /** Called every few minutes. A job's growth fades, unless the job still brings series that are refused. */
   age(): void {
+    this.#releasedBytes = Infinity
+    this.#retiredBytes = Math.max(0, this.#retiredBytes - this.bytesMax * retiredMax.perAge)
     this.#leavingBytes = 0
     for (const [job, { bytes, wasRefused }] of this.#growth) {
       if (bytes < seriesCost.series) this.#growth.delete(job)
@@ -106,10 +169,11 @@ export class MemoryAccount {
     advance()
     this.#recount()
     this.#leavingBytes = Math.max(0, before - this.#bytes)
+    this.#releasedBytes = Infinity
   }
 
-  #recount(): void {
-    this.#bytes = this.#usage.keptBytes()
+  #recount(bytes = this.#usage.keptBytes()): void {
+    this.#bytes = bytes
     this.#unsureBytes = 0
     if (this.#bytes < this.bytesMax / 2) this.#growth.clear()
   }

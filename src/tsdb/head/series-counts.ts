@@ -3,9 +3,17 @@ import type { Head } from './head.ts'
 
 /** Number of series with an open chunk. */
 export function openChunks(head: Head): number {
-  let open = head.histogramSeries
+  let open = head.histograms.slots.size
   for (let series = 0; series < head.count; series++) if (head.xor.counts[series]! > 0) open++
   return open
+}
+
+/** Number of series whose newest sample is a native histogram, and of the buckets in their open chunks. */
+export function histogramCounts(head: Head): Readonly<{ histogramSeries: number; histogramBuckets: number }> {
+  let [histogramSeries, histogramBuckets] = [0, 0]
+  for (let series = 0; series < head.count; series++) if (head.xor.counts[series] === 0 && head.isHistogram(series)) histogramSeries++
+  for (const { buckets } of head.histograms.slots.values()) histogramBuckets += buckets
+  return { histogramSeries, histogramBuckets }
 }
 
 /** Number of series whose newest sample is a staleness marker. */

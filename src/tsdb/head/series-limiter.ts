@@ -1,18 +1,24 @@
 // Decides which new series one shard admits. A series that counts already (series-usage.ts) is never refused. The limits come with the
 // record that announces a series, so all replicas and every replay refuse the same ones, whatever files and memory their nodes have.
 import { growTo } from '../../base/grow-column.ts'
+import type { Histogram } from '../../model/histogram.ts'
 import { decodeLabels, labelEnd } from '../../model/label-bytes.ts'
 import type { Labels } from '../../model/labels.ts'
 import { byMemory, byTotal, CauseTable, forgottenCause, shardShare, sourceOf } from '../../model/series-limits.ts'
-import type { LimitCause, ShardLimits } from '../../model/series-limits.ts'
+import type { Accounting, LimitCause, ShardLimits } from '../../model/series-limits.ts'
 import { nextCapacity } from './columns.ts'
 import type { Head } from './head.ts'
 import { MemoryAccount, type MemoryState } from './memory-account.ts'
-import { seriesCost, SeriesUsage } from './series-usage.ts'
+import { slotBytesFor } from './open-histograms.ts'
+import { endedBy, flatHistogramBytes, histogramBytes, noRetirement, seriesCost, SeriesUsage } from './series-usage.ts'
 
 /** What a snapshot keeps. `refused` has the refused refs of each publisher. */
 export type LimiterState = Readonly<{
   staleCutMs: number
+  /** These three are missing before release 0.3. */
+  idleCutMs?: number
+  accounting?: Accounting
+  unusedBytes?: number
   memory: MemoryState | null
   refused: readonly (readonly [publisher: number, refs: Uint32Array])[]
 }>
@@ -27,7 +33,7 @@ const ownGrowthFrom = 10
 const sampleLength = 32
 const sampleEvery = 61
 const shownValueLengthMax = 200
-/** Series without samples are removed from the head when they take this part of the memory. */
+/** Series that no longer count are removed from the head when they take this part of the memory. */
 const unusedMax = 0.03
 /** Marks a refused ref whose cause is not known, because snapshots do not keep causes. */
 const forgotten = 0xffffffff
@@ -47,8 +53,8 @@ export class SeriesLimiter {
   readonly #causes = new CauseTable<Refusing>()
   /** The label pairs of the series that is being judged; −1 for those that the head lacks. */
   readonly #pairs: number[] = []
-  /** About how many series have lost their last ref or sample, and are in the head for nothing. It differs between replicas. */
-  unused = 0
+  /** About the memory of series that are in the head although they no longer count. It differs between replicas. */
+  unusedBytes = 0
   /** For the temporary head of hinted records: the limiter of the head that follows the log. Both heads share the shard's memory. */
   main: SeriesLimiter | null = null
   #besideMainBytes = 0
@@ -65,6 +71,10 @@ export class SeriesLimiter {
       const lowest = except.reduce((least, [, its]) => Math.min(least, its || Infinity), seriesMax || Infinity)
       return { by, seriesMax, except: new Map(except), shareMin: shardShare(lowest, limits!.shards) }
     })
+    const accounting = limits?.accounting ?? 1
+    // Replicas that were upgraded at different moments begin the new accounting from the same state
+    if (accounting !== this.usage.accounting) this.#memory = null
+    this.usage.accounting = accounting
     if (limits === null || limits.headBytesMax === Infinity) this.#memory = null
     else (this.#memory ??= new MemoryAccount(this.usage, null)).bytesMax = limits.headBytesMax
   }
@@ -94,9 +104,28 @@ export class SeriesLimiter {
     const share = shardShare(seriesMax, shards)
     if (live >= share && usage.count() >= share) return this.#refuse(byTotal, '', seriesMax, bytes.subarray(from, to))
     if (!isInReserve || (known >= 0 && usage.isKept(known))) return 0
+    if (this.#retireEnded(this.#memory!) && !this.#memory!.reachesReserve()) return 0
     const job = this.#job(bytes, from, to)
     if (this.#memory!.admits(job, SeriesUsage.bytesAtMost(this.#pairs.length, to - from))) return 0
     return this.#refuse(byMemory, job ?? '', 0, bytes.subarray(from, to))
+  }
+
+  /** Makes the series that have ended cease to count, if that is worth it. Each replica then removes them in its own time. */
+  #retireEnded(memory: MemoryAccount): boolean {
+    const { usage } = this
+    const { pairs } = this.#head
+    const retirement = endedBy(this.#maxTimeMs)
+    // The head of hinted records writes no blocks
+    const freedBytes = this.main === null ? memory.retire(retirement) : 0
+    if (freedBytes === 0) return false
+    for (const series of memory.hasGrowth ? usage.retirable(retirement) : []) {
+      const job = this.#pairNamed('job', this.#head.pairsOf(series))
+      memory.refund(job < 0 ? '' : pairs.value(job), usage.bytesAtMostOf(series))
+    }
+    usage.retirement = retirement
+    usage.forgetCounts()
+    this.unusedBytes += freedBytes
+    return true
   }
 
   /** Series that the main head lacks may take only the memory that it leaves. */
@@ -107,10 +136,10 @@ export class SeriesLimiter {
     return this.#besideMainBytes > main.#memory.freeBytes
   }
 
-  #pairNamed(name: string): number {
+  #pairNamed(name: string, among: Iterable<number> = this.#pairs): number {
     const { pairs } = this.#head
     const id = pairs.findName(name)
-    for (const pair of this.#pairs) if (pair >= 0 && pairs.nameId(pair) === id) return pair
+    for (const pair of among) if (pair >= 0 && pairs.nameId(pair) === id) return pair
     return -1
   }
 
@@ -166,11 +195,13 @@ export class SeriesLimiter {
   release(series: number): void {
     const { usage } = this
     this.#head.holders[series]!--
+    if (this.#head.holders[series]! > 0) return
+    this.#memory?.released(usage.bytesAtMostOf(series) + usage.histogramBytes(series))
     if (usage.isActive(series)) return
     usage.change(series, -1)
     if (usage.isKept(series)) return
-    this.#memory?.remove(1)
-    this.unused++
+    this.#memory?.remove(seriesCost.series)
+    this.unusedBytes += seriesCost.series
   }
 
   /** Removes all refs of a publisher. @param refs by ref: the series + 1, or 0. */
@@ -180,8 +211,13 @@ export class SeriesLimiter {
   }
 
   /** Must be called before a native histogram is appended, because such a series takes much more memory. */
-  beforeHistogram(series: number): void {
-    if (!this.usage.hasKeptSample(series)) this.#memory?.add(seriesCost.histogram)
+  beforeHistogram(series: number, histogram: Histogram): void {
+    const { usage } = this
+    if (this.#memory === null) return
+    if (usage.accounting === 1) return this.#memory.add(usage.hasKeptSample(series) ? 0 : flatHistogramBytes)
+    const moreBytes = histogramBytes(slotBytesFor(histogram)) - usage.histogramBytes(series)
+    if (moreBytes > 0) this.#memory.add(moreBytes)
+    else this.#memory.remove(-moreBytes)
   }
 
   /** Must be called after each record, with the time of the shard's newest sample. */
@@ -198,12 +234,12 @@ export class SeriesLimiter {
   samplesRemoved(series: number): void {
     this.usage.forgetCounts()
     this.#memory?.remove()
-    this.unused += series
+    this.unusedBytes += series * seriesCost.series
   }
 
   /** Makes the series that have ended by this time cease to count, because they are written to blocks. −Infinity undoes this. */
   cutStaleSeries(maxTimeMs: number): void {
-    this.usage.staleCutMs = maxTimeMs
+    this.usage.retirement = maxTimeMs === -Infinity ? noRetirement : { ...this.usage.retirement, staleMs: maxTimeMs }
     this.samplesRemoved(0)
   }
 
@@ -212,9 +248,20 @@ export class SeriesLimiter {
     return this.#memory?.awaitsCut ?? false
   }
 
-  /** Whether series without samples, such as those of failed scrapes, take too much memory to wait for the next cut. */
+  /** Whether retired series, and those without samples, as of failed scrapes, take too much memory to wait for the next cut. */
   get hasManyUnused(): boolean {
-    return this.unused * seriesCost.series > (this.#memory?.bytesMax ?? Infinity) * unusedMax
+    return this.unusedBytes > (this.#memory?.bytesMax ?? Infinity) * unusedMax
+  }
+
+  /** Whether new series are about to need the memory of the unused ones. */
+  get needsUnused(): boolean {
+    const memory = this.#memory
+    return memory !== null && this.hasManyUnused && this.unusedBytes > memory.freeBytes
+  }
+
+  /** The number of series that would make room for new ones. */
+  retirableSeries(): number {
+    return this.#memory?.mayRetire === true ? this.usage.retirable(endedBy(this.#maxTimeMs)).length : 0
   }
 
   /** A lower bound for the memory that counts for the limit. */
@@ -224,18 +271,21 @@ export class SeriesLimiter {
 
   /** Null if there is nothing to keep. */
   state(): LimiterState | null {
-    const { staleCutMs } = this.usage
+    const { accounting, retirement } = this.usage
+    const { staleMs: staleCutMs, idleMs: idleCutMs } = retirement
     if (this.#memory === null && this.#refused.size === 0 && staleCutMs === -Infinity) return null
     const refused = Array.from(this.#refused, ([publisher, column]) => {
       return [publisher, column.map((_, ref) => ref).filter((ref) => column[ref] !== 0)] as const
     })
-    return { staleCutMs, memory: this.#memory?.state() ?? null, refused }
+    return { staleCutMs, idleCutMs, accounting, unusedBytes: this.unusedBytes, memory: this.#memory?.state() ?? null, refused }
   }
 
   restore(state: LimiterState | undefined, maxTimeMs: number): void {
     this.usage.advance((this.#maxTimeMs = maxTimeMs))
     if (state === undefined) return
-    this.usage.staleCutMs = state.staleCutMs
+    this.usage.retirement = { staleMs: state.staleCutMs, idleMs: state.idleCutMs ?? -Infinity }
+    this.usage.accounting = state.accounting ?? 1
+    this.unusedBytes = state.unusedBytes ?? 0
     this.#memory = state.memory === null ? null : new MemoryAccount(this.usage, state.memory)
     for (const [publisher, refs] of state.refused) for (const ref of refs) this.#mark(publisher, ref, forgotten)
   }

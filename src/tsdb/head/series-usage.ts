@@ -4,11 +4,32 @@
 //   ───────────────┬───────────────────────────┬──────────────┤ newest sample of the shard
 //    may be cut     keptFromMs: takes memory    activeFromMs: counts for the limits of labels
 //
+// Series that have ended cease to count earlier when they are retired: written to blocks of their own, to make room or on request.
 // No series that counts is ever removed from the head, so all counts follow from the log alone.
+import type { Accounting } from '../../model/series-limits.ts'
 import type { Head } from './head.ts'
 
 /** The memory that series take in the head and in their writers, in bytes. Measured by test/bench/series-limits.test.ts. */
-export const seriesCost = { series: 320, label: 9, pair: 60, histogram: 1_500 } as const
+export const seriesCost = { series: 320, label: 9, pair: 60, histogram: 700 } as const
+/** What any native histogram costs in the first accounting. */
+export const flatHistogramBytes = 1_500
+
+/** What a native histogram costs more than a float: its slot, the objects around it, and the entries of its more numerous full chunks. */
+export function histogramBytes(slotBytes: number): number {
+  // Whether a staleness marker is stored as a histogram depends on earlier samples, which some replicas may have retired
+  return slotBytes === 0 ? 0 : seriesCost.histogram + slotBytes
+}
+
+/** Series without refs are retired if their newest sample is a staleness marker up to `staleMs`, or any sample up to `idleMs`. */
+export type Retirement = Readonly<{ staleMs: number; idleMs: number }>
+export const noRetirement: Retirement = { staleMs: -Infinity, idleMs: -Infinity }
+/** Without a staleness marker, a series has ended when queries no longer find it, by default. */
+const lookbackMs = 300_000
+
+/** The retirement of all series that have ended by this time. */
+export function endedBy(timeMs: number): Retirement {
+  return { staleMs: timeMs, idleMs: timeMs - lookbackMs }
+}
 
 /** A series counts for this long after its last sample, or for half of a block's window if that is shorter. */
 const activeMsMax = 3_600_000
@@ -19,9 +40,10 @@ const cachedFrom = 64
 const all = -1
 
 /** An estimate of the memory that all series of a head take. Unlike `SeriesUsage.keptBytes`, it needs no pass over them. */
-export function headBytes({ live, pairs, labelLists, histogramSeries }: Head): number {
+export function headBytes({ live, pairs, labelLists, histograms }: Head): number {
   const { series, label, pair, histogram } = seriesCost
-  return live * series + labelLists.total * label + pairs.size * pair + pairs.textBytes + histogramSeries * histogram
+  const ofHistograms = histograms.slots.size * histogram + histograms.byteLength
+  return live * series + labelLists.total * label + pairs.size * pair + pairs.textBytes + ofHistograms
 }
 
 export class SeriesUsage {
@@ -30,8 +52,8 @@ export class SeriesUsage {
   #step = -Infinity
   #activeFromMs = -Infinity
   keptFromMs = -Infinity
-  /** Stale series up to this time were ordered to be written to blocks. */
-  staleCutMs = -Infinity
+  retirement = noRetirement
+  accounting: Accounting = 1
   /** The numbers of active series that have been asked for, by label pair. */
   readonly #counts = new Map<number, number>()
 
@@ -74,7 +96,34 @@ export class SeriesUsage {
 
   #hasSampleFrom(series: number, fromMs: number): boolean {
     const newestMs = this.#head.newestTime(series)
-    return newestMs >= fromMs && newestMs > -Infinity && !(newestMs <= this.staleCutMs && this.#head.isStaleSeries(series))
+    return newestMs >= fromMs && newestMs > -Infinity && !this.#endsBefore(series, newestMs, this.retirement)
+  }
+
+  #endsBefore(series: number, newestMs: number, { staleMs, idleMs }: Retirement): boolean {
+    return newestMs <= idleMs || (newestMs <= staleMs && this.#head.isStaleSeries(series))
+  }
+
+  /** Whether a series has samples, and is to be written to a block. */
+  isRetired(series: number, retirement = this.retirement): boolean {
+    if (this.#head.holders[series]! > 0) return false
+    const newestMs = this.#head.newestTime(series)
+    return newestMs > -Infinity && this.#endsBefore(series, newestMs, retirement)
+  }
+
+  /** The series that count for the memory now, and would not after this retirement. Takes a pass over the head. */
+  retirable(retirement: Retirement): number[] {
+    const { alive, shards, count } = this.#head
+    const found: number[] = []
+    for (let series = 0; series < count; series++)
+      if (shards[series] === this.#shard && alive[series] === 1 && this.isRetired(series, retirement) && this.hasKeptSample(series))
+        found.push(series)
+    return found
+  }
+
+  /** What a series costs more because it is a native histogram. */
+  histogramBytes(series: number): number {
+    if (!this.#head.isHistogram(series) || !this.hasKeptSample(series)) return 0
+    return this.accounting === 1 ? flatHistogramBytes : histogramBytes(this.#head.histograms.slotBytes(series))
   }
 
   /** The number of active series with a label pair, or of all. */
@@ -111,18 +160,17 @@ export class SeriesUsage {
     this.#counts.clear()
   }
 
-  /** The memory of the kept series, with each label pair counted once. Takes a pass over the head. */
-  keptBytes(): number {
+  /** The memory of the kept series, or of those left after a retirement. Each label pair counts once. Takes a pass over the head. */
+  keptBytes(after = noRetirement): number {
     const head = this.#head
     const { alive, shards, labelLists, pairs, count } = head
     const seen = new Uint8Array(pairs.count)
     let bytes = 0
     for (let series = 0; series < count; series++) {
-      if (shards[series] !== this.#shard || alive[series] === 0 || !this.isKept(series)) continue
+      if (shards[series] !== this.#shard || alive[series] === 0 || !this.isKept(series) || this.isRetired(series, after)) continue
       const page = labelLists.page(series)
       const start = labelLists.start(series)
-      bytes += seriesCost.series + page[start]! * seriesCost.label
-      if (head.isHistogram(series) && this.hasKeptSample(series)) bytes += seriesCost.histogram
+      bytes += seriesCost.series + page[start]! * seriesCost.label + this.histogramBytes(series)
       for (let at = start + page[start]!; at > start; at--) {
         const pair = page[at]!
         if (seen[pair] === 0) bytes += seriesCost.pair + pairs.bytesOf(pair)
@@ -130,6 +178,14 @@ export class SeriesUsage {
       }
     }
     return bytes
+  }
+
+  /** `bytesAtMost` for a series of the head. */
+  bytesAtMostOf(series: number): number {
+    const pairs = this.#head.pairsOf(series)
+    let labelBytes = 0
+    for (let i = 0; i < pairs.length; i++) labelBytes += this.#head.pairs.bytesOf(pairs[i]!)
+    return SeriesUsage.bytesAtMost(pairs.length, labelBytes)
   }
 
   /** The most that a series can add to `keptBytes` before its first sample: as if no other series had any of its labels. */

@@ -8,8 +8,8 @@
 import { ByteWriter } from '../../base/bytes.ts'
 import { ShortLivedColumns } from '../../base/short-lived-columns.ts'
 import type { Steps } from '../../base/steps.ts'
-import type { OpenHistogramChunk } from '../chunks/open-histogram.ts'
 import type { Head } from './head.ts'
+import type { HistogramSlot } from './open-histograms.ts'
 import {
   FullChunkColumns,
   LabelColumns,
@@ -55,15 +55,16 @@ export function* encodeSnapshot(head: Head, state: ShardState, write: (bytes: Ui
   const late = [...head.outOfOrder.entries(shard)]
   const starts = head.starts.isEmpty ? undefined : head.starts.state(members)
   const replicas = head.replicas.state(members)
-  const waiting = new Map<number, OpenHistogramChunk>()
-  for (const [series, open] of head.openHistograms) if (head.shards[series] === shard) waiting.set(series, open)
+  const slotBytes = head.histograms.state(members)
+  const waiting = new Map<number, HistogramSlot>()
+  for (const [series, open] of head.histograms.slots) if (head.shards[series] === shard) waiting.set(series, open)
   const histograms: { series: number; isFloat: boolean; bytes: Uint8Array }[] = []
-  const encodeHistogram = (series: number, open: OpenHistogramChunk): void => {
+  const encodeHistogram = (series: number, open: HistogramSlot): void => {
     if (waiting.get(series) !== open) return
     waiting.delete(series)
     histograms.push({ series, isFloat: open.isFloat, bytes: open.bytes() })
   }
-  head.beforeHistogram.add(encodeHistogram)
+  head.histograms.beforeChange.add(encodeHistogram)
   const release = head.holdOpenChunks()
   const { count } = head
   try {
@@ -114,6 +115,7 @@ export function* encodeSnapshot(head: Head, state: ShardState, write: (bytes: Ui
     const meta: SnapshotMeta = {
       ...state,
       ...(outOfOrder.length > 0 && { outOfOrder }),
+      ...(slotBytes !== undefined && { slotBytes }),
       ...(starts !== undefined && { starts }),
       ...(replicas !== undefined && { replicas }),
       publishers: publishers.map(({ id, lastSequence, refs, replicas: byRef }) => ({
@@ -138,7 +140,7 @@ export function* encodeSnapshot(head: Head, state: ShardState, write: (bytes: Ui
     packer.end()
     return n
   } finally {
-    head.beforeHistogram.delete(encodeHistogram)
+    head.histograms.beforeChange.delete(encodeHistogram)
     release()
     memory.free()
   }

@@ -23,11 +23,11 @@ import { crc32 } from '../../base/crc32.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { freeColumn } from '../../base/short-lived-columns.ts'
-import { OpenHistogramChunk } from '../chunks/open-histogram.ts'
 import { arenaBytesMax } from './columns.ts'
 import type { Exemplar } from './exemplars.ts'
 import type { HaReplicasState } from './ha-replicas.ts'
 import type { Head } from './head.ts'
+import { HistogramSlot } from './open-histograms.ts'
 import { labelPageEntries } from './label-lists.ts'
 import type { LateState } from './out-of-order.ts'
 import type { LimiterState } from './series-limiter.ts'
@@ -78,6 +78,8 @@ export type SnapshotMeta = Omit<ShardState, 'publishers'> &
     /** Whether there is a section with the creation times of series. */
     dated?: boolean
     histograms: readonly Readonly<{ series: number; isFloat: boolean; bytes: Uint8Array }>[]
+    /** By series, see OpenHistograms. Missing if the head has no histograms, and before release 0.3. */
+    slotBytes?: Uint32Array
     /** Missing if no start time is known. Older versions ignore it. */
     starts?: StartState
     /** Missing if no series is from an HA pair. */
@@ -202,9 +204,10 @@ function restoreParts(head: Head, { meta, sections, isFirst }: Parts, shard: num
   if (starts !== undefined && !(allBelow(starts.series, n) && starts.earlier.every(([series]) => isMember(series))))
     throw unfit('start times')
   if (meta.replicas !== undefined && !allBelow(meta.replicas.series, n)) throw unfit('replicas')
+  if ((meta.slotBytes?.length ?? n) !== n) throw unfit('sizes of histograms')
   const histograms = meta.histograms.map(({ series, isFloat, bytes: data }) => ({
     series,
-    chunk: OpenHistogramChunk.resume(isFloat, data),
+    slot: HistogramSlot.of(isFloat, data),
   }))
 
   const pairs = internPairs(head, pairBytes!, meta.pairs)
@@ -231,7 +234,7 @@ function restoreParts(head: Head, { meta, sections, isFirst }: Parts, shard: num
     newest: head.newestChunk,
     first,
   })
-  for (const { series, chunk: histogram } of histograms) head.restoreHistogram(first + series, histogram)
+  head.histograms.restore(first, histograms, meta.slotBytes)
   if (starts !== undefined) head.starts.restore(first, starts)
   if (meta.replicas !== undefined) head.replicas.restore(first, meta.replicas)
   for (const { chunks, ...state } of late) {

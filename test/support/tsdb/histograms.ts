@@ -115,3 +115,22 @@ export function essence(histogram: Histogram): unknown {
     negative: buckets(histogram.negativeSpans, histogram.negativeBuckets),
   }
 }
+
+/** An integer histogram with these neighbouring buckets. */
+export function counterOf(positiveBuckets: Float64Array): Histogram {
+  const count = positiveBuckets.reduce((sum, one) => sum + one, 0)
+  return {
+    isFloat: false,
+    schema: 3,
+    zeroThreshold: 0,
+    zeroCount: 0,
+    count,
+    sum: count / 7,
+    positiveSpans: [{ offset: 0, length: positiveBuckets.length }],
+    negativeSpans: [],
+    positiveBuckets,
+    negativeBuckets: new Float64Array(0),
+    customBounds: null,
+    counterReset: 0,
+  }
+}

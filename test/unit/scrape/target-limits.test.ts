@@ -50,21 +50,26 @@ function rigOf({ features = {}, options = {}, memory = new ScrapeMemory() }) {
   return rig
 }
 
-it.each([{}, { typeAndUnitLabels: true }])('refused series are opened again after a minute, and no others, with %j', async (features) => {
-  const rng = seededRng(1)
-  const rig = rigOf({ features })
-  const ids = Array.from({ length: 200 }, (_, i) => `${i * 7}`)
-  rig.body = ids.map((id, i) => `${i % 50 === 0 ? `# TYPE m${i} gauge\n` : ''}m${i - (i % 50)}{id="${id}"} ${id}\n`).join('')
-  rig.refusedIds = new Set(ids.filter(() => rng.chance(0.5)))
-  expect((await rig.scrape()).error).toBe('new series are refused, because job="j" is at its limit of 1 series')
-  const samples = () => rig.appender.batches.at(-1).slice(0, 200).map(({ series, value }) => [series, value]) // prettier-ignore
-  const first = samples()
-  expect((await rig.scrape(59_000)).opened).toBe(0)
-  expect((await rig.scrape(1000)).opened).toBe(rig.refusedIds.size)
-  expect([samples(), rig.appender.open_.size]).toEqual([first, 205])
-  rig.refusedIds.clear()
-  expect(await rig.scrape()).toEqual({ opened: 0, error: '' })
-})
+it.each([{}, { typeAndUnitLabels: true }])(
+  'refused series are opened again after growing waits, and no others, with %j',
+  async (features) => {
+    const rng = seededRng(1)
+    const rig = rigOf({ features })
+    const ids = Array.from({ length: 200 }, (_, i) => `${i * 7}`)
+    rig.body = ids.map((id, i) => `${i % 50 === 0 ? `# TYPE m${i} gauge\n` : ''}m${i - (i % 50)}{id="${id}"} ${id}\n`).join('')
+    rig.refusedIds = new Set(ids.filter(() => rng.chance(0.5)))
+    expect((await rig.scrape()).error).toBe('new series are refused, because job="j" is at its limit of 1 series')
+    const samples = () => rig.appender.batches.at(-1).slice(0, 200).map(({ series, value }) => [series, value]) // prettier-ignore
+    const first = samples()
+    for (const seconds of [1, 2, 4, 8, 16]) {
+      expect((await rig.scrape(seconds * 1000 - 1)).opened).toBe(0)
+      expect((await rig.scrape(1)).opened).toBe(rig.refusedIds.size)
+    }
+    expect([samples(), rig.appender.open_.size]).toEqual([first, 205])
+    rig.refusedIds.clear()
+    expect(await rig.scrape()).toEqual({ opened: 0, error: '' })
+  },
+)
 
 it('refused series are forgotten at once if they take too much memory', async () => {
   const rig = rigOf({ memory: new ScrapeMemory({ ...memoryBudget(2 ** 30), scrapeBytes: 400 }) })

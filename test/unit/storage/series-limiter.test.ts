@@ -5,6 +5,7 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
 import { shardShare, sourceOf } from '../../../src/model/series-limits.ts'
+import { staleNaN } from '../../../src/model/staleness.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
@@ -15,6 +16,7 @@ import { FileBuffer, loadSnapshot, writeSnapshot } from '../../../actors/storage
 import { HintedRecords } from '../../../actors/storage-shard/worker/hinted-records.ts'
 import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { counterOf } from '../../support/tsdb/histograms.ts'
 
 const chunkRangeMs = 7_200_000
 const minute = 60_000
@@ -43,6 +45,8 @@ class Replica {
   cut() {
     while (this.shard.windowPassed) finishSteps(this.shard.dropUntil(this.shard.windowStart + chunkRangeMs))
     this.shard.dropUnused()
+    this.shard.retiring = new Set(this.shard.members().filter((series) => this.shard.limiter.usage.isRetired(series)))
+    finishSteps(this.shard.dropRetiring())
   }
   /** Returns the refs of the refused samples. */
   apply(record, publisher = 1) {
@@ -57,7 +61,7 @@ class Replica {
 const limitsOf = (more) => () => ({ seriesMax: 0, labels: [], shards: 1, headBytesMax: Infinity, exempt: new Uint8Array(0), ...more })
 
 /** Six hours of records that open and release random series. Calls `each` with the record, its time, and what it opens and releases. */
-function history(rng, limits, each) {
+function history(rng, limits, each, addSample = (builder, ref, timeMs) => builder.add(ref, timeMs, 1)) {
   const open = new Map()
   const builder = new WriteBatchBuilder()
   let nextRef = 0
@@ -67,7 +71,7 @@ function history(rng, limits, each) {
     // Some series are released without a sample, like those of a failed scrape
     for (const [ref] of opened) open.set(ref, rng.chance(0.85))
     const sampled = [...open].filter(([, hasSamples]) => hasSamples).map(([ref]) => ref)
-    for (const ref of sampled) builder.add(ref, timeMs, 1)
+    for (const ref of sampled) addSample(builder, ref, timeMs)
     each(builder.encode(timeMs, 0, limitsOf(limits)), { timeMs, opened, sampled, released: [] })
     const released = [...open.keys()].filter(() => rng.chance(0.3))
     for (const ref of released) builder.release(ref)
@@ -115,6 +119,42 @@ it.each([1, 2, 3])('all replicas refuse the same series for lack of memory, seed
   })
   expect(refused).toBeGreaterThan(100)
   expect(prompt.shard.head.live).toBeLessThan(uncut.shard.head.live)
+})
+
+it.each([1, 2, 3, 4])('so they do with histograms of any size, and ended series that they retire at different moments, seed %d', (seed) => {
+  const rng = seededRng(seed)
+  const replicas = [new Replica(), new Replica(), new Replica()]
+  const [uncut, prompt, restless] = replicas
+  const addSample = (builder, ref, timeMs) => {
+    const histogram = counterOf(new Float64Array(rng.below(60)).fill(timeMs))
+    if (rng.chance(0.3)) builder.add(ref, timeMs, staleNaN)
+    else if (ref % 3 === 0) builder.addHistogram({ ref, timeMs, startTimeMs: 0, histogram })
+    else builder.add(ref, timeMs, 1)
+  }
+  let refused = 0
+  const apply = (record) => {
+    const [expected, ...others] = replicas.map((replica) => [replica.apply(record), replica.shard.limiter.state()?.memory])
+    expect(others).toEqual([expected, expected])
+    refused += expected[0].length
+    prompt.cut()
+    if (rng.chance(0.05)) restless.cut()
+    if (rng.chance(0.05)) restless.restart()
+  }
+  history(rng, { headBytesMax: 18_000, accounting: 2 }, apply, addSample)
+  expect(refused).toBeGreaterThan(20)
+  expect(uncut.shard.limiter.state().memory.retiredBytes).toBeGreaterThan(0)
+})
+
+it.each([10, 160, 2000])('histograms of %d buckets are admitted as far as their memory fits', (buckets) => {
+  const replica = new Replica()
+  const builder = new WriteBatchBuilder()
+  for (let ref = 0; ref < 300; ref++) {
+    builder.announce(ref, labelBytes(['__name__', 'm', 'id', `${ref}`]))
+    builder.addHistogram({ ref, timeMs: 1, startTimeMs: 0, histogram: counterOf(new Float64Array(buckets).fill(1)) })
+    if (replica.apply(builder.encode(1, 0, limitsOf({ headBytesMax: 300_000, accounting: 2 }))).length > 0) break
+  }
+  const { histograms, live } = replica.shard.head
+  expect(histograms.byteLength + live * 1100).toSatisfy((bytes) => bytes > 270_000 && bytes < 310_000)
 })
 
 it.each([

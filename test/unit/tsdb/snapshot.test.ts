@@ -110,7 +110,7 @@ describe('a snapshot', () => {
       for (let i = rig.rng.below(80); i > 0; i--) rig.next()
     }
     // nothing is held any more
-    expect(head.beforeHistogram.size).toBe(0)
+    expect(head.histograms.beforeChange.size).toBe(0)
     const back = rig.restored(expected)
     expect(samplesOf(back.head)).toEqual(samplesOf(twin.head))
     expect(snapshotBytes(back.head, back.states[0]!)).toEqual(expected)
@@ -121,10 +121,10 @@ describe('a snapshot', () => {
     const steps = snapshotSteps(rig.head, rig.state)
     for (let i = 0; i < 10; i++) steps.next()
     steps.return(new Uint8Array(0))
-    expect(rig.head.beforeHistogram.size).toBe(0)
-    const { open_chunks: before } = rig.head.memory
+    expect(rig.head.histograms.beforeChange.size).toBe(0)
+    const before = rig.head.arena.byteLength
     for (let i = 0; i < 5_000; i++) rig.next()
-    expect(rig.head.memory.open_chunks).toBe(before)
+    expect(rig.head.arena.byteLength).toBe(before)
   })
 
   it.each(seeds)('of version 1 is read, seed %i', (seed) => {

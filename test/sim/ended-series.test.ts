@@ -1,0 +1,147 @@
+// Series that have ended make room for new ones, in whole storages and hives, in virtual time.
+import { expect, it } from 'vitest'
+import { silentLogger } from '../../src/base/logger.ts'
+import { memoryBudget } from '../../src/base/memory-budget.ts'
+import { MetricsRegistry } from '../../src/base/metrics.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { staleNaN } from '../../src/model/staleness.ts'
+import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { calm } from '../../src/server/simulation/faults.ts'
+import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { limitStatus } from '../../src/server/storage/limit-status.ts'
+import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
+import { compressed, encodeV1 } from '../support/remote-write.ts'
+import { readAll } from '../support/storage/model.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+
+const chunkRangeMs = 7_200_000
+/** Room for about 220 series. */
+const memory = { ...memoryBudget(2 ** 30), headBytes: 100_000 }
+const worldOf = (options = {}, seed = 1) =>
+  new StorageWorld(simulatedDisk(seededRng(seed)), 1_700_000_000_000, {
+    ...smallWorld,
+    walSegmentBytes: 1 << 20,
+    snapshotTailUs: 1e5,
+    shards: 2,
+    chunkRangeMs,
+    memory,
+    ...options,
+  })
+
+/** A sender of remote write with pods of twenty series. It remembers what was acknowledged. */
+class Sender {
+  sent = new Map()
+  constructor(world, storage) {
+    this.world = world
+    this.connect(storage)
+  }
+  connect({ appender }) {
+    const nowMs = () => this.world.clock.nowMs()
+    this.receiver = new WriteReceiver({
+      appender: appender.receiving(),
+      metrics: new MetricsRegistry(),
+      logger: silentLogger,
+      nowMs,
+      seed: 1,
+    })
+  }
+  /** Returns the status for a sample of the pods [from, to). */
+  async send(from, to, value = 1, timeMs = Math.round(this.world.clock.nowMs())) {
+    const names = Array.from({ length: (to - from) * 20 }, (_, i) => `m${from * 20 + i}`)
+    const series = names.map((name) => ({ labels: Object.entries({ __name__: name, job: 'app' }), samples: [[value, timeMs]] }))
+    const outcome = await this.world.run(this.receiver.receive('prometheus.WriteRequest', compressed(encodeV1(series))))
+    if (outcome?.status === 204) for (const name of names) this.sent.set(name, (this.sent.get(name) ?? new Map()).set(timeMs, value))
+    return outcome?.status
+  }
+  /** Ends the oldest of seven pods, and starts another. */
+  async replace(oldest) {
+    await this.world.clock.advance(1000)
+    return [await this.send(oldest, oldest + 1, staleNaN), await this.send(oldest + 1, oldest + 8)]
+  }
+}
+
+it.each([
+  ['staleness markers', 1],
+  ['staleness markers', 2],
+  ['late samples', 1],
+  ['no markers', 1],
+])('three rollouts with %s and %d workers lose nothing, and stay within the memory', async (kind, workers) => {
+  const world = worldOf({ workers, outOfOrderTimeWindowMs: 60_000 })
+  const storage = await world.open()
+  const sender = new Sender(world, storage)
+  await sender.send(0, 7)
+  for (let pod = 0; pod < 21; pod++) {
+    if (kind === 'no markers') {
+      await world.clock.advance(280_000)
+      sender.receiver.sweep()
+      expect(await sender.send(pod + 1, pod + 8)).toBe(204)
+    } else expect(await sender.replace(pod)).toEqual([204, 204])
+    if (kind === 'late samples') expect(await sender.send(pod + 1, pod + 8, 2, Math.round(world.clock.nowMs()) - 500)).toBe(204)
+    expect(storage.workers.headBytes).toBeLessThan(memory.headBytes * 1.05)
+  }
+  await world.clock.advance(1000)
+  expect((await world.run(limitStatus(storage, memory))).limits[0].used).toBeLessThanOrEqual(160)
+  expect(await world.run(readAll(storage))).toEqual(sender.sent)
+  world.crash()
+  expect(await world.run(readAll(await world.open()))).toEqual(sender.sent)
+  expect(world.errors).toEqual([])
+})
+
+it.each([1, 2, 3])('crashes and deletions during rollouts lose and revive nothing, seed %d', async (seed) => {
+  const rng = seededRng(seed)
+  const world = worldOf({}, seed)
+  let storage = await world.open()
+  const sender = new Sender(world, storage)
+  for (let pod = 0; pod < 20; pod++) {
+    expect(await sender.replace(pod)).toEqual([204, 204])
+    await world.clock.advance(rng.below(40))
+    if (rng.chance(0.3)) {
+      const value = `m${rng.below(pod * 20 + 1)}`
+      await world.run(storage.appender.deleteSeries([{ name: '__name__', kind: '=', value }], 0, world.clock.nowMs()))
+      sender.sent.delete(value)
+    }
+    if (!rng.chance(0.3)) continue
+    world.crash()
+    sender.connect((storage = await world.open()))
+  }
+  const found = await world.run(readAll(storage))
+  expect(new Map([...found].filter(([, samples]) => samples.size > 0))).toEqual(sender.sent)
+  expect(world.errors).toEqual([])
+})
+
+it('a flood whose series end at once is refused after ten to twenty times the memory, until some minutes have passed', async () => {
+  const world = worldOf({ shards: 1 })
+  const sender = new Sender(world, await world.open())
+  let pods = 0
+  while (pods < 400 && (await sender.send(pods, (pods += 4), staleNaN)) === 204) await world.clock.advance(1000)
+  expect(pods).toSatisfy((count) => count > 120 && count < 300)
+  for (let step = 0; step < 2; step++) {
+    await world.clock.advance(300_000)
+    await sender.send(pods - 5, pods - 4)
+  }
+  expect(await sender.send(1000, 1008)).toBe(204)
+})
+
+it('in a hive, rollouts lose nothing on any replica, although nodes crash', async () => {
+  const world = new HiveWorld(seededRng(1), { shards: 2, chunkRangeMs, work: 'writes', storage: { memory } })
+  calm(world)
+  for (const name of ['a', 'b']) {
+    world.startNode(name)
+    await world.clock.advance(10_000)
+  }
+  const sender = new Sender(world, world.node('a').storage)
+  for (let pod = 0; pod < 21; pod++) {
+    expect(await sender.replace(pod)).toEqual([204, 204])
+    if (pod % 8 !== 7) continue
+    world.crash('b')
+    world.startNode('b')
+    await world.clock.advance(12_000)
+  }
+  // Followers apply their records with a delay
+  await world.clock.advance(15_000)
+  for (const { storage } of world.nodes) {
+    expect(await world.run(readAll(storage))).toEqual(sender.sent)
+    expect(storage.workers.headBytes).toBeLessThan(memory.headBytes * 1.05)
+  }
+  world.end()
+})
