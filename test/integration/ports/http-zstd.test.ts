@@ -1,11 +1,12 @@
 // Answers that are packed, by the real HTTP client.
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { gzipSync, zstdCompressSync } from 'node:zlib'
+import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import { BodyBuffer } from '../../../src/ports/body-buffer.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
+import { decompressZstd } from '../../../src/ports/node/http/zstd.ts'
 
 it.each([
   ['gzip', gzipSync],
@@ -50,4 +51,11 @@ it.each([
     await client.close()
     server.close()
   }
+})
+
+it('reads zstd frames with a checksum and without a size, between skippable frames', async () => {
+  const frame = zstdCompressSync('a 1\n', { params: { [constants.ZSTD_c_checksumFlag]: 1, [constants.ZSTD_c_contentSizeFlag]: 0 } })
+  const skippable = Buffer.from('532a4d1802000000abcd', 'hex')
+  const body = await decompressZstd(Buffer.concat([skippable, frame, frame, skippable]), 100, { over: null })
+  expect(Buffer.from(body).toString()).toBe('a 1\na 1\n')
 })
