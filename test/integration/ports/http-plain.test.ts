@@ -82,6 +82,8 @@ describe('answers', () => {
     ['chunks and a length', ok + 'Content-Length: 9\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n0\r\n\r\n', 'hi'],
     ['chunks in HTTP/1.0, which has none', 'HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2', '2'],
     ['a body until the end', ok + '\r\nuntil the end', 'until the end'],
+    ['Not Modified with a length', 'HTTP/1.1 304 Not Modified\r\nContent-Length: 5\r\n\r\n', ''],
+    ['a length with many leading zeros', ok + 'Content-Length: 00000000000000000002\r\n\r\nhi', 'hi'],
     ['a status without a body', 'HTTP/1.1 204 No Content\r\nContent-Length: 5\r\n\r\n', ''],
     ['more than Content-Length', ok + 'Content-Length: 2\r\n\r\nhi there', 'hi'],
     ['nothing', '', /: EOF$/],

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
-import { closeSync, constants, openSync, readFileSync, readSync, renameSync } from 'node:fs'
+import { closeSync, constants, openSync, readFileSync, readSync, renameSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { afterAll, expect, it, vi } from 'vitest'
 import { openLineFile } from '../../../src/ports/node/line-file.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
@@ -63,4 +63,14 @@ it('a disk that is full costs lines', async () => {
 
 it('a place where nothing can be written is told at once', () => {
   expect(() => openLineFile(join(home.path, 'none/q.log'), () => {})).toThrow('no such file or directory')
+})
+
+it('written lines no longer count towards the limit', async () => {
+  const path = join(home.path, 'long.log')
+  const onLost = vi.fn()
+  const file = openLineFile(path, onLost)
+  for (let i = 0; i < 2; i++) file.write('x'.repeat((3 << 20) - 1))
+  await file.close()
+  expect(onLost).not.toHaveBeenCalled()
+  expect(statSync(path).size).toBe(6 << 20)
 })

@@ -58,3 +58,11 @@ describe('steps under a condition', () => {
     }
   })
 })
+
+it('sorting keeps the order of equal items across runs', () => {
+  const list = Array.from({ length: 2500 }, (_, i) => i)
+  const compare = (a: number, b: number): number => (a % 3) - (b % 3)
+  const expected = list.toSorted(compare)
+  finishSteps(sortSteps(list, compare))
+  expect(list).toEqual(expected)
+})

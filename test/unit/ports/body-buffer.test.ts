@@ -80,3 +80,9 @@ describe('BodyMemory', () => {
     expect(memory.spareBytes).toBeLessThan(1 << 20)
   })
 })
+
+it('free pieces together stay within the limit', () => {
+  const memory = new BodyMemory(10_000)
+  for (let i = 0; i < 3; i++) memory.give(new Uint8Array(5_000), 5_000)
+  expect(memory.spareBytes).toBe(10_000)
+})
