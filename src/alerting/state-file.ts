@@ -9,6 +9,7 @@
 // and a rewrite is retried until one succeeds.
 import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
 import { messageOf } from '../base/errors.ts'
+import { directoryOf } from '../base/file-path.ts'
 import type { Timer } from '../ports/clock.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
 import type { StateOptions } from './state-options.ts'
@@ -250,8 +251,3 @@ export class StateFile {
 }
 
 const sizeOf = (parts: readonly Uint8Array[]): number => parts.reduce((sum, part) => sum + part.length, 0)
-
-function directoryOf(path: string): string {
-  const at = path.lastIndexOf('/')
-  return at < 0 ? '.' : path.slice(0, at) || '/'
-}

@@ -6,6 +6,7 @@
 //   ‹file›.journal   CRC32C of the file to which it belongs, (length, CRC32C, change)… where a change is the gob of a group, or only its
 //                    labels if the group was deleted
 import { Serial } from '../base/serial.ts'
+import { directoryOf } from '../base/file-path.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -180,10 +181,6 @@ export class Persistence {
 }
 
 const headBytes = 4
-
-function directoryOf(path: string): string {
-  return path.includes('/') ? path.slice(0, path.lastIndexOf('/')) || '/' : '.'
-}
 
 function uint32(bytes: Uint8Array, at: number): number {
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(at)

@@ -1,6 +1,7 @@
 // Target groups in files, which are read at the start, when a directory changes, and every refresh_interval. If a file is invalid, its last
 // groups are kept; if it is deleted, they are removed. Source: prometheus discovery/file.
 import { appendAll } from '../../base/append-all.ts'
+import { directoryOf } from '../../base/file-path.ts'
 import { hexOf, sha256 } from '../../base/digests.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
@@ -146,9 +147,4 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
 /** Empty groups, which remove the groups that a file no longer contains. */
 function removed(path: string, from: number, to: number): TargetGroup[] {
   return Array.from({ length: Math.max(0, to - from) }, (_, i) => ({ source: `${path}:${from + i}`, targets: [], labels: [] }))
-}
-
-function directoryOf(path: string): string {
-  const slash = path.lastIndexOf('/')
-  return slash === -1 ? '.' : slash === 0 ? '/' : path.slice(0, slash)
 }
