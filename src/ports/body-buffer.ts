@@ -1,4 +1,4 @@
-// Reusable memory for the bodies of answers. An answer is written into it and parsed; then the next answer uses the same memory.
+// Reusable memory for the bodies of responses. A response is written into it and parsed; then the next response uses the same memory.
 //
 //   BodyBuffer (one request) ──reserve──▶ takes a free piece of BodyMemory, or creates one ──free──▶ the piece is free again
 //
@@ -145,7 +145,7 @@ function pieceBytes(bytes: number): number {
 }
 
 /**
- * Passes bytes on as they arrive without storing them, for answers that take minutes.
+ * Passes bytes on as they arrive without storing them, for responses that take minutes.
  * The bytes are valid only during the call, which must not throw.
  */
 export class BodyStream extends BodyBuffer {

@@ -22,7 +22,7 @@ export interface HttpClient {
    * Sends a request, follows redirects if the options allow it, and decompresses the body.
    * Throws PromhiveError UNAVAILABLE (no connection, or a reset), QUERY_TIMEOUT (after timeoutMs), TOO_LARGE (body larger than
    * bodyBytesMax), CONFIG_INVALID (unreadable credential file).
-   * If an answer had begun, `detail.status` is its status.
+   * If a response had begun, `detail.status` is its status.
    */
   request(request: HttpRequest): Promise<HttpResponse>
   close(): Promise<void>
@@ -45,8 +45,8 @@ export type HttpRequest = Readonly<{
    */
   repeatable?: boolean
   /**
-   * Memory for the body. `answer.body` is then a view of it, which is valid until the buffer is used again or freed.
-   * Must not be used before the answer is there.
+   * Memory for the body. `response.body` is then a view of it, which is valid until the buffer is used again or freed.
+   * Must not be used before the response is there.
    * A BodyStream gets the bytes as they arrive; do not request compression with it.
    */
   into?: BodyBuffer

@@ -10,7 +10,7 @@ import type { Dialed, Endpoint } from './dial.ts'
 import { ProxyConnectError } from './errors.ts'
 import { proxyAuthorization } from './proxy-rules.ts'
 
-/** Limit of a proxy's answer to CONNECT. */
+/** Limit of a proxy's response to CONNECT. */
 const proxyResponseBytesMax = 64 << 10
 /** Number of TLS sessions that are kept for resumption, which saves both sides most of a handshake. */
 const tlsSessionsMax = 100
@@ -20,9 +20,9 @@ const tlsSessionsMax = 100
  */
 export type TlsConnect = Readonly<{ secureContext: SecureContext; rejectUnauthorized: boolean; servername?: string; known?: string }>
 
-/** The target of a request, and the connections on the way. */
-export type Way = Readonly<{
-  /** Identifies the way. A connection is reused only for the same key. */
+/** How a request reaches its target: the endpoint to dial, and the proxy and TLS layers. */
+export type Route = Readonly<{
+  /** Identifies the route. A connection is reused only for the same key. */
   key: string
   endpoint: Endpoint
   /** Null if only a TCP connection is needed. */
@@ -52,8 +52,8 @@ type Timeouts = Readonly<{ dueMs: number; handshakeMs: number }>
  * @param done called once, never before this function returns, with a socket that is ready for HTTP.
  * @returns a function that cancels the connection. `done` is then not called.
  */
-export function connect(way: Way, dial: Dial, onread: net.OnReadOpts, { dueMs, handshakeMs }: Timeouts, done: Dialed): () => void {
-  const { endpoint, layers } = way
+export function connect(route: Route, dial: Dial, onread: net.OnReadOpts, { dueMs, handshakeMs }: Timeouts, done: Dialed): () => void {
+  const { endpoint, layers } = route
   if (layers === null) return dial(endpoint, onread, dueMs, done)
   let cancelled = false
   let cancel = dial(endpoint, undefined, dueMs, (failed, socket) => {

@@ -1,8 +1,8 @@
-// A request with its answer and its deadline.
+// A request with its response and its deadline.
 import type { Cancellation } from '../../../base/cancel.ts'
 import type { PromhiveError } from '../../../base/errors.ts'
 import { BodyMemory, type BodyBuffer } from '../../body-buffer.ts'
-import type { Way } from './connect.ts'
+import type { Route } from './connect.ts'
 import { canceledError, deadlineError } from './errors.ts'
 
 /** `packed`: the body is in gzip or zstd, and in this buffer, which has to be freed after decompression. */
@@ -110,13 +110,13 @@ export type WireRequest = Readonly<{
   body: Uint8Array | undefined
 }>
 
-/** A request and its answer, on any connection. */
+/** A request and its response, on any connection. */
 export type Exchange = {
-  readonly way: Way
+  readonly route: Route
   readonly request: WireRequest
   /** Limit of the body before decompression. */
   readonly bytesMax: number
-  /** Memory for the body, unless it is compressed; undefined: the answer has memory of its own. */
+  /** Memory for the body, unless it is compressed; undefined: the response has memory of its own. */
   readonly into: BodyBuffer | undefined
   readonly deadline: Deadline
   /**
@@ -126,7 +126,7 @@ export type Exchange = {
   readonly resolve: (response: RawResponse) => void
   readonly reject: (thrown: Error) => void
   /** The connection that is working on it, which is notified of a timeout. */
-  carrier: { fail(why: Error): void } | null
+  connection: { fail(why: Error): void } | null
   /** Whether HTTP/2 has already refused the request once. The second time is an error. */
   repeated: boolean
 }
@@ -134,7 +134,7 @@ export type Exchange = {
 /** An error of a connection. */
 export class ExchangeError extends Error {
   override readonly name = 'ExchangeError'
-  /** Status of the answer that had begun; 0 if there was none. */
+  /** Status of the response that had begun; 0 if there was none. */
   readonly status: number
   constructor(cause: Error, status: number) {
     super(cause.message, { cause })
@@ -142,8 +142,8 @@ export class ExchangeError extends Error {
   }
 }
 
-/** Whether the error means that an idle connection was closed, and not that an answer was wrong. */
-export function isGone(error: Error): boolean {
+/** Whether the error means that an idle connection was closed, and not that a response was wrong. */
+export function isConnectionClosed(error: Error): boolean {
   const { code } = error as { code?: unknown }
   return code === 'ECONNRESET' || code === 'EPIPE' || error.message === 'EOF'
 }

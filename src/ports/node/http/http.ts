@@ -1,9 +1,9 @@
 // The HTTP client of the program, with all options of Prometheus' clients: credentials, TLS, proxies, headers, redirects.
 //
-//   request ─ deadline ─▶ credentials (files, OAuth2) ─▶ way (proxy, TLS) ─▶ connection (pool.ts) ─▶ gunzip ─▶ answer
-//                └─────────── redirect, at most 10 (http-request.ts) ◀──────────────────┘
+//   request ─ deadline ─▶ credentials (files, OAuth2) ─▶ route (proxy, TLS) ─▶ connection (pool.ts) ─▶ gunzip ─▶ response
+//                └─────────── redirect, at most 10 (http-request.ts) ◀────────────────────┘
 //
-// Connections are handled here, and not by Node's HTTP client, because answers must be read like in Go, for which Prometheus' targets are
+// Connections are handled here, and not by Node's HTTP client, because responses must be read like in Go, for which Prometheus' targets are
 // made, and because scrapes must be cheap.
 // For repeated requests, everything that depends only on their headers is prepared once.
 import { limits } from '../../../base/limits.ts'
@@ -14,7 +14,7 @@ import { follow, isRedirect, requestError, requestHeaders, type Hop, type Reques
 import { parseHttpUrl } from '../../http-url.ts'
 import { countedDial, type DialCounts } from './counts.ts'
 import { failureReason } from './errors.ts'
-import type { Proxy, TlsConnect, Way } from './connect.ts'
+import type { Proxy, TlsConnect, Route } from './connect.ts'
 import { Deadline, ExchangeError, type RawResponse, type WireRequest } from './exchange.ts'
 import { CredentialFiles } from './files.ts'
 import { decompress } from './gunzip.ts'
@@ -61,7 +61,7 @@ type Prepared = Readonly<{
   text: string
   compression: boolean | undefined
   unixSocket: string | undefined
-  way: Way
+  route: Route
   wire: WireRequest
 }>
 
@@ -164,13 +164,13 @@ class NodeHttpClient implements HttpClient {
     // Unreadable certificates are an error of the client, even for a request without TLS
     const tls = this.#options.tls === undefined && url.protocol === 'http:' ? null : this.#currentTls()
     const { text, unixSocket, headers, compression } = { ...request, text: request.url }
-    const way = this.#way(url, unixSocket, proxy, tls)
+    const route = this.#route(url, unixSocket, proxy, tls)
     // For plain HTTP through a proxy, the request line has the whole URL
-    const whole = way.layers?.proxy?.tunnel === false
+    const whole = route.layers?.proxy?.tunnel === false
     const authorization = whole ? proxyAuthorization(proxy!) : null
     if (authorization !== null) list.push('proxy-authorization', authorization)
     const wire = wireRequest(method, url, whole, list, body)
-    const prepared = { hop, text, compression, unixSocket, way, wire }
+    const prepared = { hop, text, compression, unixSocket, route, wire }
     if (this.#preparable && !foreign && headers !== undefined && method === 'GET' && parseHttpUrl(text)?.href === url.href)
       this.#prepared.set(headers, prepared)
     return prepared
@@ -186,7 +186,7 @@ class NodeHttpClient implements HttpClient {
     return options
   }
 
-  #way(url: URL, unixSocket: string | undefined, proxy: URL | null, tls: TlsConnect | null): Way {
+  #route(url: URL, unixSocket: string | undefined, proxy: URL | null, tls: TlsConnect | null): Route {
     const target = hostOf(url)
     const endpoint = unixSocket !== undefined ? { path: unixSocket } : proxy === null ? target : hostOf(proxy)
     const secure = url.protocol === 'https:' ? tls : null
@@ -208,9 +208,9 @@ class NodeHttpClient implements HttpClient {
     }
   }
 
-  #send(request: HttpRequest, { way, wire }: Prepared, deadline: Deadline): Promise<RawResponse> {
+  #send(request: HttpRequest, { route, wire }: Prepared, deadline: Deadline): Promise<RawResponse> {
     return this.#pool.exchange(
-      way,
+      route,
       wire,
       bodyBytesMax(request),
       request.into,

@@ -7,9 +7,9 @@ import type { TLSSocket } from 'node:tls'
 import type { ConnectionLimits } from '../../../model/http-options.ts'
 import { BodyBuffer } from '../../body-buffer.ts'
 import { ResponseReader } from './response-parser.ts'
-import { connect, type Way } from './connect.ts'
+import { connect, type Route } from './connect.ts'
 import type { Dial } from './counts.ts'
-import { ExchangeError, isGone, packedMemory, type Exchange, type RawResponse } from './exchange.ts'
+import { ExchangeError, isConnectionClosed, packedMemory, type Exchange, type RawResponse } from './exchange.ts'
 
 /** How long idle connections are kept, as in Prometheus: longer than any usual scrape interval. */
 const idleMsMax = 300_000
@@ -30,7 +30,7 @@ export interface ConnectionOwner {
   /** Called when an idle connection was closed. */
   forget(connection: Connection): void
   /** Sends a request again on a new connection. */
-  again(exchange: Exchange): void
+  retry(exchange: Exchange): void
   /**
    * Called if the other side speaks HTTP/2. `socket` can handle many requests at once, and is closed if there is already such a connection.
    */
@@ -38,7 +38,7 @@ export interface ConnectionOwner {
 }
 
 export class Connection {
-  readonly way: Way
+  readonly route: Route
   /** performance.now() after which the connection is not used again. */
   idleUntilMs = 0
   readonly #pool: ConnectionOwner
@@ -47,16 +47,16 @@ export class Connection {
   #cancel: (() => void) | null
   #exchange: Exchange | null = null
   #reader: ResponseReader | null = null
-  /** Whether the connection has delivered an answer before. */
+  /** Whether the connection has delivered a response before. */
   #used = false
 
   constructor(pool: ConnectionOwner, exchange: Exchange) {
     this.#pool = pool
-    this.way = exchange.way
+    this.route = exchange.route
     sharedBuffer ??= Buffer.allocUnsafeSlow(readBytes)
     const onread: net.OnReadOpts = { buffer: sharedBuffer, callback: (length) => this.#read(sharedBuffer!, length) }
     const dueMs = Math.min(exchange.deadline.dueMs, performance.now() + Math.min(connectTimeoutMs, pool.limits.connectTimeoutMs))
-    this.#cancel = connect(this.way, pool.dial, onread, { dueMs, handshakeMs: pool.limits.handshakeTimeoutMs }, (failed, socket) => {
+    this.#cancel = connect(this.route, pool.dial, onread, { dueMs, handshakeMs: pool.limits.handshakeTimeoutMs }, (failed, socket) => {
       this.#cancel = null
       if (failed === null) this.#connected(socket!)
       else this.fail(failed)
@@ -65,7 +65,7 @@ export class Connection {
 
   start(exchange: Exchange): void {
     this.#exchange = exchange
-    exchange.carrier = this
+    exchange.connection = this
     this.#reader = new ResponseReader(exchange.bytesMax, exchange.into ?? new BodyBuffer(), packedMemory.buffer())
     if (this.#socket === null) return // the request is sent when the connection is established
     this.#socket.ref()
@@ -73,7 +73,7 @@ export class Connection {
   }
 
   /** An idle connection does not keep the process alive. */
-  rest(): void {
+  unref(): void {
     this.#socket!.unref()
   }
 
@@ -88,12 +88,12 @@ export class Connection {
     this.#exchange = null
     this.destroy()
     if (exchange === null) return this.#pool.forget(this)
-    exchange.carrier = null
+    exchange.connection = null
     const { deadline } = exchange
     const reader = this.#reader!
-    if (this.#used && !reader.touched && deadline.over === null && exchange.repeatable && isGone(why)) {
+    if (this.#used && !reader.touched && deadline.over === null && exchange.repeatable && isConnectionClosed(why)) {
       this.#pool.release(this, false)
-      return this.#pool.again(exchange)
+      return this.#pool.retry(exchange)
     }
     deadline.onOver = null
     reader.body.clear()
@@ -104,7 +104,7 @@ export class Connection {
 
   #connected(socket: net.Socket): void {
     const exchange = this.#exchange!
-    const { layers } = this.way
+    const { layers } = this.route
     if ((socket as TLSSocket).alpnProtocol === 'h2' || (layers?.http2 === true && layers.tls === null)) {
       this.#exchange = null
       return this.#pool.share(this, socket as TLSSocket, exchange)
@@ -113,7 +113,7 @@ export class Connection {
     socket.on('error', (error) => this.fail(error))
     socket.on('end', () => this.#ended())
     socket.on('close', () => this.#ended())
-    if (this.way.layers !== null) socket.on('data', (bytes: Buffer) => this.#read(bytes, bytes.length)).resume()
+    if (this.route.layers !== null) socket.on('data', (bytes: Buffer) => this.#read(bytes, bytes.length)).resume()
     this.#send(socket, exchange)
   }
 
@@ -132,13 +132,13 @@ export class Connection {
     } catch (thrown) {
       return this.fail(thrown as Error)
     }
-    this.#answered(this.#exchange, this.#reader!, false)
+    this.#complete(this.#exchange, this.#reader!, false)
   }
 
   #read(bytes: Buffer, length: number): boolean {
     const exchange = this.#exchange
     if (exchange === null) {
-      // Data without a request: the next answer could not be distinguished from it, so the connection is closed
+      // Data without a request: the next response could not be distinguished from it, so the connection is closed
       this.fail(eof)
       return false
     }
@@ -150,15 +150,15 @@ export class Connection {
       this.fail(thrown as Error)
       return false
     }
-    if (reader.done) this.#answered(exchange, reader, reader.keepAlive && taken === length && this.#socket!.writableLength === 0)
+    if (reader.done) this.#complete(exchange, reader, reader.keepAlive && taken === length && this.#socket!.writableLength === 0)
     return true
   }
 
-  #answered(exchange: Exchange, { status, headers, body, packed }: ResponseReader, usable: boolean): void {
+  #complete(exchange: Exchange, { status, headers, body, packed }: ResponseReader, usable: boolean): void {
     this.#exchange = null
     this.#reader = null
     this.#used = true
-    exchange.carrier = null
+    exchange.connection = null
     exchange.deadline.onOver = null
     if (usable) this.idleUntilMs = performance.now() + Math.min(idleMs(headers['keep-alive']), this.#pool.limits.idleMs)
     this.#pool.release(this, usable)

@@ -1,6 +1,6 @@
 // A connection with HTTP/2, which handles many requests at once.
 //
-//   usable ──a minute without data | a request timed out, and no data came meanwhile──▶ pinged ──answer──▶ usable
+//   usable ──a minute without data | a request timed out, and no data came meanwhile──▶ pinged ───ack────▶ usable
 //                                                                           └──15 s──▶ closed, with all its requests
 //
 // If a connection is dead (because a firewall dropped it, or the machine disappeared), writes succeed and no data arrives.
@@ -9,9 +9,9 @@ import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 
 import type { TLSSocket } from 'node:tls'
 import { BodyBuffer } from '../../body-buffer.ts'
 import { contentLength, headerText, noHeaders } from './response-parser.ts'
-import type { Way } from './connect.ts'
+import type { Route } from './connect.ts'
 import { tooLarge } from './errors.ts'
-import { ExchangeError, isGone, packedMemory, type Exchange } from './exchange.ts'
+import { ExchangeError, isConnectionClosed, packedMemory, type Exchange } from './exchange.ts'
 import { isPacked } from './zstd.ts'
 
 /** As in Prometheus: ReadIdleTimeout and PingTimeout of Go's HTTP/2 client. */
@@ -30,7 +30,7 @@ const lastStreamId = 2 ** 31 - 1
 /** Error codes of RST_STREAM. `refused`: the server has not processed the request. */
 const resetCodes = { refused: 7, cancel: 8 } as const
 /** Headers of HTTP/1.1 that concern the connection. */
-const ofConnection: ReadonlySet<string> = new Set([
+const hopByHopHeaders: ReadonlySet<string> = new Set([
   'connection',
   'keep-alive',
   'proxy-connection',
@@ -43,30 +43,30 @@ const ofConnection: ReadonlySet<string> = new Set([
 /** The pool of the connection; see pool.ts. */
 export interface SharedOwner {
   /** Called when a shared connection begins its first request, finishes its last one, or is closed. */
-  note(connection: SharedConnection, state: 'busy' | 'idle' | 'ended'): void
+  onStateChange(connection: SharedConnection, state: 'busy' | 'idle' | 'ended'): void
   /** Sends a request again on any connection. */
-  again(exchange: Exchange): void
+  retry(exchange: Exchange): void
 }
 
 export class SharedConnection {
-  readonly way: Way
+  readonly route: Route
   readonly #pool: SharedOwner
   readonly #socket: TLSSocket
   readonly #session: ClientHttp2Session
   readonly #watch: NodeJS.Timeout
-  readonly #streams = new Set<Streaming>()
+  readonly #streams = new Set<RequestStream>()
   /** Number of bytes that the socket had read at the last check, and time of the last change. */
   #bytesRead = 0
-  #heardMs = performance.now()
+  #lastReadMs = performance.now()
   #idleSinceMs = performance.now()
-  #pinged: NodeJS.Timeout | null = null
+  #pingTimer: NodeJS.Timeout | null = null
   /** Whether the connection takes no new requests. */
-  #leaving = false
+  #draining = false
   #ended = false
 
-  constructor(pool: SharedOwner, way: Way, socket: TLSSocket) {
+  constructor(pool: SharedOwner, route: Route, socket: TLSSocket) {
     this.#pool = pool
-    this.way = way
+    this.route = route
     this.#socket = socket
     const http2 = process.getBuiltinModule('node:http2')
     const options = {
@@ -81,7 +81,7 @@ export class SharedConnection {
     session.on('connect', () => {
       if (!session.destroyed) session.setLocalWindowSize(windowBytes)
     })
-    session.on('goaway', () => (this.#leaving = true))
+    session.on('goaway', () => (this.#draining = true))
     session.on('error', (error: Error) => this.#end(error))
     session.on('close', () => this.#end(new Error('EOF')))
     this.#watch = setInterval(() => this.#checkIdle(), 5_000).unref()
@@ -90,69 +90,73 @@ export class SharedConnection {
   get usable(): boolean {
     const { closed, destroyed, remoteSettings } = this.#session
     return (
-      !this.#leaving && this.#pinged === null && !closed && !destroyed && this.#streams.size < (remoteSettings.maxConcurrentStreams ?? 100)
+      !this.#draining &&
+      this.#pingTimer === null &&
+      !closed &&
+      !destroyed &&
+      this.#streams.size < (remoteSettings.maxConcurrentStreams ?? 100)
     )
   }
 
   start(exchange: Exchange): void {
-    this.#listen()
+    this.#checkReads()
     let stream: ClientHttp2Stream
     try {
       stream = this.#session.request(headersOf(exchange), { endStream: exchange.request.body === undefined })
     } catch (thrown) {
       exchange.deadline.onOver = null
-      if (this.#streams.size === 0) this.#pool.note(this, 'idle')
+      if (this.#streams.size === 0) this.#pool.onStateChange(this, 'idle')
       return exchange.reject(thrown as Error)
     }
     if (this.#streams.size === 0) {
       this.#session.ref()
-      this.#pool.note(this, 'busy')
+      this.#pool.onStateChange(this, 'busy')
     }
-    if (stream.id === lastStreamId) this.#leaving = true
+    if (stream.id === lastStreamId) this.#draining = true
     const startedMs = performance.now()
-    const streaming = new Streaming(exchange, stream, (outcome) => {
-      this.#streams.delete(streaming)
+    const request = new RequestStream(exchange, stream, (outcome) => {
+      this.#streams.delete(request)
       this.#idleSinceMs = performance.now()
-      this.#listen()
-      if (outcome === 'late' && this.#heardMs <= startedMs) this.#ping()
+      this.#checkReads()
+      if (outcome === 'expired' && this.#lastReadMs <= startedMs) this.#ping()
       if (this.#streams.size === 0 && !this.#session.destroyed) {
         this.#session.unref()
-        this.#pool.note(this, 'idle')
+        this.#pool.onStateChange(this, 'idle')
       }
-      if (outcome === 'refused') this.#pool.again(exchange)
+      if (outcome === 'refused') this.#pool.retry(exchange)
     })
-    this.#streams.add(streaming)
+    this.#streams.add(request)
     if (exchange.request.body !== undefined) stream.end(exchange.request.body)
   }
 
   /** Finishes running requests, and accepts no more. */
   close(): void {
-    this.#leaving = true
+    this.#draining = true
     this.#session.close()
   }
 
   /** Checks whether data has arrived since the last time. */
-  #listen(): void {
+  #checkReads(): void {
     const { bytesRead } = this.#socket
     if (bytesRead === this.#bytesRead) return
     this.#bytesRead = bytesRead
-    this.#heardMs = performance.now()
+    this.#lastReadMs = performance.now()
   }
 
   #checkIdle(): void {
-    this.#listen()
+    this.#checkReads()
     const now = performance.now()
     if (this.#streams.size === 0 && now - this.#idleSinceMs >= idleMsMax) this.close()
-    else if (now - this.#heardMs >= silenceMsMax) this.#ping()
+    else if (now - this.#lastReadMs >= silenceMsMax) this.#ping()
   }
 
   #ping(): void {
-    if (this.#pinged !== null || this.#session.destroyed) return
-    this.#pinged = setTimeout(() => this.#end(new Error('http2: client connection lost')), pingMsMax).unref()
+    if (this.#pingTimer !== null || this.#session.destroyed) return
+    this.#pingTimer = setTimeout(() => this.#end(new Error('http2: client connection lost')), pingMsMax).unref()
     this.#session.ping((error) => {
-      if (error !== null || this.#pinged === null) return
-      clearTimeout(this.#pinged)
-      this.#pinged = null
+      if (error !== null || this.#pingTimer === null) return
+      clearTimeout(this.#pingTimer)
+      this.#pingTimer = null
     })
   }
 
@@ -160,19 +164,19 @@ export class SharedConnection {
     if (this.#ended) return
     this.#ended = true
     clearInterval(this.#watch)
-    if (this.#pinged !== null) clearTimeout(this.#pinged)
-    this.#leaving = true
-    for (const streaming of this.#streams) streaming.fail(why)
+    if (this.#pingTimer !== null) clearTimeout(this.#pingTimer)
+    this.#draining = true
+    for (const request of this.#streams) request.fail(why)
     this.#session.destroy()
     this.#socket.destroy()
-    this.#pool.note(this, 'ended')
+    this.#pool.onStateChange(this, 'ended')
   }
 }
 
-type Outcome = 'done' | 'failed' | 'late' | 'refused'
+type Outcome = 'done' | 'failed' | 'expired' | 'refused'
 
 /** A request on this connection. */
-class Streaming {
+class RequestStream {
   readonly #exchange: Exchange
   readonly #stream: ClientHttp2Stream
   readonly #over: (outcome: Outcome) => void
@@ -189,11 +193,11 @@ class Streaming {
     this.#stream = stream
     this.#over = over
     this.#body = exchange.into ?? new BodyBuffer()
-    exchange.carrier = this
+    exchange.connection = this
     onEndStream(stream, () => (this.#complete = true))
-    stream.on('response', (headers, _, raw?: unknown) => this.#guarded(() => this.#respond(headers, raw)))
+    stream.on('response', (headers, _, raw?: unknown) => this.#guarded(() => this.#readHeaders(headers, raw)))
     stream.on('data', (bytes: Buffer) => this.#guarded(() => this.#take(bytes)))
-    stream.on('trailers', (headers) => this.#trail(headers))
+    stream.on('trailers', (headers) => this.#addTrailers(headers))
     stream.on('end', () => this.#finish())
     stream.on('error', (error) => this.fail(error))
     stream.on('close', () => this.fail(new Error(this.#status === 0 ? 'EOF' : 'unexpected EOF')))
@@ -203,7 +207,7 @@ class Streaming {
     if (this.#settled) return
     const { deadline, reject, repeatable } = this.#exchange
     const started = this.#status !== 0
-    const refused = this.#stream.rstCode === resetCodes.refused || (repeatable && isGone(why))
+    const refused = this.#stream.rstCode === resetCodes.refused || (repeatable && isConnectionClosed(why))
     const again = refused && !started && deadline.over === null && !this.#exchange.repeated
     this.#settle()
     this.#packed?.free()
@@ -214,7 +218,7 @@ class Streaming {
       return this.#over('refused')
     }
     deadline.onOver = null
-    this.#over(deadline.over === why ? 'late' : 'failed')
+    this.#over(deadline.over === why ? 'expired' : 'failed')
     reject(deadline.over === why && !started ? why : new ExchangeError(why, this.#status))
   }
 
@@ -228,7 +232,7 @@ class Streaming {
     }
   }
 
-  #respond(headers: Readonly<Record<string, unknown>>, raw: unknown): void {
+  #readHeaders(headers: Readonly<Record<string, unknown>>, raw: unknown): void {
     this.#status = Number(headers[':status'])
     // Uses the raw headers, to find the first value of a repeated one
     const list = Array.isArray(raw) ? (raw as string[]) : Object.entries(headers).flatMap(([name, value]) => [name, String(value)])
@@ -245,7 +249,7 @@ class Streaming {
   }
 
   /** Headers after the body are added to those before it. */
-  #trail(headers: Readonly<Record<string, unknown>>): void {
+  #addTrailers(headers: Readonly<Record<string, unknown>>): void {
     for (const name in headers) if (!name.startsWith(':')) this.#headers[name] ??= headerText(String(headers[name]))
   }
 
@@ -275,7 +279,7 @@ class Streaming {
 
   #settle(): void {
     this.#settled = true
-    this.#exchange.carrier = null
+    this.#exchange.connection = null
   }
 }
 
@@ -296,14 +300,14 @@ function headersOf(exchange: Exchange): OutgoingHttpHeaders {
   const headers: Record<string, string | string[]> = {
     ':method': request.method,
     ':path': request.target,
-    ':scheme': exchange.way.layers?.tls === null ? 'http' : 'https',
+    ':scheme': exchange.route.layers?.tls === null ? 'http' : 'https',
     ':authority': request.host,
   }
   for (let i = 0; i < request.headers.length; i += 2) {
     const name = request.headers[i]!.toLowerCase()
     const value = request.headers[i + 1]!
     // gRPC requires this header, which announces support for trailers
-    if (ofConnection.has(name) && !(name === 'te' && value === 'trailers')) continue
+    if (hopByHopHeaders.has(name) && !(name === 'te' && value === 'trailers')) continue
     const before = headers[name]
     headers[name] = before === undefined ? value : [before, value].flat()
   }

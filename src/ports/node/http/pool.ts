@@ -1,12 +1,12 @@
 // The connections of one client.
 //
-//   exchange ─▶ a shared connection (HTTP/2) | an idle one (HTTP/1.1) | a new one, which turns out to be either ─▶ answer
+//   exchange ─▶ a shared connection (HTTP/2) | an idle one (HTTP/1.1) | a new one, which turns out to be either ─▶ response
 //                                                         └─ was closed by the other side meanwhile ─▶ sent again on a new one
 import type { TLSSocket } from 'node:tls'
 import { PromhiveError } from '../../../base/errors.ts'
 import type { ConnectionLimits } from '../../../model/http-options.ts'
 import type { BodyBuffer } from '../../body-buffer.ts'
-import type { Way } from './connect.ts'
+import type { Route } from './connect.ts'
 import type { Dial } from './counts.ts'
 import type { Deadline, Exchange, RawResponse, WireRequest } from './exchange.ts'
 import { Connection, type ConnectionOwner } from './http1.ts'
@@ -15,13 +15,13 @@ import { SharedConnection, type SharedOwner } from './http2.ts'
 const sweepEveryMs = 15_000
 /** Limits of idle connections: for a client, and for one target. */
 const idleMax = 20_000
-const idlePerWayMax = 1_000
+const idlePerRouteMax = 1_000
 const noLimits: ConnectionLimits = { idleMs: Infinity, idlePerHostMax: Infinity, connectTimeoutMs: Infinity, handshakeTimeoutMs: Infinity }
 
 export class ConnectionPool implements ConnectionOwner, SharedOwner {
   readonly dial: Dial
   readonly limits: ConnectionLimits
-  /** Idle connections by the key of their way. The one that was used last is at the end. */
+  /** Idle connections by the key of their route. The one that was used last is at the end. */
   readonly #idle = new Map<string, Connection[]>()
   #idleCount = 0
   readonly #shared = new Map<string, SharedConnection[]>()
@@ -35,14 +35,14 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   }
 
   /**
-   * Sends a request and returns its answer.
-   * @param into memory for the body; undefined: the answer has memory of its own. A compressed body is returned compressed, in memory that
-   *   the caller frees with `answer.packed`.
+   * Sends a request and returns its response.
+   * @param into memory for the body; undefined: new memory. A compressed body is returned compressed, in memory that
+   *   the caller frees with `response.packed`.
    * @param repeatable the server may get the request twice.
    * @throws PromhiveError TOO_LARGE or that of the deadline, an error of the socket, or ExchangeError with one of them.
    */
   exchange(
-    way: Way,
+    route: Route,
     request: WireRequest,
     bytesMax: number,
     into: BodyBuffer | undefined,
@@ -53,13 +53,24 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
       if (this.#closed !== null) return reject(new PromhiveError('UNAVAILABLE', 'http: client closed'))
       if (deadline.over !== null) return reject(deadline.over)
       into?.clear()
-      const exchange: Exchange = { way, request, bytesMax, into, deadline, repeatable, resolve, reject, carrier: null, repeated: false }
-      deadline.onOver = (why) => exchange.carrier?.fail(why)
+      const exchange: Exchange = {
+        route,
+        request,
+        bytesMax,
+        into,
+        deadline,
+        repeatable,
+        resolve,
+        reject,
+        connection: null,
+        repeated: false,
+      }
+      deadline.onOver = (why) => exchange.connection?.fail(why)
       this.#start(exchange, true)
     })
   }
 
-  /** Closes idle connections at once, and the others after their answers. */
+  /** Closes idle connections at once, and the others after their responses. */
   close(): Promise<void> {
     this.#closed ??= Promise.withResolvers()
     this.retire(() => true)
@@ -67,17 +78,17 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     return this.#closed.promise
   }
 
-  /** Stops using connections of these ways. Running requests are finished on them. */
-  retire(which: (way: Way) => boolean): void {
+  /** Stops using connections of these routes. Running requests are finished on them. */
+  retire(which: (route: Route) => boolean): void {
     for (const [key, connections] of this.#idle) {
-      if (!which(connections[0]!.way)) continue
+      if (!which(connections[0]!.route)) continue
       this.#idle.delete(key)
       this.#idleCount -= connections.length
       for (const connection of connections) connection.destroy()
     }
     if (this.#idleCount === 0) this.#stopSweeping()
     for (const [key, connections] of this.#shared) {
-      if (!which(connections[0]!.way)) continue
+      if (!which(connections[0]!.route)) continue
       this.#shared.delete(key)
       for (const connection of connections) connection.close()
     }
@@ -91,7 +102,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   }
 
   forget(connection: Connection): void {
-    const { key } = connection.way
+    const { key } = connection.route
     const connections = this.#idle.get(key)
     const at = connections?.indexOf(connection) ?? -1
     if (at < 0) return
@@ -101,29 +112,29 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     if (this.#idleCount === 0) this.#stopSweeping()
   }
 
-  again(exchange: Exchange): void {
+  retry(exchange: Exchange): void {
     this.#start(exchange, false)
   }
 
   share(first: Connection, socket: TLSSocket, exchange: Exchange): void {
     this.#busy.delete(first)
-    const { way } = exchange
-    let shared = this.#sharedFor(way)
+    const { route } = exchange
+    let shared = this.#sharedFor(route)
     if (shared !== null) socket.destroy()
     else {
-      shared = new SharedConnection(this, way, socket)
-      const others = this.#shared.get(way.key)
-      if (others === undefined) this.#shared.set(way.key, [shared])
+      shared = new SharedConnection(this, route, socket)
+      const others = this.#shared.get(route.key)
+      if (others === undefined) this.#shared.set(route.key, [shared])
       else others.push(shared)
     }
     shared.start(exchange)
   }
 
-  note(connection: SharedConnection, state: 'busy' | 'idle' | 'ended'): void {
+  onStateChange(connection: SharedConnection, state: 'busy' | 'idle' | 'ended'): void {
     if (state === 'busy') return void this.#busy.add(connection)
     this.#busy.delete(connection)
     if (state === 'ended') {
-      const { key } = connection.way
+      const { key } = connection.route
       const others = this.#shared.get(key)?.filter((each) => each !== connection) ?? []
       if (others.length === 0) this.#shared.delete(key)
       else this.#shared.set(key, others)
@@ -136,29 +147,29 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
   }
 
   #start(exchange: Exchange, mayUseIdle: boolean): void {
-    const shared = exchange.way.layers?.http2 === true ? this.#sharedFor(exchange.way) : null
+    const shared = exchange.route.layers?.http2 === true ? this.#sharedFor(exchange.route) : null
     if (shared !== null) return shared.start(exchange)
-    const connection = (mayUseIdle ? this.#takeIdle(exchange.way) : null) ?? new Connection(this, exchange)
+    const connection = (mayUseIdle ? this.#takeIdle(exchange.route) : null) ?? new Connection(this, exchange)
     this.#busy.add(connection)
     connection.start(exchange)
   }
 
-  #sharedFor({ key }: Way): SharedConnection | null {
+  #sharedFor({ key }: Route): SharedConnection | null {
     return this.#shared.get(key)?.find((connection) => connection.usable) ?? null
   }
 
   #keep(connection: Connection): void {
-    const { key } = connection.way
+    const { key } = connection.route
     const connections = this.#idle.get(key)
-    if ((connections?.length ?? 0) >= Math.min(idlePerWayMax, this.limits.idlePerHostMax)) return connection.destroy()
+    if ((connections?.length ?? 0) >= Math.min(idlePerRouteMax, this.limits.idlePerHostMax)) return connection.destroy()
     if (connections === undefined) this.#idle.set(key, [connection])
     else connections.push(connection)
     this.#idleCount++
-    connection.rest()
+    connection.unref()
     this.#sweeper ??= setInterval(() => this.#sweep(), sweepEveryMs).unref()
   }
 
-  #takeIdle({ key }: Way): Connection | null {
+  #takeIdle({ key }: Route): Connection | null {
     const connections = this.#idle.get(key)
     if (connections === undefined) return null
     const now = performance.now()

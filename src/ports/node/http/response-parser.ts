@@ -1,5 +1,5 @@
-// Parses the answer to an HTTP/1.x request from pieces of any size.
-// It does not use a socket: its input is bytes, and its result an answer or an error.
+// Parses the response to an HTTP/1.x request from pieces of any size.
+// It does not use a socket: its input is bytes, and its result a response or an error.
 //
 //   status line ──▶ header lines ──▶ body of Content-Length | chunks and trailers | until the connection ends ──▶ done
 //        ▲              │ 1xx
@@ -11,7 +11,7 @@ import { tooLarge } from './errors.ts'
 import { isPacked } from './zstd.ts'
 
 /**
- * Limit for status lines and headers together, including 1xx answers, as in Go.
+ * Limit for status lines and headers together, including 1xx responses, as in Go.
  * The same limit applies to trailers, and to a line between chunks.
  */
 const headBytesMax = 10 << 20
@@ -33,12 +33,12 @@ export class ResponseReader {
   status = 0
   /** Names in lower case. If a header is repeated, the first value counts, as in Go's `Header.Get`. */
   headers: Record<string, string> = noHeaders()
-  /** Whether any byte of an answer has arrived. */
+  /** Whether any byte of a response has arrived. */
   touched = false
   /** Status and headers are known. */
   hasHead = false
   done = false
-  /** Whether the connection can be used again after the answer. */
+  /** Whether the connection can be used again after the response. */
   keepAlive = false
   readonly #bytesMax: number
   readonly #plain: BodyBuffer
@@ -53,7 +53,7 @@ export class ResponseReader {
   #headerCount = 0
   /** The header that a folded line would continue; '' if there is none. */
   #lastHeader = ''
-  /** Repeated headers. Some of them determine how the answer is read. */
+  /** Repeated headers. Some of them determine how the response is read. */
   #repeated: { key: string; text: string }[] = none
   #chunkWaste = 0
   #trailerBytes = 0
@@ -72,7 +72,7 @@ export class ResponseReader {
   }
 
   /**
-   * Reads bytes[0, end). @returns how many of them belong to the answer; less than `end` only at the end of the answer.
+   * Reads bytes[0, end). @returns how many of them belong to the response; less than `end` only at the end of the response.
    * @throws PromhiveError TOO_LARGE, or an Error with the reason. Afterwards, `feed` must not be called again.
    */
   feed(bytes: Buffer, end: number): number {
@@ -92,7 +92,7 @@ export class ResponseReader {
     return at
   }
 
-  /** To be called when the other side has closed the connection. Throws if the answer is incomplete. */
+  /** To be called when the other side has closed the connection. Throws if the response is incomplete. */
   end(): void {
     if (this.#state === state.untilEnd) this.#finish()
     else if (this.#state !== state.done) throw new Error(this.touched ? 'unexpected EOF' : 'EOF')
@@ -281,7 +281,7 @@ const none: never[] = []
 
 type Header = Readonly<{ key: string; text: string }>
 
-/** Cache of header lines, because the answers of a server mostly repeat them. */
+/** Cache of header lines, because the responses of a server mostly repeat them. */
 const knownHeaders = new Map<string, Header>()
 const knownHeadersMax = 64
 const knownLineMax = 256
