@@ -12,8 +12,9 @@ import { appendAll } from '../../src/base/append-all.ts'
 import type { TimeRange } from '../../src/history/cover.ts'
 import type { HistorySelector, MissingPart, Reading } from '../../src/history/reading.ts'
 import type { LocalSeries, Selection } from '../../src/history/selection.ts'
-import type { SampleUse } from '../../src/history/series-samples.ts'
+import { SeriesSamples, type SampleUse } from '../../src/history/series-samples.ts'
 import type { Source } from '../../src/history/sources.ts'
+import { replicaOrder } from '../../src/history/target-outages.ts'
 import { multiply } from '../../src/model/histogram-arithmetic.ts'
 import { labelPairs, labelsKey } from '../../src/model/labels.ts'
 import { equals } from '../../src/model/matcher.ts'
@@ -146,7 +147,7 @@ async function runPass(
   leaf: Leaf,
   pass: Pass,
   isSkippedLocally: boolean,
-  { budget, kept, pause }: LeafDependencies,
+  { reading, storage, budget, kept, pause }: LeafDependencies,
 ): Promise<LeafResult[]> {
   const { selector, selection, local, omitted } = pass
   const isMerged = !leaf.wantsVector && leaf.work.kind !== 'raw'
@@ -155,7 +156,14 @@ async function runPass(
   budget.checkSeries(selection.length)
   const inputBytes = selection.sizeBytes + (local === null ? 0 : localBytes(local))
   budget.reserve(inputBytes)
-  for await (const batch of selection.batches(selector, local)) {
+  const order = await replicaOrder(selection, selector, {
+    reading,
+    sources: pass.sources,
+    local: local && ((ofUp) => localSeries(storage, ofUp, reading.ownUntilMs)),
+    expect: (bytes) => budget.expect(bytes),
+    pause,
+  })
+  for await (const batch of selection.batches(new SeriesSamples(selector, order), local)) {
     const work = leafSteps(leaf, sourceOf(leaf, batch, selector.matchers !== leaf.matchers), budget)
     let step = work.next()
     for (; step.done !== true; step = work.next()) await pause()

@@ -4,16 +4,27 @@
 //   other       ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○
 //   merged     ● ● ● ●  ○ ○ ○ ○  ● ● ●
 //
+// Queries relate series to each other, so all series of a target change replicas at the same scrape: at the outages that its `up` shows
+// (target-outages.ts). Elsewhere, a sample or two that only the other replica has are no gap. It has just seen a series begin earlier or end
+// later, and the series would overlap its predecessor or successor.
+//
 // Thanos' penalty algorithm (pkg/dedup/iter.go) is not used. It skips two intervals at each switch, which empties short ranges, and after a
 // gap of both replicas it ignores one of them for twice as long as that gap.
-import { isStaleAt } from '../model/staleness.ts'
+import { firstAtOrBeyond } from '../kernels/counter.ts'
+import { isStaleAt, staleHigh, staleLow } from '../model/staleness.ts'
 import type { SampleColumns } from '../model/samples.ts'
 import type { TimeRange } from './cover.ts'
 import { beforeWindow, type Points } from './points.ts'
 
 /** Consecutive samples [from, to) of one replica. */
 export type Run = Readonly<{ replica: Points; from: number; to: number }>
+/** The first and last scrape of a target that come from the other replica, and the scrapes before and after them, or ∓Infinity. */
+export type Outage = Readonly<{ afterMs: number; fromMs: number; toMs: number; untilMs: number }>
+/** The preferred replica's samples around a gap and the staleness marker with which it begins, each infinite if there is none. */
+type Gap = Readonly<{ afterMs: number; markerMs: number; nextMs: number }>
 
+/** A replica that scrapes the target lacks a series if the other one has more than this many samples of it in a row. */
+const offsetSamplesMax = 2
 /** A distance of more than this many scrape intervals is a gap. */
 const gapIntervals = 1.5
 /** A range may begin or end this many intervals away from the nearest sample, although none is missing. */
@@ -38,11 +49,13 @@ export function isGapless({ columns, resolutions }: Points, { startMs, endMs }: 
   return values[0] === values[0] && longest <= shortest * gapIntervals && edgeMs <= shortest * edgeIntervals
 }
 
-/** The samples of the merged series, in the order of time. @param range the time that was read of both. */
-export function chooseRuns(preferred: Points, other: Points, range: TimeRange): Run[] {
+/**
+ * The samples of the merged series, in the order of time.
+ * @param range the time that was read of both. @param outages those of the series' target; null if they are unknown.
+ */
+export function chooseRuns(preferred: Points, other: Points, range: TimeRange, outages: readonly Outage[] | null): Run[] {
   const { times, length } = preferred.columns
-  if (length === 0) return [{ replica: other, from: 0, to: other.columns.length }]
-  const isThin = thinWindows(preferred, other)
+  const isThin = withOutages(thinWindows(preferred, other), preferred, other, outages ?? [])
   const runs: Run[] = []
   const take = (replica: Points, from: number, to: number): void => void (from < to && runs.push({ replica, from, to }))
   const others = other.columns
@@ -58,22 +71,116 @@ export function chooseRuns(preferred: Points, other: Points, range: TimeRange): 
     let from = -1
     let to = -1
     for (; next < others.length && others.times[next]! < nextMs; next++) {
-      if (!fillsGap(other, next, afterMs, beforeMs, range)) continue
+      const isDue = length === 0 || (others.times[next]! > afterMs && others.times[next]! <= beforeMs && isInOutage(outages, other, next))
+      if (!isDue && !fillsGap(other, next, afterMs, beforeMs, range)) continue
       if (from < 0) from = next
       to = next + 1
     }
     if (from >= 0) {
-      // A staleness marker stays if the other replica does not continue the series at once
       const marker = previous + 1
-      const isEnded = marker < i && isStale(preferred.columns, marker) && times[marker]! + intervalAt(others, from) < others.times[from]!
-      take(preferred, runStart, isEnded ? marker + 1 : marker)
-      take(other, from, to)
-      runStart = i
+      const markerMs = marker < i && isStale(preferred.columns, marker) ? times[marker]! : Infinity
+      const filling = withoutOffsets({ replica: other, from, to }, { afterMs, markerMs, nextMs }, range, outages)
+      if (filling.length > 0) {
+        // A staleness marker stays if the other replica does not continue the series at once
+        const first = filling[0]!.from
+        const continues = first > 0 && !isStale(others, first - 1)
+        take(preferred, runStart, markerMs + (continues ? intervalAt(others, first) : 0) < others.times[first]! ? marker + 1 : marker)
+        for (const run of filling) runs.push(run)
+        runStart = i
+      }
     }
     previous = i
   }
   take(preferred, runStart, length)
   return runs
+}
+
+/** Removes from the samples in a gap those that the replicas' scrape offsets explain. */
+function withoutOffsets({ replica, from: start, to: end }: Run, gap: Gap, range: TimeRange, outages: readonly Outage[] | null): Run[] {
+  const { columns, resolutions } = replica
+  const isUnended = gap.afterMs > -Infinity && gap.markerMs === Infinity
+  const runs: Run[] = []
+  for (let from = start, to = start + 1; from < end; from = to++) {
+    const isOutage = isInOutage(outages, replica, from)
+    while (to < end && !isStale(columns, to - 1) && isInOutage(outages, replica, to) === isOutage) to++
+    const samples = to - from - (isStale(columns, to - 1) ? 1 : 0)
+    const isAdjacent = runs.at(-1)?.to === from
+    let isKept: boolean
+    if (isOutage || (resolutions?.[from] ?? 0) > 0) isKept = true
+    else if (samples === 0) isKept = isAdjacent || isUnended
+    else if (outages === null) isKept = samples > 1 || !isOffset(columns, from, gap, range)
+    else isKept = samples > offsetSamplesMax || (isUnended && gap.nextMs < Infinity)
+    if (isKept) runs.push({ replica, from: isAdjacent ? runs.pop()!.from : from, to })
+  }
+  return runs
+}
+
+/** Whether a sample is the first or last of its series, and less than an interval away from where the preferred replica begins or ends it. */
+function isOffset(columns: SampleColumns, index: number, { markerMs, nextMs }: Gap, range: TimeRange): boolean {
+  const timeMs = columns.times[index]!
+  const reachMs = intervalAt(columns, index) * edgeIntervals
+  const isFirst = index === 0 ? timeMs > range.startMs + reachMs : isStale(columns, index - 1)
+  const isLast = index + 1 === columns.length || isStale(columns, index + 1)
+  return (isFirst && Math.min(nextMs, range.endMs) - timeMs <= reachMs) || (isLast && Math.abs(timeMs - markerMs) <= reachMs)
+}
+
+function isInOutage(outages: readonly Outage[] | null, { columns, resolutions }: Points, index: number): boolean {
+  if (outages === null || (resolutions?.[index] ?? 0) > 0) return false
+  const timeMs = columns.times[index]!
+  let low = 0
+  for (let high = outages.length; low < high;) {
+    const middle = (low + high) >> 1
+    if (outages[middle]!.toMs < timeMs) low = middle + 1
+    else high = middle
+  }
+  return low < outages.length && outages[low]!.fromMs <= timeMs
+}
+
+/** Also marks what the preferred replica wrote while it could not reach the target, such as `up` itself. */
+function withOutages(
+  marks: Uint8Array | null,
+  preferred: Points,
+  { columns: others }: Points,
+  outages: readonly Outage[],
+): Uint8Array | null {
+  const { times, length } = preferred.columns
+  for (const { afterMs, fromMs, toMs, untilMs } of outages) {
+    const first = firstAtOrBeyond(others.times, 0, others.length, fromMs)
+    if (first === others.length || others.times[first] !== fromMs) continue
+    const intervalMs = intervalAt(others, first)
+    const endMs = Math.min(untilMs, toMs + intervalMs)
+    for (let i = firstAtOrBeyond(times, 0, length, Math.max(afterMs + 1, fromMs - intervalMs)); i < length && times[i]! < endMs; i++)
+      if ((preferred.resolutions?.[i] ?? 0) === 0) (marks ??= new Uint8Array(length))[i] = 1
+  }
+  return marks
+}
+
+/**
+ * Copies a merged series, and ends it at each change of replicas where the new one does not have it. That replica has written its
+ * staleness marker earlier, or has never seen the series.
+ */
+export function endAtChanges(merged: Points, outages: readonly Outage[], into: Points): void {
+  const { columns } = merged
+  const { times, length } = columns
+  let copied = 0
+  const change = (lastMs: number, firstMs: number): void => {
+    const next = firstAtOrBeyond(times, copied, length, lastMs) + 1
+    if (next > length || times[next - 1] !== lastMs || isStale(columns, next - 1) || firstMs === Infinity) return
+    const intervalMs = intervalAt(columns, next - 2)
+    const isNear = next < length && times[next]! < firstMs + intervalMs * (2 - edgeIntervals)
+    if (isNear && (!isStale(columns, next) || firstMs - times[next]! > gapIntervals * intervalMs)) return
+    if (isNear && next + 1 < length && times[next + 1]! <= firstMs) return
+    into.append(merged, copied, next)
+    into.columns.push(firstMs, 0)
+    into.columns.bits.set([staleLow, staleHigh], into.columns.length * 2 - 2)
+    into.setResolution(into.columns.length - 1, into.columns.length, 0)
+    copied = isNear ? next + 1 : next
+  }
+  for (const { afterMs, fromMs, toMs, untilMs } of outages) {
+    change(afterMs, fromMs)
+    change(toMs, untilMs)
+  }
+  into.append(merged, copied, length)
 }
 
 /** Whether a sample belongs between two times, between which the preferred replica has none. */
@@ -88,7 +195,11 @@ function fillsGap({ columns, resolutions }: Points, index: number, afterMs: numb
   const intervalMs = intervalAt(columns, index)
   const marginMs = intervalMs * (gapIntervals - edgeIntervals)
   const gapMs = Math.min(beforeMs, range.endMs + marginMs) - Math.max(afterMs, range.startMs - marginMs)
-  return gapMs > intervalMs * gapIntervals && timeMs > afterMs + intervalMs / 2 && timeMs <= beforeMs - intervalMs / 2
+  return (
+    gapMs > intervalMs * gapIntervals &&
+    (timeMs > afterMs + intervalMs / 2 || isStale(columns, index)) &&
+    timeMs <= beforeMs - intervalMs / 2
+  )
 }
 
 /** The scrape interval around a sample: the median of three distances, so that neither a gap nor an early staleness marker counts. */

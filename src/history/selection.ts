@@ -12,7 +12,7 @@ import type { FetchedChunks } from './blocks/chunks.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
 import type { BlockPart } from './cover.ts'
 import { inParallel } from './in-parallel.ts'
-import { SeriesSamples, type Piece, type SampleUse } from './series-samples.ts'
+import type { Piece, SeriesSamples } from './series-samples.ts'
 import { withAdded, type Source } from './sources.ts'
 
 /** What a selector reads of one block. */
@@ -94,10 +94,9 @@ export class Selection {
   }
 
   /** All series with their samples, by labels. A batch is valid until the next one is requested. */
-  async *batches(use: SampleUse, local: LocalSeries | null = null): AsyncGenerator<SeriesSet> {
+  async *batches(samples: Pick<SeriesSamples, 'read'>, local: LocalSeries | null = null): AsyncGenerator<SeriesSet> {
     for (const labels of local?.labels ?? []) this.#seriesOf(labels).isLocal = true
     const all = [...this.#series.values()].sort((a, b) => compareLabels(a.labels, b.labels))
-    const samples = new SeriesSamples(use)
     const buffers = [0, 1].map(() => this.#blocks.map((block) => block.chunks()))
     let taken = 0
     const load = (turn: number): Promise<SeriesSet> | null => {
@@ -157,7 +156,7 @@ export class Selection {
     pieces: readonly Piece[][],
     buffers: readonly FetchedChunks[],
     local: LocalSeries | null,
-    samples: SeriesSamples,
+    samples: Pick<SeriesSamples, 'read'>,
   ): Promise<SeriesSet> {
     const locals = series.filter(({ isLocal }) => isLocal)
     const [found] = await Promise.all([
@@ -168,7 +167,7 @@ export class Selection {
     return {
       length: series.length,
       labels: (index) => series[index]!.labels,
-      read: (index, into) => samples.read(pieces[index]!, localSamples.get(series[index]!)?.() ?? null, into),
+      read: (index, into) => samples.read(series[index]!.labels, pieces[index]!, localSamples.get(series[index]!)?.() ?? null, into),
     }
   }
 

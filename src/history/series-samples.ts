@@ -4,6 +4,7 @@
 import { firstAtOrBeyond } from '../kernels/counter.ts'
 import { firstAfter } from '../kernels/window.ts'
 import { forgetResets } from '../model/histogram-reset.ts'
+import type { Labels } from '../model/labels.ts'
 import { moveSample, SampleColumns } from '../model/samples.ts'
 import { isStaleAt } from '../model/staleness.ts'
 import { copySample } from '../tsdb/chunks/encode.ts'
@@ -14,7 +15,7 @@ import type { Aggregate } from './downsampling/downsampled.ts'
 import { Spreader, type LookedAt } from './downsampling/spread.ts'
 import { Points } from './points.ts'
 import { continueCounter } from './replica-counters.ts'
-import { chooseRuns, isGapless } from './replicas.ts'
+import { chooseRuns, endAtChanges, isGapless, type Outage, type Run } from './replicas.ts'
 
 /** What a query does with the samples in a closed range. */
 export type SampleUse = TimeRange &
@@ -35,7 +36,11 @@ export type Piece = Readonly<{
   decode(aggregate: Aggregate | 'count', into: SampleColumns): void
 }>
 
+/** The replicas that scrape a series' target, each with the outages of the preferred ones in which it stands in; null if unknown. */
+export type ReplicaOrder = (labels: Labels, first: Piece) => ReadonlyMap<number, readonly Outage[] | null>
+
 export class SeriesSamples {
+  readonly #order: ReplicaOrder | null
   readonly #use: SampleUse
   #spreader: Spreader | null = null
   #merged = new Points()
@@ -43,20 +48,24 @@ export class SeriesSamples {
   readonly #other = new Points()
   readonly #piece = new SampleColumns()
 
-  constructor(use: SampleUse) {
+  constructor(use: SampleUse, order: ReplicaOrder | null = null) {
+    this.#order = order
     this.#use = use
   }
 
   /** @param pieces by replica, then by start. @param local the samples in this server's storage; null if it has none. */
-  read(pieces: readonly Piece[], local: SampleColumns | null, into: SampleColumns): void {
-    const replicas = [...Map.groupBy(pieces, ({ replica }) => replica).values()]
-    if (local !== null && pieces[0]?.replica !== 0) replicas.unshift([])
-    const hasReplicas = replicas.length > 1
-    this.#readReplica(replicas[0] ?? [], local, hasReplicas, this.#merged)
-    for (const replica of replicas.slice(1)) {
-      if (isGapless(this.#merged, this.#use)) break
-      this.#readReplica(replica, null, hasReplicas, this.#other)
-      this.#fillGaps()
+  read(labels: Labels, pieces: readonly Piece[], local: SampleColumns | null, into: SampleColumns): void {
+    const byReplica = Map.groupBy(pieces, ({ replica }) => replica)
+    const ofTarget = pieces.length === 0 ? undefined : this.#order?.(labels, pieces[0]!)
+    const replicas = new Set([...(local === null ? [] : [0]), ...byReplica.keys(), ...(ofTarget?.keys() ?? [])])
+    const [first = 0, ...others] = [...replicas].sort((a, b) => a - b)
+    this.#readReplica(byReplica.get(first) ?? [], local, others.length > 0, this.#merged)
+    for (const replica of others) {
+      // A replica that has lost a block, for example, may have the series without its `up`
+      const outages = ofTarget?.has(first) === true ? (ofTarget.get(replica) ?? null) : null
+      if (!outages?.length && isGapless(this.#merged, this.#use)) continue
+      this.#readReplica(byReplica.get(replica) ?? [], null, true, this.#other)
+      this.#fillGaps(outages)
     }
     const { lookedAt, aggregate } = this.#use
     const merged = this.#merged
@@ -66,7 +75,7 @@ export class SeriesSamples {
   }
 
   #readReplica(pieces: readonly Piece[], local: SampleColumns | null, hasReplicas: boolean, into: Points): void {
-    const { aggregate, isCounter } = this.#use
+    const { aggregate } = this.#use
     const { columns } = into
     into.clear()
     const coarseEnd = pieces.findLastIndex(({ part }) => part.block.resolutionMs > 0) + 1
@@ -76,7 +85,6 @@ export class SeriesSamples {
     for (const piece of pieces.slice(coarseEnd)) this.#append(piece, columns)
     // Local samples that a downsampled point already stands for would count twice
     if (local !== null) mergeInto(columns, coarseEnd === 0 ? local : this.#after(local, coarseUntilMs))
-    if (isCounter && hasReplicas) removeMarkers(columns)
     for (const piece of pieces.slice(0, coarseEnd)) {
       const { startMs, endMs, block } = piece.part
       if (block.resolutionMs === 0) continue
@@ -122,24 +130,52 @@ export class SeriesSamples {
     return later
   }
 
-  #fillGaps(): void {
-    const runs = chooseRuns(this.#merged, this.#other, this.#use)
-    if (!runs.some(({ replica }) => replica === this.#other)) return
-    const filled = this.#spare
-    filled.clear()
-    for (const { replica, from, to } of runs) filled.append(replica, from, to)
-    forgetResets(filled.columns, 0)
-    if (this.#use.isCounter) continueCounter(filled.columns, runs)
-    this.#spare = this.#merged
-    this.#merged = filled
+  #fillGaps(outages: readonly Outage[] | null): void {
+    const { isCounter } = this.#use
+    const chosen = chooseRuns(this.#merged, this.#other, this.#use, outages)
+    if (chosen.some(({ replica }) => replica === this.#other)) {
+      const runs = isCounter ? withoutMarkers(chosen) : chosen
+      const filled = this.#swap()
+      for (const { replica, from, to } of runs) filled.append(replica, from, to)
+      forgetResets(filled.columns, 0)
+      if (isCounter && runs.length > 0) continueCounter(filled.columns, runs)
+    }
+    if (isCounter || !outages?.length) return
+    const ended = this.#swap()
+    endAtChanges(this.#spare, outages, ended)
+  }
+
+  /** Begins a new merged series. The previous one stays readable as `#spare`. */
+  #swap(): Points {
+    ;[this.#merged, this.#spare] = [this.#spare, this.#merged]
+    this.#merged.clear()
+    return this.#merged
   }
 }
 
-/** Range functions ignore staleness markers. */
-function removeMarkers(columns: SampleColumns): void {
+/** Removes the staleness markers, which range functions ignore, from the runs' replicas. Returns the runs of the remaining samples. */
+function withoutMarkers(runs: readonly Run[]): Run[] {
+  const ranges = runs.map(({ replica, from, to }) => ({
+    replica,
+    fromMs: replica.columns.times[from]!,
+    toMs: replica.columns.times[to - 1]!,
+  }))
+  for (const replica of new Set(runs.map((run) => run.replica))) removeMarkers(replica)
+  return ranges.flatMap(({ replica, fromMs, toMs }) => {
+    const { times, length } = replica.columns
+    const [from, to] = [firstAtOrBeyond(times, 0, length, fromMs), firstAfter(times, 0, length, toMs)]
+    return from < to ? [{ replica, from, to }] : []
+  })
+}
+
+function removeMarkers({ columns, resolutions }: Points): void {
   const { values, bits, length } = columns
   let kept = 0
-  for (let i = 0; i < length; i++) if (values[i] === values[i] || !isStaleAt(bits, i)) moveSample(columns, i, kept++)
+  for (let i = 0; i < length; i++) {
+    if (values[i] !== values[i] && isStaleAt(bits, i)) continue
+    if (resolutions !== null) resolutions[kept] = resolutions[i]!
+    moveSample(columns, i, kept++)
+  }
   columns.length = kept
   if (columns.histograms !== null) columns.histograms.length = kept
 }

@@ -9,6 +9,7 @@ import { Fetcher } from '../../../src/history/fetcher.ts'
 import { HistoryReader } from '../../../src/history/reader.ts'
 import type { Reading } from '../../../src/history/reading.ts'
 import type { HistoryIdentity } from '../../../src/history/sources.ts'
+import { SeriesSamples } from '../../../src/history/series-samples.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { uploadBlock, type UploadedAs } from '../../../src/history/blocks/upload.ts'
 import { labelsFromObject, printSeries } from '../../../src/model/labels.ts'
@@ -66,7 +67,7 @@ export async function readSamples(reading: Reading, given) {
   const selector = { ...defaults, lookedAt: null, aggregate: 'average', isCounter: false, ...given }
   const selection = await reading.select(selector)
   const series: Record<string, SampleColumns> = {}
-  for await (const batch of selection.batches(selector))
+  for await (const batch of selection.batches(new SeriesSamples(selector)))
     for (let i = 0; i < batch.length; i++) {
       const columns = new SampleColumns()
       batch.read(i, columns)

@@ -1,0 +1,158 @@
+// Finds the times in which a replica did not scrape a target, from the target's `up`. A single series cannot show them: where it has no
+// samples, the replica may have been down, or may have seen the series begin later than its partner did.
+import { largest, smallest } from '../base/extremes.ts'
+import { labelPairs, labelsKey, labelValue, type Labels } from '../model/labels.ts'
+import { equals } from '../model/matcher.ts'
+import { SampleColumns } from '../model/samples.ts'
+import { matcherOfValues } from '../model/scope.ts'
+import { staleHigh, staleLow } from '../model/staleness.ts'
+import { Points } from './points.ts'
+import type { HistorySelector, Reading } from './reading.ts'
+import { chooseRuns, isGapless, type Outage } from './replicas.ts'
+import type { LocalSeries, SelectedPart, Selection } from './selection.ts'
+import { SeriesSamples, type Piece, type ReplicaOrder, type SampleUse } from './series-samples.ts'
+import type { Source } from './sources.ts'
+
+type Target = Readonly<{ labels: Labels; replicas: ReadonlyMap<number, readonly Outage[]> }>
+export type OutageDependencies = Readonly<{
+  reading: Reading
+  /** Those from which the selection was made. */
+  sources: readonly Source[]
+  /** Null if the selection has only series of other servers. */
+  local: ((selector: HistorySelector) => Promise<LocalSeries>) | null
+  expect: (bytes: number) => void
+  pause: () => Promise<void>
+}>
+
+const targetNames = ['job', 'instance']
+/** With more values of a label, it is cheaper to read all targets than to match them. */
+const valuesMax = 500
+
+/** Reads `up` of the targets whose series a selection has. Null if it has no raw samples of replicas, so that there is nothing to choose. */
+export async function replicaOrder(
+  selection: Selection,
+  selector: HistorySelector,
+  deps: OutageDependencies,
+): Promise<ReplicaOrder | null> {
+  const groups = Map.groupBy(selection.parts, ({ source }) => labelsKey(source.group))
+  const isPair = (parts: readonly SelectedPart[]): boolean =>
+    parts.some(({ source }) => source.kind === 'partner' || source !== parts[0]!.source)
+  const raw = [...groups.values()]
+    .filter(isPair)
+    .flat()
+    .filter(({ block }) => block.resolutionMs === 0)
+  if (raw.length === 0 || selection.length === 0) return null
+  const groupOf = new Map(groups.entries().flatMap(([group, parts]) => parts.map(({ replica }) => [replica, group] as const)))
+  const keyOf = (labels: Labels, { replica }: Piece): string =>
+    JSON.stringify([groupOf.get(replica), ...targetNames.map((name) => labelValue(labels, name))])
+
+  const ofUp = upSelector(selection, selector, raw)
+  const [ups, local] = await Promise.all([deps.reading.select(ofUp, deps.sources, deps.expect), deps.local?.(ofUp)])
+  const targets = new Map<string, Target[]>()
+  const finder = new OutageFinder(ofUp)
+  const read: SeriesSamples['read'] = (labels, pieces, own) => {
+    if (pieces.length === 0) return
+    const key = keyOf(labels, pieces[0]!)
+    if (!targets.has(key)) targets.set(key, [])
+    targets.get(key)!.push({ labels, replicas: finder.find(labels, pieces, own) })
+  }
+  const unused = new SampleColumns()
+  for await (const batch of ups.batches({ read }, local)) {
+    for (let i = 0; i < batch.length; i++) batch.read(i, unused)
+    await deps.pause()
+  }
+
+  // Without `up`, all that is known is which replicas have blocks at the end of the range
+  const atEnd = Map.groupBy(
+    raw.filter(({ endMs }) => endMs >= selector.endMs),
+    ({ replica }) => groupOf.get(replica),
+  )
+  return (labels, piece) =>
+    closest(targets.get(keyOf(labels, piece)) ?? [], labels)?.replicas ??
+    new Map(atEnd.get(groupOf.get(piece.replica))?.map(({ replica }) => [replica, null]))
+}
+
+function upSelector(selection: Selection, selector: HistorySelector, parts: readonly SelectedPart[]): HistorySelector & SampleUse {
+  const all = selection.labels()
+  const ofTargets = targetNames.flatMap((name) => {
+    const values = [...new Set(all.map((labels) => labelValue(labels, name)))]
+    return values.length > valuesMax ? [] : [matcherOfValues(name, values)]
+  })
+  // A selector may choose replicas by their external labels
+  const ofSources = selector.matchers.filter(({ name }) => parts.some(({ source }) => labelValue(source.labels, name) !== ''))
+  return {
+    matchers: [equals('__name__', 'up'), ...ofTargets, ...ofSources],
+    startMs: smallest(parts.map(({ startMs }) => startMs)),
+    endMs: largest(parts.map(({ endMs }) => endMs)),
+    resolutionMaxMs: 0,
+    resolutionLimitMs: 0,
+    readsAround: false,
+    lookedAt: null,
+    aggregate: 'average',
+    isCounter: false,
+  }
+}
+
+/** Several targets may share job and instance, as the paths of a kubelet do. */
+function closest(targets: readonly Target[], labels: Labels): Target | undefined {
+  if (targets.length < 2) return targets[0]
+  const shared = targets.map(
+    (target) => [...labelPairs(target.labels)].filter(([name, value]) => labelValue(labels, name) === value).length,
+  )
+  return targets[shared.indexOf(largest(shared))]
+}
+
+class OutageFinder {
+  readonly #use: SampleUse
+  readonly #samples: SeriesSamples
+  #merged = new Points()
+  #spare = new Points()
+  readonly #other = new Points()
+
+  constructor(use: SampleUse) {
+    this.#use = use
+    this.#samples = new SeriesSamples(use)
+  }
+
+  /** For each replica with this `up`, the outages of the preferred replicas in which it stands in. */
+  find(labels: Labels, pieces: readonly Piece[], local: SampleColumns | null): Map<number, Outage[]> {
+    const replicas = new Set([...(local === null ? [] : [0]), ...pieces.map(({ replica }) => replica)])
+    const found = new Map<number, Outage[]>()
+    for (const replica of replicas) {
+      const isFirst = found.size === 0
+      found.set(replica, [])
+      if (!isFirst && isGapless(this.#merged, this.#use)) continue
+      const { columns } = isFirst ? this.#merged : this.#other
+      this.#samples.read(
+        labels,
+        pieces.filter((piece) => piece.replica === replica),
+        replica === 0 ? local : null,
+        columns,
+      )
+      // A failed scrape ends the target's other series
+      for (let i = 0; i < columns.length; i++) if (columns.values[i] === 0) columns.bits.set(markerBits, i * 2)
+      if (!isFirst) found.set(replica, this.#merge())
+    }
+    return found
+  }
+
+  #merge(): Outage[] {
+    const filled = this.#spare
+    filled.clear()
+    const taken: (readonly [number, number])[] = []
+    for (const { replica, from, to } of chooseRuns(this.#merged, this.#other, this.#use, null)) {
+      if (replica === this.#other) taken.push([filled.columns.length, filled.columns.length + to - from])
+      filled.append(replica, from, to)
+    }
+    ;[this.#merged, this.#spare] = [filled, this.#merged]
+    const times = filled.columns.times.subarray(0, filled.columns.length)
+    return taken.map(([from, to]) => ({
+      afterMs: times[from - 1] ?? -Infinity,
+      fromMs: times[from]!,
+      toMs: times[to - 1]!,
+      untilMs: times[to] ?? Infinity,
+    }))
+  }
+}
+
+const markerBits = [staleLow, staleHigh]

@@ -1,0 +1,82 @@
+// In a bucket, all series of a target come from one replica at a time, so that a changed label is never absent or doubled.
+import { expect, it } from 'vitest'
+import { seededRng } from '../../../src/base/rng.ts'
+import { differences, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
+import { repetitions } from '../../support/long-tests.ts'
+
+const [stepMs, endMs] = [30_000, 3_600_000]
+const range = { startMs: 330_000, endMs: endMs - 60_000, stepMs: 7_000 }
+const join = 'sum by (version) (read_ms * on (instance) group_left (version) pod_info)'
+
+/** What a Prometheus stores of a pod whose version changes at the given times. */
+function scraped(offsetMs: number, changesMs: number[], faultAt = (_: number) => ''): Series[] {
+  const all = new Map<string, [number, number | 'stale'][]>()
+  const add = (key: string, timeMs, value) => (all.get(key) ?? all.set(key, []).get(key)).push([timeMs, value])
+  let previous = {}
+  for (let timeMs = offsetMs; timeMs < endMs; timeMs += stepMs) {
+    const fault = faultAt(timeMs)
+    const current = fault ? {} : { read_ms: timeMs, [`pod_info ${changesMs.filter((atMs) => atMs <= timeMs).length}`]: 1 }
+    if (fault !== 'down') {
+      add('up', timeMs, fault ? 0 : 1)
+      for (const key of Object.keys({ ...previous, ...current })) add(key, timeMs, current[key] ?? 'stale')
+    }
+    previous = current
+  }
+  return Array.from(all, ([key, samples]) => {
+    const [name, version] = key.split(' ')
+    return { labels: { __name__: name, job: 'app', instance: 'pod', ...(version && { version }) }, samples }
+  })
+}
+
+function changes(rng, leastMs: number): number[] {
+  let timeMs = 0
+  return Array.from({ length: 60 }, () => (timeMs += leastMs + rng.below(4 * stepMs)))
+}
+
+async function pair(cluster: string, a: Series[], b: Series[]): Promise<QueryWorld> {
+  const world = new QueryWorld()
+  await world.upload(`${cluster} a`, a, 0, endMs)
+  await world.upload(`${cluster} b`, b, 0, endMs)
+  return world
+}
+
+const seeds = Array.from({ length: repetitions(8) }, (_, seed) => seed)
+
+it.each(seeds.flatMap((seed) => [true, false].map((hasUp) => [seed, hasUp])))(
+  'seed %i, with up: %s; a healthy pair equals its first server',
+  async (seed, hasUp) => {
+    const rng = seededRng(seed)
+    const changesMs = changes(rng, hasUp ? 5_000 : stepMs)
+    const [a, b] = [0, 1].map(() => scraped(rng.below(stepMs), changesMs).filter(({ labels }) => hasUp || labels.__name__ !== 'up'))
+    const world = await pair(seed % 2 === 0 ? 'eu' : 'us', a, b)
+    if (seed % 4 === 0 && hasUp) Object.assign(world, { localStartMs: endMs / 2, local: within(a, endMs / 2, endMs) })
+    const instants = changesMs.slice(5, 12).map((atMs) => ({ startMs: atMs + stepMs / 2, endMs: atMs + stepMs / 2, stepMs: 0 }))
+    for (const when of [range, ...instants])
+      for (const query of [join, 'sum(count_over_time(pod_info[2m]))'].slice(0, when === range ? 2 : 1))
+        expect(differences((await world.query(query, when)).answer, truth(a, query, when)), query).toEqual([])
+  },
+)
+
+it.each(seeds)('seed %i: a pod counts once while either server is down or cannot reach it', async (seed) => {
+  const rng = seededRng(seed)
+  const changesMs = changes(rng, 5_000)
+  const faults = Array.from({ length: 9 }, () => ({
+    of: Number(rng.chance(0.2)),
+    kind: rng.chance(0.5) ? 'down' : 'blind',
+    forMs: stepMs + rng.below(240_000),
+  }))
+  const [a, b] = [0, 1].map((replica) =>
+    scraped(rng.below(stepMs), changesMs, (timeMs) => {
+      const { of, kind, forMs } = faults[Math.floor(timeMs / 400_000)]
+      return of === replica && timeMs % 400_000 < forMs ? kind : ''
+    }),
+  )
+  const world = await pair('us', a, b)
+  for (const query of ['count(pod_info)', `count(${join})`, 'sum(up)', '1 + sum(resets(read_ms[5m]))'])
+    expect(differences((await world.query(query, range)).answer, truth([], 'vector(1)', range)), query).toEqual([])
+})
+
+it('a series that only the second server has is shown', async () => {
+  const [a, b] = [scraped(0, []).filter(({ labels }) => labels.__name__ !== 'read_ms'), scraped(20_000, [])]
+  expect(differences((await (await pair('eu', a, b)).query('read_ms', range)).answer, truth(b, 'read_ms', range))).toEqual([])
+})
