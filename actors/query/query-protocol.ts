@@ -37,6 +37,8 @@ export type QueryRequest = Readonly<{
   promql: PromqlFeatures
   /** Matchers that restrict the query to a tenant's series. */
   scope?: readonly Matcher[] | undefined
+  /** External labels that the server's own series appear to have. Those named in `hidden` select series, but are not shown. */
+  external?: Readonly<{ labels: Labels; hidden: readonly string[] }> | undefined
   /** Time that the query has waited in the queue, for the statistics. */
   queuedMs: number
   /** False: the query fails if some samples cannot be read. */

@@ -1,6 +1,6 @@
 // Admits the queries of this node, a limited number at a time and each with a deadline, and runs them in the storage workers, next to the
 // data. With several workers, a hive, remote read or a bucket, a query runs in stages: its leaves (the parts that read samples) go to all
-// holders of series, and one worker combines their results.
+// sources (queryable.ts), and one worker combines their results.
 //
 //   query ─▶ memory (memory-queue.ts) ─▶ slot (query-slots.ts) ─▶ storage worker: parse, plan, leaves, evaluate, write JSON ─▶ bytes
 import type { QueryPlan } from '../../protocols/http/query-plan.ts'
@@ -13,19 +13,13 @@ import type { HistogramMetric, MetricsRegistry, Numbers, SummaryMetric } from '.
 import type { Matcher } from '../../src/model/matcher.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
-import type { Leaf } from '../../src/promql/engine.ts'
 import { columnBuffers } from '../../src/promql/leaf/pack.ts'
 import type { LastSamples, QueryOrigin, QueryVector } from '../../src/rules/querying.ts'
-import { localStorage } from '../history/local-storage.ts'
-import type { HistoryQueries } from '../history/querying.ts'
-import { readRemoteLeaves } from '../remote-read/leaves.ts'
-import type { RemoteRead } from '../remote-read/reader.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { ActiveQueries } from './active-queries.ts'
 import type { LoggedQuery, QueryLog } from './query-log.ts'
 import { RunningQueries } from './running-queries.ts'
-import { Gaps } from '../storage-shard/shared/gaps.ts'
-import { operations, type SeriesHolders } from '../storage-shard/shared/operations.ts'
+import { operations } from '../storage-shard/shared/operations.ts'
 import { lowerLimits, noCostLimits, type CostLimits } from './cost-limits.ts'
 import { CostMetrics } from './cost-metrics.ts'
 import type { QueryCost } from '../../src/promql/engine.ts'
@@ -33,7 +27,6 @@ import type {
   BucketOptions,
   CostResponse,
   FinalResponse,
-  LeavesRequest,
   PlanResponse,
   QueryRequest,
   QueryResponse,
@@ -44,16 +37,13 @@ import { priorities, type Priority } from '../../src/base/query-memory/pool.ts'
 import type { Reservation, ResponseHold } from '../../src/base/query-memory/reservation.ts'
 import { QuerySlots } from './query-slots.ts'
 import { responseStream } from './response-stream.ts'
+import { Read, type Queryable } from './queryable.ts'
 
 export type QueryServiceOptions = Readonly<{
   /** The storage workers of this node. One of them coordinates a query. */
   workers: StorageWorkers
-  /** The holders of the series: the same workers or, in a hive, all nodes. */
-  holders: SeriesHolders
-  /** Other servers that may have series for a query. */
-  remote?: RemoteRead
-  /** Reads long-term data from an object storage bucket. */
-  history?: HistoryQueries
+  /** All sources of samples. */
+  queryable: Queryable
   clock: Clock
   logger: Logger
   metrics: MetricsRegistry
@@ -102,6 +92,7 @@ export type QueryInput = Readonly<{
   bucket?: BucketOptions
   /** Matchers that restrict the query to a tenant's series. */
   scope?: readonly Matcher[]
+  external?: QueryRequest['external']
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
 }>
 
@@ -164,10 +155,7 @@ export class QueryService {
     )
     this.#cost = options.costLimits() === null ? null : new CostMetrics(metrics)
     const partialHelp = 'Queries that could not read all samples, those of rules included.'
-    this.#partial =
-      options.holders === options.workers && options.history === undefined
-        ? null
-        : metrics.counter('promhive_partial_responses_total', partialHelp)
+    this.#partial = options.queryable.isLocal() ? null : metrics.counter('promhive_partial_responses_total', partialHelp)
     const slice = (name: string): Slice => new Slice(durations, histograms, name)
     this.#queued = slice('queue_time')
     this.#prepared = slice('prepare_time')
@@ -175,14 +163,8 @@ export class QueryService {
     this.#sorted = slice('result_sort')
   }
 
-  /** The client for `remote_read`. */
-  get remote(): RemoteRead | undefined {
-    return this.#options.remote
-  }
-
-  /** Null if there is no bucket. */
-  get history(): HistoryQueries | null {
-    return this.#options.history ?? null
+  get queryable(): Queryable {
+    return this.#options.queryable
   }
 
   async instant(query: QueryInput & Readonly<{ timeMs: number }>, signal: Cancellation): Promise<QueryAnswer> {
@@ -242,9 +224,9 @@ export class QueryService {
 
   /** The newest float of each matching series in the range, which may be a staleness marker. */
   async selectLast(matchers: readonly Matcher[], startMs: number, endMs: number, signal: Cancellation): Promise<LastSamples> {
-    const gaps = new Gaps({ startMs })
-    const responses = await this.#options.holders.requestAll(operations.lastFloats, { matchers, startMs, endMs }, signal, gaps)
-    const lacks = gaps.isEmpty ? {} : { lacks: gaps.warnings() }
+    const read = new Read(signal)
+    const responses = await this.queryable.stored(operations.lastFloats, { matchers, startMs, endMs }, read)
+    const lacks = read.lacks.length === 0 ? {} : { lacks: read.lacks }
     if (responses.length === 1) return { ...responses[0]!, ...lacks }
     return {
       ...lacks,
@@ -265,6 +247,7 @@ export class QueryService {
     return {
       query: input.query,
       scope: input.scope,
+      external: input.external,
       startMs: range.startMs,
       endMs: range.endMs,
       stepMs: range.stepMs,
@@ -407,9 +390,8 @@ export class QueryService {
    * as coordinators.
    */
   async #evaluate<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
-    const { workers, holders, remote, history } = this.#options
-    if (workers.count > 1 || holders !== workers || remote?.isOn === true || history !== undefined)
-      return this.#inStages<T>(request, signal, span)
+    const { workers, queryable } = this.#options
+    if (workers.count > 1 || !queryable.isLocal()) return this.#inStages<T>(request, signal, span)
     return this.#withStream(await workers.request(0, operations.query, request, signal), 0, signal) as T
   }
 
@@ -419,55 +401,25 @@ export class QueryService {
     return { ...response, data: [], rest: responseStream(this.#options.workers, worker, response.data, reservation) }
   }
 
-  /**
-   * The time from which leaves may take over label functions and joins (a pushdown); Infinity if none may. A pushdown can run a leaf more
-   * than once, which is cheap only in the storage. The history thread and older nodes cannot apply one.
-   */
-  async #pushdownFromMs(request: QueryRequest): Promise<number> {
-    const { remote, history } = this.#options
-    if (request.plainLeaves === true || remote?.isOn === true) return Infinity
-    return history === undefined ? -Infinity : history.unreadFromMs(request)
-  }
-
   async #inStages<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
-    const { workers, holders, remote, history } = this.#options
-    const warnings = new Set<string>()
-    const lacks = new Set<string>()
+    const { workers, queryable } = this.#options
+    const read = new Read(signal, span)
     const coordinator = this.#turn++ % workers.count
-    const pushdownFromMs = await this.#pushdownFromMs(request)
+    const pushdownFromMs = await queryable.pushdownFromMs(request)
     let stage = await workers.request(coordinator, operations.queryStart, { ...request, pushdownFromMs }, signal)
     let id: number | null = null
     try {
       while (stage.kind === 'leaves') {
         id = stage.id
         const { samplesMax, seriesMax, samplesReadMax, timeoutMs } = request
-        let leaves: LeavesRequest = { leaves: stage.leaves, request: { samplesMax, seriesMax, samplesReadMax, timeoutMs } }
-        if (remote?.isOn === true) {
-          const found = await readRemoteLeaves(remote, stage.leaves, request.plainLeaves === true, signal, span)
-          for (const warning of found.warnings) warnings.add(warning)
-          leaves = { ...leaves, remote: found.series }
-        }
-        // An estimate skips the bucket: it needs only a few series, but all matching ones would be fetched.
-        const bucket = request.form === 'cost' ? undefined : await history?.stage(stage.leaves, request)
-        if (bucket !== undefined) leaves = { ...leaves, leaves: bucket.localLeaves }
-        const gaps = gapsOf(stage.leaves, request.form === 'vector')
-        const { results, past } = await signal.handOver(async () => {
-          const local = await holders.requestAll(operations.runLeaves, leaves, signal, gaps)
-          return {
-            results: local,
-            past: await bucket?.read(local, localStorage(holders, leaves.remote?.flat() ?? [], gaps, signal), signal),
-          }
-        })
-        for (const text of past?.warnings ?? []) warnings.add(text)
-        for (const text of past?.lacks ?? []) lacks.add(text)
-        const overlays = [...(past?.overlays ?? [])]
-        if (!gaps.isEmpty) for (const text of gaps.warnings()) lacks.add(text)
-        if (lacks.size > 0 && request.partialResponse === false) throw new PromhiveError('UNAVAILABLE', [...lacks].join('; '))
+        const leaves = { leaves: stage.leaves, request: { samplesMax, seriesMax, samplesReadMax, timeoutMs } }
+        const { results, overlays, hidden } = await signal.handOver(() => queryable.leaves(leaves, request, read))
+        read.check(request)
         if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
         stage = await workers.request(
           coordinator,
           operations.queryProvide,
-          { id, results, overlays, hidden: past?.hidden ?? [] },
+          { id, results, overlays, hidden },
           signal,
           null,
           columnBuffers([...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]),
@@ -475,10 +427,15 @@ export class QueryService {
       }
       id = null
       const answer = this.#withStream(stage.answer, coordinator, signal)
-      if (warnings.size + lacks.size === 0) return answer as T
-      if (lacks.size > 0) this.#partial?.inc()
-      const annotated = { ...answer, warnings: [...answer.warnings, ...warnings, ...lacks] }
-      return (lacks.size === 0 ? annotated : { ...annotated, lacks: [...lacks] }) as T
+      const { lacks, warnings, infos } = read
+      if (warnings.length + infos.length === 0) return answer as T
+      if (lacks.length > 0) this.#partial?.inc()
+      return {
+        ...answer,
+        warnings: [...answer.warnings, ...warnings],
+        ...('infos' in answer && { infos: [...answer.infos, ...infos] }),
+        ...(lacks.length > 0 && { lacks }),
+      } as T
     } finally {
       if (id !== null) await workers.request(coordinator, operations.queryDrop, { id }).catch(() => {})
     }
@@ -498,14 +455,6 @@ function priorityOf({ form }: QueryRequest, origin: QueryOrigin | null): Priorit
 function adviceFor({ stepMs }: QueryRequest): string {
   const fewer = 'select fewer series, aggregate them (for example with sum by)'
   return stepMs === 0 ? `${fewer}, shorten the ranges` : `${fewer}, use a larger step or a shorter range`
-}
-
-/** Returns a collector for the data that the leaves cannot read. For a rule, a range is unreadable if any part of it is. */
-function gapsOf(leaves: readonly Leaf[], isRule: boolean): Gaps {
-  return new Gaps({
-    startMs: leaves.reduce((least, { startMs }) => Math.min(least, startMs), Infinity),
-    needsWholeRange: isRule && leaves.some(({ work, grid }) => work.kind !== 'lookback' || grid.steps > 1),
-  })
 }
 
 /** Adds a span for each part of a query, with Prometheus' names. */

@@ -54,7 +54,8 @@ import { Explanation } from './explanation.ts'
 import { writeCost, writeStats } from './stats-json.ts'
 import { ResponseWriter } from './response-writer.ts'
 import type { SharedPages } from '../../src/base/shared-pages.ts'
-import type { Labels } from '../../src/model/labels.ts'
+import { compareLabels, withoutLabels, type Labels } from '../../src/model/labels.ts'
+import { withDefaults, withExternalLabels } from '../../src/promql/external-labels.ts'
 
 /** Limit of warnings, and of infos, in a response. */
 const annotationsMax = 10
@@ -296,7 +297,7 @@ const trees = new Map<string, Expr>()
 const treesMax = 256
 
 function planOf(request: QueryRequest): Plan {
-  const { query, promql } = request
+  const { query, promql, external } = request
   const key = `${Number(promql.experimentalFunctions)}${Number(promql.binopFillModifiers)}${query}`
   let expr = trees.get(key)
   if (expr === undefined) {
@@ -307,6 +308,7 @@ function planOf(request: QueryRequest): Plan {
     if (trees.size >= treesMax) trees.delete(trees.keys().next().value!)
     if (query.length < 4096) trees.set(key, expr)
   }
+  if (external !== undefined) expr = withExternalLabels(expr, external.labels, new Set(external.hidden))
   return plan(expr, {
     startMs: request.startMs,
     endMs: request.endMs,
@@ -323,7 +325,7 @@ function planOf(request: QueryRequest): Plan {
 function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>> {
   const { request, timing, memory, pages, context } = query
   const whole = yield* query.evaluation.resultSteps()
-  const result = { ...whole, value: withoutSteps(whole.value, query.hidden) }
+  const result = { ...whole, value: withoutSteps(labelledSamples(whole.value, query), query.hidden) }
   timing.evaluatedMs = context.monotonicMs()
   const { warnings, infos } = result.annotations.print(request.query, annotationsMax)
   const prepareMs = timing.preparedMs - timing.startedMs
@@ -372,6 +374,14 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
   if (isStreamed) query.budget.answerBytes(labelTextBytes(value))
   const piece = yield* pieceSteps(query)
   return { ...piece, body: { ...piece.body, truncated, warnings, infos, prepareMs, evalMs, sortMs: sortMs(), samples } }
+}
+
+/** Adds the external labels to the result of a bare range selector, which no function can do. */
+function labelledSamples(value: QueryValue, { request: { external }, planned }: Coordinated): QueryValue {
+  if (external === undefined || value.kind !== 'samples' || planned.leaves[0]?.leaf.work.kind !== 'raw') return value
+  const shown = withoutLabels(external.labels, new Set(external.hidden))
+  const series = value.series.map((one) => ({ ...one, labels: withDefaults(one.labels, shown) }))
+  return { ...value, series: series.sort((a, b) => compareLabels(a.labels, b.labels)) }
 }
 
 function* pieceSteps(query: Coordinated): Steps<WorkerResponse<ResponsePiece>> {

@@ -1,12 +1,12 @@
 // Queries by clients that expect the external labels of this server on its samples, as Thanos' querier shows them.
-// The storage has no such labels, so the query is rewritten:
+// The storage has no such labels, so they are added to the syntax tree before it is planned:
 //
 //   sum by (cluster) (rate(x{cluster="eu"}[5m]))  ─▶  sum by (cluster) (label_replace(rate(x{cluster=~"(?:eu)|"}[5m]), "cluster", "eu", "cluster", ""))
 //
 // A label is added only where something above needs it, because it costs time for each series.
 // Series that have the label already, such as those of other servers, keep theirs.
 import { escapeRegex } from '../base/escapes.ts'
-import { labelPairs, type Labels } from '../model/labels.ts'
+import { labelPairs, labelsFrom, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { compileMatcher } from '../model/matching.ts'
 import type { Call, Expr, Span, VectorSelector } from './ast.ts'
@@ -19,6 +19,9 @@ type External = Readonly<{ values: ReadonlyMap<string, string>; hidden: Names }>
 /** Calls that look at labels by themselves, whatever is above them. */
 const lookingAtLabels = new Set(['label_replace', 'label_join', 'sort_by_label', 'sort_by_label_desc', 'info'])
 
+/** Calls that read the stored sample if their argument is a selector, and the evaluation time otherwise. */
+const readingTimes = new Set(['timestamp', 'start_timestamp'])
+
 /** @param hidden names of labels that results do not get, such as replica labels. */
 export function withExternalLabels(expr: Expr, labels: Labels, hidden: Names = new Set()): Expr {
   const values = new Map(labelPairs(labels))
@@ -28,6 +31,11 @@ export function withExternalLabels(expr: Expr, labels: Labels, hidden: Names = n
 /** Matchers for the storage: an absent label stands for the external one. */
 export function withoutExternalLabels(matchers: readonly Matcher[], labels: Labels): Matcher[] {
   return storedMatchers(matchers, new Map(labelPairs(labels)))
+}
+
+/** The labels of a series, and those external labels that it lacks. */
+export function withDefaults(labels: Labels, external: Labels): Labels {
+  return labelsFrom(new Map([...labelPairs(external), ...labelPairs(labels)]))
 }
 
 /** @param needed external labels that what is above looks at. */
@@ -73,6 +81,8 @@ function shownCall(call: Call, needed: Names, external: External): Expr {
     const args = call.args.map((arg) => (selector === null ? shown(arg, needed, external) : bare(arg, external)))
     return labelled({ ...call, args }, asked, external)
   }
+  if (readingTimes.has(func) && selectorIn(call.args[0]) !== null)
+    return labelled({ ...call, args: call.args.map((arg) => bare(arg, external)) }, needed, external)
   const names = lookingAtLabels.has(func) ? new Set(external.values.keys()) : needed
   // the second argument of info() chooses labels, not samples
   const args = call.args.map((arg, i) => (func === 'info' && i === 1 ? arg : shown(arg, names, external)))

@@ -27,7 +27,11 @@ it('answers from the bucket what is older than its own samples', async () => {
     samples: [[time, 1]],
   })
   const world = new HistoryWorld(undefined, new DirectoryBucket(disk, directory))
-  await world.put([up(oldMs)], { cluster: 'eu' }, { minTime: oldMs, maxTime: oldMs + 2 * hour })
+  await world.put(
+    [{ labels: { __name__: 'ended', old: 'yes' }, samples: [[oldMs, 1]] }, up(oldMs)],
+    { cluster: 'eu' },
+    { minTime: oldMs, maxTime: oldMs + 2 * hour },
+  )
   home.write('bucket.yml', `type: FILESYSTEM\nconfig: { directory: ${directory} }\n`)
   // its own samples reach back three hours
   const localMs = Math.floor(Date.now() / hour) * hour - 3 * hour
@@ -40,6 +44,7 @@ it('answers from the bucket what is older than its own samples', async () => {
   expect(await server.value('count_over_time(up[2d]) > bool 2')).toBe(1)
   const range = { start: String(oldMs / 1000), end: String(oldMs / 1000 + 1), match: '{job="self"}' }
   expect(await server.api('label/instance/values', range)).toEqual(['127.0.0.1:1'])
+  expect(await server.api('label/old/values')).toEqual(['yes'])
   const overview = (await (await fetch(`${server.url}/api/promhive/history`)).json()) as { data: HistoryOverview }
   expect(overview.data).toMatchObject({ problems: [], groups: [{ isOwn: true, labels: { cluster: 'eu' }, startMs: oldMs, blocks: 1 }] })
   await server.stop()
@@ -61,6 +66,11 @@ it('answers from the bucket what is older than its own samples', async () => {
   // as in Thanos, clients may ask for this server by its external labels
   const here = { __name__: 'up', cluster: 'eu', instance: '127.0.0.1:1', job: 'self' }
   expect((await again.query('up{cluster="eu"}')).map(({ metric }) => metric)).toEqual([here])
+  const labelsOf = async (query) =>
+    (await again.api('query', { query, time: String(Date.now() / 1000 + 60) })).result.map(({ metric }) => metric)
+  expect(await labelsOf('up{cluster="eu"}[5m]')).toEqual([here])
+  expect(await labelsOf('sum(up)[1m:1m]')).toEqual([{}])
+  expect(await again.value('time() - timestamp(up)', localMs + 90_000)).toBe(90)
   expect(await again.query('up{cluster="us"}')).toEqual([])
   expect(await again.api('series', { 'match[]': 'up{cluster="eu"}' })).toEqual([here])
   expect(await again.api('label/cluster/values')).toEqual(['eu'])

@@ -11,6 +11,7 @@ import { labelsFromObject } from '../../src/model/labels.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+import { shardsQueryable } from '../../actors/query/shards-queryable.ts'
 
 const startMs = 1_699_999_920_000
 
@@ -30,7 +31,8 @@ it.each([1, 3])('%i workers', async (workers) => {
   }
   const metrics = new MetricsRegistry()
   const service = new QueryService({
-    workers: storage.workers, holders: storage.holders, clock: world.clock, logger: silentLogger, metrics, promql: stableFeatures,
+    workers: storage.workers, queryable: shardsQueryable(storage),
+      clock: world.clock, logger: silentLogger, metrics, promql: stableFeatures,
     log: { isOn: false } as never, active: { insert: () => 0, remove: () => {} } as never,
     timeoutMs: 60_000, concurrencyMax: 1, samplesMax: 1e6, lookbackMs: 300_000,
     evaluationIntervalMs: () => 60_000, costLimits: () => limits,

@@ -14,6 +14,7 @@ import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { seriesBackend } from '../../src/server/prometheus/series-backend.ts'
 import { variants } from '../support/long-tests.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+import { shardsQueryable } from '../../actors/query/shards-queryable.ts'
 
 const startMs = 1_699_999_920_000
 const series = 2_000
@@ -37,7 +38,8 @@ describe.each(variants([3, 1]))('%i workers', (workers) => {
     await append('ended', startMs, 20)
     await append('load', startMs, 1)
     service = new QueryService({
-      workers: storage.workers, holders: storage.holders, clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(),
+      workers: storage.workers, queryable: shardsQueryable(storage),
+      clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(),
       promql: stableFeatures, log: { isOn: false }, active: { insert: () => 0, remove: () => {} }, timeoutMs: 60_000, concurrencyMax: 1,
       samplesMax: 5e7, lookbackMs: 300_000, evaluationIntervalMs: () => 60_000, costLimits: () => null,
     }) // prettier-ignore
@@ -113,7 +115,7 @@ describe.each(variants([3, 1]))('%i workers', (workers) => {
     const read = (usedBytes) =>
       storage.workers.queryMemory.run({ priority: priorities.client, signal: new Cancel(), timeoutMs: 1000, advice: '' }, (reservation) => {
         reservation.reserve(usedBytes)
-        return seriesBackend(storage)[method]({ ...query, startMs: 0, endMs: startMs }, reservation)
+        return seriesBackend(storage.workers, shardsQueryable(storage))[method]({ ...query, startMs: 0, endMs: startMs }, reservation)
       })
     await world.run(read(0))
     await expect(world.run(read(19 << 20))).rejects.toMatchObject({ code: 'QUERY_LIMIT' })

@@ -11,6 +11,8 @@ import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { allFeatures } from '../../src/promql/parse/parse.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 import { parseTestHistogram } from '../../src/promql/promqltest/series-description.ts'
+import { shardsQueryable } from '../../actors/query/shards-queryable.ts'
+import { withRemoteRead } from '../../actors/remote-read/queryable.ts'
 
 const nowMs = 1_699_999_920_000
 const { histogram } = parseTestHistogram('{{schema:-53 custom_values:[1 5] count:6 sum:20 buckets:[1 2 3]}}')
@@ -32,8 +34,9 @@ it.each([
   const world = new StorageWorld(simulatedDisk(seededRng(1)), nowMs, { ...smallWorld, shards: 4, workers: 2 })
   const storage = (await world.open())!
   const service = new QueryService({
-    workers: storage.workers, holders: storage.holders, clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(),
-    promql: { ...allFeatures, nativeAsClassic }, remote: remote as never,
+    workers: storage.workers, queryable: withRemoteRead(shardsQueryable(storage), remote),
+      clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(),
+    promql: { ...allFeatures, nativeAsClassic },
     log: { isOn: false } as never, active: { insert: () => 0, remove: () => {} } as never,
     timeoutMs: 60_000, concurrencyMax: 1, samplesMax: 1e6, lookbackMs: 300_000,
     evaluationIntervalMs: () => 60_000, costLimits: () => null,

@@ -10,6 +10,7 @@ import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { allFeatures } from '../../src/promql/parse/parse.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+import { shardsQueryable } from '../../actors/query/shards-queryable.ts'
 
 const startMs = 1_699_999_920_000
 
@@ -28,7 +29,8 @@ it.each([1, 3])('series come in the order of their creation, with %i workers', a
   }
   const ask = async (opened: Storage, query: string) => {
     const service = new QueryService({
-      workers: opened.workers, holders: opened.holders, clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: allFeatures,
+      workers: opened.workers, queryable: shardsQueryable(opened),
+      clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: allFeatures,
       log: { isOn: false } as never, active: { insert: () => 0, remove: () => {} } as never,
       timeoutMs: 60_000, concurrencyMax: 1, samplesMax: 1e6, lookbackMs: 300_000,
       evaluationIntervalMs: () => 60_000, costLimits: () => null,

@@ -10,6 +10,7 @@ import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { allFeatures } from '../../src/promql/parse/parse.ts'
 import { staleHistogram } from '../../src/tsdb/chunks/histogram.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+import { shardsQueryable } from '../../actors/query/shards-queryable.ts'
 
 const startMs = 1_699_999_920_000
 
@@ -37,7 +38,8 @@ it.each([
   }
   const check = async () => {
     const service = new QueryService({
-      workers: storage.workers, holders: storage.holders, clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: { ...allFeatures, useStartTimestamps: true },
+      workers: storage.workers, queryable: shardsQueryable(storage),
+      clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: { ...allFeatures, useStartTimestamps: true },
       log: { isOn: false } as never, active: { insert: () => 0, remove: () => {} } as never,
       timeoutMs: 60_000, concurrencyMax: 1, samplesMax: 1e6, lookbackMs: 300_000,
       evaluationIntervalMs: () => 60_000, costLimits: () => null,

@@ -19,7 +19,13 @@ import type { TargetsBackend } from './target-routes.ts'
 export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
   const series = scopedSeries(backend.series, scope)
   const labelValues = async (name: string, matchers: readonly Matcher[]): Promise<readonly string[]> =>
-    (await series.labelValues(name, { matchers: [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }, new Cancel())).values
+    (
+      await series.labelValues(
+        name,
+        { matchers: [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0, skipsBucket: true },
+        new Cancel(),
+      )
+    ).values
   const targets = scopedTargets(backend.targets, scope, () => labelValues(metricNameLabel, []))
   const rules = scopedRules(backend.rules, scope)
   return {

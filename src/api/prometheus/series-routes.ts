@@ -38,6 +38,8 @@ export type SeriesQuery = Readonly<{
   /** The same as for queries. */
   partialResponse?: boolean
   bucket?: BucketParameters
+  /** Set by callers that need only the present series. */
+  skipsBucket?: boolean
 }>
 
 /** A request for label names, for values of the label `name`, or for label sets. */

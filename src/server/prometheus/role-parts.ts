@@ -46,6 +46,9 @@ import type { Settings } from './settings.ts'
 import { wholeFromMs } from '../history/local-start.ts'
 import type { RequestOwn } from '../hive/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
+import { withBucket } from '../../../actors/history/queryable.ts'
+import { shardsQueryable } from '../../../actors/query/shards-queryable.ts'
+import { withRemoteRead } from '../../../actors/remote-read/queryable.ts'
 
 export type RolePorts = Readonly<{
   clock: Clock
@@ -110,15 +113,15 @@ export function createQueries(
   { remote, log, active }: Readonly<{ remote: RemoteRead; log: QueryLog; active: ActiveQueries }>,
 ): QueryService {
   const { clock, metrics, logger } = ports
+  const shards = shardsQueryable(storage)
+  const own = ports.history === undefined ? shards : withBucket(shards, ports.history, storage.holders)
   return new QueryService({
     clock,
     metrics,
-    remote,
-    ...(ports.history !== undefined && { history: ports.history }),
+    queryable: withRemoteRead(own, remote),
     log,
     active,
     workers: storage.workers,
-    holders: storage.holders,
     logger: logger.child({ component: 'query engine' }),
     promql,
     timeoutMs: flags['query.timeout'],

@@ -18,6 +18,7 @@ import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
 import type { Storage } from '../../../src/server/storage/storage.ts'
 import { numbersDifference, numbersOf, seriesKey } from '../query-responses.ts'
 import { encodeQueryValue } from './query-results.ts'
+import { shardsQueryable } from '../../../actors/query/shards-queryable.ts'
 
 /** A storage that has the samples. `run` advances its virtual clock until a promise settles. */
 export type Loaded = Readonly<{ storage: Storage; clock: Clock; run: <T>(promise: Promise<T>) => Promise<T>; end: () => unknown }>
@@ -125,7 +126,7 @@ function queryService({ storage: { workers, holders }, clock }: Loaded, options:
   return new QueryService({
     ...shared,
     workers,
-    holders,
+    queryable: shardsQueryable({ workers, holders }),
     log: new QueryLog({ ...shared, open: () => null }),
     active: new ActiveQueries('/queries', 1, { ...shared, disk }),
     promql,

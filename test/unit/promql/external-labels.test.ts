@@ -18,6 +18,7 @@ it.each([
   ['sum by (job) (rate(up[5m]))', 'sum by (job) (rate(up[5m]))'],
   ['sum by (cluster) (rate(up[5m]))', `sum by (cluster) (${labelled('rate(up[5m])')})`],
   ['sum without (cluster) (up)', 'sum without (cluster) (up)'],
+  ['time() - timestamp((up))', `time() - ${labelled('timestamp((up))')}`],
   ['topk(3, up)', `topk(3, ${labelled('up')})`],
   ['a / on (cluster) b', `${labelled('a')} / on (cluster) ${labelled('b')}`],
   ['sum(a) / 2', 'sum(a) / 2'],

@@ -1,0 +1,60 @@
+// Answers the API's requests about targets and rules, by asking the actors that own them.
+import { parse, stringify } from 'yaml'
+import { PromhiveError } from '../../base/errors.ts'
+import type { ApiBackend } from '../../api/prometheus/backend.ts'
+import type { TargetsBackend } from '../../api/prometheus/target-routes.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { channels, type Channel, type Pause } from '../../../protocols/bus/control.ts'
+import type { Loaded } from './configuration.ts'
+import { countTargets, countTargetsOnce, selectTargets } from '../../api/prometheus/target-selection.ts'
+
+export type ControlDependencies = Readonly<{
+  clock: Clock
+  loaded: () => Loaded
+  /** Whether all nodes can send counts of their targets, and metadata by job. */
+  allCountTargets: () => boolean
+  /** Asks this node's control plane. */
+  request: <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
+}>
+
+export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
+  return {
+    groups: () => deps.request(channels.ruleGroups, null),
+    evaluateNow: (address) => deps.request(channels.evaluateNow, address),
+    pause: (address, forMs) =>
+      deps.request(channels.pauseGroup, orderAt(deps.clock, { kind: 'group', of: address.name, one: address.file }, forMs)),
+  }
+}
+
+function orderAt(clock: Clock, what: Pick<Pause, 'kind' | 'of' | 'one'>, forMs: number): Pause {
+  const orderedMs = Math.round(clock.nowMs())
+  return { ...what, untilMs: orderedMs + forMs, orderedMs }
+}
+
+export function targetsBackend({ request, loaded, clock, allCountTargets }: ControlDependencies): TargetsBackend {
+  return {
+    // Limits must hold for the targets of all nodes together, and older nodes send all of theirs
+    active: async (selection = {}) => selectTargets(await request(channels.activeTargets, selection), selection),
+    counts: async (filter) =>
+      allCountTargets()
+        ? countTargetsOnce((counting) => request(channels.targetCounts, counting), filter)
+        : countTargets(await request(channels.activeTargets, null), filter),
+    dropped: (pool = '') => request(channels.droppedTargets, pool),
+    droppedCounts: () => request(channels.droppedCounts, null),
+    scrapePools: () => request(channels.scrapePools, null),
+    discoveryTroubles: () => request(channels.discoveryTroubles, null),
+    scrapePoolConfig(pool) {
+      const { scrape_configs: jobs } = parse(loaded().config.yaml) as { scrape_configs?: readonly { job_name: string }[] }
+      const job = jobs?.find(({ job_name: name }) => name === pool)
+      if (job === undefined) throw new PromhiveError('NOT_FOUND', `unable to find a scrape config with the name ${JSON.stringify(pool)}`)
+      return stringify(job)
+    },
+    relabelSteps: (pool, labels) => request(channels.relabelSteps, { pool, labels }),
+    metadata: (metric) => request(channels.metadata, metric),
+    jobMetadata: (metric) => request(allCountTargets() ? channels.jobMetadata : channels.metadata, metric),
+    alertmanagers: () => request(channels.alertmanagers, null),
+    scrapeNow: (address) => request(channels.scrapeNow, address),
+    pause: (address, forMs) =>
+      request(channels.pauseTargets, orderAt(clock, { kind: 'target', of: address.scrapePool, one: address.scrapeUrl }, forMs)),
+  }
+}

@@ -1,0 +1,72 @@
+// Answers the API's queries and its requests for series and labels, from the sources that the query service has.
+import type { Cancellation } from '../../base/cancel.ts'
+import type { Labels } from '../../model/labels.ts'
+import type { ApiBackend } from '../../api/prometheus/backend.ts'
+import type { QueryBackend } from '../../api/prometheus/query-routes.ts'
+import type { SeriesBackend } from '../../api/prometheus/series-routes.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { QueryService } from '../../../actors/query/query-service.ts'
+import type { Loaded } from './configuration.ts'
+import { labelledQueries, labelledLists } from './labelled-backend.ts'
+import { selectExemplars, seriesBackend } from './series-backend.ts'
+import type { Settings } from './settings.ts'
+import type { Storage } from '../storage/storage.ts'
+import { priorities } from '../../base/query-memory/pool.ts'
+import type { Reservation } from '../../base/query-memory/reservation.ts'
+
+export type ReadDependencies = Readonly<{
+  settings: Settings
+  clock: Clock
+  loaded: () => Loaded
+  storage: () => Storage
+  queries: () => QueryService
+}>
+
+export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries' | 'series'> {
+  const { settings } = deps
+  const external = {
+    labels: (): Labels => deps.loaded().config.global.externalLabels,
+    replicaLabels: settings.flags['query.replica-label'],
+  }
+  const areShown = settings.flags['query.external-labels']
+  let made: ReturnType<typeof seriesBackend> | null = null
+  const series = (): ReturnType<typeof seriesBackend> => {
+    const { queryable } = deps.queries()
+    return (made ??= seriesBackend(deps.storage().workers, areShown ? labelledLists(queryable, external) : queryable))
+  }
+  const queries: QueryBackend = {
+    query: (query, signal) => deps.queries().instant(query, signal),
+    queryRange: (query, signal) => deps.queries().range(query, signal),
+    cost: (query, range, signal) => deps.queries().cost(query, range, signal),
+    explain: (query, range, signal) => deps.queries().explain(query, range, signal),
+    exemplars: (query, signal) => selectExemplars(deps.queries().queryable, query, signal),
+    known: () => deps.queries().running.list(deps.clock.nowMs()),
+    stop: (id) => deps.queries().running.stop(id),
+    lookbackMs: settings.flags['query.lookback-delta'],
+  }
+  const lists: SeriesBackend = {
+    reserving: (signal, advice, work) =>
+      deps
+        .storage()
+        .workers.queryMemory.run({ priority: priorities.client, signal, advice, timeoutMs: settings.flags['query.timeout'] }, work),
+    labelNames: (query, signal) => series().labelNames(query, signal),
+    labelValues: (name, query, signal) => series().labelValues(name, query, signal),
+    listed: (query, signal) => series().listed(query, signal),
+    latest: (query, signal) => series().latest(query, signal),
+    samples: (query, signal) => series().samples(query, signal),
+    chunks: (query, signal) => series().chunks(query, signal),
+  }
+  return { queries: areShown ? labelledQueries(queries, external) : queries, series: lists }
+}
+
+/**
+ * Counts series within the memory for queries. It gets memory before clients do, because it is needed most while the server is overloaded.
+ */
+export function counting<T>(
+  deps: Pick<ReadDependencies, 'settings' | 'storage'>,
+  signal: Cancellation,
+  count: (reservation: Reservation) => Promise<T>,
+): Promise<T> {
+  const demand = { priority: priorities.rule, signal, advice: 'drop series', timeoutMs: deps.settings.flags['query.timeout'] }
+  return deps.storage().workers.queryMemory.run(demand, count)
+}

@@ -1,0 +1,117 @@
+// Answers the API's requests for the status of the server.
+import { hostname } from 'node:os'
+import type { MetricsRegistry } from '../../base/metrics.ts'
+import { printDuration } from '../../model/duration.ts'
+import type { StatusBackend } from '../../api/prometheus/status-routes.ts'
+import { flagsForApi, serveFlagDefaults } from '../../config/serve-flags.ts'
+import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
+import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
+import { apiBuildInfo } from './build-info.ts'
+import type { Loaded } from './configuration.ts'
+import { featureList } from './feature-list.ts'
+import { withTargets } from './monitor-targets.ts'
+import { maxBlockMs } from '../storage/node-storage.ts'
+import type { Settings } from './settings.ts'
+import type { ReplayProgress } from '../../../actors/storage-shard/main/workers.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { limitStatus } from '../storage/limit-status.ts'
+import type { Storage } from '../storage/storage.ts'
+import { tsdbStatus } from './cardinality-backend.ts'
+import { targetsBackend, type ControlDependencies } from './control-backend.ts'
+import { counting } from './read-backend.ts'
+
+export type StatusDependencies = ControlDependencies &
+  Readonly<{
+    settings: Settings
+    metrics: MetricsRegistry
+    startTimeMs: number
+    /** Null without a bucket. */
+    history: () => Promise<HistoryOverview | null>
+    /** Null without --kubernetes.monitors. */
+    monitors: () => MonitorsStatus | null
+    /** When a configuration was last applied; 0 if never. */
+    lastConfigMs: () => number
+    reloadSucceeded: () => boolean
+    storage: () => Storage
+    /** Progress of the storage's start. */
+    replay: () => Readonly<ReplayProgress>
+  }>
+
+export function statusBackend(deps: StatusDependencies): StatusBackend {
+  const { settings } = deps
+  /** Values of flags that follow from other flags and the configuration. */
+  const worked = (): Partial<Settings['flags']> => {
+    const address = { 'web.route-prefix': settings.routePrefix, 'web.external-url': settings.externalUrl }
+    if (settings.isAgent) return address
+    const { retentionTimeMs, retentionSizeBytes } = deps.loaded().config.storage
+    return {
+      ...address,
+      'storage.tsdb.retention.time': retentionTimeMs,
+      'storage.tsdb.retention.size': retentionSizeBytes,
+      'storage.tsdb.max-block-duration': maxBlockMs(settings.flags, retentionTimeMs),
+    }
+  }
+  return {
+    configYaml: () => deps.loaded().config.yaml,
+    history: () => deps.history(),
+    async monitors() {
+      const found = deps.monitors()
+      return found === null ? null : withTargets(found, deps.loaded().config.scrapeJobs, targetsBackend(deps))
+    },
+    flags: () => flagsForApi(settings.flags, worked()),
+    flagDefaults: () => {
+      const defaults = serveFlagDefaults()
+      // A calculated value is shown only if the flag was not given
+      const unset = Object.entries(worked()).filter(([name]) => !settings.given.has(name as keyof typeof defaults))
+      return flagsForApi(defaults, Object.fromEntries(unset))
+    },
+    limits: () => limitStatus(deps.storage(), settings.memory),
+    buildInfo: () => apiBuildInfo,
+    runtimeInfo: () => ({
+      startTimeMs: deps.startTimeMs,
+      workingDirectory: process.cwd(),
+      hostname: hostname(),
+      serverTimeMs: deps.clock.nowMs(),
+      reloadConfigSuccess: deps.reloadSucceeded(),
+      lastConfigTimeMs: deps.lastConfigMs(),
+      corruptionCount: deps.storage().logFiles.damage.length,
+      goroutineCount: process.getActiveResourcesInfo().length,
+      maxProcs: deps.storage().workers.count + 1,
+      memoryLimitBytes: Math.min(settings.memory.limitBytes, Number.MAX_SAFE_INTEGER),
+      gogc: String(deps.loaded().config.gogc),
+      godebug: '',
+      storageRetention: retentionText(deps.loaded().config.storage),
+    }),
+    tsdb: (query, signal) => counting(deps, signal, (reservation) => tsdbStatus(deps.storage().holders, query, reservation)),
+    async blocks() {
+      return (await deps.storage().holders.requestAll(operations.blocks, null))
+        .flat()
+        .sort((a, b) => Number(a['minTime']) - Number(b['minTime']))
+    },
+    walReplay() {
+      const { total, done } = deps.replay()
+      return { min: 0, max: total, current: done }
+    },
+    externalLabels: () => deps.loaded().config.global.externalLabels,
+    features: () => featureList(settings),
+    metrics: () => deps.metrics.gather(),
+  }
+}
+
+function retentionText({ retentionTimeMs, retentionSizeBytes }: Loaded['config']['storage']): string {
+  const words: string[] = []
+  if (retentionTimeMs > 0) words.push(printDuration(retentionTimeMs))
+  if (retentionSizeBytes > 0) words.push(sizeText(retentionSizeBytes))
+  return words.join(' or ')
+}
+
+function sizeText(bytes: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB']
+  let unit = 0
+  let value = bytes
+  while (value >= 1024 && value % 1024 === 0 && unit < units.length - 1) {
+    value /= 1024
+    unit++
+  }
+  return `${value}${units[unit]}`
+}
