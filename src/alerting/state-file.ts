@@ -9,9 +9,8 @@
 // and a rewrite is retried until one succeeds.
 import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
 import { messageOf } from '../base/errors.ts'
-import { directoryOf } from '../base/file-path.ts'
 import type { Timer } from '../ports/clock.ts'
-import { makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
+import { directoryOf, makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
 import type { StateOptions } from './state-options.ts'
 
 /** The file is rewritten when it has grown to this many times its size after the last rewrite. */

@@ -1,5 +1,3 @@
-import { directoryOf } from '../base/file-path.ts'
-
 /**
  * Files and directories. Paths are absolute or relative to the process. Reads and writes of open files are synchronous, because storage
  * workers need them next to the data. `writeSynced` and `sync` are asynchronous for the log, which is on the main thread.
@@ -90,4 +88,10 @@ export function replaceFile(disk: Disk, path: string, bytes: Uint8Array): void {
   file.close()
   disk.rename(temporary, path)
   disk.syncDirectory(directoryOf(path))
+}
+
+/** The directory of a file; `.` for a name without one. */
+export function directoryOf(path: string): string {
+  const slash = path.lastIndexOf('/')
+  return slash < 0 ? '.' : path.slice(0, slash) || '/'
 }

@@ -6,11 +6,10 @@
 //   ‹file›.journal   CRC32C of the file to which it belongs, (length, CRC32C, change)… where a change is the gob of a group, or only its
 //                    labels if the group was deleted
 import { Serial } from '../base/serial.ts'
-import { directoryOf } from '../base/file-path.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import { makeDurableDirectory, replaceFile, type Disk, type DiskFile } from '../ports/disk.ts'
+import { directoryOf, makeDurableDirectory, replaceFile, type Disk, type DiskFile } from '../ports/disk.ts'
 import { readPushedFamily, valuesOf, writePushedFamily, type PushedFamily } from '../../protocols/exposition/families.ts'
 import { readGob, type GobStruct, type GobValue } from '../../protocols/gob/gob-read.ts'
 import { defineType, gobString, GobWriter } from '../../protocols/gob/gob-write.ts'

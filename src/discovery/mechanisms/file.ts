@@ -1,7 +1,7 @@
 // Target groups in files, which are read at the start, when a directory changes, and every refresh_interval. If a file is invalid, its last
 // groups are kept; if it is deleted, they are removed. Source: prometheus discovery/file.
 import { appendAll } from '../../base/append-all.ts'
-import { directoryOf } from '../../base/file-path.ts'
+import { directoryOf } from '../../ports/disk.ts'
 import { hexOf, sha256 } from '../../base/digests.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
