@@ -15,8 +15,13 @@ import { addParagraph, cutToFit, moreAlerts, mostThatFit, type SizeLimit } from 
 /** The maximum number of alerts in the plain text. */
 const alertsMax = 20
 
-/** `fewerAlerts` is still a complete output of its template; `cut` ends in the middle of one. */
-export type FittedText = Readonly<{ text: string; shortened: 'no' | 'fewerAlerts' | 'cut' }>
+export type FittedText = Readonly<{
+  text: string
+  /** `fewerAlerts` is still a complete output of its template; `cut` ends in the middle of one. */
+  shortened: 'no' | 'fewerAlerts' | 'cut'
+  /** The template failed, and this is the plain text in its place. */
+  isFallback?: true
+}>
 
 export class Texts {
   #data: ReturnType<typeof templateData> | null = null
@@ -101,8 +106,8 @@ export class Texts {
       return format === 'html' ? preformatted(plain) : plain
     }
     const listed = mostThatFit(alertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
-    if (listed === 0) return { text: cutToFit(textOf(1), '', limit, format === 'html'), shortened: 'cut' }
-    return { text: textOf(listed), shortened: listed < this.#notification.alerts.length ? 'fewerAlerts' : 'no' }
+    if (listed === 0) return { text: cutToFit(textOf(1), '', limit, format === 'html'), shortened: 'cut', isFallback: true }
+    return { text: textOf(listed), shortened: listed < this.#notification.alerts.length ? 'fewerAlerts' : 'no', isFallback: true }
   }
 
   #text(template: string): Expansion {

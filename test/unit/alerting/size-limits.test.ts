@@ -136,3 +136,39 @@ it.each([teamsStatus(413), { status: 413 }])(
     expect(listed(sent.text)).toBeLessThanOrEqual(60)
   },
 )
+
+const escaped = '<"😀\n'.repeat(20)
+const longTitle = '<'.repeat(30_000)
+
+it.each([
+  ['dingtalk', { ...hook, at_mobiles: ['1'] }, 20_000, ({ body }) => bytes(body)],
+  ['dingtalk', { ...hook, title: longTitle }, 20_000, ({ body }) => bytes(body)],
+  ['googlechat', hook, 32_000, ({ body }) => bytes(body)],
+  ['msteams', { ...hook, title: longTitle, summary: longTitle }, 28_000, ({ body }) => bytes(body)],
+  ['msteamsv2', { ...hook, title: longTitle }, 28_000, ({ body }) => bytes(body)],
+  ['rocketchat', { api_url: 'http://svc', token: 't', token_id: 'i', message_text: list }, 5000, ({ sent }) => sent.text.length],
+  ['jira', { ...jira, api_url: 'http://svc/rest/api/2' }, 32_767, ({ sent }) => sent.fields.description.length],
+  ['jira', { ...jira, api_url: 'http://svc/rest/api/3' }, 32_767, ({ sent }) => JSON.stringify(sent.fields.description).length],
+  ['jira', { ...jira, api_url: 'http://svc/rest/api/2', summary: '😀'.repeat(200) }, 255, ({ sent }) => sent.fields.summary.length],
+])('%s keeps its limit with escaped characters, emoji and long titles (row %#)', async (name, options, max, sizeOf) => {
+  const alerts = Array.from({ length: 200 }, (_, i) => notifiedAlert({ annotations: { note: i + escaped } }))
+  const size = sizeOf(await send(name, options, alerts))
+  expect(size).toBeLessThanOrEqual(max)
+  expect(size).toBeGreaterThan(max * 0.9)
+})
+
+it.each(['Markdown', 'MarkdownV2'])('Telegram does not get the plain text for a broken template as %s', async (parse_mode) => {
+  const modeOf = async (message) => (await send('telegram', { ...telegram, parse_mode, message }, alertsOf(1))).sent.parse_mode
+  expect([await modeOf('{{ .Status }}'), await modeOf('{{ .Nothing }}')]).toEqual([parse_mode, undefined])
+})
+
+it('PagerDuty gets its required fields although their templates are broken', async () => {
+  const broken = { severity: '{{ .Nothing }}', source: '{{ .Nothing }}' }
+  const { sent } = await send('pagerduty', { routing_key: 'k', url: 'http://svc/', ...broken }, alertsOf(1))
+  expect(sent.payload).toMatchObject({ severity: 'error', source: 'Alertmanager' })
+})
+
+it("an outage of WeChat's token service is retried, and not reported as a wrong secret", async () => {
+  const { result } = await send('wechat', { api_url: 'http://svc/', api_secret: 's', corp_id: 'c' }, alertsOf(1), [{ status: 502 }])
+  expect(result).toMatchObject({ retry: true, reason: 'serverError' })
+})

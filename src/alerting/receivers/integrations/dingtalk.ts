@@ -2,11 +2,11 @@
 import { hmacSha256 } from '../../../base/digests.ts'
 import { always, bool, field, list, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { jsonObject } from '../response.ts'
-import { hook, post, secretOf } from '../exchange.ts'
+import { hook, post, secretOf, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, oneOfBoth, secretOrFile, templated, webhookFields } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { byteCount, bytes } from '../size-limit.ts'
+import { bodyBytes, titleMax } from '../size-limit.ts'
 
 const section = struct(
   'dingtalk.plain',
@@ -47,12 +47,14 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
     }
     // DingTalk notifies only people who are also mentioned in the text
     const named = [...people.atMobiles, ...people.atUserIds].map((one) => ` @${one}`).join('')
-    const markdown = { title: texts.title(options.title), text: texts.say(options.message, bytes(19_000 - byteCount(named))) + named }
-    const response = await post(
-      deps.client,
-      { url: url.href, json: { msgtype: 'markdown', markdown, at: { ...people, isAtAll: options.at_all } } },
-      signal,
-    )
+    const title = truncate(texts.title(options.title), titleMax)
+    const bodyOf = (text: string): object => ({
+      msgtype: 'markdown',
+      markdown: { title, text: text + named },
+      at: { ...people, isAtAll: options.at_all },
+    })
+    const json = bodyOf(texts.say(options.message, bodyBytes(20_000, bodyOf)))
+    const response = await post(deps.client, { url: url.href, json }, signal)
     const { errcode, errmsg } = jsonObject(response.text)
     // 130101: more than 20 messages per minute
     const limited = errcode === 130_101

@@ -16,13 +16,13 @@ import {
 import { quote } from '../../../model/labels.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
-import { groupHash, post, truncate } from '../exchange.ts'
+import { groupHash, post } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { fillStructure } from '../payload.ts'
-import { addParagraph, characters } from '../size-limit.ts'
+import { addParagraph, codeUnits, cutToFit, type SizeLimit } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 const jiraFieldStruct = struct('jira.plain', { template: field(text()), enable_update: field(optional(bool())) })
@@ -116,9 +116,19 @@ function addToDocument(text: string, note: string): string {
   return JSON.stringify({ ...document, content: [...(document['content'] as unknown[]), paragraph] })
 }
 
+const textLimit = codeUnits(32_767)
+/** The markup of a document counts too. */
+const documentLimit: SizeLimit = {
+  max: textLimit.max,
+  sizeOf: (text) => JSON.stringify(description(text, true)).length,
+  addNote: addToDocument,
+}
+
+const summaryOf = (text: string): string => cutToFit(text, '', codeUnits(255), false)
+
 function issueFields(options: JiraOptions, texts: Texts, project: string, label: string, exists: boolean): Record<string, unknown> {
   const isV3 = /\/3\/*$/.test(new URL(options.api_url).pathname)
-  const descriptionText = texts.say(options.description.template, { ...characters(32_767), ...(isV3 && { addNote: addToDocument }) })
+  const descriptionText = texts.say(options.description.template, isV3 ? documentLimit : textLimit)
   const text = isV3 ? descriptionText.trim() : descriptionText
   const priority = texts.extra(options.priority)
   const fields: Record<string, unknown> = {
@@ -127,7 +137,7 @@ function issueFields(options: JiraOptions, texts: Texts, project: string, label:
     labels: [...options.labels.map((one) => texts.fill(one)), label].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0)),
     ...(priority !== '' && { priority: { name: priority } }),
     project: { key: project },
-    ...((!exists || options.summary.enable_update !== false) && { summary: truncate(texts.title(options.summary.template), 255) }),
+    ...((!exists || options.summary.enable_update !== false) && { summary: summaryOf(texts.title(options.summary.template)) }),
     ...(fillStructure(options.fields, texts) as Record<string, unknown>),
   }
   return Object.fromEntries(Object.entries(fields).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)))

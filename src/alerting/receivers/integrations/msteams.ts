@@ -1,10 +1,11 @@
 // Microsoft Teams by connectors. Source: alertmanager notify/msteams.
 import { struct, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { hook } from '../exchange.ts'
+import { hook, truncate } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { sendToTeams } from '../teams-message.ts'
+import { titleMax } from '../size-limit.ts'
 
 const section = struct(
   'msteams.plain',
@@ -26,8 +27,8 @@ function open(options: MsTeamsOptions, deps: IntegrationDependencies): Send {
     const card = (text: string): object => ({
       '@context': 'http://schema.org/extensions',
       type: 'MessageCard',
-      title: texts.title(options.title),
-      summary: texts.title(options.summary),
+      title: truncate(texts.title(options.title), titleMax),
+      summary: truncate(texts.title(options.summary), titleMax),
       text,
       themeColor: statusOf(notification.alerts) === 'firing' ? '8C1A1A' : '2DC72D',
     })

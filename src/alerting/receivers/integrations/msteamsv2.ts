@@ -1,11 +1,12 @@
 // Microsoft Teams by workflows. Source: alertmanager notify/msteamsv2.
 import { struct, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { hook } from '../exchange.ts'
+import { hook, truncate } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { sendToTeams } from '../teams-message.ts'
+import { titleMax } from '../size-limit.ts'
 
 const section = struct(
   'msteamsv2.plain',
@@ -26,12 +27,13 @@ function open(options: MsTeamsV2Options, deps: IntegrationDependencies): Send {
   return async (attempt) => {
     const { notification, texts } = attempt
     const color = statusOf(notification.alerts) === 'firing' ? 'Attention' : 'Good'
+    const title = truncate(texts.title(options.title), titleMax)
     const card = (text: string): object => ({
       $schema: 'http://adaptivecards.io/schemas/adaptive-card.json',
       type: 'AdaptiveCard',
       version: '1.2',
       body: [
-        { type: 'TextBlock', text: texts.title(options.title), weight: 'Bolder', size: 'Medium', wrap: true, style: 'heading', color },
+        { type: 'TextBlock', text: title, weight: 'Bolder', size: 'Medium', wrap: true, style: 'heading', color },
         { type: 'TextBlock', text, wrap: true },
       ],
       msteams: { width: 'full' },

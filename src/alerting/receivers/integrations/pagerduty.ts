@@ -121,8 +121,9 @@ const pagerdutyMessageV2: PagerDutyMessage = (options, { files }, texts, event, 
   if (routing_key === '') throw new SendFailure('routing key cannot be empty', false, 'configError')
   const payload = {
     summary: truncate(texts.title(options.description), 1024),
-    source: texts.extra(options.source),
-    severity: options.severity === '' ? 'error' : texts.extra(options.severity),
+    // PagerDuty refuses an event without a source or a severity
+    source: texts.extra(options.source) || 'Alertmanager',
+    severity: texts.extra(options.severity) || 'error',
     ...filled({ class: texts.extra(options.class), component: texts.extra(options.component), group: texts.extra(options.group) }),
     custom_details: details,
   }

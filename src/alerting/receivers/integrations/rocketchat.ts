@@ -6,7 +6,7 @@ import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { characters } from '../size-limit.ts'
+import { codeUnits } from '../size-limit.ts'
 
 // In Alertmanager, the fields of these two structs have no YAML names, so the keys are the Go names in lower case
 const rocketchatField = struct('rocketchat.RocketchatAttachmentField', {
@@ -95,7 +95,7 @@ function open(options: RocketchatOptions, { client, files }: IntegrationDependen
     })
     const json = filled({
       channel,
-      text: texts.say(options.message_text, characters(messageMax)),
+      text: texts.say(options.message_text, codeUnits(messageMax)),
       emoji: texts.extra(options.emoji),
       avatar: texts.extra(options.icon_url),
       attachments: [attachment],

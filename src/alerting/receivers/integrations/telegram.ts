@@ -60,7 +60,11 @@ const htmlLimit: SizeLimit = { max: lengthMax, sizeOf: (html) => (byteCount(html
 function open(options: TelegramOptions, { client, files }: IntegrationDependencies): Send {
   const isHtml = options.parse_mode === 'HTML'
   return async ({ texts, signal }) => {
-    const { text, shortened } = texts.fit(options.message, isHtml ? htmlLimit : characters(lengthMax), isHtml ? 'html' : 'text')
+    const {
+      text,
+      shortened,
+      isFallback = false,
+    } = texts.fit(options.message, isHtml ? htmlLimit : characters(lengthMax), isHtml ? 'html' : 'text')
     const token = secretOf(options.bot_token, options.bot_token_file, files, 'bot_token_file')
     const chat = options.chat_id === 0 ? secretOf('', options.chat_id_file, files, 'chat_id_file') : String(options.chat_id)
     if (!/^-?\d+$/.test(chat)) throw new SendFailure(`cannot read chat_id_file: "${chat.slice(0, 50)}" is not a number`, true)
@@ -69,8 +73,8 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
       disable_notification: options.disable_notifications ? 'true' : '',
       disable_web_page_preview: 'true',
       message_thread_id: options.message_thread_id === 0 ? '' : String(options.message_thread_id),
-      // Telegram would refuse Markdown whose markup was cut
-      parse_mode: shortened === 'cut' && !isHtml ? '' : options.parse_mode,
+      // Telegram would refuse Markdown whose markup was cut, and the unescaped punctuation of plain text
+      parse_mode: (shortened === 'cut' || isFallback) && !isHtml ? '' : options.parse_mode,
       text,
     })
     const url = `${options.api_url.replace(/\/+$/, '')}/bot${token}/sendMessage`

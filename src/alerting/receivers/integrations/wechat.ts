@@ -52,6 +52,11 @@ function inherit(entry: WechatOptions, global: ReceiverGlobals, report: Report):
 
 const tokenMs = 2 * 3_600_000
 
+/** WeChat reports its own errors with status 200, so any other status may be temporary. */
+function checkStatus(status: number): void {
+  if (status !== 200) throw new SendFailure(`unexpected status code ${status}`, true, reasonOf(status))
+}
+
 function open(options: WechatOptions, { client, clock, files }: IntegrationDependencies): Send {
   let token = ''
   let tokenAtMs = 0
@@ -60,6 +65,7 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
     const secret = texts.fill(secretOf(options.api_secret, options.api_secret_file, files, 'api_secret_file'))
     const query = `corpid=${escapeQuery(texts.fill(options.corp_id))}&corpsecret=${escapeQuery(secret)}`
     const response = await exchange(client, { method: 'GET', url: `${options.api_url}gettoken?${query}` }, signal)
+    checkStatus(response.status)
     const given = jsonObject(response.text)['access_token']
     if (typeof given !== 'string' || given === '') throw new SendFailure(`invalid APISecret for CorpID: ${options.corp_id}`, false)
     token = given
@@ -84,7 +90,7 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
       markdown: isMarkdown ? content : { content: '' },
     }
     const response = await exchange(client, { url: `${options.api_url}message/send?access_token=${escapeQuery(token)}`, json }, signal)
-    if (response.status !== 200) throw new SendFailure(`unexpected status code ${response.status}`, true, reasonOf(response.status))
+    checkStatus(response.status)
     const { errcode, errmsg } = jsonObject(response.text)
     if (errcode === 0) return
     // 42001: the token has expired, 40014: it is no longer valid; the next attempt requests a new one
