@@ -2,7 +2,7 @@
 // Alertmanager keeps its state in files and sends it in this form (Go's protodelim).
 import protobuf from 'protobufjs'
 
-/** The largest message that Go's protodelim accepts. */
+/** The largest message that Go's protodelim accepts. Larger ones are read here, or all messages after them would be lost. */
 export const messageBytesMax = 4 << 20
 
 /** One message and its length. */
@@ -22,7 +22,6 @@ export function splitDelimited(bytes: Uint8Array, each: (message: Delimited) => 
   try {
     for (; start < bytes.length; start = reader.pos) {
       const message = reader.bytes()
-      if (message.length > messageBytesMax) break
       each({ whole: bytes.subarray(start, reader.pos), message })
     }
   } catch {

@@ -7,7 +7,7 @@
 // An ended silence is listed until its retention is over. Its last version is remembered longer, because a peer that returns after months
 // could otherwise bring an older, active version back. Such a peer is sent the end of the silence again.
 import { decodeSilence, encodeSilence, silenceBytes, type MeshSilence } from '../../protocols/alertmanager/silence.ts'
-import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
+import { messageBytesMax, splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { msToNs, nsToMs } from '../../protocols/alertmanager/timestamp.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Numbers } from '../base/metrics.ts'
@@ -56,6 +56,8 @@ export class SilenceStore implements Silences, GossipedState {
   #closed = false
   /** Ids of new silences that are being written to the disk. */
   readonly #coming = new Set<string>()
+  /** The last unfinished change of each existing silence, by id. */
+  readonly #changing = new Map<string, Promise<unknown>>()
 
   /** Reads the file. If the disk fails, the state is kept in memory until it works again. */
   constructor(options: SilenceOptions) {
@@ -130,7 +132,26 @@ export class SilenceStore implements Silences, GossipedState {
     return () => void this.#listeners.delete(listener)
   }
 
-  async set(draft: SilenceDraft): Promise<string> {
+  set(draft: SilenceDraft): Promise<string> {
+    return draft.id === '' ? this.#set(draft) : this.#inOrder(draft.id, () => this.#set(draft))
+  }
+
+  expire(id: string): Promise<void> {
+    return this.#inOrder(id, () => this.#expire(id))
+  }
+
+  /** A change is visible only once it is synced. The next change of that silence waits, or it would start from the old version. */
+  async #inOrder<T>(id: string, change: () => Promise<T>): Promise<T> {
+    const result = this.#changing.get(id)?.then(change, change) ?? change()
+    this.#changing.set(id, result)
+    try {
+      return await result
+    } finally {
+      if (this.#changing.get(id) === result) this.#changing.delete(id)
+    }
+  }
+
+  async #set(draft: SilenceDraft): Promise<string> {
     const nowMs = this.#options.clock.nowMs()
     const startsAtMs = draft.startsAtMs ?? nowMs
     checkDraft(draft, startsAtMs, this.#options.isLabelName)
@@ -153,14 +174,14 @@ export class SilenceStore implements Silences, GossipedState {
     this.#coming.add(id)
     try {
       // the new silence begins before the old one ends, so that no alert gets through in between
-      await Promise.all([this.#change(next), before === null ? null : this.expire(draft.id)])
+      await Promise.all([this.#change(next), before === null ? null : this.#expire(draft.id)])
     } finally {
       this.#coming.delete(id)
     }
     return id
   }
 
-  async expire(id: string): Promise<void> {
+  async #expire(id: string): Promise<void> {
     const version = this.#versions.get(id)
     if (version === undefined || this.#isForgotten(version)) throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
     const { mesh } = version
@@ -185,9 +206,9 @@ export class SilenceStore implements Silences, GossipedState {
     })
     const { silenceBytesMax } = this.#options
     const size = silenceBytes(next)
-    if (silenceBytesMax > 0 && size > silenceBytesMax) {
-      throw new PromhiveError('BAD_REQUEST', `silence exceeded maximum size: ${size} bytes (limit: ${silenceBytesMax} bytes)`)
-    }
+    if (silenceBytesMax > 0) checkSize(size, silenceBytesMax)
+    // Prometheus' Alertmanager could read neither a file nor a peer's state with a larger message
+    checkSize(encodeSilence(next).length, messageBytesMax)
     this.#checkTotalSize(id, size)
     return next
   }
@@ -320,4 +341,8 @@ export class SilenceStore implements Silences, GossipedState {
     this.#closed = true
     return this.#maintenance.close()
   }
+}
+
+function checkSize(bytes: number, bytesMax: number): void {
+  if (bytes > bytesMax) throw new PromhiveError('BAD_REQUEST', `silence exceeded maximum size: ${bytes} bytes (limit: ${bytesMax} bytes)`)
 }

@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest'
+import { messageBytesMax, splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { decodeSilence, encodeSilence } from '../../../protocols/alertmanager/silence.ts'
 import { loggedSilences } from '../../../src/alerting/logged-silences.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -197,4 +199,31 @@ it('--log.silences: changes are logged in the words of Alertmanager', async () =
     'create silence test  2026-01-02T03:00:00Z 2026-01-02T04:00:00Z alertname=Slow',
     'expire silence test  2026-01-02T03:00:00Z 2026-01-02T03:00:00Z alertname=Slow',
   ])
+})
+
+it('a silence that is too large for one message is refused, and one that was stored hides no later ones', async () => {
+  const clock = simulatedClock(startMs)
+  const disk = simulatedDisk(seededRng(1))
+  const silences = openSilences(clock, { disk })
+  const id = await silences.set(draft(clock))
+  const small = silences.encode()
+  splitDelimited(small, ({ message }) => {
+    const mesh = decodeSilence(message)
+    const large = encodeSilence({ ...mesh, silence: { ...mesh.silence, id: 'large', comment: 'x'.repeat(messageBytesMax) } })
+    disk.write('/data/silences', Buffer.concat([large, small]))
+  })
+  expect(Array.from(openSilences(clock, { disk }).all(), (one) => one.id)).toEqual(['large', id])
+
+  const set = (length) => openSilences(clock).set(draft(clock, { comment: 'x'.repeat(length) }))
+  await expect(set(messageBytesMax)).rejects.toThrow('silence exceeded maximum size')
+  await expect(set(messageBytesMax - 1000)).resolves.toHaveLength(36)
+})
+
+it('concurrent changes of a silence take effect in their order', async () => {
+  const clock = simulatedClock(startMs)
+  const silences = openSilences(clock, { disk: simulatedDisk(seededRng(1)) })
+  const id = await silences.set(draft(clock))
+  await clock.advance(60_000)
+  await Promise.all([silences.set(draft(clock, { id, startsAtMs: startMs, comment: 'edited' })), silences.expire(id)])
+  expect(silences.get(id)).toMatchObject({ comment: 'edited', endsAtMs: clock.nowMs() })
 })
