@@ -1,7 +1,9 @@
 // `promhive serve` with an Alertmanager inside: its own rules page through it, and a reload reaches its configuration.
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
+import { isLong } from '../support/long-tests.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 
@@ -66,4 +68,21 @@ it('takes its new configuration with a reload, and keeps the old one where the n
   // clients such as karma refuse versions that they do not know
   expect(status.versionInfo.version).toMatch(/^0\.35\./)
   expect(status.config.original).toContain('second')
+})
+
+it.skipIf(!isLong || natsMissing)('does not show the NATS password in its command line', { timeout: 60_000 }, async () => {
+  const nats = await startNats()
+  onTestFinished(() => nats.close())
+  const nodeHome = new ServerHome({ config: '{}', files: { 'am.yml': config('a') }, flags: ['--storage.workers=1', '--cluster.shards=1'] })
+  onTestFinished(() => nodeHome.remove())
+  const address = `127.0.0.1:${await freePort()}`
+  const node = await nodeHome.start(
+    `--cluster.nats=${nats.url.replace('://', '://user:hunter2@')}`,
+    `--alertmanager.config.file=${join(nodeHome.path, 'am.yml')}`,
+    `--alertmanager.web.listen-address=${address}`,
+  )
+  onTestFinished(() => node.stop('SIGKILL'))
+  const shown = await (await fetch(`http://${address}/debug/pprof/cmdline`)).text()
+  expect(shown).toContain('--cluster.nats=nats://xxxxx@')
+  expect(shown).not.toContain('hunter2')
 })

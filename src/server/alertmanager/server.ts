@@ -52,6 +52,7 @@ import { dialMetrics } from '../connection-metrics.ts'
 import { listenAddresses } from '../listen-addresses.ts'
 import type { AlertmanagerSettings } from './settings.ts'
 import type { Notices } from './storage-problems.ts'
+import { commandLineForApi } from '../../config/serve-flags.ts'
 
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
@@ -90,6 +91,8 @@ export class AlertmanagerServer {
   /** Loaded only with --kubernetes.configs. */
   #ofConfigs: typeof OfConfigs | null = null
   #configs: AlertmanagerConfigs | null = null
+  /** Whether AlertmanagerConfigs changed during the start, after they were read. Joining a cluster can take seconds. */
+  #hasUnappliedConfigs = false
 
   /** Reads the configuration. Throws CONFIG_INVALID. @param hostAccess the access file of the server that contains this Alertmanager */
   constructor(settings: AlertmanagerSettings, logger: Logger, hostAccess: AccessFile | null = null) {
@@ -151,6 +154,8 @@ export class AlertmanagerServer {
     })
     const { alertmanager, runtime } = this.#open
     await this.#applied(config)
+    // reload logs its error
+    if (this.#hasUnappliedConfigs) await this.reload().catch(() => {})
     const edgeTools = { clock, logger: logger.child({ component: 'web' }), tracer: this.#tracing }
     const backend = alertmanagerBackend(alertmanager, clock, () => this.reload(), this.#shown)
     this.#reads = alertmanagerReads(backend, clock)
@@ -160,7 +165,8 @@ export class AlertmanagerServer {
       version: buildInfo.version,
       actors: () => runtime.list(),
       resources: () => process.getActiveResourcesInfo(),
-      commandLine: process.argv,
+      // An embedded Alertmanager has the command line of its server
+      commandLine: commandLineForApi(process.argv),
     })
     const getRequestsMax = flags['web.get-concurrency'] > 0 ? flags['web.get-concurrency'] : Math.max(8, availableParallelism())
     this.#api = await startEdge(
@@ -214,10 +220,12 @@ export class AlertmanagerServer {
       () => {
         // reload has logged the error
         if (this.#open !== null) this.reload().catch(() => {})
+        else this.#hasUnappliedConfigs = true
       },
     )
     this.#configs.start()
     await Promise.race([this.#configs.first, this.#clock.sleep(configsWaitMs)])
+    this.#hasUnappliedConfigs = false
     return this.#load()
   }
 
