@@ -59,13 +59,19 @@ export class IntegrationNotifier {
   readonly #routeLabels: RouteLabels
   readonly #ending: Ending
   readonly #gates = new Map<Receiver, Gate>()
-  /** By group and integration. */
-  readonly #unsure = new Map<string, Unsure>()
+  /** By group and integration. Shared with the notifiers of earlier configurations, whose last requests may still be running. */
+  readonly #unsure: Map<string, Unsure>
 
-  constructor(deps: PipelineDependencies, routeLabels: RouteLabels, ending: Ending) {
+  constructor(deps: PipelineDependencies, routeLabels: RouteLabels, ending: Ending, previous?: IntegrationNotifier) {
     this.#deps = deps
     this.#routeLabels = routeLabels
     this.#ending = ending
+    this.#unsure = previous === undefined ? new Map<string, Unsure>() : previous.#unsure
+  }
+
+  /** Releases the state of a group that has become empty. */
+  forget(group: AlertGroup, receiver: Receiver): void {
+    this.#unsure.delete(placeOf(group, nameOf(group, receiver)))
   }
 
   /**

@@ -30,11 +30,12 @@ export class Pipeline {
   readonly #notifier: IntegrationNotifier
   readonly #muteEnds: MuteEnds
 
-  constructor(deps: PipelineDependencies, options: PipelineOptions) {
+  /** @param previous the pipeline that this one replaces in a reload */
+  constructor(deps: PipelineDependencies, options: PipelineOptions, previous?: Pipeline) {
     this.#deps = deps
     this.#options = options
     this.#ending = new Ending(deps.clock)
-    this.#notifier = new IntegrationNotifier(deps, options.routeLabels, this.#ending)
+    this.#notifier = new IntegrationNotifier(deps, options.routeLabels, this.#ending, previous && previous.#notifier)
     this.#muteEnds = muteEnds((route, atMs) => timeMute(route, options.intervals, atMs).by.length > 0)
   }
 
@@ -111,6 +112,7 @@ export class Pipeline {
     const gone = settled.filter((alert) => group.has(alert))
     if (gone.length > 0) await this.#forget(group, gone)
     group.forget(gone)
+    if (group.size === 0) for (const receiver of this.#receiversOf(group)) this.#notifier.forget(group, receiver)
     for (const alert of gone) events?.record(alertResolved(group, alert, second.atMs))
   }
 

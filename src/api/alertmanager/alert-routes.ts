@@ -19,6 +19,13 @@ import { inTurns } from './turns.ts'
 type Suppression = ReturnType<AlertmanagerBackend['suppressionOf']>
 
 export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Route[] {
+  // Bodies are decoded one at a time. Otherwise a small request could overtake a large one, which would then undo its updates.
+  let decoding: Promise<unknown> = Promise.resolve()
+  const readInOrder = (body: unknown): Promise<PostedAlert[]> => {
+    const alerts = decoding.then(() => readAlerts(body, clock))
+    decoding = Promise.allSettled([alerts]).then(() => {})
+    return alerts
+  }
   return [
     { methods: ['GET'], path: '/api/v2/alerts', right: 'read', forTenants: true, handler: ({ form }) => listAlerts(backend, form, clock) },
     {
@@ -28,7 +35,7 @@ export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Rou
       forTenants: true,
       ownBody: true,
       handler: async ({ raw }) => {
-        const problems = await backend.post(await readAlerts(await readJson(raw, 'alerts'), clock))
+        const problems = await backend.post(await readInOrder(await readJson(raw, 'alerts')))
         if (problems.length > 0) throw new PromhiveError('BAD_REQUEST', problems.join('\n'))
         return empty()
       },

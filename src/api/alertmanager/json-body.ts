@@ -78,16 +78,17 @@ export class JsonObject {
   time(name: string): Moment | null {
     const text = this.text(name)
     if (text === '') return null
-    // a time without a time zone is UTC
-    const moment = parseMoment(text) ?? parseMoment(`${text}Z`)
+    // Alertmanager also accepts a space for the T, a time without seconds, and one without a time zone, which is UTC
+    const full = text.replace(' ', 'T').replace(/(T\d\d:\d\d)(Z?)$/, '$1:00$2')
+    const moment = parseMoment(full) ?? parseMoment(`${full}Z`)
     if (moment === null) throw wrongType(this.#path + name, 'date-time', text)
     return moment
   }
-  /** Reads a map from names to texts, sorted by name. */
+  /** Reads a map from names to texts, sorted by name. A null is an empty text, as in Go. */
   pairs(name: string, keepEmpty: boolean): Labels {
     const value = this.#get(name) ?? {}
     if (typeof value !== 'object' || Array.isArray(value)) throw wrongJson(this.#what, this.#path + name, 'an object')
-    const entries = Object.entries(value as Members)
+    const entries = Object.entries(value as Members).map(([key, one]) => [key, one ?? ''] as const)
     for (const [key, one] of entries) {
       if (typeof one !== 'string') throw wrongJson(this.#what, `${this.#path}${name}.${key}`, 'a string')
     }

@@ -108,11 +108,10 @@ export class AlertmanagerMetrics {
   }
 
   #byGroup(groups: readonly AlertGroup[]): MetricFamily['samples'] {
-    return groups.flatMap((group) => {
-      const counts = new Map<State, number>()
-      for (const [, state] of this.#statesOf(group)) counts.set(state, (counts.get(state) ?? 0) + 1)
-      return states.map((state) => ({ suffix: '', labels: ['group_key', group.key, 'state', state], value: counts.get(state) ?? 0 }))
-    })
+    // Routes with the same matchers have groups with the same key
+    return [...Map.groupBy(groups, ({ key }) => key)].flatMap(([key, same]) =>
+      this.#byState(same).map((sample) => ({ ...sample, labels: ['group_key', key, ...sample.labels] })),
+    )
   }
 
   /**

@@ -84,9 +84,16 @@ type Running = Readonly<{
   receivers: readonly Receiver[]
 }>
 
-/** The alerts of one request: the valid ones, and error messages for the others. */
-/** `overflow`: the names of the alerts for which there was no memory. */
-type PostRequest = Readonly<{ taken: Alert[]; problems: string[]; overflow: string[] }>
+/** The progress of one request with alerts. */
+class PostRequest {
+  readonly stored: Alert[] = []
+  /** An error message for each invalid alert. */
+  readonly problems: string[] = []
+  /** The names of the alerts for which there was no memory. */
+  readonly overflow: string[] = []
+  /** Keys of the alerts that later requests have updated while this one paused. Its own versions of them are outdated. */
+  readonly superseded = new Set<string>()
+}
 const alertsPerTurn = 1_000
 
 const notSuppressed = Object.freeze({ silencedBy: Object.freeze([]), inhibitedBy: Object.freeze([]) })
@@ -107,6 +114,8 @@ export class Alertmanager {
   #sweeper: Timer | null = null
   /** Replaced configurations whose last notifications are still being sent. */
   readonly #leaving = new Set<Promise<void>>()
+  /** Unfinished calls of `postInTurns`, the oldest first. */
+  readonly #posting = new Set<PostRequest>()
 
   constructor(options: AlertmanagerOptions, deps: AlertmanagerDependencies) {
     this.options = options
@@ -156,6 +165,7 @@ export class Alertmanager {
     const pipeline = new Pipeline(
       { clock, random, logger, metrics: notificationMetrics, log, peer, peerTimeoutMs, decisions, events, externalUrl, mutedInLog },
       { inhibitor, intervals, silences: this.silences, ...opened },
+      this.#running?.pipeline,
     )
     events?.apply(config.eventOutputs)
     const before = this.#running
@@ -188,7 +198,7 @@ export class Alertmanager {
 
   /** Stores the valid alerts of a request. Returns an error message for each of the others. */
   post(posted: readonly PostedAlert[]): string[] {
-    const request: PostRequest = { taken: [], problems: [], overflow: [] }
+    const request = new PostRequest()
     for (const one of posted) this.#take(one, request)
     return this.#handOver(request)
   }
@@ -198,15 +208,21 @@ export class Alertmanager {
    * Nothing is notified before all of them are stored.
    */
   async postInTurns(posted: readonly PostedAlert[]): Promise<string[]> {
-    const request: PostRequest = { taken: [], problems: [], overflow: [] }
-    for (const [i, one] of posted.entries()) {
-      if (i > 0 && i % alertsPerTurn === 0) await this.#deps.clock.sleep(0)
-      this.#take(one, request)
+    const request = new PostRequest()
+    this.#posting.add(request)
+    try {
+      for (const [i, one] of posted.entries()) {
+        if (i > 0 && i % alertsPerTurn === 0) await this.#deps.clock.sleep(0)
+        this.#take(one, request)
+      }
+    } finally {
+      this.#posting.delete(request)
     }
     return this.#handOver(request)
   }
 
-  #take(posted: PostedAlert, { taken, problems, overflow }: PostRequest): void {
+  #take(posted: PostedAlert, request: PostRequest): void {
+    const { problems, overflow, superseded } = request
     const { clock, logger, events } = this.#deps
     const { resolveTimeoutMs } = this.#current.config
     const nowMs = clock.nowMs()
@@ -218,6 +234,7 @@ export class Alertmanager {
       problems.push(problem)
       return
     }
+    if (superseded.has(alert.identity.key)) return
     const isNew = events !== null && !this.#alerts.has(alert.identity)
     const stored = this.#alerts.put(alert, nowMs)
     if (typeof stored === 'string') {
@@ -226,18 +243,23 @@ export class Alertmanager {
       else logger.warn({ alertname: alert.identity.name }, 'An alert is rejected: there are too many with its name')
       return
     }
-    taken.push(stored)
+    request.stored.push(stored)
+    for (const earlier of this.#posting) {
+      if (earlier === request) break
+      earlier.superseded.add(alert.identity.key)
+    }
     if (isNew) events.record(alertCreated(stored, nowMs))
   }
 
   /** Adds alerts that inhibit others first, so that the inhibited ones are not notified. */
-  #handOver({ taken, problems, overflow }: PostRequest): string[] {
+  #handOver({ stored, problems, overflow, superseded }: PostRequest): string[] {
     const { clock } = this.#deps
     const { inhibitor, dispatcher } = this.#current
     const startedMs = clock.monotonicMs()
-    for (const alert of taken) inhibitor.add(alert)
-    dispatcher.add(taken)
-    this.#metrics.processed(taken.length, (clock.monotonicMs() - startedMs) / 1000)
+    const current = stored.filter(({ identity }) => !superseded.has(identity.key))
+    for (const alert of current) inhibitor.add(alert)
+    dispatcher.add(current)
+    this.#metrics.processed(current.length, (clock.monotonicMs() - startedMs) / 1000)
     if (overflow.length > 0) {
       const limit = `${Math.round(this.options.alertsBytesMax! / 2 ** 20)} MiB`
       const example = JSON.stringify(overflow[0]!.slice(0, 100))

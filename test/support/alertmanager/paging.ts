@@ -128,6 +128,7 @@ export function peer(world: World, options: PeerOptions = {}): TestPeer {
       receivers: new Map([['team', [receiver]]]),
       routeLabels: () => [],
     },
+    options.before?.pipeline,
   )
   options.before?.pipeline.leave()
   const tree = new Route(options.route ?? route({ receiver: 'team', groupBy: ['alertname'] }))

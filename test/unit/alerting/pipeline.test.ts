@@ -324,3 +324,24 @@ it('what lasts is told again when the retention is over, where repeat_interval i
   expect(world.told).toEqual(['30s firing Down (first notification)', '432330s firing Down (repeat interval elapsed)'])
   await log.close()
 })
+
+it('the end of an alert whose notification may have arrived is also sent after a reload', async () => {
+  const world = paging()
+  const before = peer(world)
+  world.answers.push({ kind: 'failed', retry: false, reason: 'other', message: 'EOF', unsure: true })
+  before.post('Down')
+  await world.clock.advance(60_000)
+  const after = peer(world, { before })
+  await before.dispatcher.stop(1_000)
+  after.post('Down', {}, { startsIn: -60, endsIn: 0 })
+  await world.clock.advance(900_000)
+  expect(world.told).toEqual(['30s tried firing Down (first notification)', '330s resolved Down (all alerts resolved)'])
+})
+
+it('a resolved alert stays in its group until its end has been delivered', async () => {
+  const world = paging()
+  peer(world).post('Down', {}, { endsIn: 100 })
+  world.answers.push({ kind: 'sent' }, { kind: 'failed', retry: false, reason: 'clientError', message: 'refused' })
+  await world.clock.advance(1_000_000)
+  expect(world.told.slice(1)).toEqual(['330s tried resolved Down (all alerts resolved)', '630s resolved Down (all alerts resolved)'])
+})
