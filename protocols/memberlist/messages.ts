@@ -7,7 +7,7 @@
 //
 // Source: memberlist's net.go, state.go, label.go, protocol version 2 to 5.
 import { crc32 } from '../../src/base/crc32.ts'
-import { ByteWriter } from '../../src/base/bytes.ts'
+import { ByteWriter, utf8Bytes } from '../../src/base/bytes.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { parseIp, printIp } from './ip.ts'
 import { expandLzw } from './lzw.ts'
@@ -167,7 +167,9 @@ export function encodePacket(messages: readonly Uint8Array[], label: string): Ui
 export function writeLabel(writer: ByteWriter, label: string): void {
   if (label === '') return
   writer.u8(types.label)
-  writer.text(label)
+  const bytes = utf8Bytes(label)
+  writer.u8(bytes.length)
+  writer.raw(bytes)
 }
 
 /** Calls `each` for every message of a packet. @throws PromhiveError DECODE, also if the packet has another label */

@@ -15,6 +15,7 @@ import { FileOutput } from './file-output.ts'
 import { KafkaOutput } from './kafka-output.ts'
 import { noEventOutputs, type EventOutput, type EventOutputOptions, type KafkaOutputOptions } from './output.ts'
 import { WebhookOutput } from './webhook-output.ts'
+import { utf8Length } from '../../base/bytes.ts'
 
 export type RecorderDependencies = Readonly<{
   clock: Clock
@@ -95,7 +96,7 @@ export class EventRecorder {
     for (const output of this.#outputs) {
       const isTaken = output.write(text)
       this.#recorded.labels(kind, output.name, isTaken ? 'success' : 'error').inc()
-      if (isTaken) this.#bytes.labels(kind, output.name).inc(text.length)
+      if (isTaken) this.#bytes.labels(kind, output.name).inc(utf8Length(text))
       else this.#lose(output.name, 1, 'too many events wait')
     }
   }

@@ -5,7 +5,7 @@
 //                              └── wait ──┘
 import { Cancel } from '../../base/cancel.ts'
 import { messageOf } from '../../base/errors.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
+import { utf8Bytes, utf8Length } from '../../base/bytes.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Http, HttpClient } from '../../ports/http.ts'
@@ -76,7 +76,7 @@ export class WebhookOutput implements EventOutput {
     if (batch === null) return this.#waiting.splice(0, 1)
     let count = 0
     for (let bytes = 2; count < this.#waiting.length && count < batch.eventsMax; count++) {
-      bytes += this.#waiting[count]!.length + 1
+      bytes += utf8Length(this.#waiting[count]!) + 1
       if (count > 0 && bytes > batch.bytesMax) break
     }
     const isFull = count === batch.eventsMax || count < this.#waiting.length

@@ -39,7 +39,8 @@ function splitAtCommas(text: string): string[] {
   return last === '' ? parts : [...parts, last]
 }
 
-const shape = /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*([\s\S]*?)[\t\n\f\r ]*$/
+// The value is matched greedily, because a lazy match takes quadratic time for long runs of white space
+const shape = /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*((?:[\s\S]*[^\t\n\f\r ])?)[\t\n\f\r ]*$/
 
 /** One matcher, or a message that says what is wrong. Escapes are OpenMetrics': `\n`, `\"`, `\\`; any other backslash stands for itself. */
 export function parseClassicMatcher(text: string): Matcher | string {

@@ -50,7 +50,7 @@ class InhibitRule {
     }
   }
   #valuesOf(labels: Labels): string {
-    return this.options.equal.map((name) => labelValue(labels, name)).join('\xff')
+    return JSON.stringify(this.options.equal.map((name) => labelValue(labels, name)))
   }
 }
 

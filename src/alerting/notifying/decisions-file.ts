@@ -15,7 +15,7 @@ type Written = Readonly<{
   groups: readonly (readonly [group: string, decisions: readonly (Omit<Decision, 'alerts'> & Readonly<{ alerts: readonly number[] }>)[]])[]
 }>
 
-/** Most alerts that all saved decisions name together. Beyond this number, the oldest groups are left out. */
+/** Most alerts that all saved decisions name together. The newest groups that fit are saved. */
 const namedMax = 200_000
 
 export function encodeDecisions(decisions: Decisions): Uint8Array {
@@ -24,8 +24,9 @@ export function encodeDecisions(decisions: Decisions): Uint8Array {
   const groups: Written['groups'][number][] = []
   let named = 0
   for (const [group, all] of [...decisions.groups()].toReversed()) {
-    named += all.reduce((sum, one) => sum + one.alerts.length, 0)
-    if (named > namedMax) break
+    const count = all.reduce((sum, one) => sum + one.alerts.length, 0)
+    if (named + count > namedMax) continue
+    named += count
     const numberOf = ({ key, labels }: AlertIdentity): number => {
       const known = numbers.get(key)
       if (known !== undefined) return known

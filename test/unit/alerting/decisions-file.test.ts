@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
 import { Decisions } from '../../../src/alerting/notifying/decisions.ts'
-import { DecisionsFile } from '../../../src/alerting/notifying/decisions-file.ts'
+import { DecisionsFile, decodeDecisions, encodeDecisions } from '../../../src/alerting/notifying/decisions-file.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -36,4 +36,14 @@ it('keeps what was decided, goes on with it, and passes over a file that makes n
   options.disk.write(options.path, new TextEncoder().encode('{"alerts":'))
   expect([...open().decisions.groups()]).toEqual([])
   expect(warnings).toHaveLength(1)
+})
+
+it.each([
+  [199_999, ['older', 'storm']],
+  [200_001, ['older']],
+])('a group that names %i alerts does not keep older groups from being saved', (count, saved) => {
+  const decisions = new Decisions()
+  decisions.note('older', 'sent', 1, [down('a')])
+  decisions.note('storm', 'sent', 2, Array.from({ length: count }).fill(down('b')))
+  expect(decodeDecisions(encodeDecisions(decisions)).map(([group]) => group)).toEqual(saved)
 })

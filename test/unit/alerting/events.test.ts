@@ -126,3 +126,17 @@ it.each<[what: string, batch: WebhookOutputOptions['batch'], answers: readonly S
   const drops = metrics.families().find(({ name }) => name === 'alertmanager_event_output_drops_total')!
   expect(drops.samples.map(({ labels, value }) => [labels[1], value])).toEqual(lost === 0 ? [] : [['webhook:audit', lost]])
 })
+
+it.each([
+  ['x', 1],
+  ['警', 2],
+])('the size of a batch is counted in bytes: %s', async (character, count) => {
+  const { clock, requests, parts } = serviceWorld([{ status: 200 }], ['svc'])
+  const { events } = recorder(clock, parts.http)
+  const batch = { eventsMax: 10, bytesMax: 4_000, waitMs: 100 }
+  const sending = { timeoutMs: 1_000, workers: 1, attemptsMax: 1, retryMs: 1, batch }
+  events.apply({ ...noEventOutputs, webhooks: [{ name: '', url: 'http://svc/', http: defaultHttpClientOptions, ...sending }] })
+  for (let i = 0; i < 2; i++) events.record({ note: character.repeat(1_000) })
+  await clock.advance(2_000)
+  expect(requests).toHaveLength(count)
+})

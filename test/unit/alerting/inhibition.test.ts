@@ -62,3 +62,9 @@ it('finds what looking at every rule and every source would find', () => {
     { seed: 1, numRuns: 300 },
   ) // prettier-ignore
 })
+
+it('compares the values of equal labels one by one, whatever characters they have', () => {
+  const inhibitor = new Inhibitor([rule('s=1', 't=1', 'zone', 'rack')])
+  inhibitor.add(alert({ s: '1', zone: 'aÿb', rack: 'c' }))
+  expect(inhibitor.inhibitionOf(alert({ t: '1', zone: 'a', rack: 'bÿc' }).identity, 5)).toBeNull()
+})

@@ -128,3 +128,8 @@ it('refuses sizes beyond the limits before they are there', () => {
   expect(() => decodeStreamMessage(writer.written(), '')).toThrow(expect.objectContaining({ code: 'TOO_LARGE' }))
   expect(() => decodeStreamMessage(Uint8Array.of(99, 0x80), '')).toThrow('message type (99) not supported')
 })
+
+it.each([127, 128, 255])('the length of a label of %i bytes takes one byte', (length) => {
+  const packet = encodePacket([encodeMessage({ kind: 'ack', sequence: 1 })], 'x'.repeat(length))
+  expect([...packet.subarray(0, 3)]).toEqual([244, length, 120])
+})
