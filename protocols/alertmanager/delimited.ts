@@ -2,9 +2,6 @@
 // Alertmanager keeps its state in files and sends it in this form (Go's protodelim).
 import protobuf from 'protobufjs'
 
-/** The largest message that Go's protodelim accepts. Larger ones are read here, or all messages after them would be lost. */
-export const messageBytesMax = 4 << 20
-
 /** One message and its length. */
 export type Delimited = Readonly<{
   /** The length, then the message. */
@@ -13,7 +10,7 @@ export type Delimited = Readonly<{
 }>
 
 /**
- * Finds the messages without decoding them.
+ * Finds the messages without decoding them. Unlike protodelim, it accepts messages above 4 MiB, or all later ones would be lost too.
  * @returns the end of the last complete one; the bytes after it are an incomplete message or damaged.
  */
 export function splitDelimited(bytes: Uint8Array, each: (message: Delimited) => void): number {

@@ -7,7 +7,7 @@
 // An ended silence is listed until its retention is over. Its last version is remembered longer, because a peer that returns after months
 // could otherwise bring an older, active version back. Such a peer is sent the end of the silence again.
 import { decodeSilence, encodeSilence, silenceBytes, type MeshSilence } from '../../protocols/alertmanager/silence.ts'
-import { messageBytesMax, splitDelimited } from '../../protocols/alertmanager/delimited.ts'
+import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { msToNs, nsToMs } from '../../protocols/alertmanager/timestamp.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Numbers } from '../base/metrics.ts'
@@ -206,9 +206,9 @@ export class SilenceStore implements Silences, GossipedState {
     })
     const { silenceBytesMax } = this.#options
     const size = silenceBytes(next)
-    if (silenceBytesMax > 0) checkSize(size, silenceBytesMax)
-    // Prometheus' Alertmanager could read neither a file nor a peer's state with a larger message
-    checkSize(encodeSilence(next).length, messageBytesMax)
+    if (silenceBytesMax > 0 && size > silenceBytesMax) {
+      throw new PromhiveError('BAD_REQUEST', `silence exceeded maximum size: ${size} bytes (limit: ${silenceBytesMax} bytes)`)
+    }
     this.#checkTotalSize(id, size)
     return next
   }
@@ -341,8 +341,4 @@ export class SilenceStore implements Silences, GossipedState {
     this.#closed = true
     return this.#maintenance.close()
   }
-}
-
-function checkSize(bytes: number, bytesMax: number): void {
-  if (bytes > bytesMax) throw new PromhiveError('BAD_REQUEST', `silence exceeded maximum size: ${bytes} bytes (limit: ${bytesMax} bytes)`)
 }

@@ -1,6 +1,4 @@
 import { expect, it } from 'vitest'
-import { messageBytesMax, splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { decodeSilence, encodeSilence } from '../../../protocols/alertmanager/silence.ts'
 import { loggedSilences } from '../../../src/alerting/logged-silences.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -201,22 +199,12 @@ it('--log.silences: changes are logged in the words of Alertmanager', async () =
   ])
 })
 
-it('a silence that is too large for one message is refused, and one that was stored hides no later ones', async () => {
+it.each([-1000, 0])('a silence of 4 MiB and %i bytes survives a restart, and so do later ones', async (more) => {
   const clock = simulatedClock(startMs)
   const disk = simulatedDisk(seededRng(1))
   const silences = openSilences(clock, { disk })
-  const id = await silences.set(draft(clock))
-  const small = silences.encode()
-  splitDelimited(small, ({ message }) => {
-    const mesh = decodeSilence(message)
-    const large = encodeSilence({ ...mesh, silence: { ...mesh.silence, id: 'large', comment: 'x'.repeat(messageBytesMax) } })
-    disk.write('/data/silences', Buffer.concat([large, small]))
-  })
-  expect(Array.from(openSilences(clock, { disk }).all(), (one) => one.id)).toEqual(['large', id])
-
-  const set = (length) => openSilences(clock).set(draft(clock, { comment: 'x'.repeat(length) }))
-  await expect(set(messageBytesMax)).rejects.toThrow('silence exceeded maximum size')
-  await expect(set(messageBytesMax - 1000)).resolves.toHaveLength(36)
+  const ids = [await silences.set(draft(clock, { comment: 'x'.repeat((4 << 20) + more) })), await silences.set(draft(clock))]
+  expect(Array.from(openSilences(clock, { disk }).all(), ({ id }) => id)).toEqual(ids)
 })
 
 it('concurrent changes of a silence take effect in their order', async () => {
