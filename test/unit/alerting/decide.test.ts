@@ -21,6 +21,10 @@ it.each([
   [null, [-1], {}, 'settled'],
   [[1], [1], {}, 'settled'],
   [[1], [1, 2], {}, 'send: new alerts added'],
+  // eight alerts or more are compared through a set
+  [[1, 2, 3, 4, 5, 6, 7, 8], [1, 2, 3, 4, 5, 6, 7, 8], {}, 'settled'],
+  [[1, 2, 3, 4, 5, 6, 7, 8], [1, 2, 3, 4, 5, 6, 7, 9], {}, 'send: new alerts added'],
+  [[1, 9], [-1, -2, -3, -4, -5, -6, -7, -8, 9], {}, 'send: some alerts resolved'],
   [[1, 2], [1, -2], {}, 'send: some alerts resolved'],
   [[1, 2], [1, -2], { sendResolved: false }, 'settled'],
   [[1], [-1], {}, 'send: all alerts resolved'],

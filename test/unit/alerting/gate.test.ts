@@ -67,3 +67,13 @@ it('turns all away when notifying ends', async () => {
   await clock.advance(0)
   expect([refused(), await gate.enter(1e9, false)]).toEqual([3, false])
 })
+
+it('after a pause, a retry goes ahead of first attempts', async () => {
+  const clock = new VirtualClock()
+  const gate = new Gate(clock, new Cancel())
+  const entered: string[] = []
+  gate.close(1_000)
+  for (const name of ['first', 'retry']) void gate.enter(60_000, name === 'retry').then(() => entered.push(name))
+  await clock.advance(1_000)
+  expect(entered).toEqual(['retry'])
+})

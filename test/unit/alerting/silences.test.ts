@@ -215,3 +215,10 @@ it('concurrent changes of a silence take effect in their order', async () => {
   await Promise.all([silences.set(draft(clock, { id, startsAtMs: startMs, comment: 'edited' })), silences.expire(id)])
   expect(silences.get(id)).toMatchObject({ comment: 'edited', endsAtMs: clock.nowMs() })
 })
+
+it('a matcher for an empty value silences alerts that lack the label', async () => {
+  const clock = simulatedClock(startMs)
+  const silences = openSilences(clock)
+  await silences.set(draft(clock, { matcherSets: [[equals('team', ''), equals('alertname', 'Down')]] }))
+  expect(silences.matching(down)).toHaveLength(1)
+})

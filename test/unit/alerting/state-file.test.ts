@@ -71,3 +71,13 @@ it('a failed rewrite leaves no file behind', async () => {
   await silences.close()
   expect(disk.list('/data')).toEqual(['silences'])
 })
+
+it('a start removes an unfinished message from the end of the file', async () => {
+  const clock = simulatedClock(1e12)
+  const disk = simulatedDisk(seededRng(1))
+  await openSilences(clock, { disk }).set(draft(clock))
+  const complete = [...disk.read('/data/silences')]
+  disk.write('/data/silences', Uint8Array.from([...complete, ...complete.slice(0, 20)]))
+  openSilences(clock, { disk })
+  expect([...disk.read('/data/silences')]).toEqual(complete)
+})
