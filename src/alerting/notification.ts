@@ -75,7 +75,7 @@ export type SendResult =
   | Readonly<{ kind: 'sent'; data?: ReceiverData }>
   /**
    * `retry`: another attempt before the group's next flush may succeed. `waitMs`: the receiver asks all groups to wait for this time.
-   * `unsure`: the notification may have arrived although the answer was lost. The message holds no secret.
+   * `unsure`: the notification may have arrived although the response was lost. The message holds no secret.
    */
   | Readonly<{ kind: 'failed'; retry: boolean; reason: FailureReason; message: string; waitMs?: number; unsure?: boolean }>
 

@@ -55,7 +55,7 @@ export class SilenceStore implements Silences, GossipedState {
   readonly #maintenance: Maintenance
   #closed = false
   /** Ids of new silences that are being written to the disk. */
-  readonly #coming = new Set<string>()
+  readonly #creating = new Set<string>()
   /** The last unfinished change of each existing silence, by id. */
   readonly #changing = new Map<string, Promise<unknown>>()
 
@@ -171,12 +171,12 @@ export class SilenceStore implements Silences, GossipedState {
     }
     const id = randomId(this.#options.random)
     const next = this.#next(draft, id, msToNs(Math.max(startsAtMs, nowMs)), new Uint8Array(0))
-    this.#coming.add(id)
+    this.#creating.add(id)
     try {
       // the new silence begins before the old one ends, so that no alert gets through in between
       await Promise.all([this.#change(next), before === null ? null : this.#expire(draft.id)])
     } finally {
-      this.#coming.delete(id)
+      this.#creating.delete(id)
     }
     return id
   }
@@ -248,7 +248,7 @@ export class SilenceStore implements Silences, GossipedState {
         const mesh = decodeSilence(message)
         if (nsToMs(mesh.expiresAtNs) < clock.nowMs()) return
         const kept = this.#keep(mesh, whole, 'index')
-        if (kept === null) return this.#remind(mesh)
+        if (kept === null) return this.#resendEnd(mesh)
         this.#write(kept)
         if (!passOn) return
         this.broadcast(kept)
@@ -264,7 +264,7 @@ export class SilenceStore implements Silences, GossipedState {
    * A peer has sent an old version of a silence that has ended and that the other peers have forgotten.
    * Sends them its end, or the silence would become active again.
    */
-  #remind(old: MeshSilence): void {
+  #resendEnd(old: MeshSilence): void {
     const version = this.#versions.get(old.silence.id)!
     if (!this.#isForgotten(version) || old.updatedAtNs >= version.mesh.updatedAtNs) return
     const expiresAtMs = this.#options.clock.nowMs() + this.#options.retentionMs
@@ -321,7 +321,7 @@ export class SilenceStore implements Silences, GossipedState {
   #heldCount(): number {
     const { active, pending, expired } = this.count()
     let count = active + pending + expired
-    for (const id of this.#coming) if (!this.#versions.has(id)) count++
+    for (const id of this.#creating) if (!this.#versions.has(id)) count++
     return count
   }
 

@@ -44,13 +44,13 @@ function given(moment: Moment | null): Moment | null {
 export function checkAlert({ identity: { labels }, annotations, startsAt, endsAt }: Alert, mode: MatcherMode): string | null {
   if (endsAt.ms < startsAt.ms || (endsAt.ms === startsAt.ms && endsAt.nanos < startsAt.nanos)) return 'start time must be before end time'
   if (labels.length === 0) return 'at least one label pair required'
-  const inLabels = oddName(labels, mode)
+  const inLabels = pairsProblem(labels, mode)
   if (inLabels !== null) return `invalid label set: ${inLabels}`
-  const inAnnotations = oddName(annotations, mode)
+  const inAnnotations = pairsProblem(annotations, mode)
   return inAnnotations === null ? null : `invalid annotations: ${inAnnotations}`
 }
 
-function oddName(pairs: Labels, mode: MatcherMode): string | null {
+function pairsProblem(pairs: Labels, mode: MatcherMode): string | null {
   for (let i = 0; i < pairs.length; i += 2) {
     if (!isLabelName(pairs[i]!, mode)) return `invalid name ${quote(pairs[i]!)}`
     if (!pairs[i + 1]!.isWellFormed()) return `invalid value ${quote(pairs[i + 1]!)}`

@@ -61,13 +61,13 @@ export type Inhibition = Readonly<{ source: AlertIdentity; rule: InhibitRuleOpti
  * The rules in which an alert is a source, and those in which it is a target.
  * They can be cached, because the labels of an alert never change.
  */
-type Parts = Readonly<{ source: readonly InhibitRule[]; target: readonly InhibitRule[] }>
+type Roles = Readonly<{ source: readonly InhibitRule[]; target: readonly InhibitRule[] }>
 
 export class Inhibitor {
   readonly #rules: readonly InhibitRule[]
   readonly #sourcesFor: (labels: Labels) => readonly InhibitRule[]
   readonly #targetsFor: (labels: Labels) => readonly InhibitRule[]
-  readonly #partsOf = new WeakMap<AlertIdentity, Parts>()
+  readonly #rolesOf = new WeakMap<AlertIdentity, Roles>()
   constructor(rules: readonly InhibitRuleOptions[]) {
     this.#rules = rules.map((options) => new InhibitRule(options))
     this.#sourcesFor = ruleIndex(this.#rules, ({ options }) => options.sourceMatchers)
@@ -75,23 +75,23 @@ export class Inhibitor {
   }
   /** To be called with every alert that is new or changed, before anyone is notified. */
   add(alert: Alert): void {
-    if (this.#rules.length > 0) for (const rule of this.#parts(alert.identity).source) rule.add(alert)
+    if (this.#rules.length > 0) for (const rule of this.#roles(alert.identity).source) rule.add(alert)
   }
   inhibitionOf(target: AlertIdentity, nowMs: number): Inhibition | null {
     if (this.#rules.length === 0) return null
-    for (const rule of this.#parts(target).target) {
+    for (const rule of this.#roles(target).target) {
       const source = rule.sourceFor(target.labels, nowMs)
       if (source !== null) return { source: source.identity, rule: rule.options }
     }
     return null
   }
-  #parts(alert: AlertIdentity): Parts {
-    const known = this.#partsOf.get(alert)
+  #roles(alert: AlertIdentity): Roles {
+    const known = this.#rolesOf.get(alert)
     if (known !== undefined) return known
     const [source, target] = [this.#sourcesFor(alert.labels), this.#targetsFor(alert.labels)]
-    const parts = source.length + target.length === 0 ? noParts : { source, target }
-    this.#partsOf.set(alert, parts)
-    return parts
+    const roles = source.length + target.length === 0 ? noRoles : { source, target }
+    this.#rolesOf.set(alert, roles)
+    return roles
   }
   /** Forgets resolved sources. */
   sweep(nowMs: number): void {
@@ -99,4 +99,4 @@ export class Inhibitor {
   }
 }
 
-const noParts: Parts = { source: [], target: [] }
+const noRoles: Roles = { source: [], target: [] }

@@ -7,7 +7,7 @@ import { reasonToNotify, type LastNotification } from './reason.ts'
 /** The result of a flush for an integration. `earlier`: settled as of the first snapshot; later changes wait for the next flush. */
 export type Outcome = 'settled' | 'earlier' | 'failed'
 
-/** Firing alerts that a receiver may have accepted although its answer was lost. Their resolution must be sent too. */
+/** Firing alerts that a receiver may have accepted although its response was lost. Their resolution must be sent too. */
 export type Unsure = Readonly<{ hashes: ReadonlySet<bigint>; atMs: number }>
 
 export type DecisionView = Readonly<{
@@ -49,7 +49,7 @@ export function decide(view: DecisionView): Decision {
 function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionView, snapshot: GroupSnapshot): NotificationReason {
   const { firing, resolved } = hashesOf(snapshot)
   const reason = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, nowMs: snapshot.atMs })
-  // a later notification has replaced the one whose answer was lost
+  // a later notification has replaced the one whose response was lost
   if (reason !== 'none' || unsure === undefined || (entry !== null && entry.sentAtMs >= unsure.atMs)) return reason
   if (!resolved.some((hash) => unsure.hashes.has(hash))) return reason
   return firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'

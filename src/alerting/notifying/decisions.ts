@@ -1,4 +1,4 @@
-// Records every decision about notifying alerts, to answer the question "why was I paged, and why not?".
+// Records every decision about notifying alerts, to response the question "why was I paged, and why not?".
 import type { AlertIdentity } from '../alerts/alert.ts'
 
 export type DecisionKind =
@@ -43,7 +43,7 @@ export class Decisions {
     if (this.#groups.size > groupsMax) this.#groups.delete(this.#groups.keys().next().value!)
     const at = decisions.findLastIndex((one) => one.kind === kind && one.receiver === receiver)
     const last = decisions[at]
-    if (last !== undefined && last.why === why && sameAlerts(last.alerts, alerts) && !this.#hasNewsSince(decisions, at, kind)) {
+    if (last !== undefined && last.why === why && sameAlerts(last.alerts, alerts) && !this.#hasChangedSince(decisions, at, kind)) {
       decisions[at] = { ...last, lastAtMs: atMs, times: last.times + 1 }
       return
     }
@@ -52,7 +52,7 @@ export class Decisions {
   }
 
   /** Whether alerts joined or a notification was sent since decision `at`. If not, a repeated decision is only counted there. */
-  #hasNewsSince(decisions: readonly Decision[], at: number, kind: DecisionKind): boolean {
+  #hasChangedSince(decisions: readonly Decision[], at: number, kind: DecisionKind): boolean {
     return decisions.slice(at + 1).some((one) => one.kind !== kind && (one.kind === 'sent' || one.kind === 'joined'))
   }
 

@@ -3,15 +3,16 @@
 //   open ──429 or Retry-After──▶ closed for as long as asked ──▶ open for twice as many as were accepted before
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
+import { assert } from '../../base/assert.ts'
 
 /** Notifications sent at a time, so that a thousand groups that are due together do not open a thousand connections. */
-const insideMax = 64
+const inFlightMax = 64
 /**
  * After waiting this long for a slow receiver, a notification is sent in addition to the others.
  * Otherwise later peers would assume that this one has failed, and notify too.
  */
-const patienceMs = 250
-const insideMaxSlow = 1_024
+const slowAfterMs = 250
+const inFlightMaxSlow = 1_024
 /** Longest pause that a receiver can ask for, because people wait for its notifications. */
 const closedMsMax = 300_000
 /** First pause if the receiver does not say how long; doubled until a notification gets through. */
@@ -22,14 +23,14 @@ type Waiting = { readonly sinceMs: number; decide: ((mayEnter: boolean) => void)
 
 export class Gate {
   readonly #clock: Clock
-  #inside = 0
-  #insideMax = insideMax
+  #inFlight = 0
+  #inFlightMax = inFlightMax
   #closedUntilMs = -Infinity
   #isClosed = false
   /** Notifications that the receiver accepted since the gate last opened. */
   #passed = 0
   /** How often in a row the gate closed before a notification was accepted. */
-  #vainly = 0
+  #consecutivePauses = 0
   #isOver: boolean
   /** Waiting notifications, in order. Entries that timed out have no `decide`, and are dropped when it is their turn. */
   readonly #waiting: Waiting[] = []
@@ -48,7 +49,7 @@ export class Gate {
 
   /** Whether the receiver has asked for a pause, and does not yet accept the usual number of notifications at a time again. */
   get isLimited(): boolean {
-    return this.#isClosed || this.#insideMax < insideMax
+    return this.#isClosed || this.#inFlightMax < inFlightMax
   }
 
   /**
@@ -59,8 +60,8 @@ export class Gate {
   async enter(untilMs: number, again: boolean): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs()
     if (this.#isOver || nowMs >= untilMs || this.#closedUntilMs >= untilMs) return false
-    if (this.#waiting.length === 0 && this.#hasPlace(nowMs, nowMs)) {
-      this.#inside++
+    if (this.#waiting.length === 0 && this.#hasCapacity(nowMs, nowMs)) {
+      this.#inFlight++
       return true
     }
     return new Promise((resolve) => {
@@ -81,33 +82,34 @@ export class Gate {
 
   /** @param passed whether the receiver took it */
   leave(passed: boolean): void {
-    this.#inside--
+    assert(this.#inFlight > 0, 'a notification left a gate that it had not entered')
+    this.#inFlight--
     if (passed) {
       this.#passed++
-      this.#vainly = 0
-      if (!this.#isClosed && this.#insideMax < insideMax) this.#insideMax++
+      this.#consecutivePauses = 0
+      if (!this.#isClosed && this.#inFlightMax < inFlightMax) this.#inFlightMax++
     }
     this.#admit()
   }
 
   /** The receiver asks for a pause. @param forMs length of the pause; null if the receiver does not say. */
   close(forMs: number | null): void {
-    const ownMs = Math.min(closedMsOwnMax, closedMsFirst * 2 ** this.#vainly)
+    const ownMs = Math.min(closedMsOwnMax, closedMsFirst * 2 ** this.#consecutivePauses)
     const untilMs = this.#clock.monotonicMs() + Math.min(closedMsMax, forMs ?? ownMs)
     this.#closedUntilMs = Math.max(this.#closedUntilMs, untilMs)
-    if (!this.#isClosed && this.#passed === 0) this.#vainly++
+    if (!this.#isClosed && this.#passed === 0) this.#consecutivePauses++
     this.#isClosed = true
   }
 
-  #hasPlace(nowMs: number, sinceMs: number): boolean {
+  #hasCapacity(nowMs: number, sinceMs: number): boolean {
     if (this.#isClosed) {
       if (nowMs < this.#closedUntilMs) return false
       this.#isClosed = false
-      this.#insideMax = Math.min(insideMax, Math.max(1, 2 * this.#passed))
+      this.#inFlightMax = Math.min(inFlightMax, Math.max(1, 2 * this.#passed))
       this.#passed = 0
     }
-    const isSlow = nowMs - sinceMs >= patienceMs && this.#insideMax === insideMax
-    return this.#inside < (isSlow ? insideMaxSlow : this.#insideMax)
+    const isSlow = nowMs - sinceMs >= slowAfterMs && this.#inFlightMax === inFlightMax
+    return this.#inFlight < (isSlow ? inFlightMaxSlow : this.#inFlightMax)
   }
 
   /** Admits the notifications that may be sent now, and sets a timer for the next one. */
@@ -119,13 +121,13 @@ export class Gate {
       const first = this.#waiting[0]
       if (first === undefined) return
       if (first.decide !== null) {
-        if (!this.#hasPlace(nowMs, first.sinceMs)) break
-        this.#inside++
+        if (!this.#hasCapacity(nowMs, first.sinceMs)) break
+        this.#inFlight++
         first.decide(true)
       }
       this.#waiting.shift()
     }
-    const nextMs = this.#isClosed ? this.#closedUntilMs : this.#waiting[0]!.sinceMs + patienceMs
+    const nextMs = this.#isClosed ? this.#closedUntilMs : this.#waiting[0]!.sinceMs + slowAfterMs
     // otherwise the next `leave` admits a notification
     if (nextMs > nowMs) this.#timer = this.#clock.after(nextMs - nowMs, () => this.#admit())
   }

@@ -2,7 +2,7 @@
 // may have sent the notification.
 //
 //   changed? ─▶ gate of the receiver ─▶ send ─▶ notification log
-//     ▲                                  │ failed, and it may pass
+//     ▲                                  │ temporary failure
 //     └─── wait, longer each time ───────┘
 import { Cancel } from '../../base/cancel.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -22,14 +22,14 @@ import { logKeepMs, repeatMs } from './reason.ts'
 const flushMsMin = 10_000
 /**
  * No attempt begins with less time left than this.
- * If a receiver accepted an alert but its answer came too late, it would never get the alert's end.
+ * If a receiver accepted an alert but its response came too late, it would never get the alert's end.
  */
 const attemptMsMin = 1_000
 /** After waiting this long for a receiver, the group is checked again before the notification is sent. */
 const staleMs = 1_000
 type Problem = Readonly<{ message: string; reason: FailureReason }>
 const tooLate: Problem = { message: 'the receiver had no time for it', reason: 'contextDeadlineExceeded' }
-const leftAlone: Problem = { message: 'the receiver wants to be left alone for now', reason: 'rateLimited' }
+const rateLimited: Problem = { message: 'the receiver wants to be left alone for now', reason: 'rateLimited' }
 const failed = 'Notify for alerts failed'
 /** First wait between attempts. Waits grow, and vary randomly by half. @see github.com/cenkalti/backoff ExponentialBackOff */
 const firstRetryMs = 500
@@ -71,7 +71,7 @@ export class IntegrationNotifier {
 
   /** Releases the state of a group that has become empty. */
   forget(group: AlertGroup, receiver: Receiver): void {
-    this.#unsure.delete(placeOf(group, nameOf(group, receiver)))
+    this.#unsure.delete(unsureKey(group, nameOf(group, receiver)))
   }
 
   /**
@@ -93,16 +93,16 @@ export class IntegrationNotifier {
     const round: Round = { group, receiver, name, gate, endMs, snapshot: second, attempts: 0, retryMs: firstRetryMs, problem: tooLate }
     const repeatIntervalMs = repeatMs(group.route, log.retentionMs)
     let isCounted = false
-    let place: 'outside' | 'inside' | 'refused' = 'outside'
+    let admission: 'outside' | 'inside' | 'refused' = 'outside'
     try {
       for (;;) {
         const { snapshot, attempts } = round
         // another peer may have notified the receiver while this one waited or between two attempts
         const entry = log.lookUp(group.key, name)
-        const unsure = this.#unsure.get(placeOf(group, name))
+        const unsure = this.#unsure.get(unsureKey(group, name))
         const decision = decide({ first, snapshot, entry, unsure, attempts, sendResolved: receiver.sendResolved, repeatIntervalMs })
         if (decision.kind === 'end') {
-          if (decision.outcome === 'settled') this.#unsure.delete(placeOf(group, name))
+          if (decision.outcome === 'settled') this.#unsure.delete(unsureKey(group, name))
           // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would sometimes get duplicates.
           if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(peer.position() * peerTimeoutMs)
           this.#note(group, name, snapshot, 'deduplicated', decision.why)
@@ -113,29 +113,29 @@ export class IntegrationNotifier {
         const { reason } = decision
         const data = reason === 'first notification' ? noData : (entry?.data ?? noData)
         if (decision.kind === 'record') {
-          await this.#keep(group, name, snapshot, data)
+          await this.#recordInLog(group, name, snapshot, data)
           this.#note(group, name, snapshot, 'deduplicated', `${reason}, and send_resolved is false`)
           return 'settled'
         }
-        if (place === 'refused') {
-          if (round.problem === tooLate && gate.isLimited) round.problem = leftAlone
+        if (admission === 'refused') {
+          if (round.problem === tooLate && gate.isLimited) round.problem = rateLimited
           this.#note(group, name, snapshot, 'failed', round.problem.message)
           return this.#fail(round, failed)
         }
-        if (place === 'outside') {
+        if (admission === 'outside') {
           const sinceMs = clock.monotonicMs()
-          place = (await gate.enter(endMs - attemptMsMin, attempts > 0)) ? 'inside' : 'refused'
+          admission = (await gate.enter(endMs - attemptMsMin, attempts > 0)) ? 'inside' : 'refused'
           const waitedMs = clock.monotonicMs() - sinceMs
           if (waitedMs >= staleMs) round.snapshot = snapshotAgain()
-          if (waitedMs > 0 || place === 'refused') continue
+          if (waitedMs > 0 || admission === 'refused') continue
         }
         const result = await this.#attempt(round, reason, data)
-        place = 'outside'
+        admission = 'outside'
         const outcome = result.kind === 'sent' ? await this.#sent(round, reason, result.data ?? data) : await this.#failed(round, result)
         if (outcome !== 'again') return outcome
       }
     } finally {
-      if (place === 'inside') gate.leave(false)
+      if (admission === 'inside') gate.leave(false)
     }
   }
 
@@ -157,7 +157,7 @@ export class IntegrationNotifier {
     const { clock, random, logger } = this.#deps
     const { group, receiver, name, snapshot, endMs, attempts, retryMs } = round
     this.#note(group, name, snapshot, 'failed', result.message)
-    if (result.unsure === true && receiver.sendResolved) this.#doubt(group, name, snapshot)
+    if (result.unsure === true && receiver.sendResolved) this.#markUnsure(group, name, snapshot)
     const isKnown = result.message === round.problem.message
     round.problem = result
     if (!result.retry) return this.#fail(round, `${failed}: another attempt would not help`)
@@ -188,7 +188,7 @@ export class IntegrationNotifier {
     decisions.note(group.key, kind, clock.nowMs(), alerts, why, labelOf(name))
   }
 
-  #keep({ key, route }: AlertGroup, receiver: NotifiedReceiver, snapshot: GroupSnapshot, data: ReceiverData): Promise<void> {
+  #recordInLog({ key, route }: AlertGroup, receiver: NotifiedReceiver, snapshot: GroupSnapshot, data: ReceiverData): Promise<void> {
     const { log, mutedInLog = false } = this.#deps
     const { firing, resolved } = hashesOf(snapshot)
     const entry = {
@@ -205,8 +205,8 @@ export class IntegrationNotifier {
   async #sent({ group, receiver, name, snapshot, attempts }: Round, reason: NotificationReason, data: ReceiverData): Promise<Outcome> {
     const { events, logger } = this.#deps
     const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
-    this.#unsure.delete(placeOf(group, name))
-    await this.#keep(group, name, snapshot, data)
+    this.#unsure.delete(unsureKey(group, name))
+    await this.#recordInLog(group, name, snapshot, data)
     this.#note(group, name, snapshot, 'sent', reason)
     events?.record(
       notified({
@@ -224,12 +224,12 @@ export class IntegrationNotifier {
     return 'settled'
   }
 
-  /** Notes that the answer was lost, so that the receiver may have accepted these firing alerts. */
-  #doubt(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot): void {
+  /** Notes that the response was lost, so that the receiver may have accepted these firing alerts. */
+  #markUnsure(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot): void {
     const { firing } = hashesOf(snapshot)
-    const place = placeOf(group, name)
-    const before = this.#unsure.get(place)?.hashes ?? []
-    if (firing.length > 0) this.#unsure.set(place, { hashes: new Set([...before, ...firing]), atMs: this.#deps.clock.nowMs() })
+    const key = unsureKey(group, name)
+    const before = this.#unsure.get(key)?.hashes ?? []
+    if (firing.length > 0) this.#unsure.set(key, { hashes: new Set([...before, ...firing]), atMs: this.#deps.clock.nowMs() })
   }
 
   #notification(
@@ -293,7 +293,7 @@ export function nameOf({ route }: AlertGroup, { integration, index }: Receiver):
 function labelOf({ groupName, integration, index }: NotifiedReceiver): string {
   return `${groupName}/${integration}[${index}]`
 }
-function placeOf({ key }: AlertGroup, name: NotifiedReceiver): string {
+function unsureKey({ key }: AlertGroup, name: NotifiedReceiver): string {
   return `${labelOf(name)} ${key}`
 }
 

@@ -1,6 +1,6 @@
 // Notifies the receivers of a group that is due.
 //
-//   settled? ─▶ look at the alerts ─▶ wait for this peer's turn ─▶ look again ─▶ each integration: changed? ─▶ send, and again ─▶ notification log
+//   settled? ─▶ snapshot ─▶ wait for this peer's turn ─▶ snapshot ─▶ each integration: changed? ─▶ send, retry ─▶ notification log
 //
 // The second snapshot prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived meanwhile wait for
 // the next flush, at which the first peer notifies first again. So a receiver is notified only if both snapshots have changes for it.
@@ -39,7 +39,7 @@ export class Pipeline {
     this.#muteEnds = muteEnds((route, atMs) => timeMute(route, options.intervals, atMs).by.length > 0)
   }
 
-  /** Ends waits and retries. Flushes under way end soon, at the latest with the receivers' answers. */
+  /** Ends waits and retries. Flushes under way end soon, at the latest with the receivers' responses. */
   leave(): void {
     this.#ending.leave()
   }

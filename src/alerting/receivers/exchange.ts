@@ -46,7 +46,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
     const {
       status,
       headers,
-      body: said,
+      body: reply,
     } = await client.request({
       method: post.method ?? 'POST',
       url: post.url,
@@ -58,7 +58,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       repeatable: true,
       signal,
     })
-    return new ReceiverResponse(status, headers, said)
+    return new ReceiverResponse(status, headers, reply)
   } catch (thrown) {
     const why = messageOf(thrown)
       .replaceAll(post.url, '<redacted>')
@@ -92,7 +92,7 @@ export function filled(object: Readonly<Record<string, unknown>>): Record<string
   )
 }
 
-export type Judgement = Readonly<{
+export type StatusRules = Readonly<{
   /** Another status that the service uses for its rate limit, besides 429. */
   limitStatus?: number
   /** Matches the body that the service sends for its rate limit, if it does not use status 429. */
@@ -110,27 +110,32 @@ export function reasonOf(status: number): FailureReason {
 }
 
 /** How long the service asks to wait. A date is compared with the service's own clock. */
-export function askedWaitMs({ headers }: ReceiverResponse): number {
+export function requestedWaitMs({ headers }: ReceiverResponse): number {
   return retryAfterMs(headers['retry-after'] ?? '', Date.parse(headers['date'] ?? '')) || 0
 }
 
 /** Accepts a 2xx. Any other status throws; rate limits and 5xx are retried, after the wait that the service asks for. */
-export function accept(response: ReceiverResponse, judgement: Judgement = {}): void {
+export function accept(response: ReceiverResponse, statusRules: StatusRules = {}): void {
   const { status } = response
   if (status >= 200 && status < 300) return
-  const { excuse } = response
-  const details = (judgement.details?.(status, excuse) ?? excuse).slice(0, 2_000)
-  const message = `${judgement.prefix ?? ''}unexpected status code ${status}${details === '' ? '' : `: ${details}`}`
-  const isLimit = status === judgement.limitStatus || judgement.limit?.test(excuse) === true
+  const { errorBody } = response
+  const details = (statusRules.details?.(status, errorBody) ?? errorBody).slice(0, 2_000)
+  const message = `${statusRules.prefix ?? ''}unexpected status code ${status}${details === '' ? '' : `: ${details}`}`
+  const isLimit = status === statusRules.limitStatus || statusRules.limit?.test(errorBody) === true
   const reason = isLimit ? 'rateLimited' : reasonOf(status)
   const retry = reason === 'rateLimited' || reason === 'serverError'
-  throw new SendFailure(message, retry, reason, { waitMs: askedWaitMs(response) })
+  throw new SendFailure(message, retry, reason, { waitMs: requestedWaitMs(response) })
 }
 
 /** Sends a request and throws unless the response is a 2xx. */
-export async function post(client: HttpClient, request: Post, signal: Cancellation, judgement: Judgement = {}): Promise<ReceiverResponse> {
+export async function post(
+  client: HttpClient,
+  request: Post,
+  signal: Cancellation,
+  statusRules: StatusRules = {},
+): Promise<ReceiverResponse> {
   const response = await exchange(client, request, signal)
-  accept(response, judgement)
+  accept(response, statusRules)
   return response
 }
 

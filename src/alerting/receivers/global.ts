@@ -86,4 +86,4 @@ export function orPair<N extends string, F extends string>(
 export const need = (report: Report, found: readonly unknown[], message: string): void => {
   if (!found.some(isGiven)) report(null, message)
 }
-export const slashed = (url: string): string => url.replace(/^([^?#]*[^/?#])(?=[?#]|$)/, '$1/')
+export const withTrailingSlash = (url: string): string => url.replace(/^([^?#]*[^/?#])(?=[?#]|$)/, '$1/')

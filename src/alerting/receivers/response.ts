@@ -25,7 +25,7 @@ export class ReceiverResponse {
   }
 
   /** The body of a refusal, as far as it arrived. */
-  get excuse(): string {
+  get errorBody(): string {
     return this.#body instanceof SendFailure ? '' : this.text
   }
 }

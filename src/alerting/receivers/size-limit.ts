@@ -1,5 +1,5 @@
 // Size limits of services, and the search for the most that fits into one.
-import { utf8Bytes } from '../../base/bytes.ts'
+import { utf8Length } from '../../base/bytes.ts'
 import { jsonText } from './exchange.ts'
 
 export type SizeLimit = Readonly<{
@@ -11,14 +11,13 @@ export type SizeLimit = Readonly<{
 }>
 
 export const characters = (max: number): SizeLimit => ({ max, sizeOf: (text) => Array.from(text).length })
-export const byteCount = (text: string): number => utf8Bytes(text).length
-export const bytes = (max: number): SizeLimit => ({ max, sizeOf: byteCount })
+export const bytes = (max: number): SizeLimit => ({ max, sizeOf: utf8Length })
 /** For services in Java or JavaScript, which count an emoji as two characters. */
 export const codeUnits = (max: number): SizeLimit => ({ max, sizeOf: (text) => text.length })
 /** A limit for the whole request, in which JSON's escapes take up to six bytes. @param bodyOf puts the text into the body */
 export const bodyBytes = (max: number, bodyOf: (text: string) => object): SizeLimit => ({
   max,
-  sizeOf: (text) => byteCount(jsonText(bodyOf(text))),
+  sizeOf: (text) => utf8Length(jsonText(bodyOf(text))),
 })
 
 /** The longest title, in characters, where titles share a limit with the text. */

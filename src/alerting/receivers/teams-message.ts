@@ -4,7 +4,7 @@ import type { HttpClient } from '../../ports/http.ts'
 import { accept, exchange, jsonText, reasonOf } from './exchange.ts'
 import { SendFailure } from './failure.ts'
 import type { Attempt } from './dependencies.ts'
-import { byteCount } from './size-limit.ts'
+import { utf8Length } from '../../base/bytes.ts'
 
 /**
  * Teams documents 28 KB, but measures a message after converting it, and has refused smaller ones. Those are sent again with half the size.
@@ -20,12 +20,12 @@ export async function sendToTeams(
   message: (text: string) => object,
   { texts, signal }: Attempt,
 ): Promise<void> {
-  const sizeOf = (text: string): number => byteCount(jsonText(text))
-  let max = Math.max(messageBytesMax - byteCount(jsonText(message(''))), textBytesMin)
+  const sizeOf = (text: string): number => utf8Length(jsonText(text))
+  let max = Math.max(messageBytesMax - utf8Length(jsonText(message(''))), textBytesMin)
   for (;;) {
     const text = texts.say(template, { max, sizeOf })
     const response = await exchange(client, { url, json: message(text) }, signal)
-    const reported = /\bHTTP error (\d{3})\b/.exec(response.excuse)?.[1]
+    const reported = /\bHTTP error (\d{3})\b/.exec(response.errorBody)?.[1]
     max = sizeOf(text) >>> 1
     if ((response.status === 413 || reported === '413') && max >= textBytesMin) continue
     accept(response)
@@ -36,7 +36,7 @@ export async function sendToTeams(
       const retry = reason === 'serverError' || reported === '412'
       throw new SendFailure(`Microsoft Teams did not deliver the message: HTTP error ${reported}`, retry, reason)
     }
-    if (/\bdelivery failed\b/i.test(response.excuse)) throw new SendFailure(response.excuse.slice(0, 200), true)
+    if (/\bdelivery failed\b/i.test(response.errorBody)) throw new SendFailure(response.errorBody.slice(0, 200), true)
     return
   }
 }

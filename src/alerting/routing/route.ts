@@ -41,7 +41,7 @@ export class Route {
   /** The key with the index of each node, which is unique. */
   readonly id: string
 
-  constructor(options: RouteOptions, parent: Route | null = null, place = 0) {
+  constructor(options: RouteOptions, parent: Route | null = null, index = 0) {
     this.parent = parent
     this.receiver = options.receiver ?? parent?.receiver ?? ''
     this.matchers = options.matchers
@@ -55,7 +55,7 @@ export class Route {
     this.labels = { ...parent?.labels, ...options.labels }
     const own = printMatchers(options.matchers)
     this.key = parent === null ? own : `${parent.key}/${own}`
-    this.id = parent === null ? own : `${parent.id}/${own}/${place}`
+    this.id = parent === null ? own : `${parent.id}/${own}/${index}`
     this.routes = options.routes.map((child, i) => new Route(child, this, i))
   }
 

@@ -17,7 +17,7 @@ export type MetricsOptions = Readonly<{
 type State = 'active' | 'suppressed' | 'unprocessed'
 const states: readonly State[] = ['active', 'suppressed', 'unprocessed']
 
-const groupTroubles = [
+const groupFailureCounters = [
   [
     'alertmanager_dispatcher_aggregation_group_creation_given_up_total',
     'Number of alerts dropped because aggregation group creation exceeded the retry limit.',
@@ -71,8 +71,8 @@ export class AlertmanagerMetrics {
       ['subscriber'],
     )
     this.#handedOver = [handedOver.labels('dispatcher'), handedOver.labels('inhibitor')]
-    // These two are always 0, because creating a group cannot fail and their number is not limited. Rules that watch them find a series
-    for (const [name, help] of groupTroubles) metrics.counter(name, help)
+    // These are always 0, because creating a group cannot fail and their number is not limited. Rules that watch them find a series
+    for (const [name, help] of groupFailureCounters) metrics.counter(name, help)
     metrics.collect(() => this.#collect())
   }
 

@@ -199,8 +199,8 @@ export class Alertmanager {
   /** Stores the valid alerts of a request. Returns an error message for each of the others. */
   post(posted: readonly PostedAlert[]): string[] {
     const request = new PostRequest()
-    for (const one of posted) this.#take(one, request)
-    return this.#handOver(request)
+    for (const one of posted) this.#store(one, request)
+    return this.#dispatch(request)
   }
 
   /**
@@ -213,15 +213,15 @@ export class Alertmanager {
     try {
       for (const [i, one] of posted.entries()) {
         if (i > 0 && i % alertsPerTurn === 0) await this.#deps.clock.sleep(0)
-        this.#take(one, request)
+        this.#store(one, request)
       }
     } finally {
       this.#posting.delete(request)
     }
-    return this.#handOver(request)
+    return this.#dispatch(request)
   }
 
-  #take(posted: PostedAlert, request: PostRequest): void {
+  #store(posted: PostedAlert, request: PostRequest): void {
     const { problems, overflow, superseded } = request
     const { clock, logger, events } = this.#deps
     const { resolveTimeoutMs } = this.#current.config
@@ -252,7 +252,7 @@ export class Alertmanager {
   }
 
   /** Adds alerts that inhibit others first, so that the inhibited ones are not notified. */
-  #handOver({ stored, problems, overflow, superseded }: PostRequest): string[] {
+  #dispatch({ stored, problems, overflow, superseded }: PostRequest): string[] {
     const { clock } = this.#deps
     const { inhibitor, dispatcher } = this.#current
     const startedMs = clock.monotonicMs()

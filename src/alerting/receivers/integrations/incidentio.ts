@@ -4,9 +4,10 @@ import { jsonObject } from '../response.ts'
 import { bearer, post, secretOf } from '../exchange.ts'
 import { atMostOne, commonFields, isGiven, oneOfBoth, secretOrFile, webUrl } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { byteCount, mostThatFit } from '../size-limit.ts'
+import { mostThatFit } from '../size-limit.ts'
 import { Texts } from '../texts.ts'
 import { firstAlerts, webhookMessage } from './webhook.ts'
+import { utf8Length } from '../../../base/bytes.ts'
 
 const section = struct(
   'incidentio.plain',
@@ -59,12 +60,12 @@ function open(options: IncidentIoOptions, { client, files, logger, templates }: 
     const written = Object.entries(options.metadata).sort(([a], [b]) => (a < b ? -1 : 1))
     const metadata = written.length === 0 ? {} : { metadata: Object.fromEntries(written.map(([name, text]) => [name, texts.extra(text)])) }
     let body = webhookMessage(truncated, '1', cut, Infinity, metadata)
-    if (byteCount(body) > incidentBytesMax) {
+    if (utf8Length(body) > incidentBytesMax) {
       const alerts = truncated.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
       const listing = (count: number): string => webhookMessage({ ...truncated, alerts }, '1', cut + alerts.length - count, count, metadata)
       const listed = Math.max(
         1,
-        mostThatFit(alerts.length - 1, (count) => byteCount(listing(count)) <= incidentBytesMax),
+        mostThatFit(alerts.length - 1, (count) => utf8Length(listing(count)) <= incidentBytesMax),
       )
       body = listing(listed)
       logger.warn(

@@ -4,7 +4,7 @@ import type { MapValue } from '../../../template/value.ts'
 import { statusOf } from '../../templates/data.ts'
 import { filled, groupHash, post, secretOf, truncate } from '../exchange.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
-import { need, or, orPair, type ReceiverGlobals, slashed } from '../global.ts'
+import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
@@ -52,21 +52,21 @@ type OpsGenieOptions = ValueOf<typeof section>
 export const opsgenie: Integration<OpsGenieOptions> = { section, inherit, open }
 
 function inherit(entry: OpsGenieOptions, global: ReceiverGlobals, report: Report): Partial<OpsGenieOptions> {
-  const api_url = slashed(or(entry.api_url, global.opsgenie_api_url))
+  const api_url = withTrailingSlash(or(entry.api_url, global.opsgenie_api_url))
   const key = orPair('api_key', 'api_key_file', entry, global.opsgenie_api_key, global.opsgenie_api_key_file)
   need(report, [api_url], 'no global OpsGenie URL set')
   need(report, [key.api_key, key.api_key_file], 'no global OpsGenie API Key set either inline or in a file')
   return { api_url, ...key }
 }
 
-const parted = (text: string): string[] => text.trim().split(',').filter((part) => part !== '') // prettier-ignore
+const commaSeparated = (text: string): string[] => text.trim().split(',').filter((part) => part !== '') // prettier-ignore
 
 function opsgenieResponders(options: OpsGenieOptions, texts: Texts): Record<string, unknown>[] {
   return options.responders.flatMap((one) => {
     const responder = { id: texts.fill(one.id), name: texts.fill(one.name), username: texts.fill(one.username), type: texts.fill(one.type) }
     // a responder whose templates use missing labels is empty, and is left out
     if (Object.values(responder).every((value) => value === '')) return []
-    if (responder.type === 'teams') return parted(responder.name).map((name) => ({ name, type: 'team' }))
+    if (responder.type === 'teams') return commaSeparated(responder.name).map((name) => ({ name, type: 'team' }))
     const { type, ...rest } = responder
     return [{ ...filled(rest), type }]
   })
@@ -96,11 +96,11 @@ function open(options: OpsGenieOptions, { client, files }: IntegrationDependenci
       source,
       ...filled({
         responders: opsgenieResponders(options, texts),
-        tags: parted(texts.extra(options.tags)),
+        tags: commaSeparated(texts.extra(options.tags)),
         note: texts.say(options.note, characters(25_000)),
         priority: texts.extra(options.priority),
         entity: texts.extra(options.entity),
-        actions: parted(texts.extra(options.actions)),
+        actions: commaSeparated(texts.extra(options.actions)),
       }),
     })
     if (!options.update_alerts) return

@@ -8,8 +8,9 @@ import { atMostOne, commonFields, isGiven, secretOrFile, templated, webUrl } fro
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { fillStructure } from '../payload.ts'
-import { byteCount, moreAlerts, mostThatFit } from '../size-limit.ts'
+import { moreAlerts, mostThatFit } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
+import { utf8Length } from '../../../base/bytes.ts'
 
 const defaultDetails = {
   firing: '{{ .Alerts.Firing | toJson }}',
@@ -82,7 +83,7 @@ function open(options: PagerDutyOptions, deps: IntegrationDependencies): Send {
     const hash = groupHash(notification)
     const make = (details: Record<string, unknown>): string => jsonText(message(options, deps, texts, event, hash, details))
     const detailsOf = (from: Texts) => fillStructure(options.details, from) as Record<string, unknown>
-    const fits = (json: string): boolean => byteCount(json) <= pagerdutyBytesMax
+    const fits = (json: string): boolean => utf8Length(json) <= pagerdutyBytesMax
     let body = make(detailsOf(texts))
     if (!fits(body)) {
       const total = notification.alerts.length
@@ -90,8 +91,8 @@ function open(options: PagerDutyOptions, deps: IntegrationDependencies): Send {
       const listed = mostThatFit(total - 1, (count) => fits(listing(count)))
       body = listed > 0 ? listing(listed) : make(tooLarge)
     }
-    const judgement = { ...(isV1 && { limitStatus: 403 }), details: pagerdutyDetails }
-    await post(deps.client, { url: isV1 ? pagerdutyV1 : options.url, body, timeoutMs: options.timeout }, signal, judgement)
+    const statusRules = { ...(isV1 && { limitStatus: 403 }), details: pagerdutyDetails }
+    await post(deps.client, { url: isV1 ? pagerdutyV1 : options.url, body, timeoutMs: options.timeout }, signal, statusRules)
   }
 }
 

@@ -107,10 +107,10 @@ function open(options: RocketchatOptions, { client, files }: IntegrationDependen
     const url = `${options.api_url.replace(/\/+$/, '')}/api/v1/chat.postMessage`
     const prefix = `channel "${channel}": `
     const response = await post(client, { url, json, headers }, signal, { prefix, limit: /error-too-many-requests/ })
-    const said = jsonObject(response.text)
-    if (said['success'] === true) return
-    const isRefusal = typeof said['success'] === 'boolean' || typeof said['error'] === 'string'
-    const why = isRefusal ? `error response from Rocketchat: ${String(said['error'])}` : 'the answer is not JSON'
+    const reply = jsonObject(response.text)
+    if (reply['success'] === true) return
+    const isRefusal = typeof reply['success'] === 'boolean' || typeof reply['error'] === 'string'
+    const why = isRefusal ? `error response from Rocketchat: ${String(reply['error'])}` : 'the answer is not JSON'
     throw new SendFailure(prefix + why, !isRefusal, 'clientError')
   }
 }

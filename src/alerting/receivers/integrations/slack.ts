@@ -3,7 +3,7 @@ import { Secret } from '../../../base/secret.ts'
 import { always, bool, field, goDuration, list, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import type { ReceiverData } from '../../notification.ts'
 import { type ReceiverResponse, jsonObject } from '../response.ts'
-import { accept, askedWaitMs, bearer, exchange, filled, secretOf, truncate } from '../exchange.ts'
+import { accept, requestedWaitMs, bearer, exchange, filled, secretOf, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, isGiven, secretOrFile, secretUrl, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slackPostMessageUrl } from '../global.ts'
@@ -185,7 +185,7 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
       const response = await exchange(client, { url, json: { ...where, ...message }, timeoutMs: options.timeout }, signal)
       const prefix = `channel "${where['channel'] ?? ''}": `
       accept(response, { prefix })
-      return slackPlace(response, prefix)
+      return sentMessage(response, prefix)
     }
     const { threadTs, channelId } = notification.data
     const isFollowed = options.update_message || options.post_updates_to_thread
@@ -206,22 +206,22 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
  * The channel and timestamp of a sent message, which only the API returns; webhooks answer `ok`.
  * Throws for refusals, which may have status 200, too.
  */
-function slackPlace(response: ReceiverResponse, prefix: string): ReceiverData | null {
+function sentMessage(response: ReceiverResponse, prefix: string): ReceiverData | null {
   const { text } = response
   if (response.headers['content-type']?.startsWith('application/json') !== true) {
     if (text === 'ok') return null
     throw new SendFailure(`${prefix}received an error response from Slack: ${text.slice(0, 2_000)}`, false, 'clientError')
   }
-  const said = jsonObject(text)
-  if (said['ok'] === undefined && said['error'] === undefined) {
+  const reply = jsonObject(text)
+  if (reply['ok'] === undefined && reply['error'] === undefined) {
     throw new SendFailure(`${prefix}could not unmarshal JSON response "${text.slice(0, 2_000)}"`, true, 'clientError')
   }
-  if (said['ok'] !== true) {
-    const error = String(said['error'])
+  if (reply['ok'] !== true) {
+    const error = String(reply['error'])
     const isLimited = /^rate_?limited$/.test(error)
     const why = `${prefix}error response from Slack: ${error}`
-    throw new SendFailure(why, isLimited, isLimited ? 'rateLimited' : 'clientError', { waitMs: askedWaitMs(response) })
+    throw new SendFailure(why, isLimited, isLimited ? 'rateLimited' : 'clientError', { waitMs: requestedWaitMs(response) })
   }
-  const { ts, channel } = said
+  const { ts, channel } = reply
   return typeof ts === 'string' && typeof channel === 'string' && ts !== '' && channel !== '' ? { threadTs: ts, channelId: channel } : null
 }

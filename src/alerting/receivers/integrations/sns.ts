@@ -10,7 +10,8 @@ import { accept, exchange, filled, groupHash, userAgent } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { byteCount, bytes } from '../size-limit.ts'
+import { bytes } from '../size-limit.ts'
+import { utf8Length } from '../../../base/bytes.ts'
 
 const section = struct(
   'sns.plain',
@@ -80,7 +81,7 @@ function open(options: SnsOptions, { client, clock, files, environment }: Integr
     const attributes = Object.entries(options.attributes).map(([name, value]) => [texts.fill(name), texts.say(value)] as const)
     const marked = [...attributes, ['truncated', 'true'] as const]
     // text messages have room for 1600 bytes, everything else for 256 KB including the attributes
-    const attributeBytes = byteCount(marked.map(([name, value]) => `${name}String${value}`).join(''))
+    const attributeBytes = utf8Length(marked.map(([name, value]) => `${name}String${value}`).join(''))
     const limit = bytes(options.phone_number === '' ? 256 * 1024 - attributeBytes : 1600)
     const { text: message, shortened } = texts.fit(options.message, limit, 'text')
     const named = shortened === 'no' ? attributes : marked

@@ -6,7 +6,8 @@ import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { byteCount, characters, type SizeLimit } from '../size-limit.ts'
+import { characters, type SizeLimit } from '../size-limit.ts'
+import { utf8Length } from '../../../base/bytes.ts'
 
 const section = struct(
   'telegram.plain',
@@ -54,7 +55,7 @@ function shownLength(html: string): number {
 
 const lengthMax = 4096
 const markupBytesMax = 32_768
-const htmlLimit: SizeLimit = { max: lengthMax, sizeOf: (html) => (byteCount(html) > markupBytesMax ? Infinity : shownLength(html)) }
+const htmlLimit: SizeLimit = { max: lengthMax, sizeOf: (html) => (utf8Length(html) > markupBytesMax ? Infinity : shownLength(html)) }
 
 /** Nearly all errors of Telegram are temporary, so they are retried. */
 function open(options: TelegramOptions, { client, files }: IntegrationDependencies): Send {
@@ -79,11 +80,11 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
     })
     const url = `${options.api_url.replace(/\/+$/, '')}/bot${token}/sendMessage`
     const response = await exchange(client, { url, json, timeoutMs: options.timeout }, signal)
-    const said = jsonObject(response.text)
-    if (said['ok'] === true) return
-    const code = typeof said['error_code'] === 'number' ? said['error_code'] : response.status
-    const { retry_after: seconds } = (said['parameters'] ?? {}) as Readonly<Record<string, unknown>>
-    const why = `telegram: ${String(said['description'] ?? `unexpected status code ${response.status}`)} (${code})`
+    const reply = jsonObject(response.text)
+    if (reply['ok'] === true) return
+    const code = typeof reply['error_code'] === 'number' ? reply['error_code'] : response.status
+    const { retry_after: seconds } = (reply['parameters'] ?? {}) as Readonly<Record<string, unknown>>
+    const why = `telegram: ${String(reply['description'] ?? `unexpected status code ${response.status}`)} (${code})`
     throw new SendFailure(why, true, reasonOf(code), { waitMs: typeof seconds === 'number' ? seconds * 1000 : 0 })
   }
 }

@@ -5,7 +5,7 @@ import { jsonObject } from '../response.ts'
 import { groupHash, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, webUrl } from '../fields.ts'
-import { need, or, orPair, type ReceiverGlobals, slashed } from '../global.ts'
+import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { characters } from '../size-limit.ts'
 
@@ -49,7 +49,7 @@ type VictorOpsOptions = ValueOf<typeof section>
 export const victorops: Integration<VictorOpsOptions> = { section, inherit, open }
 
 function inherit(entry: VictorOpsOptions, global: ReceiverGlobals, report: Report): Partial<VictorOpsOptions> {
-  const api_url = slashed(or(entry.api_url, global.victorops_api_url))
+  const api_url = withTrailingSlash(or(entry.api_url, global.victorops_api_url))
   const key = orPair('api_key', 'api_key_file', entry, global.victorops_api_key, global.victorops_api_key_file)
   need(report, [api_url], 'no global VictorOps URL set')
   need(report, [key.api_key, key.api_key_file], 'no global VictorOps API Key set')
@@ -72,7 +72,7 @@ function open(options: VictorOpsOptions, { client, files }: IntegrationDependenc
       ...Object.fromEntries(custom),
     }
     const json = Object.fromEntries(Object.entries(message).sort(([a], [b]) => (a < b ? -1 : 1)))
-    const { result, message: why } = jsonObject((await post(client, { url, json }, signal)).excuse)
+    const { result, message: why } = jsonObject((await post(client, { url, json }, signal)).errorBody)
     if (result === 'failure') throw new SendFailure(`error response from VictorOps: ${String(why)}`, false, 'clientError')
   }
 }

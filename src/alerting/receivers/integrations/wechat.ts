@@ -7,7 +7,7 @@ import { jsonObject } from '../response.ts'
 import { exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
-import { need, or, orPair, type ReceiverGlobals, slashed } from '../global.ts'
+import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { bytes } from '../size-limit.ts'
 
@@ -41,7 +41,7 @@ type WechatOptions = ValueOf<typeof section>
 export const wechat: Integration<WechatOptions> = { section, inherit, open }
 
 function inherit(entry: WechatOptions, global: ReceiverGlobals, report: Report): Partial<WechatOptions> {
-  const api_url = slashed(or(entry.api_url, global.wechat_api_url))
+  const api_url = withTrailingSlash(or(entry.api_url, global.wechat_api_url))
   const secret = orPair('api_secret', 'api_secret_file', entry, global.wechat_api_secret, global.wechat_api_secret_file)
   const corp_id = or(entry.corp_id, global.wechat_api_corp_id)
   need(report, [api_url], 'no global Wechat URL set')
