@@ -1,6 +1,6 @@
 // Shared parts of integrations that use HTTP: sending a request, judging its response, writing JSON as Go does, and truncating texts.
 import type { Cancellation } from '../../base/cancel.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
+import { utf8Bytes, utf8Length } from '../../base/bytes.ts'
 import { escapeJson } from '../../base/escapes.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { PromhiveError, messageOf } from '../../base/errors.ts'
@@ -13,6 +13,7 @@ import { alertmanagerVersion } from '../version.ts'
 import { ReceiverResponse } from './response.ts'
 import { SendFailure } from './failure.ts'
 import type { ReceiverDependencies } from './dependencies.ts'
+import type { SizeLimit } from './size-limit.ts'
 
 /** Receivers see the User-Agent of Prometheus' Alertmanager, for which they were made. */
 export const userAgent = `Alertmanager/${alertmanagerVersion}`
@@ -76,6 +77,12 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
 export function jsonText(value: unknown): string {
   return `${escapeJson(JSON.stringify(value))}\n`
 }
+
+/** A limit for the whole request, in which JSON's escapes take up to six bytes. @param bodyOf puts the text into the body */
+export const bodyBytes = (max: number, bodyOf: (text: string) => object): SizeLimit => ({
+  max,
+  sizeOf: (text) => utf8Length(jsonText(bodyOf(text))),
+})
 
 /** Removes the fields that Go's `omitempty` omits. */
 export function filled(object: Readonly<Record<string, unknown>>): Record<string, unknown> {

@@ -1,6 +1,5 @@
 // Size limits of services, and the search for the most that fits into one.
 import { utf8Length } from '../../base/bytes.ts'
-import { jsonText } from './exchange.ts'
 
 export type SizeLimit = Readonly<{
   max: number
@@ -14,11 +13,6 @@ export const characters = (max: number): SizeLimit => ({ max, sizeOf: (text) => 
 export const bytes = (max: number): SizeLimit => ({ max, sizeOf: utf8Length })
 /** For services in Java or JavaScript, which count an emoji as two characters. */
 export const codeUnits = (max: number): SizeLimit => ({ max, sizeOf: (text) => text.length })
-/** A limit for the whole request, in which JSON's escapes take up to six bytes. @param bodyOf puts the text into the body */
-export const bodyBytes = (max: number, bodyOf: (text: string) => object): SizeLimit => ({
-  max,
-  sizeOf: (text) => utf8Length(jsonText(bodyOf(text))),
-})
 
 /** The longest title, in characters, where titles share a limit with the text. */
 export const titleMax = 1024

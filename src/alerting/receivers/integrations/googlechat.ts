@@ -1,9 +1,8 @@
 // Google Chat, an extension of Promhive.
 import { always, bool, struct, type ValueOf } from '../../../schema/schema.ts'
-import { groupHash, hook, post } from '../exchange.ts'
+import { bodyBytes, groupHash, hook, post } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { bodyBytes } from '../size-limit.ts'
 
 const section = struct(
   'googlechat.plain',
