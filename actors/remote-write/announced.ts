@@ -125,7 +125,8 @@ export class AnnouncedSeries {
 
   /** Returns which entries of the last accepted record are duplicates from HA pairs. Must be called once for each record of the log. */
   judge(batch: WriteBatch, replicas: HaReplicas): Uint8Array | null {
-    return judgeRecord(batch, this.#current, replicas)
+    const verdicts = judgeRecord(batch, this.#current, replicas)
+    return verdicts?.map((judged) => (judged === verdict.lateOfPartner ? verdict.duplicate : judged)) ?? null
   }
 
   /** Replays the timestamps of a record that was sent earlier, so that later duplicate and out-of-order samples are recognized. */

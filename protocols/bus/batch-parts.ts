@@ -2,6 +2,7 @@
 import { messageOf } from '../../src/base/errors.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
+import type { Origin } from '../../src/model/sample-origin.ts'
 import type { ShardLimits } from '../../src/model/series-limits.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import { corrupt } from './batch-columns.ts'
@@ -12,6 +13,8 @@ export type BatchExemplar = Readonly<{ ref: number; labels: readonly string[]; v
 export type BatchDeletion = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
 /** The limits for the series that a record announces. `exempt` has a bit for each announcement, lowest first: it is never refused. */
 export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>
+/** The floats and histograms from these indexes on have this origin, up to the next run. */
+export type OriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin]
 
 /**
  * A decoded batch. The columns are views: of the record, or of the BatchColumns it was decoded into,
@@ -33,6 +36,8 @@ export type WriteBatch = Readonly<{
   announcements: Announcements
   /** Null: all announced series are admitted. */
   limits: BatchLimits | null
+  /** The origin (src/model/sample-origin.ts) of each float, then of each histogram; null if all are plain. */
+  origins: Uint8Array | null
   released: Uint32Array
   histograms: readonly BatchHistogram[]
   exemplars: readonly BatchExemplar[]
@@ -65,14 +70,35 @@ export function unpacked<T>(bytes: Uint8Array): readonly T[] {
 }
 
 /**
- * The limits are stored as a last exemplar that belongs to no series. Release 0.1 ignores it, so that it can still replay the log, where a
- * section of their own would make it skip the whole record.
+ * Limits and origins are stored as a last exemplar that belongs to no series. Releases that do not know them ignore it, so that they can
+ * still replay the log, where a section of their own would make them skip the whole record.
  */
-export function packedExemplars(exemplars: readonly BatchExemplar[], limits: BatchLimits | null): Uint8Array {
-  return packed(limits === null ? exemplars : [...exemplars, { ref: -1, labels: [], value: 0, timeMs: 0, hasTime: false, limits }])
+export function packedExemplars(
+  exemplars: readonly BatchExemplar[],
+  limits: BatchLimits | null,
+  origins: readonly OriginRun[],
+): Uint8Array {
+  if (limits === null && origins.length === 0) return packed(exemplars)
+  const last = { ref: -1, labels: [], value: 0, timeMs: 0, hasTime: false, limits, ...(origins.length > 0 && { origins }) }
+  return packed([...exemplars, last])
 }
-export function unpackedExemplars(bytes: Uint8Array): Pick<WriteBatch, 'exemplars' | 'limits'> {
-  const items = unpacked<BatchExemplar & { limits?: BatchLimits }>(bytes)
-  const limits = items.at(-1)?.limits ?? null
-  return { exemplars: limits === null ? items : items.slice(0, -1), limits }
+export function unpackedExemplars(
+  bytes: Uint8Array,
+  floats: number,
+  histograms: number,
+): Pick<WriteBatch, 'exemplars' | 'limits' | 'origins'> {
+  const items = unpacked<BatchExemplar & { limits?: BatchLimits | null; origins?: readonly OriginRun[] }>(bytes)
+  const last = items.at(-1)
+  if (last?.ref !== -1) return { exemplars: items, limits: null, origins: null }
+  const origins = last.origins === undefined ? null : originColumn(last.origins, floats, histograms)
+  return { exemplars: items.slice(0, -1), limits: last.limits ?? null, origins }
+}
+
+function originColumn(runs: readonly OriginRun[], floats: number, histograms: number): Uint8Array {
+  const column = new Uint8Array(floats + histograms)
+  runs.forEach(([floatFrom, histogramFrom, origin], i) => {
+    const [floatTo, histogramTo] = runs[i + 1] ?? [floats, histograms]
+    column.fill(origin, floatFrom, floatTo).fill(origin, floats + histogramFrom, floats + histogramTo)
+  })
+  return column
 }

@@ -71,6 +71,7 @@ export function decodePlainBatch(bytes: Uint8Array): WriteBatch {
     exemplars: unpacked<BatchExemplar>(part(sizes[1])),
     deletions: unpacked<BatchDeletion>(part(sizes[2])),
     limits: null,
+    origins: null,
     startTimes: null,
     cutStaleSeries: (flags & cutsStaleSeries) !== 0,
   }

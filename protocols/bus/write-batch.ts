@@ -13,7 +13,7 @@
 //                  uvarint length, bytes: canonical label bytes of which the first a and the last b are those of the previous announcement.
 //                  A publisher is one start of a node: each start begins without refs, and announces every series before its first sample
 //                  In record format 2, a replica tag may precede the label bytes (src/model/replica-tag.ts)
-//   histograms, exemplars, deletions: msgpack arrays, because they are rare. The series limits follow the exemplars (batch-parts.ts)
+//   histograms, exemplars, deletions: msgpack arrays, because they are rare. Limits and origins follow the exemplars (batch-parts.ts)
 //   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records that have them
 //
 // Batches of the first version ("PWB1") have plain columns; they can be read, but are no longer written (write-batch-plain.ts).
@@ -23,11 +23,12 @@ import { assert } from '../../src/base/assert.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
 import { firstCapacity, growTo } from '../../src/base/grow-column.ts'
 import type { SampleBatch } from '../../src/model/appender.ts'
+import { origin, type Origin } from '../../src/model/sample-origin.ts'
 import { readAnnouncements } from './announcements.ts'
 import { corrupt, packRuns, packValues, unpackRuns, unpackValues } from './batch-columns.ts'
 import { packStarts, unpackStarts } from './batch-starts.ts'
 import { packed, packedExemplars, unpacked, unpackedExemplars } from './batch-parts.ts'
-import type { Announcements, BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits } from './batch-parts.ts'
+import type { Announcements, BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits, OriginRun } from './batch-parts.ts'
 import { decodePlainBatch, isPlainBatch } from './write-batch-plain.ts'
 
 const magic = 0x32425750
@@ -152,6 +153,7 @@ export class WriteBatchBuilder {
   #histograms: BatchHistogram[] = []
   #exemplars: BatchExemplar[] = []
   #deletions: BatchDeletion[] = []
+  #origins: OriginRun[] = []
   #cutStaleSeries = false
   /** An upper estimate of the size of histograms, exemplars and requests. */
   #otherBytes = 0
@@ -217,6 +219,12 @@ export class WriteBatchBuilder {
   /** Number of refs that the next record releases: the first of those that wait. */
   get releaseCount(): number {
     return this.releasesNow ? Math.min(this.#released.length, this.#releasesMax) : 0
+  }
+  /** Sets the origin of the samples that are added from now on, until the record is encoded. */
+  setOrigin(next: Origin): void {
+    if (next === (this.#origins.at(-1)?.[2] ?? origin.plain)) return
+    this.#origins.push([this.length, this.#histograms.length, next])
+    this.#otherBytes += itemBytes
   }
   add(ref: number, timeMs: number, value: number): void {
     const i = this.length
@@ -329,7 +337,7 @@ export class WriteBatchBuilder {
     const announcements = this.#announcements.length
     const released = this.releaseCount
     const histograms = packed(this.#histograms)
-    const exemplars = packedExemplars(this.#exemplars, limitsOf?.(this.#announcements.written()) ?? null)
+    const exemplars = packedExemplars(this.#exemplars, limitsOf?.(this.#announcements.written()) ?? null, this.#origins)
     const deletions = packed(this.#deletions)
     const timesAt = headerBytes + valueBytes
     const refsAt = timesAt + timeBytes
@@ -379,6 +387,7 @@ export class WriteBatchBuilder {
     if (this.#histograms.length > 0) this.#histograms = []
     if (this.#exemplars.length > 0) this.#exemplars = []
     if (this.#deletions.length > 0) this.#deletions = []
+    if (this.#origins.length > 0) this.#origins = []
     return record
   }
 }
@@ -416,7 +425,7 @@ export function decodeWriteBatch(record: Uint8Array, columns = new BatchColumns(
   const part = (length: number): Uint8Array => (length === 0 ? noBytes : record.subarray(at, (at += length)))
   const announcements = { bytes: part(size(24)), frontCoded: true, dated: (flags & announcementsAreDated) !== 0 }
   const histograms = unpacked<BatchHistogram>(part(size(28)))
-  const { exemplars, limits } = unpackedExemplars(part(size(32)))
+  const { exemplars, limits, origins } = unpackedExemplars(part(size(32)), n, histograms.length)
   return {
     appendedMs: view.getFloat64(16, true),
     length: n,
@@ -430,6 +439,7 @@ export function decodeWriteBatch(record: Uint8Array, columns = new BatchColumns(
     histograms,
     exemplars,
     limits,
+    origins,
     deletions: unpacked<BatchDeletion>(part(size(40))),
     startTimes: size(36) === 0 ? null : unpackStarts(part(size(36)), n),
     cutStaleSeries: (flags & cutsStaleSeries) !== 0,

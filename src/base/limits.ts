@@ -16,6 +16,8 @@ export const limits = {
   /** Size of a remote write request, compressed and decompressed. */
   remoteWriteCompressedBytesMax: 32 << 20,
   remoteWriteDecompressedBytesMax: 128 << 20,
+  /** The age up to which the backlog of a tenant or of an HA pair is accepted without `out_of_order_time_window`. */
+  backlogMsMax: 86_400_000,
   /** Size of an OTLP request in JSON after decompression. It is parsed in one step. */
   otlpJsonBytesMax: 16 << 20,
   /** Size of a scraped answer after decompression, if `body_size_limit` is 0. */

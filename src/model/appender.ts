@@ -1,5 +1,6 @@
 import type { Histogram } from './histogram.ts'
 import type { Labels } from './labels.ts'
+import type { Origin } from './sample-origin.ts'
 import type { LimitCause } from './series-limits.ts'
 
 /** Identifies a series towards the storage. It is opened once with the labels, and then used in columns. An unsigned 32-bit number. */
@@ -43,6 +44,8 @@ export type SampleBatch = Readonly<{
   exemplars?: readonly ExemplarSample[]
   /** How much older than others these samples may be; default: the limit of the storage. */
   lateMs?: number
+  /** Default: plain. */
+  origin?: Origin
 }>
 export type HistogramSample = Readonly<{ handle: SeriesHandle; timeMs: number; histogram: Histogram; startTimeMs?: number }>
 export type ExemplarSample = Readonly<{ handle: SeriesHandle; labels: Labels; value: number; timeMs: number; hasTime: boolean }>

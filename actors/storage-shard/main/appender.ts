@@ -244,6 +244,7 @@ export class LogAppender implements Appender {
     return new Promise((resolve, reject) => {
       const pending = this.#pending(resolve, reject, linger)
       pending.lateMs = batch.lateMs ?? 0
+      if (batch.origin !== undefined) pending.origin = batch.origin
       this.#split(this.limits.withoutRefused(batch, pending), pending)
       pending.sealed = true
       pending.settle()

@@ -1,6 +1,8 @@
 // Which timestamps a shard accepts from a record. The bounds are fixed per record, so that when a sender catches up, its newest samples of
 // one series do not make those of the next series too old.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import { limits } from '../../../src/base/limits.ts'
+import { origin } from '../../../src/model/sample-origin.ts'
 
 /**
  * The timestamps that a record's samples may have, based on the newest sample before the record. Source: prometheus tsdb/head_append.go
@@ -25,6 +27,12 @@ export function boundsOf(batch: WriteBatch, { maxTime, minValidMs }: Readonly<{ 
     oldestMs: batch.outOfOrderWindowMs > 0 ? maxTime - batch.outOfOrderWindowMs : Infinity,
     setBackToMs: setBackTo(batch, maxTime),
   }
+}
+
+/** Whether an entry may be part of the backlog of a tenant or an HA pair. The bound follows the clock, which other senders cannot move. */
+export function mayBeBacklog({ origins, appendedMs }: WriteBatch, entry: number, timeMs: number, { minValidMs }: Bounds): boolean {
+  if (origins === null || origins[entry] === origin.plain || origins[entry] === origin.startZero) return false
+  return timeMs >= Math.min(minValidMs, appendedMs - limits.backlogMsMax)
 }
 
 /** See `Bounds.setBackToMs`. */

@@ -1,8 +1,11 @@
-// Applies the choice between the servers of an HA pair (src/tsdb/head/ha-replicas.ts) to a record. The log has the samples of both servers,
+// Applies the choice between the servers of an HA pair (src/tsdb/head/ha-elected.ts) to a record. The log has the samples of both servers,
 // so the shard and remote write each call this for every record, and get the same verdicts.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { growTo } from '../../../src/base/grow-column.ts'
+import { origin } from '../../../src/model/sample-origin.ts'
 import { isStale, isStaleAt } from '../../../src/model/staleness.ts'
+import { judgeWithElection } from '../../../src/tsdb/head/ha-elected.ts'
+import { judgeWithoutElection } from '../../../src/tsdb/head/ha-without-election.ts'
 import { verdict, type HaReplicas } from '../../../src/tsdb/head/ha-replicas.ts'
 import { HistogramOrder } from './histogram-order.ts'
 
@@ -25,12 +28,17 @@ export function setReplica(publisher: PublisherRefs, ref: number, replica: numbe
 /** The verdict on each entry of a record: its floats, then its histograms. Null if all are `store`. */
 export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: PublisherRefs, choice: HaReplicas): Uint8Array | null {
   if (replicas === undefined) return null
-  const { refs, times, bits, length, histograms } = batch
+  const { refs, times, bits, length, histograms, origins } = batch
   let verdicts: Uint8Array | null = null
   const judge = (entry: number, ref: number, timeMs: number, isMarker: boolean): void => {
     const replica = replicas[ref] ?? 0
-    if (replica === 0 || (known[ref] ?? 0) === 0) return
-    const result = choice.judge(known[ref]! - 1, replica, timeMs, isMarker)
+    const series = (known[ref] ?? 0) - 1
+    const role = origins?.[entry] ?? origin.plain
+    if (replica === 0 || series < 0 || role === origin.startZero) return
+    const result =
+      role === origin.plain
+        ? judgeWithoutElection(choice, series, replica, timeMs, isMarker)
+        : judgeWithElection(choice, series, replica, role === origin.elected, timeMs, isMarker)
     if (result !== verdict.store) (verdicts ??= new Uint8Array(length + histograms.length))[entry] = result
   }
   const judgeHistogram = (index: number): void => {

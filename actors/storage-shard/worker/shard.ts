@@ -24,7 +24,7 @@ import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
 import { BatchColumns, decodeWriteBatch, isClockCheck, modulusOfRecord, wasSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
-import { boundsOf, setBackMsMax, type Bounds } from '../shared/record-bounds.ts'
+import { boundsOf, mayBeBacklog, setBackMsMax, type Bounds } from '../shared/record-bounds.ts'
 import { fillsGap } from './replica-gaps.ts'
 import { judgeRecord, setReplica, type PublisherRefs } from '../shared/replica-verdicts.ts'
 import { counted, countsLength } from '../shared/counts.ts'
@@ -36,6 +36,7 @@ import { OverLimitList, refusedBesideFloat, refusedBesideHistogram, refuseDuplic
 const staleMarker = { ...staleHistogram, isFloat: false, sum: staleNaN }
 
 type LateSample = Readonly<{
+  entry: number
   series: number
   time: number
   given: Readonly<{ high: number; low: number; histogram: Histogram | null }>
@@ -427,7 +428,8 @@ export class Shard {
   }
 
   /** The slow path, for a sample that may start a chunk, be late or be rejected. Returns whether it is now the newest of its series. */
-  #float({ batch, bounds, counts, refusals }: Applying, series: number, i: number, hasStarts: boolean): boolean {
+  #float(applying: Applying, series: number, i: number, hasStarts: boolean): boolean {
+    const { batch, bounds, counts, refusals } = applying
     const { head } = this
     const { bits, times, startTimes } = batch
     const time = times[i]!
@@ -440,9 +442,9 @@ export class Shard {
       return true
     }
     if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
-    if (batch.outOfOrderWindowMs > 0 || bounds.setBackToMs < Infinity) {
+    if (batch.outOfOrderWindowMs > 0 || bounds.setBackToMs < Infinity || batch.origins !== null) {
       const given = { high: bits[i * 2 + 1]!, low: bits[i * 2]!, histogram: null }
-      result = this.#late(result, { series, time, given }, bounds, counts)
+      result = this.#late(result, { entry: i, series, time, given }, applying)
       if (hasStarts && result === outcome.appended) head.starts.insert(series, time, startTimes?.[i] ?? 0)
     }
     counts[result]!++
@@ -472,8 +474,8 @@ export class Shard {
       return
     }
     if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
-    if (batch.outOfOrderWindowMs > 0 || bounds.setBackToMs < Infinity) {
-      result = this.#late(result, { series, time, given: { high: 0, low: 0, histogram } }, bounds, counts)
+    if (batch.outOfOrderWindowMs > 0 || bounds.setBackToMs < Infinity || batch.origins !== null) {
+      result = this.#late(result, { entry: batch.length + index, series, time, given: { high: 0, low: 0, histogram } }, applying)
       if (result === outcome.appended) {
         this.histogramsAppended++
         if (startTimeMs !== 0 || !starts.isEmpty) starts.insert(series, time, startTimeMs)
@@ -484,11 +486,9 @@ export class Shard {
   }
 
   /** Whether an entry of the record is dropped in favour of the other server of its HA pair. This is counted, but is no error. */
-  #isDuplicate({ verdicts, bounds }: Applying, entry: number, series: number, time: number, isMarker: boolean): boolean {
-    const judged = verdicts?.[entry] ?? verdict.store
-    if (judged === verdict.store) return false
-    const mayBeLate = time >= bounds.oldestMs && (judged === verdict.late || !isMarker)
-    if (mayBeLate && fillsGap(this.head, series, time, judged, Math.max(bounds.minValidMs, this.minTime))) return false
+  #isDuplicate(applying: Applying, entry: number, series: number, time: number, isMarker: boolean): boolean {
+    if ((applying.verdicts?.[entry] ?? verdict.store) === verdict.store) return false
+    if (fillsGap(this, applying, entry, series, time, isMarker)) return false
     this.replicaDuplicates++
     return true
   }
@@ -512,10 +512,12 @@ export class Shard {
   }
 
   /** Accepts or rejects a late sample, and returns the outcome. Source: prometheus tsdb/head_append.go (appendable). */
-  #late(refused: number, { series, time, given }: LateSample, bounds: Bounds, counts: Float64Array): number {
+  #late(refused: number, { entry, series, time, given }: LateSample, { batch, bounds, verdicts, counts }: Applying): number {
     if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax)) return refused
     const { head } = this
-    if (time < bounds.oldestMs && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
+    const isMissing = time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
+    const isAccepted = time >= bounds.oldestMs || (isMissing && mayBeBacklog(batch, entry, time, bounds))
+    if (!isAccepted && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
     if (!head.outOfOrder.insert(this.id, series, time, given)) return outcome.unchanged
     counts[counted.appendedOutOfOrder]!++
     this.#oldestMs = Math.min(this.#oldestMs, time)

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { HaReplicas, verdict } from '../../../src/tsdb/head/ha-replicas.ts'
+import { judgeWithoutElection } from '../../../src/tsdb/head/ha-without-election.ts'
 import { flawsOf, pairFaults, pairSamples } from '../../support/storage/ha-pair.ts'
 
 const seeds = process.env['LONG'] === '1' ? 2_000 : 30
@@ -9,7 +10,7 @@ const seeds = process.env['LONG'] === '1' ? 2_000 : 30
 function stored(samples) {
   const choice = new HaReplicas()
   const kept = samples.filter(
-    ({ series, replica, timeMs, value }) => choice.judge(series, replica, timeMs, value === null) === verdict.store,
+    ({ series, replica, timeMs, value }) => judgeWithoutElection(choice, series, replica, timeMs, value === null) === verdict.store,
   )
   return [...Map.groupBy(kept, ({ series }) => series).values()]
 }
@@ -56,7 +57,7 @@ describe.each([1_000, 5_000, 15_000, 60_000, 120_000, 600_000])('at an interval 
 function check(script: string): string {
   const choice = new HaReplicas()
   const judged = script.split(' ').map((word) => {
-    const result = choice.judge(0, word.charCodeAt(0), parseFloat(word.slice(1)) * 1000, word.endsWith('!'))
+    const result = judgeWithoutElection(choice, 0, word.charCodeAt(0), parseFloat(word.slice(1)) * 1000, word.endsWith('!'))
     return result === verdict.store ? word : result === verdict.late ? `late:${word}` : ''
   })
   return judged.filter(Boolean).join(' ')

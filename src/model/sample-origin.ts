@@ -1,0 +1,26 @@
+// What the receiver knows about written samples, and the storage cannot find out itself. It is part of the log's records, so that all
+// readers of the log treat a sample alike.
+
+export const origin = {
+  plain: 0,
+  /** From a tenant. A backlog is accepted, however far others have advanced the shard's time. */
+  tenant: 1,
+  /** From the server of an HA pair that is elected for the target at the sample's time. A backlog is accepted, and may fill a gap. */
+  elected: 2,
+  /** From another server of an HA pair. Stored only where the elected one does not send the series. */
+  standby: 3,
+  /** A zero at a series' start time, which is repeated with every request. It is no scrape, and no backlog. */
+  startZero: 4,
+} as const
+export type Origin = (typeof origin)[keyof typeof origin]
+
+/** The interval that is assumed until a sender has sent two samples: Prometheus' default. */
+export const unknownStepMs = 60_000
+
+/**
+ * How far the standby of an HA pair must be ahead of the elected server before that one counts as failed. Senders hold samples back for up
+ * to 5 s (`batch_send_deadline`). The upper bound keeps the wait within the lookback of queries, for intervals of up to two minutes.
+ */
+export function failoverMs(stepMs: number): number {
+  return stepMs + Math.min(Math.max(stepMs / 2, 7_500), 30_000)
+}

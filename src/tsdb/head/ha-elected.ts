@@ -1,0 +1,83 @@
+// Decides which samples of an HA pair a series stores. The receiver has elected a server for each target (protocols/remote/pairs/), and
+// normally this rule just follows it. But the election is kept in memory and knows no single series, so the rule guards against two errors:
+//
+//   - Both servers are elected, after a restart or in a partitioned hive. A sample that closely follows one of the other server is dropped.
+//     A timestamp marks the start of a scrape, so the later one may have read the lower value, which would look like a counter reset.
+//   - The elected server does not send the series, or its queue is stuck. The standby's samples are then stored.
+//
+// The result depends only on the order of the samples in the log, so all replicas of a shard and all readers of its log agree.
+import { failoverMs, unknownStepMs } from '../../model/sample-origin.ts'
+import { rowTime, rowTimes, rowWords, verdict, word, type HaReplicas, type Verdict } from './ha-replicas.ts'
+
+/** `awaited`: since when a sample of the elected server is awaited. `gapless`: from this time on, the stored samples have no gap. */
+const time = { ...rowTime, awaited: 1, gapless: 4 } as const
+/** `word.flags` has this bit if the newest stored sample is a staleness marker, and the last distance of two samples above its flags. */
+const endedBit = 1
+const distanceShift = 2
+const distanceMsMax = 2 ** 29
+
+/** The least distance between samples of two servers, in steps. The election keeps half a step, by its own estimate of the step. */
+export const spacingSteps = 0.45
+const unknownSpacingMs = 450
+
+/** How long a series waits for the elected server. This is longer than the election waits, so that whole targets fail over first. */
+export function standbyWaitMs(stepMs: number): number {
+  return failoverMs(stepMs) + Math.min(stepMs / 2, 30_000)
+}
+
+/** Must be called for every sample of a replica, in the order of the log. */
+export function judgeWithElection(
+  rows: HaReplicas,
+  series: number,
+  replica: number,
+  isElected: boolean,
+  timeMs: number,
+  isMarker: boolean,
+): Verdict {
+  const isActive = rows.enter(series, replica)
+  const { times, words } = rows
+  const t = series * rowTimes
+  const w = series * rowWords
+  const seen = t + (isActive ? time.active : time.standby)
+  const distanceMs = timeMs - times[seen]!
+  if (distanceMs > 0 && !isMarker) {
+    if (distanceMs < Infinity) learnStep(words, w, distanceMs)
+    times[seen] = timeMs
+  }
+  const stepMs = rows.stepMs(series)
+  const leadMs = timeMs - times[t + time.newest]!
+  const isAbsent = leadMs === Infinity || (words[w + word.flags]! & endedBit) !== 0
+  // The standby may be the first to see a series begin
+  const begins = isAbsent && !isMarker && distanceMs > 1.5 * stepMs && (leadMs < Infinity || distanceMs === Infinity)
+  if ((isElected || begins) && timeMs > times[t + time.awaited]!) times[t + time.awaited] = timeMs
+
+  if (leadMs <= 0) {
+    // Without a partner, a sender gets the same responses as one without a replica label
+    if (isElected && words[w + word.standby] === 0 && !isMarker) return verdict.store
+    if (timeMs >= times[t + time.gapless]!) return verdict.duplicate
+    return isActive && isElected ? verdict.late : verdict.lateOfPartner
+  }
+  if (isMarker) {
+    // The series may have samples from before it had a replica label, or in a block, so the marker may be the first that is seen of it
+    const isFirst = leadMs === Infinity && distanceMs === Infinity && isElected
+    if (isAbsent ? !isFirst : !isElected && !isActive) return verdict.duplicate
+  } else if (isElected) {
+    if (!isActive && !isAbsent && leadMs <= (words[w + word.step]! * spacingSteps || unknownSpacingMs)) return verdict.duplicate
+  } else if (Math.min(timeMs - times[t + time.awaited]!, isActive ? Infinity : leadMs) <= standbyWaitMs(stepMs)) return verdict.duplicate
+
+  if (!isActive) rows.swap(series)
+  if (isAbsent || leadMs > 1.6 * words[w + word.step]!) times[t + time.gapless] = timeMs
+  times[t + time.newest] = timeMs
+  words[w + word.flags] = (words[w + word.flags]! & ~endedBit) | (isMarker ? endedBit : 0)
+  return verdict.store
+}
+
+/** The estimate changes only if two distances in a row agree, and at most doubles, so that a pause is not taken for the interval. */
+function learnStep(words: Uint32Array, w: number, exactMs: number): void {
+  const distanceMs = Math.min(Math.ceil(exactMs), distanceMsMax)
+  const previousMs = words[w + word.flags]! >>> distanceShift || distanceMs
+  const stepMs = words[w + word.step]! || unknownStepMs / 2
+  const medianMs = Math.max(Math.min(distanceMs, previousMs), Math.min(Math.max(distanceMs, previousMs), stepMs))
+  words[w + word.step] = Math.min(medianMs, 2 * stepMs)
+  words[w + word.flags] = (distanceMs << distanceShift) | (words[w + word.flags]! & endedBit)
+}

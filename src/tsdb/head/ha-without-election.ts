@@ -1,0 +1,94 @@
+// The rule of release 0.2 for the samples of an HA pair, which chooses a server for each series on its own. It applies to records without
+// an election: those in the log at an upgrade, and those of a hive that still has older nodes, whose replicas must stay equal.
+//
+// The standby becomes active
+//   - when it is ahead of the newest stored sample by more than a step and a margin, because the active replica is down or slow;
+//   - when the active replica ends the series and the standby does not, because only one of them can reach the target;
+//   - when it has the lower number and has caught up. So all series of a healthy pair come from one server, and the buckets of a histogram
+//     stay consistent.
+//
+// After a change, the next stored sample is at least half a step newer than the previous one. A timestamp marks the start of a scrape, so
+// of two scrapes at nearly the same time the later one may have read the lower value, which would look like a counter reset.
+import { rowTime, rowTimes, rowWords, verdict, word, type HaReplicas, type Verdict } from './ha-replicas.ts'
+
+/** Senders hold samples back for up to 5 s (`batch_send_deadline`), so a healthy replica may be this far behind its partner. */
+const healthyLagMsMax = 7_500
+/** The share of the observed lag that is remembered after each sample. */
+const lagDecay = 0.999
+/** Keeps the gap after a failure below the lookback of queries, five minutes, for intervals of up to two minutes. */
+const marginMsMax = 30_000
+
+const time = { ...rowTime, storesFrom: 1, lag: 4 } as const
+/** Bits of `word.flags`: the replica's newest sample is a staleness marker. */
+const [activeEnded, standbyEnded] = [1, 2]
+
+/** Must be called for every sample of a replica, in the order of the log. */
+export function judgeWithoutElection(rows: HaReplicas, series: number, replica: number, timeMs: number, isMarker: boolean): Verdict {
+  const isActive = rows.enter(series, replica)
+  const { times, words } = rows
+  const t = series * rowTimes
+  const w = series * rowWords
+  const seen = t + (isActive ? time.active : time.standby)
+  if (timeMs <= times[seen]!) {
+    // without a partner, a sender gets the same responses as one without a replica label
+    if (words[w + word.standby] === 0) return verdict.store
+    return isActive && timeMs >= times[t + time.storesFrom]! ? verdict.late : verdict.duplicate
+  }
+  if (!isMarker && times[seen]! > -Infinity) learnStep(rows, series, timeMs - times[seen]!)
+  const lagMs = times[t + (isActive ? time.standby : time.active)]! - timeMs
+  times[t + time.lag] = Math.max(times[t + time.lag]! * lagDecay, lagMs <= healthyLagMsMax ? lagMs : 0)
+  times[seen] = timeMs
+  if (isActive && isMarker && standbyContinues(rows, series)) {
+    words[w + word.flags]! |= activeEnded
+    change(rows, series, false)
+    return verdict.duplicate
+  }
+  const ended = isActive ? activeEnded : standbyEnded
+  words[w + word.flags] = isMarker ? words[w + word.flags]! | ended : words[w + word.flags]! & ~ended
+  if (!isActive) {
+    if (!takesOver(rows, series, timeMs - times[t + time.newest]!, isMarker)) return verdict.duplicate
+    change(rows, series, (words[w + word.flags]! & activeEnded) !== 0)
+  }
+  if (timeMs <= times[t + time.newest]! || (timeMs < times[t + time.storesFrom]! && !isMarker)) return verdict.duplicate
+  times[t + time.newest] = timeMs
+  return verdict.store
+}
+
+/** The estimate at most halves or doubles with each sample, so that an outage or a restart of a sender hardly changes it. */
+function learnStep(rows: HaReplicas, series: number, distanceMs: number): void {
+  const at = series * rowWords + word.step
+  const before = rows.words[at]!
+  const stepMs = before === 0 ? distanceMs : Math.min(Math.max(distanceMs, before / 2), before * 2)
+  rows.words[at] = Math.min(Math.ceil(stepMs), 2 ** 30)
+}
+
+/** Whether the standby's next sample, or its own staleness marker, will be newer than the newest stored one. */
+function standbyContinues(rows: HaReplicas, series: number): boolean {
+  if ((rows.words[series * rowWords + word.flags]! & standbyEnded) !== 0) return false
+  return rows.times[series * rowTimes + time.standby]! + rows.stepMs(series) > rows.newestMs(series)
+}
+
+/** @param leadMs by how much the standby's sample is newer than the newest stored one. */
+function takesOver(rows: HaReplicas, series: number, leadMs: number, isMarker: boolean): boolean {
+  const words = rows.words
+  const w = series * rowWords
+  if ((words[w + word.flags]! & activeEnded) !== 0) return leadMs > 0
+  const stepMs = rows.stepMs(series)
+  // with short intervals, the margin must cover the lag that the queues of healthy senders have lately caused
+  const queuedMs = Math.min(2 * rows.times[series * rowTimes + time.lag]!, healthyLagMsMax)
+  const marginMs = Math.max(Math.min(stepMs / 2, marginMsMax), queuedMs)
+  if (leadMs > stepMs + marginMs) return true
+  // half the margin, so that a replica that has only just caught up does not lose the series again at once
+  return !isMarker && words[w + word.standby]! < words[w + word.active]! && leadMs > -marginMs / 2
+}
+
+/** Swaps the replicas. @param hasEnded the newest stored sample is a staleness marker, which any sample may follow closely. */
+function change(rows: HaReplicas, series: number, hasEnded: boolean): void {
+  const { times, words } = rows
+  const t = series * rowTimes
+  const w = series * rowWords
+  times[t + time.storesFrom] = times[t + time.newest]! + (hasEnded ? 1 : rows.stepMs(series) / 2)
+  const ended = words[w + word.flags]!
+  words[w + word.flags] = ((ended & activeEnded) << 1) | ((ended & standbyEnded) >> 1)
+  rows.swap(series)
+}
