@@ -489,7 +489,7 @@ export class LineReader {
     let at = from
     if (bytes[at] === QUOTE) {
       at = this.#quotedEnd(at, lineFeeds)
-      if (at < 0) return -1
+      if (at < 0 || !this.#checkUtf8(from + 1, at - 1, 'text')) return -1
       this.nameStart = from + 1
       this.nameEnd = at - 1
       return at

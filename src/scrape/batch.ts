@@ -2,7 +2,7 @@
 // because the appender copies a batch before `append` returns.
 import { firstCapacity, growTo } from '../base/grow-column.ts'
 import type { ExemplarSample, HistogramSample, SampleBatch, SeriesHandle } from '../model/appender.ts'
-import { staleHigh, staleLow } from '../model/staleness.ts'
+import { isStale, isStaleAt, staleHigh, staleLow } from '../model/staleness.ts'
 
 export class BatchBuilder {
   length = 0
@@ -78,6 +78,24 @@ export class BatchBuilder {
     this.bits[i * 2] = staleLow
     this.bits[i * 2 + 1] = staleHigh
     if (this.times !== null) this.times[i] = this.timeMs
+  }
+
+  /** Removes the staleness markers of some handles. */
+  dropMarkers(isDropped: (handle: SeriesHandle) => boolean): void {
+    const { handles, bits, times } = this
+    let n = 0
+    for (let i = 0; i < this.length; i++) {
+      if (isStaleAt(bits, i) && isDropped(handles[i]!)) continue
+      handles[n] = handles[i]!
+      bits[n * 2] = bits[i * 2]!
+      bits[n * 2 + 1] = bits[i * 2 + 1]!
+      if (times !== null) times[n] = times[i]!
+      if (this.#startTimes !== null) this.#startTimes[n] = this.#startTimes[i]!
+      n++
+    }
+    this.#startTimes?.fill(0, n, this.length)
+    this.length = n
+    this.histograms = this.histograms.filter(({ handle, histogram }) => !(isStale(histogram.sum) && isDropped(handle)))
   }
 
   /** Views of the columns, valid until the next `begin`. */

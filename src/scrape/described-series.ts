@@ -52,7 +52,7 @@ export class DescribedSeries {
     const said = this.#isLabelled ? mergePairs([metricTypeLabel, type === 'unknown' ? '' : type, metricUnitLabel, unit]) : []
     const labels = this.#labels.checked(said.length === 0 ? made.labels : overrideLabels(made.labels, said))
     if (labels === null) return null
-    const suffix = name.startsWith(this.#family) ? name.slice(this.#family.length) : ''
+    const suffix = this.#family !== '' && name.startsWith(`${this.#family}_`) ? name.slice(this.#family.length) : ''
     this.#kept.set(key, { family: familyOf(metricName(labels), suffix === '' ? name : this.#family, suffix), ...made.metadata })
     return labels
   }

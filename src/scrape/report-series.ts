@@ -50,6 +50,11 @@ export class ReportSeries {
     this.#isLive = false
   }
 
+  /** Ends the extra series, if there are any. `releaseExtra` must follow when the batch has been appended. */
+  markExtraStale(batch: BatchBuilder): void {
+    for (let i = names.length; i < this.#handles.length; i++) batch.pushStale(this.#handles[i]!)
+  }
+
   releaseExtra(): void {
     for (const handle of this.#handles.splice(names.length)) this.#appender.release(handle)
   }

@@ -95,7 +95,7 @@ export class SampleLabels {
   }
 
   #tooLarge(labels: Labels): null {
-    const name = labels[labels.indexOf('__name__') + 1]!
+    const name = metricName(labels)
     const { labelsPerSeriesMax, labelBytesPerSeriesMax } = limits
     this.#refused(`metric ${cut(name)}: more than ${labelsPerSeriesMax} labels or ${labelBytesPerSeriesMax} bytes of them`)
     return null
@@ -103,8 +103,7 @@ export class SampleLabels {
 
   #check(labels: Labels): void {
     const legacy = this.#rules.metricNameValidationScheme === 'legacy'
-    let name = ''
-    for (let i = 0; i < labels.length; i += 2) if (labels[i] === '__name__') name = labels[i + 1]!
+    const name = metricName(labels)
     if (name === '') throw failed('missing metric name (__name__ label)')
     let valid = legacy ? isLegacyMetricName(name) : isUtf8Name(name)
     for (let i = 0; i < labels.length && valid; i += 2) {

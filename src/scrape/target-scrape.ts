@@ -20,6 +20,7 @@ import type { HttpResponse, HttpClient } from '../ports/http.ts'
 import { compileMetadataRelabel, compileRelabel, type MetadataRelabeling, type Relabeling } from '../relabel/relabel.ts'
 import { formatOf, type ExpositionFormat } from '../../protocols/exposition/formats.ts'
 import { appendSteps, sumResults } from './append-steps.ts'
+import { BatchBuilder } from './batch.ts'
 import type { BufferPool, ScrapeBuffers } from './buffers.ts'
 import { schemaOfFactor } from './histogram-limits.ts'
 import { DescribedSeries } from './described-series.ts'
@@ -32,6 +33,7 @@ import { requestHeaders } from './request-headers.ts'
 import { SampleLabels } from './sample-labels.ts'
 import { sampleLimitError, ScrapeMemory, type BodyWatch } from './scrape-memory.ts'
 import type { FamilyMetadata, MetadataSize, ScrapeCounts, SeriesCache } from './series-cache.ts'
+import { SeriesIdentities } from './series-identities.ts'
 import { statusText } from './status-text.ts'
 import { TargetLimits } from './target-limits.ts'
 import type { Target } from './target.ts'
@@ -106,6 +108,8 @@ export class TargetScrape {
   #cacheRules: string
   /** Caches that were replaced. Their series end with the next scrape, unless that has them too. */
   #retiring: SeriesCache[] = []
+  /** Null until the job tracks the staleness of samples with their own timestamps. */
+  #identities: SeriesIdentities | null = null
   readonly #reports: ReportSeries
   readonly #limits: TargetLimits
   /** The format that the last response's Content-Type stood for. */
@@ -155,7 +159,6 @@ export class TargetScrape {
     this.#job = job
     this.#target = target
     this.#headers = requestHeaders(job.options, target, this.#supplies)
-    if (!job.options.extraScrapeMetrics) this.#reports.releaseExtra()
     // A response that is being read is finished with the rules that were valid when it began
     if (this.#slow === null) this.#followRules()
   }
@@ -358,7 +361,9 @@ export class TargetScrape {
       const { extraScrapeMetrics, sampleLimit } = this.#job.options
       this.#reports.push(batch, this.#target, error === '', durationMs, this.#counts)
       if (extraScrapeMetrics) this.#reports.pushExtra(batch, this.#target, sampleLimit, bodyBytes)
+      else this.#reports.markExtraStale(batch)
       yield* this.#append(buffers, error === '' && watch.isWatched ? bodyBytes : 0)
+      if (!extraScrapeMetrics) this.#reports.releaseExtra()
       return error
     } finally {
       this.#cache.releaseVanished()
@@ -384,6 +389,7 @@ export class TargetScrape {
       const kind = this.#cacheKindFor(format)
       if (kind !== this.#cacheKind) this.#replaceCache(kind)
       yield* this.#cache.ingest(response.body, format, buffers, clock.nowMs(), counts, watch.keyedSeriesMax)
+      this.#identities?.dropContinued(batch, batch)
       return fetchError
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
@@ -427,10 +433,12 @@ export class TargetScrape {
       },
     )
     if (this.#retiring.length === 0) return
-    batch.begin(batch.timeMs)
-    for (const cache of this.#retiring) cache.markStale(batch)
-    // A series that the new cache has too already has a sample at this time, so the storage refuses its marker
-    if (batch.length > 0 || batch.histograms.length > 0) quietly(appender.append(batch.batch()))
+    const markers = new BatchBuilder()
+    markers.begin(batch.timeMs)
+    for (const cache of this.#retiring) cache.markStale(markers)
+    this.#identities?.dropContinued(markers, batch)
+    // Other series that continue in the new cache have a sample at this time, so the storage refuses their markers
+    if (markers.length > 0 || markers.histograms.length > 0) quietly(appender.append(markers.batch()))
     for (const cache of this.#retiring) cache.release()
     this.#retiring = []
   }
@@ -508,7 +516,8 @@ export class TargetScrape {
       options.labelNameLengthLimit,
       options.labelValueLengthLimit,
       options.metricNameValidationScheme,
-      options.metricRelabelRules,
+      // JSON has no bigint
+      options.metricRelabelRules.map((rule) => ({ ...rule, modulus: String(rule.modulus) })),
       kind !== 'layout' && [
         options.nativeHistogramBucketLimit,
         options.nativeHistogramMinBucketFactor,
@@ -520,8 +529,10 @@ export class TargetScrape {
   }
 
   #newCache(kind: CacheKind): SeriesCache {
-    const { appender, features, metrics } = this.#supplies
+    const { features, metrics } = this.#supplies
     const { options, sampleRelabeling } = this.#job
+    let { appender } = this.#supplies
+    if (options.honorTimestamps && options.trackTimestampsStaleness) appender = (this.#identities ??= new SeriesIdentities(appender)).appender
     const labels = new SampleLabels(
       this.#target.labels,
       options,

@@ -1,0 +1,90 @@
+// A target across reloads and changing responses: which series get staleness markers, and which metadata is reported.
+import { describe, expect, it } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { BodyMemory } from '../../../src/ports/body-buffer.ts'
+import { compileRelabel } from '../../../src/relabel/relabel.ts'
+import { BufferPool } from '../../../src/scrape/buffers.ts'
+import { scrapeMetrics } from '../../../src/scrape/metrics.ts'
+import { jobSupplies, TargetScrape } from '../../../src/scrape/target-scrape.ts'
+import { populateTarget } from '../../../src/scrape/target.ts'
+import { defaultScrapeFeatures, defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
+import { MemoryAppender } from '../../support/memory-appender.ts'
+import { VirtualClock } from '../../support/virtual-clock.ts'
+
+function rigOf(options = {}, features = {}) {
+  const appender = new MemoryAppender()
+  let body = ''
+  let slotMs = 0
+  const request = async () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: Buffer.from(body, 'latin1') })
+  const jobOf = (changes) => jobSupplies({ ...defaultScrapeOptions, jobName: 'j', ...options, ...changes }, { request }, null, silentLogger)
+  const supplies = { appender, clock: new VirtualClock(0), metrics: scrapeMetrics(new MetricsRegistry()), buffers: new BufferPool(), bodies: new BodyMemory(), features: { ...defaultScrapeFeatures, ...features }, userAgent: '' }
+  const { target } = populateTarget(jobOf().options, compileRelabel([]), ['__address__', 'h'], [])
+  const state = new TargetScrape(supplies, jobOf(), target)
+  return {
+    appender,
+    state,
+    reload: (changes) => state.reconfigure(jobOf(changes), target),
+    /** Returns the samples of the response and all markers, without labels. */
+    async scrape(text) {
+      body = text
+      await state.scrape((slotMs += 1000))
+      const stored = appender.batches.splice(0).flat().filter(({ series, value }) => value === 'stale' || !/^(up|scrape_)/.test(series))
+      return stored.map(({ series, value, timeMs }) => `${series.split('{')[0]} ${value}@${timeMs}`)
+    },
+  }
+}
+
+const dropId = { metricRelabelRules: [relabelRule({ action: 'labeldrop', regex: 'id' })] }
+
+describe.each([{}, { typeAndUnitLabels: true }])('with track_timestamps_staleness and %j, only ended series get a marker', (features) => {
+  it.each([
+    ['sample_limit changes', {}, { sampleLimit: 10 }, 'a 1 10', 'a 2 20'],
+    ['a relabelling rule is added', {}, dropId, 'a 1 10', 'a 2 20'],
+    ['one of two lines of a series disappears', dropId, {}, 'a{id="1"} 1 9\na{id="2"} 1 10', 'a{id="2"} 2 20'],
+    ['a bound is spelled differently', {}, {}, '# TYPE a summary\na{quantile="1"} 1 10', '# TYPE a summary\na{quantile="1.0"} 2 20'],
+  ])('%s', async (_, options, changes, first, second) => {
+    const rig = rigOf({ trackTimestampsStaleness: true, ...options }, features)
+    await rig.scrape(`${first}\nb 1 10\n`)
+    rig.reload(changes)
+    expect(await rig.scrape(second)).toEqual(['a 2@20', 'b stale@2000'])
+    expect(await rig.scrape('broken{')).toEqual(['a stale@3000'])
+    rig.state.release()
+    expect(rig.appender.open_.size).toBe(0)
+  })
+})
+
+it('a native histogram with its own timestamps continues across a reload', async () => {
+  const rig = rigOf({ trackTimestampsStaleness: true, convertClassicHistogramsToNhcb: true })
+  const histogram = (name, timeMs) => `# TYPE ${name} histogram\n${name}_bucket{le="+Inf"} 1 ${timeMs}\n`
+  await rig.scrape(histogram('a', 10) + histogram('b', 10))
+  rig.reload({ sampleLimit: 10 })
+  await rig.scrape(histogram('a', 20))
+  expect(rig.appender.histograms.filter(({ stale }) => stale).map(({ series }) => series[0])).toEqual(['b'])
+})
+
+it('the series of extra_scrape_metrics end when it is switched off', async () => {
+  const rig = rigOf({ extraScrapeMetrics: true })
+  await rig.scrape('')
+  rig.reload({ extraScrapeMetrics: false })
+  expect(await rig.scrape('')).toEqual(['timeout_seconds', 'sample_limit', 'body_size_bytes'].map((name) => `scrape_${name} stale@2000`))
+  expect([await rig.scrape(''), rig.appender.open_.size]).toEqual([[], 5])
+})
+
+it('a hashmod rule may have a modulus above 2^53', async () => {
+  const rig = rigOf({ metricRelabelRules: [relabelRule({ action: 'hashmod', targetLabel: 'h', modulus: 2n ** 64n - 1n })] })
+  expect(await rig.scrape('a 1')).toEqual(['a 1@1000'])
+})
+
+it('metadata stays readable after a family name that is not UTF-8', async () => {
+  const rig = rigOf()
+  await rig.scrape('# TYPE a gauge\n# TYPE "gr\xf6\xdfe" gauge\n')
+  expect(rig.state.lastError).toContain('not valid UTF-8')
+  expect(rig.state.metadata()).toMatchObject([{ family: 'a' }])
+})
+
+it('with metadata-relabeling, a series without metadata is a family of its own', async () => {
+  const rig = rigOf({}, { metadataRelabeling: true })
+  await rig.scrape('first 1\n# TYPE load1 gauge\nload1 1\nload15 1\n')
+  expect(rig.state.metadata().map(({ family, type }) => `${family} ${type}`)).toEqual(['first unknown', 'load1 gauge', 'load15 unknown'])
+})
