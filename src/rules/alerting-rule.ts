@@ -368,7 +368,7 @@ export class AlertingRule {
 
   /** Moves all times of the alerts along when the wall clock was set, so that their durations stay the same. */
   clockWasSet(byMs: number): void {
-    for (const alert of this.active.values()) {
+    for (const alert of this.active.values().flatMap((one) => (one.replaced === undefined ? [one] : [one, one.replaced]))) {
       alert.activeAtMs += byMs
       for (const time of ['firedAtMs', 'resolvedAtMs', 'lastSentAtMs', 'validUntilMs', 'keepFiringSinceMs'] as const) {
         const before = alert[time]

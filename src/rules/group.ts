@@ -250,7 +250,11 @@ export class GroupState {
               .then((count) => void (samples += count))
               .finally(() => places.giveBack()),
           )
-        } else samples += await this.#evaluateRule(rule, slotMs)
+        } else {
+          // Concurrent rules add to `samples` during the wait, so it must be read afterwards
+          const count = await this.#evaluateRule(rule, slotMs)
+          samples += count
+        }
       }
       await Promise.all(running)
       if (this.#stopped) return null
@@ -466,6 +470,9 @@ export class GroupState {
       const old = before.get(ruleIdentity(rule))?.shift()
       if (old === undefined) continue
       rule.written.adopt(old.written)
+      rule.lackedMs = old.lackedMs
+      rule.hasLeftSeries = old.hasLeftSeries
+      rule.lacksAlerts = old.lacksAlerts && rule.alerting !== null
       if (withAlerts && rule.alerting !== null && old.alerting !== null)
         for (const [key, alert] of old.alerting.active) rule.alerting.active.set(key, alert)
     }

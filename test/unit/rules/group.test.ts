@@ -1,0 +1,65 @@
+// A group's state across concurrent rules, reloads and changes of the clock.
+import { expect, it } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { allFeatures } from '../../../src/promql/parse/parse.ts'
+import { EvaluationPlaces, GroupState, ruleSettings } from '../../../src/rules/group.ts'
+import { defaultRuleFlags } from '../../../src/rules/options.ts'
+import { RuleMetrics } from '../../../src/rules/rule-metrics.ts'
+import { RecordingAppender, vectorOf } from '../../support/rules.ts'
+
+const minute = 60_000
+const one = vectorOf([{ a: '1' }, 1])
+const none = vectorOf()
+const alert = { kind: 'alert', name: 'A', expr: 'x', forMs: 0, keepFiringForMs: 0, labels: [], annotations: [] }
+
+function rigOf(rules) {
+  let elapsedMs = 0
+  let result = none
+  const environment = {
+    query: async () => result,
+    appender: new RecordingAppender(),
+    notify: (_, alerts) => rig.sent.push(...alerts),
+    nowMs: () => rig.startMs + elapsedMs,
+    monotonicMs: () => elapsedMs,
+    logger: silentLogger,
+    metrics: new RuleMetrics(new MetricsRegistry()),
+    flags: { ...defaultRuleFlags, concurrentEvals: true, resendDelayMs: 0 },
+    features: allFeatures,
+    settings: ruleSettings([], 0),
+    places: new EvaluationPlaces(1),
+  }
+  const rig = {
+    environment,
+    startMs: 1000 * minute,
+    sent: [],
+    group: new GroupState({ name: 'g', file: 'f', queryOffsetMs: null, limit: 0, labels: [], rules }, minute, false, environment),
+    /** Evaluates one slot for each result of the rules' queries. */
+    async evaluate(...results) {
+      for (result of results) await rig.group.evaluate(rig.startMs + (elapsedMs += minute))
+    },
+  }
+  return rig
+}
+
+it('counts the samples of rules that run concurrently', async () => {
+  const rig = rigOf(['a', 'b', 'c'].map((name) => ({ kind: 'record', name, expr: 'x', labels: [] })))
+  await rig.evaluate(one)
+  expect(rig.environment.metrics.groupSamples.labels('f;g').value).toBe(3)
+})
+
+it('a replaced group does not resolve alerts for two intervals after samples were missing', async () => {
+  const rig = rigOf([alert])
+  await rig.evaluate(one, { ...none, lacks: ['a shard is down'] })
+  rig.group = rig.group.successor(rig.environment, true)
+  await rig.evaluate(none, none, none)
+  expect(rig.sent.map(({ state }) => state)).toEqual(['firing', 'firing', 'firing', 'firing', 'inactive'])
+})
+
+it('a resolved alert behind a pending one follows the clock too', async () => {
+  const rig = rigOf([{ ...alert, forMs: minute }])
+  await rig.evaluate(one, one, none, one)
+  rig.startMs -= 60 * minute
+  await rig.evaluate(none)
+  expect(rig.sent.at(-1).resolvedAtMs).toBe(rig.startMs + 3 * minute)
+})
