@@ -1,6 +1,6 @@
 // An exposition of any format as a sequence of plain entries: for the keyed scrape, tools and tests. The layout-cached scrape
 // (src/scrape/layout-scrape.ts) reads lines itself and must produce the same samples.
-import { compareText, type Labels } from '../../src/model/labels.ts'
+import { compareText, metricName, type Labels } from '../../src/model/labels.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
 import { decodeHelp, entry, LineReader, terminated, type Dialect } from './line-reader.ts'
@@ -201,17 +201,12 @@ function* withStartTimes(entries: Iterable<MetricEntry>): Generator<MetricEntry>
       yield item
       continue
     }
-    const name = nameOf(item.labels)
+    const name = metricName(item.labels)
     if (name.endsWith('_created')) created.set(startKey(item.labels, family, type), Math.trunc(item.value * 1000))
     else held.push(item)
     if (held.length >= familyEntriesMax) yield* release()
   }
   yield* release()
-}
-
-function nameOf(labels: Labels): string {
-  const i = labels.indexOf('__name__')
-  return i % 2 === 0 ? labels[i + 1]! : ''
 }
 
 function startKey(labels: Labels, family: string, type: MetricType): string {

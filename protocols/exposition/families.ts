@@ -4,7 +4,7 @@ import protobuf from 'protobufjs/minimal.js'
 import type { Writer } from 'protobufjs'
 import { utf8Bytes } from '../../src/base/bytes.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
-import { isLegacyLabelName, isLegacyMetricName, labelsKey, metricName, quote, withoutLabels, type Labels } from '../../src/model/labels.ts'
+import { isLegacyLabelName, isLegacyMetricName, labelsKey, labelValue, metricName, quote, withoutLabels, type Labels } from '../../src/model/labels.ts'
 import { formatFloatG, parseGoFloat } from '../../src/model/number-text.ts'
 import { plainReading, readTextEntries, sortedLabels } from './entries.ts'
 import { nameText, seriesText } from './metric-format.ts'
@@ -166,10 +166,7 @@ function take(
   if (isPart && suffix === 'count') metric.count = value
   else if (isPart && suffix === 'sum') metric.sum = value
   else if (by === undefined) metric.value = value
-  else {
-    const at = labels.indexOf(by)
-    metric.parts.push([at < 0 ? NaN : (parseGoFloat(labels[at + 1]!) ?? NaN), value])
-  }
+  else metric.parts.push([parseGoFloat(labelValue(labels, by)) ?? NaN, value])
 }
 
 function finished({ name, help, type, metrics }: Gathered): PushedFamily {
@@ -286,7 +283,7 @@ function writeMetric(lines: string[], name: string, type: FamilyType, metric: Pu
     const { buckets = [], sum = 0, count = 0, countFloat = 0 } = histogram ?? {}
     const all = countFloat || count
     for (const bucket of buckets) line('_bucket', bucket.count, ['le', formatFloatG(bucket.upperBound)])
-    if (buckets.at(-1)?.upperBound !== Infinity) line('_bucket', all, ['le', '+Inf'])
+    if (!buckets.some(({ upperBound }) => upperBound === Infinity)) line('_bucket', all, ['le', '+Inf'])
     line('_sum', sum)
     line('_count', all)
   } else line('', type === 'COUNTER' ? values.counter : type === 'GAUGE' ? values.gauge : values.untyped)

@@ -17,7 +17,7 @@ export function negotiate<F extends ExpositionFormat>(accept: string, offered: r
     const isKnown =
       type === 'application/vnd.google.protobuf'
         ? parameter('proto') === 'io.prometheus.client.metricfamily' && parameter('encoding') === 'delimited'
-        : versions[type]?.includes(parameter('version') ?? '') === true
+        : Object.hasOwn(versions, type) && versions[type]!.includes(parameter('version') ?? '')
     const format = type === 'text/plain' ? 'text' : type === 'application/openmetrics-text' ? 'openmetrics' : 'protobuf'
     const found = offered.find((each) => each === format)
     if (!isKnown || found === undefined || !(weight > bestWeight)) continue

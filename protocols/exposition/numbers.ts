@@ -78,7 +78,8 @@ function readLongNumber(bytes: Uint8Array, start: number, end: number, out: Floa
   return end
 }
 
-const decimal = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/
+/** Each digit can match in only one way, so that a long text that is no number is rejected in linear time. */
+const decimal = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
 const infinite = /^([+-]?)inf(?:inity)?$/i
 
 /** @returns null if the text is not a number, or one too large for a double. */

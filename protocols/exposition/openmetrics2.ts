@@ -4,6 +4,7 @@
 //
 //   wait_seconds{job="a"} {count:3,sum:4.5,bucket:[1:2,+Inf:3]} 1700000000 st@1690000000 # {trace="x"} 0.5 1700000000
 import { PromhiveError } from '../../src/base/errors.ts'
+import { limits } from '../../src/base/limits.ts'
 import { quote } from '../../src/model/labels.ts'
 import { isMetricType, metricTypeLabel, metricUnitLabel, type MetricType } from '../../src/model/metadata.ts'
 import { sortedLabels, type Exemplar, type MetricEntry, type ReadOptions } from './entries.ts'
@@ -151,7 +152,8 @@ function readLabels(reader: Reader, mayHaveName: boolean): { name: string; pairs
     if (reader.take('=')) {
       const value = reader.match(quoted)
       if (value === null) throw reader.problem('expected label value')
-      pairs.push(label, unescaped(value[1]!))
+      // One label more than the limit is enough to reject the series, and sorting any number of them would take quadratic time
+      if (pairs.length <= limits.labelsPerSeriesMax * 2) pairs.push(label, unescaped(value[1]!))
     } else {
       if (inQuotes === null) throw reader.problem('expected equal')
       if (!isFirst || !mayHaveName) throw reader.problem('metric name must be the first item in the label set, and there once')

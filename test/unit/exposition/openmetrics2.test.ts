@@ -1,5 +1,6 @@
 // OpenMetrics 2.0: what its lines become, and what is refused.
 import { expect, it } from 'vitest'
+import { limits } from '../../../src/base/limits.ts'
 import { plainReading } from '../../../protocols/exposition/entries.ts'
 import { readEntries } from '../../../protocols/exposition/read.ts'
 import { printSeries } from '../../../src/model/labels.ts'
@@ -85,4 +86,10 @@ it('needs its end, and names the line', () => {
   expect(() => all('# EOF\nup 1\n')).toThrow('unexpected data after # EOF')
   expect(() => all('up 1\nup x\n# EOF')).toThrow('invalid value "x" while parsing: "up x" (line 2)')
   expect(all('up 1\n# EOF')).toHaveLength(1)
+})
+
+it('keeps only enough labels to show that a series has too many', () => {
+  const labels = Array.from({ length: limits.labelsPerSeriesMax + 50 }, (_, i) => `l${10_000 + i}="1"`)
+  const [sample] = readEntries(Buffer.from(`a{${labels.join()}} 1\n# EOF\n`), 'openmetrics2', plainReading)
+  expect(sample.labels.length / 2).toBe(limits.labelsPerSeriesMax + 2)
 })

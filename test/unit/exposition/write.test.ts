@@ -104,3 +104,7 @@ describe('negotiation', () => {
     expect(() => formatOf(contentType, '')).toThrow(message)
   })
 })
+
+it.each(['constructor', '__proto__'])('Accept: %s is an unknown media type', (accept) => {
+  expect(writtenFormat(accept)).toBe('text')
+})

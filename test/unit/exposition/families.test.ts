@@ -1,0 +1,11 @@
+import { expect, it } from 'vitest'
+import { readPushedText, writePushedText } from '../../../protocols/exposition/families.ts'
+
+it.each([
+  ['a label value is "le"', 'histogram\nx_bucket{a="le",le="+Inf"} 2\nx_sum{a="le"} 3\nx_count{a="le"} 2'],
+  ['a label value is "quantile"', 'summary\nx{a="quantile",quantile="0.5"} 2\nx_sum{a="quantile"} 3\nx_count{a="quantile"} 2'],
+  ['+Inf is not the last bucket', 'histogram\nx_bucket{le="+Inf"} 2\nx_bucket{le="1"} 1\nx_sum 3\nx_count 2'],
+])('a pushed family is written back unchanged if %s', (_, rest) => {
+  const text = `# TYPE x ${rest}\n`
+  expect(Buffer.from(writePushedText(readPushedText(Buffer.from(text)))).toString()).toBe(text)
+})
