@@ -2,7 +2,7 @@
 // rule group can then keep its alerts firing, even if all replicas of the ALERTS series went down with the previous owner. Otherwise the
 // alerts would expire, and Alertmanagers would consider them resolved.
 import type { Bus } from '../../cluster/ports.ts'
-import { labelsKey } from '../../src/model/labels.ts'
+import type { Labels } from '../../src/model/labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Alert, SentAlert } from '../../src/rules/alerting-rule.ts'
 
@@ -25,7 +25,7 @@ export class FiringAlerts {
   readonly #bus: Bus
   readonly #clock: Clock
   readonly #unsubscribe: () => void
-  /** By rule, and by the labelsKey of the alert. */
+  /** By rule, and by the alertKey of the alert. */
   readonly #rules = new Map<string, Map<string, SentAlert>>()
   #sweptMs: number
   /** Grows with every update. */
@@ -54,7 +54,7 @@ export class FiringAlerts {
       }
       characters += size
       if (state === 'firing') update.firing.push({ labels, annotations, value, activeAtMs, firedAtMs, validUntilMs })
-      else update.resolved.push(labelsKey(labels))
+      else update.resolved.push(alertKey(labels))
     }
     this.#publish(update)
   }
@@ -83,7 +83,7 @@ export class FiringAlerts {
   recall(rules: readonly RuleAlerts[]): void {
     for (const { rule, firing } of rules) {
       const known = this.#rules.get(rule)
-      const isNewer = (alert: SentAlert): boolean => (alert.validUntilMs ?? 0) > (known?.get(labelsKey(alert.labels))?.validUntilMs ?? 0)
+      const isNewer = (alert: SentAlert): boolean => (alert.validUntilMs ?? 0) > (known?.get(alertKey(alert.labels))?.validUntilMs ?? 0)
       this.#hear({ rule, firing: firing.filter(isNewer), resolved: [] })
     }
     if (rules.length > 0) this.onRecall()
@@ -107,7 +107,7 @@ export class FiringAlerts {
     const alerts = this.#rules.get(rule) ?? new Map<string, SentAlert>()
     this.#rules.set(rule, alerts)
     this.changes++
-    for (const alert of firing) alerts.set(labelsKey(alert.labels), alert)
+    for (const alert of firing) alerts.set(alertKey(alert.labels), alert)
     for (const key of resolved) alerts.delete(key)
     if (this.#clock.monotonicMs() - this.#sweptMs > sweepEveryMs) this.#sweep()
   }
@@ -123,4 +123,9 @@ export class FiringAlerts {
       if (alerts.size === 0) this.#rules.delete(rule)
     }
   }
+}
+
+/** Names a resolved alert in messages to other nodes, so it must be the same in all releases. */
+function alertKey(labels: Labels): string {
+  return labels.join('\xff')
 }

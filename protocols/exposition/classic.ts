@@ -3,7 +3,7 @@
 // Source: prometheus model/textparse/nhcbparse.go. protobuf.ts converts histograms of protobuf, where each is one message.
 import { checkHistogram } from '../../src/model/histogram-check.ts'
 import { classicPart, ClassicHistogram } from '../../src/model/histogram-classic.ts'
-import { labelValue, metricName, withLabel, type Labels } from '../../src/model/labels.ts'
+import { labelsKey, labelValue, metricName, withLabel, type Labels } from '../../src/model/labels.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
 import type { Exemplar, HistogramEntry, MetricEntry, SampleEntry } from './entries.ts'
 import { parseNumber } from './numbers.ts'
@@ -31,7 +31,7 @@ export function* convertClassicHistograms(entries: Iterable<MetricEntry>, keepCl
         const member = memberOf(item, family)
         if (member !== null) {
           const labels = withLabel(withLabel(item.labels, 'le', ''), '__name__', family)
-          const key = labels.join('\xff')
+          const key = labelsKey(labels)
           if (collecting !== null && collecting.key !== key) {
             const made = finish()
             if (made !== null) yield made

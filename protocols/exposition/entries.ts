@@ -1,6 +1,6 @@
 // An exposition of any format as a sequence of plain entries: for the keyed scrape, tools and tests. The layout-cached scrape
 // (src/scrape/layout-scrape.ts) reads lines itself and must produce the same samples.
-import { compareText, metricName, type Labels } from '../../src/model/labels.ts'
+import { compareText, keyPart, metricName, type Labels } from '../../src/model/labels.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
 import { decodeHelp, entry, LineReader, terminated, type Dialect } from './line-reader.ts'
@@ -214,7 +214,7 @@ function startKey(labels: Labels, family: string, type: MetricType): string {
   let key = family
   for (let i = 0; i < labels.length; i += 2) {
     if (labels[i] === bound || labels[i] === '__name__') continue
-    key += `\xff${labels[i]}\xff${labels[i + 1]}`
+    key += `\xff${keyPart(labels[i]!)}\xff${keyPart(labels[i + 1]!)}`
   }
   return key
 }

@@ -4,7 +4,16 @@ import protobuf from 'protobufjs/minimal.js'
 import type { Writer } from 'protobufjs'
 import { utf8Bytes } from '../../src/base/bytes.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
-import { isLegacyLabelName, isLegacyMetricName, labelsKey, labelValue, metricName, quote, withoutLabels, type Labels } from '../../src/model/labels.ts'
+import {
+  isLegacyLabelName,
+  isLegacyMetricName,
+  labelsKey,
+  labelValue,
+  metricName,
+  quote,
+  withoutLabels,
+  type Labels,
+} from '../../src/model/labels.ts'
 import { formatFloatG, parseGoFloat } from '../../src/model/number-text.ts'
 import { plainReading, readTextEntries, sortedLabels } from './entries.ts'
 import { nameText, seriesText } from './metric-format.ts'

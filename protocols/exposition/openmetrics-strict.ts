@@ -3,7 +3,7 @@
 // Source: the OpenMetrics 1.0.0 specification (https://prometheus.io/docs/specs/om/open_metrics_spec/).
 import { appendAll } from '../../src/base/append-all.ts'
 import { messageOf } from '../../src/base/errors.ts'
-import { labelValue, withLabel, type Labels } from '../../src/model/labels.ts'
+import { labelsKey, labelValue, withLabel, type Labels } from '../../src/model/labels.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
 import { readExemplar, readFamily, readLabels } from './entries.ts'
 import { entry, LineReader, terminated } from './line-reader.ts'
@@ -182,7 +182,7 @@ class Checker {
       if (sample.time !== null && sample.time < this.#groupTime! && this.#type !== 'info') return 'timestamps go backwards'
       if (sample.time !== null && sample.time > this.#groupTime!) this.#groupSeries = new Set()
     }
-    const series = [name, ...sample.labels].join('\xff')
+    const series = labelsKey([name, ...sample.labels])
     if (this.#groupSeries.has(series) && sample.time === null) return 'the same sample a second time'
     this.#groupSeries.add(series)
     this.#seenGroups.add(sample.group)
@@ -213,7 +213,7 @@ function groupOf(labels: Labels, suffix: string, type: MetricType, family: strin
         : (type === 'histogram' || type === 'gaugehistogram') && suffix === '_bucket'
           ? 'le'
           : ''
-  return (inner === '' ? labels : withLabel(labels, inner, '')).join('\xff')
+  return labelsKey(inner === '' ? labels : withLabel(labels, inner, ''))
 }
 
 const countLike: ReadonlySet<string> = new Set(['_total', '_sum', '_count', '_bucket', '_gcount', '_gsum'])

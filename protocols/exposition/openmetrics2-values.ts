@@ -1,7 +1,7 @@
 // Values with fields in OpenMetrics 2.0: summaries, and histograms with native buckets, classic ones or both.
 import { appendAll } from '../../src/base/append-all.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
-import { quote, type Labels } from '../../src/model/labels.ts'
+import { labelsKey, quote, type Labels } from '../../src/model/labels.ts'
 import { counterReset, type Histogram, type Span } from '../../src/model/histogram.ts'
 import { ClassicHistogram } from '../../src/model/histogram-classic.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
@@ -68,7 +68,7 @@ function* summaryEntries(sample: Sample2, fields: Fields): Generator<MetricEntry
 function entryOf(sample: Sample2, suffix: string, value: number, bound: Labels = [], exemplars: readonly Exemplar[] = []): MetricEntry {
   const labels = sortedLabels(['__name__', sample.family + suffix, ...sample.labels, ...bound])
   const { timeMs, startTimeMs } = sample
-  return { kind: 'sample', key: labels.join('\xff'), labels, value, timeMs, startTimeMs, exemplars }
+  return { kind: 'sample', key: labelsKey(labels), labels, value, timeMs, startTimeMs, exemplars }
 }
 
 function* histogramEntries(sample: Sample2, fields: Fields, options: ReadOptions): Generator<MetricEntry> {
@@ -78,7 +78,7 @@ function* histogramEntries(sample: Sample2, fields: Fields, options: ReadOptions
     const histogram = sample.type === 'gaugehistogram' ? { ...made, counterReset: counterReset.gauge } : made
     const labels = sortedLabels(['__name__', sample.family, ...sample.labels])
     const { timeMs, startTimeMs, exemplars } = sample
-    yield { kind: 'histogram', key: `histogram\xff${labels.join('\xff')}`, labels, timeMs, startTimeMs, exemplars, histogram }
+    yield { kind: 'histogram', key: `histogram\xff${labelsKey(labels)}`, labels, timeMs, startTimeMs, exemplars, histogram }
     if (!options.keepClassic || (isNative && !fields.has('bucket'))) return
   }
   yield* classicEntries(sample, fields)

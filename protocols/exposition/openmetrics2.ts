@@ -5,7 +5,7 @@
 //   wait_seconds{job="a"} {count:3,sum:4.5,bucket:[1:2,+Inf:3]} 1700000000 st@1690000000 # {trace="x"} 0.5 1700000000
 import { PromhiveError } from '../../src/base/errors.ts'
 import { limits } from '../../src/base/limits.ts'
-import { quote } from '../../src/model/labels.ts'
+import { labelsKey, quote } from '../../src/model/labels.ts'
 import { isMetricType, metricTypeLabel, metricUnitLabel, type MetricType } from '../../src/model/metadata.ts'
 import { sortedLabels, type Exemplar, type MetricEntry, type ReadOptions } from './entries.ts'
 import { parseNumber } from './numbers.ts'
@@ -66,7 +66,7 @@ export function* readOpenMetrics2Entries(body: Uint8Array, options: ReadOptions)
       else {
         const labels = sortedLabels(['__name__', name, ...sample.labels])
         const { timeMs, startTimeMs, exemplars } = sample
-        yield { kind: 'sample', key: labels.join('\xff'), labels, value, timeMs, startTimeMs, exemplars }
+        yield { kind: 'sample', key: labelsKey(labels), labels, value, timeMs, startTimeMs, exemplars }
       }
     } catch (thrown) {
       throw thrown instanceof PromhiveError && thrown.code === 'BAD_REQUEST' ? reader.problem(thrown.message) : thrown

@@ -116,9 +116,16 @@ export function onlyLabels(labels: Labels, names: ReadonlySet<string>): Labels {
   return out
 }
 
-/** A string that is equal exactly if the label sets are, as a key for a Map. */
+/** A string that is equal exactly if the label sets are, as a key for a Map. Also works for other lists of texts. */
 export function labelsKey(labels: Labels): string {
-  return labels.join('\xff')
+  const key = labels.join('\xff')
+  const needsEscapes = key.includes('\0') || labels.some((text) => text.includes('\xff'))
+  return needsEscapes ? labels.map(keyPart).join('\xff') : key
+}
+
+/** Escapes a text for a key whose parts are separated by U+00FF. Unlike the byte 0xff in UTF-8, that character (ÿ) is legal in labels. */
+export function keyPart(text: string): string {
+  return text.includes('\xff') || text.includes('\0') ? text.replaceAll('\0', '\x000').replaceAll('\xff', '\x001') : text
 }
 
 export function labelsEqual(a: Labels, b: Labels): boolean {

@@ -1,6 +1,7 @@
 // Compiles label matchers. Plain patterns are tested with string operations, all others with RE2.
 // Also provides information for looking up values in an index.
 
+import { keyPart } from './labels.ts'
 import type { Matcher, MatchKind } from './matcher.ts'
 import { compileRegex, type Regex } from './regex.ts'
 import { regexPrefix, regexShape, type Glob } from './regex-shape.ts'
@@ -37,7 +38,7 @@ export function compileMatcher(matcher: Matcher): CompiledMatcher {
   const { name, kind, value } = matcher
   if (kind === '=') return new ReadyMatcher(matcher, (text) => text === value, [value], value, false)
   if (kind === '!=') return new ReadyMatcher(matcher, (text) => text !== value, [value], value, false)
-  const key = kind + name + '\xff' + value
+  const key = kind + keyPart(name) + '\xff' + value
   const known = remembered.get(key)
   if (known !== undefined) return known
   const made = compilePattern(matcher)

@@ -3,7 +3,7 @@
 import { counterReset, type Histogram } from '../model/histogram.ts'
 import { divide, multiply, overflows } from '../model/histogram-arithmetic.ts'
 import { addToSum, mergeSums, startSum, type HistogramSum } from '../model/histogram-sum.ts'
-import { labelsKey, labelValue, metricName, onlyLabels, type Labels } from '../model/labels.ts'
+import { keyPart, labelsKey, labelValue, metricName, onlyLabels, type Labels } from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { Span } from './ast.ts'
 import type { Budget } from './budget.ts'
@@ -47,7 +47,7 @@ export class Grouping {
     }
     let key = ''
     if (names.length === 1) key = labelValue(labels, names[0]!)
-    else for (const name of names) key += labelValue(labels, name) + '\xff'
+    else for (const name of names) key += keyPart(labelValue(labels, name)) + '\xff'
     const known = this.#groups.get(key)
     return known === undefined ? this.#known(key, onlyLabels(labels, this.#nameSet)) : known
   }

@@ -1,6 +1,6 @@
 // Binary operators between two vectors. The series that belong together are found once for all steps;
 // then each pair is a loop over columns. Source: prometheus promql/engine.go VectorBinop, VectorAnd, VectorOr, VectorUnless.
-import { labelsKey, labelValue, onlyLabels, printLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
+import { keyPart, labelsKey, labelValue, onlyLabels, printLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
 import { executionError, type Budget } from './budget.ts'
@@ -41,14 +41,14 @@ function signature(labels: Labels, matching: VectorMatching, names: readonly str
   if (matching.on) {
     if (names.length === 1) return labelValue(labels, names[0]!)
     let key = ''
-    for (const name of names) key += labelValue(labels, name) + '\xff'
+    for (const name of names) key += keyPart(labelValue(labels, name)) + '\xff'
     return key
   }
   let key = ''
   for (let i = 0; i < labels.length; i += 2) {
     const name = labels[i]!
     if (isMetadataLabel(name) || nameSet.has(name)) continue
-    key += name + '\xff' + labels[i + 1]! + '\xff'
+    key += keyPart(name) + '\xff' + keyPart(labels[i + 1]!) + '\xff'
   }
   return key
 }

@@ -1,7 +1,7 @@
 // Reads the group of a push from its path: /metrics/job/‹job›{/‹label›/‹value›}. If a name ends in @base64, its value is in URL-safe
 // base64. This is the only way to write a value that is empty or has a slash. Source: pushgateway handler/push.go.
 import { PromhiveError } from '../base/errors.ts'
-import { isLegacyLabelName, labelPairs, labelsFrom, quote } from '../model/labels.ts'
+import { isLegacyLabelName, labelPairs, labelsFrom, labelsKey, quote } from '../model/labels.ts'
 import type { Scope } from '../model/scope.ts'
 
 /** Sorted by name. */
@@ -69,7 +69,7 @@ function unescapeName(name: string): string {
   })
 }
 
-/** Identifies a group. The text is the same as in the persistence file of the original Pushgateway. */
+/** Identifies a group. */
 export function groupKey(labels: GroupLabels): string {
-  return Array.from(labels, ([name, value]) => `${name}\xff${value}`).join('\xff')
+  return labelsKey([...labels].flat())
 }

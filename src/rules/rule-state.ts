@@ -1,4 +1,5 @@
 // The state of one rule in a running group.
+import { labelsKey } from '../model/labels.ts'
 import type { AlertStatus, RuleHealth, RuleStatus } from '../../protocols/bus/status.ts'
 import { mergePairs } from '../model/label-changes.ts'
 import type { Metadata } from '../model/metadata.ts'
@@ -80,7 +81,7 @@ export function openRules(
 }
 
 export function ruleIdentity(rule: Rule): string {
-  return [rule.options.name, ...rule.labels].join('\xff')
+  return labelsKey([rule.options.name, ...rule.labels])
 }
 
 export function statusOf(rule: Rule): RuleStatus {

@@ -532,7 +532,8 @@ export class TargetScrape {
     const { features, metrics } = this.#supplies
     const { options, sampleRelabeling } = this.#job
     let { appender } = this.#supplies
-    if (options.honorTimestamps && options.trackTimestampsStaleness) appender = (this.#identities ??= new SeriesIdentities(appender)).appender
+    if (options.honorTimestamps && options.trackTimestampsStaleness)
+      appender = (this.#identities ??= new SeriesIdentities(appender)).appender
     const labels = new SampleLabels(
       this.#target.labels,
       options,

@@ -1,7 +1,7 @@
 // Makes targets from discovered labels: adds defaults, relabels and checks them, and finds the URL and the time within the interval.
 // Source: prometheus scrape/target.go (PopulateLabels, Target.URL, Target.offset).
 import { escapeQuery } from '../base/escapes.ts'
-import { compareText, labelValue, labelsFrom, labelsKey, mergeLabels, quote, type Labels } from '../model/labels.ts'
+import { compareText, labelValue, labelsFrom, mergeLabels, quote, type Labels } from '../model/labels.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
 import type { TargetGroup } from '../model/target-group.ts'
 import type { Relabeling } from '../relabel/relabel.ts'
@@ -101,7 +101,8 @@ export function populateTarget(options: ScrapeOptions, relabeling: Relabeling, o
   const url = targetUrl(all, options.params)
   return {
     target: Object.freeze({
-      key: `${url}\xff${labelsKey(all)}`,
+      // Not labelsKey: nodes of all releases must hash the same text to agree on the target's owner and slot
+      key: [url, ...all].join('\xff'),
       labels: publicLabels(all),
       allLabels: all,
       discovered,

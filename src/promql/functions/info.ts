@@ -1,6 +1,6 @@
 // info(): adds the labels of info series, such as target_info, to the series with the same identifying labels. Source: prometheus
 // promql/info.go. The value of an info series is the time of its sample here, so that the newer of two series with the same labels counts.
-import { labelsKey, labelValue, metricName, printLabels, withLabel, type Labels } from '../../model/labels.ts'
+import { keyPart, labelsKey, labelValue, metricName, printLabels, withLabel, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
 import { executionError } from '../budget.ts'
@@ -181,7 +181,7 @@ class IdentifyingValues {
 
 function signature(name: string, labels: Labels): string {
   let key = name
-  for (const label of identifying) key += '\xff' + labelValue(labels, label)
+  for (const label of identifying) key += '\xff' + keyPart(labelValue(labels, label))
   return key
 }
 

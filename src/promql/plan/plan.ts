@@ -9,7 +9,7 @@
 import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
-import { metricNameLabel, isUtf8Name, quote } from '../../model/labels.ts'
+import { isUtf8Name, labelsKey, metricNameLabel, quote } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import type {
   Aggregate,
@@ -543,7 +543,7 @@ class PlanBuilder {
     if (aggregate === null) return null
     const { op, k, without, grouping } = aggregate
     const same = leaf.aggregates.findIndex(
-      (known) => known.op === op && known.k === k && known.without === without && known.grouping.join('\xff') === grouping.join('\xff'),
+      (known) => known.op === op && known.k === k && known.without === without && labelsKey(known.grouping) === labelsKey(grouping),
     )
     const part = same >= 0 ? same : leaf.aggregates.length
     const aggregates = [...leaf.aggregates]

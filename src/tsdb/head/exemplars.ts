@@ -1,5 +1,5 @@
 // The newest exemplars of a storage worker, in a ring. When it is full, the oldest exemplar is dropped, whatever its series.
-import { hasRepeatedName, type Labels } from '../../model/labels.ts'
+import { hasRepeatedName, labelsEqual, type Labels } from '../../model/labels.ts'
 
 export type Exemplar = Readonly<{ labels: Labels; value: number; timeMs: number }>
 type Entry = Readonly<{ series: number; exemplar: Exemplar }>
@@ -45,15 +45,10 @@ export class ExemplarRing {
     const exemplar: Exemplar = { labels: given.labels, value: given.value, timeMs: given.hasTime ? given.timeMs : given.timeMs || nowMs }
     const newest = this.#newest.get(series)
     if (newest !== undefined) {
-      if (
-        newest.timeMs === exemplar.timeMs &&
-        Object.is(newest.value, exemplar.value) &&
-        newest.labels.join('\xff') === exemplar.labels.join('\xff')
-      )
+      if (newest.timeMs === exemplar.timeMs && Object.is(newest.value, exemplar.value) && labelsEqual(newest.labels, exemplar.labels))
         return true
       // An exemplar without a time is scraped again and again until its value changes
-      if (!given.hasTime && Object.is(newest.value, exemplar.value) && newest.labels.join('\xff') === exemplar.labels.join('\xff'))
-        return true
+      if (!given.hasTime && Object.is(newest.value, exemplar.value) && labelsEqual(newest.labels, exemplar.labels)) return true
       if (exemplar.timeMs < newest.timeMs) {
         this.outOfOrder++
         return false

@@ -1,6 +1,6 @@
 // The series that selectors have found. Dashboards and rules repeat their selectors every few seconds, and the answer stays the same until
 // a series is added or removed.
-import type { Labels } from '../../model/labels.ts'
+import { labelsKey, type Labels } from '../../model/labels.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { byCreation } from './creation-order.ts'
 import type { Head } from './head.ts'
@@ -75,7 +75,7 @@ class KnownSelections {
     names: readonly string[],
     make: () => (series: number) => Labels,
   ): (index: number) => Labels {
-    const key = names.join('\xff')
+    const key = labelsKey(names)
     let labels = someLabels?.get(key)
     if (labels === undefined) {
       const read = make()

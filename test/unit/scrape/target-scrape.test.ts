@@ -18,7 +18,15 @@ function rigOf(options = {}, features = {}) {
   let slotMs = 0
   const request = async () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: Buffer.from(body, 'latin1') })
   const jobOf = (changes) => jobSupplies({ ...defaultScrapeOptions, jobName: 'j', ...options, ...changes }, { request }, null, silentLogger)
-  const supplies = { appender, clock: new VirtualClock(0), metrics: scrapeMetrics(new MetricsRegistry()), buffers: new BufferPool(), bodies: new BodyMemory(), features: { ...defaultScrapeFeatures, ...features }, userAgent: '' }
+  const supplies = {
+    appender,
+    clock: new VirtualClock(0),
+    metrics: scrapeMetrics(new MetricsRegistry()),
+    buffers: new BufferPool(),
+    bodies: new BodyMemory(),
+    features: { ...defaultScrapeFeatures, ...features },
+    userAgent: '',
+  }
   const { target } = populateTarget(jobOf().options, compileRelabel([]), ['__address__', 'h'], [])
   const state = new TargetScrape(supplies, jobOf(), target)
   return {
@@ -29,7 +37,10 @@ function rigOf(options = {}, features = {}) {
     async scrape(text) {
       body = text
       await state.scrape((slotMs += 1000))
-      const stored = appender.batches.splice(0).flat().filter(({ series, value }) => value === 'stale' || !/^(up|scrape_)/.test(series))
+      const stored = appender.batches
+        .splice(0)
+        .flat()
+        .filter(({ series, value }) => value === 'stale' || !/^(up|scrape_)/.test(series))
       return stored.map(({ series, value, timeMs }) => `${series.split('{')[0]} ${value}@${timeMs}`)
     },
   }
