@@ -4,10 +4,10 @@ const goUnitsMs: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, µs: 1
 
 /** Parses Go's durations (`1.5h`, `-10s`) for flags that use them. Returns milliseconds. @see Go time.ParseDuration */
 export function readGoDuration(text: string): number | { problem: string } {
-  const match = /^([-+]?)((?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+|0)$/.exec(text)
+  const match = /^([-+]?)((?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+|0)$/.exec(text)
   if (match === null) return { problem: `time: invalid duration ${JSON.stringify(text)}` }
   let ms = 0
-  for (const [, count, unit] of match[2]!.matchAll(/(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)) ms += Number(count) * goUnitsMs[unit!]!
+  for (const [, count, unit] of match[2]!.matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)) ms += Number(count) * goUnitsMs[unit!]!
   if (ms > durationMsMax) return { problem: `time: invalid duration ${JSON.stringify(text)}` }
   return match[1] === '-' ? -ms : ms
 }
