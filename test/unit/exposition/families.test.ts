@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest'
-import { readPushedText, writePushedText } from '../../../protocols/exposition/families.ts'
+import { plainReading } from '../../../protocols/exposition/entries.ts'
+import { readEntries } from '../../../protocols/exposition/read.ts'
+import { readPushedText, writePushedProtobuf, writePushedText } from '../../../protocols/exposition/families.ts'
 
 it.each([
   ['a label value is "le"', 'histogram\nx_bucket{a="le",le="+Inf"} 2\nx_sum{a="le"} 3\nx_count{a="le"} 2'],
@@ -8,4 +10,9 @@ it.each([
 ])('a pushed family is written back unchanged if %s', (_, rest) => {
   const text = `# TYPE x ${rest}\n`
   expect(Buffer.from(writePushedText(readPushedText(Buffer.from(text)))).toString()).toBe(text)
+})
+
+it('an explicit +Inf bucket in protobuf is scraped once', () => {
+  const body = writePushedProtobuf(readPushedText(Buffer.from('# TYPE x histogram\nx_bucket{le="+Inf"} 2\n')))
+  expect([...readEntries(body, 'protobuf', plainReading)].filter(({ labels }) => labels?.includes('+Inf'))).toHaveLength(1)
 })

@@ -63,3 +63,11 @@ it('a resolved alert behind a pending one follows the clock too', async () => {
   await rig.evaluate(none)
   expect(rig.sent.at(-1).resolvedAtMs).toBe(rig.startMs + 3 * minute)
 })
+
+it('a failed write releases the handles that it opened', async () => {
+  const rig = rigOf([alert])
+  const { appender } = rig.environment
+  appender.failure = new Error('disk full')
+  await rig.evaluate(one)
+  expect([appender.opened, appender.open_.size]).toEqual([2, 0])
+})

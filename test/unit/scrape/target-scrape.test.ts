@@ -1,5 +1,7 @@
 // A target across reloads and changing responses: which series get staleness markers, and which metadata is reported.
 import { describe, expect, it } from 'vitest'
+import { appendSteps } from '../../../src/scrape/append-steps.ts'
+import { BatchBuilder } from '../../../src/scrape/batch.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { BodyMemory } from '../../../src/ports/body-buffer.ts'
@@ -98,4 +100,18 @@ it('with metadata-relabeling, a series without metadata is a family of its own',
   const rig = rigOf({}, { metadataRelabeling: true })
   await rig.scrape('first 1\n# TYPE load1 gauge\nload1 1\nload15 1\n')
   expect(rig.state.metadata().map(({ family, type }) => `${family} ${type}`)).toEqual(['first unknown', 'load1 gauge', 'load15 unknown'])
+})
+
+it('label_limit allows exactly that many labels', async () => {
+  const rig = rigOf({ labelLimit: 3 })
+  expect([await rig.scrape('a 1'), await rig.scrape('a{b="1"} 1')]).toEqual([['a 1@1000'], ['a stale@2000']])
+})
+
+it('samples keep their timestamps when a batch is appended in parts', () => {
+  const appender = new MemoryAppender()
+  const handle = appender.open([])
+  const batch = new BatchBuilder()
+  for (let i = 0; i <= 32_768; i++) batch.pushAt(handle, i, i)
+  Array.from(appendSteps(appender, batch, []))
+  expect(appender.batches[1]).toMatchObject([{ value: 32_768, timeMs: 32_768 }])
 })
