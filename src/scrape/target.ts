@@ -1,5 +1,6 @@
 // Makes targets from discovered labels: adds defaults, relabels and checks them, and finds the URL and the time within the interval.
 // Source: prometheus scrape/target.go (PopulateLabels, Target.URL, Target.offset).
+import { fnv1a } from '../base/fnv1a.ts'
 import { escapeQuery } from '../base/escapes.ts'
 import { compareText, labelValue, labelsFrom, mergeLabels, quote, type Labels } from '../model/labels.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
@@ -183,23 +184,9 @@ function percent(char: string): string {
   return `%${char.charCodeAt(0).toString(16).toUpperCase()}`
 }
 
-/**
- * FNV-1a, 64 bits, of the parts' UTF-8. @see http://www.isthe.com/chongo/tech/comp/fnv/
- * Two 32-bit halves: the prime is 2^40 + 0x1b3.
- */
+/** The hash of the parts' UTF-8. */
 export function fnv1a64(...parts: string[]): bigint {
-  let high = 0xcbf29ce4
-  let low = 0x84222325
-  for (const part of parts) {
-    for (const byte of utf8Bytes(part)) {
-      low = (low ^ byte) >>> 0
-      const product = low * 0x1b3
-      const carry = Math.floor(product / 4294967296)
-      high = (high * 0x1b3 + carry + ((low << 8) >>> 0)) % 4294967296
-      low = product % 4294967296
-    }
-  }
-  return (BigInt(high) << 32n) | BigInt(low)
+  return BigInt(`0x${fnv1a(utf8Bytes(parts.join('')))}`)
 }
 
 /** The seed that gives servers with the same targets different scrape times. Made from the host's name and the external labels as text. */

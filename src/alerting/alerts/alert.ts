@@ -1,4 +1,5 @@
 // An alert as an Alertmanager holds it. Its labels identify the alert; all other fields are from its senders' last updates.
+import { fnv1a } from '../../base/fnv1a.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { xxhash64 } from '../../base/xxhash64.ts'
 import { compareText, labelsKey, labelValue, type Labels } from '../../model/labels.ts'
@@ -65,19 +66,6 @@ function hashedBytes(labels: Labels): Uint8Array {
   return scratch.subarray(0, at)
 }
 let scratch = new Uint8Array(1024)
-
-/** 64 bits in two halves: the prime is 2^40 + 0x1b3. */
-function fnv1a(bytes: Uint8Array): string {
-  let high = 0xcbf29ce4
-  let low = 0x84222325
-  for (const byte of bytes) {
-    low = (low ^ byte) >>> 0
-    const product = low * 0x1b3
-    high = (high * 0x1b3 + (low << 8) + Math.floor(product / 2 ** 32)) >>> 0
-    low = product >>> 0
-  }
-  return high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0')
-}
 
 export function isResolved({ endsAt }: Alert, atMs: number): boolean {
   return endsAt.ms <= atMs
