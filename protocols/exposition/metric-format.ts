@@ -1,4 +1,5 @@
-// The exposition format and escaping of names in answers of /federate and a Pushgateway. Source: prometheus/common expfmt.NegotiateAccept.
+// The exposition format and escaping of names in responses of /federate and a Pushgateway.
+// Source: prometheus/common expfmt.NegotiateAccept.
 import { isLegacyLabelName, isLegacyMetricName } from '../../src/model/labels.ts'
 import type { NameEscaping } from './names.ts'
 

@@ -54,7 +54,7 @@ export function checkOpenMetrics(body: Uint8Array): readonly ExpositionProblem[]
 
 /** Finds problems within one line that the scrape's grammar accepts. */
 function checkSpelling(reader: LineReader): string | null {
-  const { bytes, start, prefixEnd, position } = reader
+  const { bytes, prefixEnd, position } = reader
   if (bytes[prefixEnd - 1] === 125 && bytes[prefixEnd - 2] === 44) return 'comma before the closing brace'
   const names = new Set<string>()
   for (let i = 0; i < reader.labelCount * 4; i += 4) {
@@ -72,7 +72,7 @@ function checkSpelling(reader: LineReader): string | null {
     appendAll(numbers, tail.slice(close + 2).split(' '))
   }
   for (const text of numbers) if (!numberText.test(text)) return `${JSON.stringify(text)} is not a number of OpenMetrics`
-  return start < 0 ? 'no sample' : null
+  return null
 }
 const numberText = /^[+-]?(?:[0-9]+\.?[0-9]*(?:[eE][+-]?[0-9]+)?|\.[0-9]+(?:[eE][+-]?[0-9]+)?|inf(?:inity)?|nan)$/i
 

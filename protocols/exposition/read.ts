@@ -1,4 +1,4 @@
-// Any exposition as entries: the one door for callers that don't care about the format.
+// Reads an exposition of any format as entries.
 import { convertClassicHistograms } from './classic.ts'
 import { readTextEntries, type MetricEntry, type ReadOptions } from './entries.ts'
 import type { ExpositionFormat } from './formats.ts'

@@ -1,4 +1,4 @@
-// An exposition as a list of samples, for who sends or adds them instead of showing them.
+// An exposition as a list of samples, for callers that push or aggregate them.
 import { formatFloatG } from '../../src/model/number-text.ts'
 import type { FamilyHead, FamilyWriter, HistogramRow, RowDetails, RowLabels, SummaryRow } from './family-writer.ts'
 

@@ -1,5 +1,5 @@
 // Writes lists of samples as an exposition: Promhive's own /metrics, in the text format and in OpenMetrics. text-writer.ts writes the
-// metrics of programs that use the library; src/api/prometheus/federate.ts writes federation's answers.
+// metrics of programs that use the library; src/api/prometheus/federate.ts writes federation's responses.
 import { appendAll } from '../../src/base/append-all.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
 import type { MetricFamily, MetricSample } from '../../src/base/metrics.ts'

@@ -246,12 +246,12 @@ const rememberedLengthMax = 1024
 /**
  * Remembers results, because texts repeat: the series of a target share most of their labels. Forgets everything when there are too many.
  */
-function remember<T>(respond: (text: string) => T): (text: string) => T {
+function remember<T>(compute: (text: string) => T): (text: string) => T {
   const known = new Map<string, T>()
   return (text) => {
     const before = known.get(text)
     if (before !== undefined) return before
-    const made = respond(text)
+    const made = compute(text)
     if (text.length > rememberedLengthMax) return made
     if (known.size >= rememberedMax) known.clear()
     known.set(text, made)

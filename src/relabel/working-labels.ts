@@ -4,7 +4,7 @@ import { compareText, labelValue } from '../model/labels.ts'
 import type { Labels } from '../model/labels.ts'
 
 /**
- * One object is used for all series. `forEach` has the order of Prometheus' labels.Builder: what is left of the base, sorted by name, then
+ * One object is used for all series. `pairs` has the order of Prometheus' labels.Builder: what is left of the base, sorted by name, then
  * what was set, oldest first.
  */
 export class WorkingLabels {

@@ -15,10 +15,10 @@ import { mergePairs, overrideLabels } from '../model/label-changes.ts'
 /**
  * The alerts of one alerting rule.
  *
- *              in the answer              active for `for`
- *   (nothing) ──────────────▶ pending ─────────────────────▶ firing ──┐ not in the answer, within `keep_firing_for`
+ *              in the result              active for `for`
+ *   (nothing) ──────────────▶ pending ─────────────────────▶ firing ──┐ not in the result, within `keep_firing_for`
  *                                │                             │  ▲───┘
- *                 not in the answer: forgotten   not in the answer ▼
+ *                 not in the result: forgotten   not in the result ▼
  *                                                           inactive: kept and sent as resolved for 15 minutes
  *
  * Source: prometheus rules/alerting.go.
@@ -64,7 +64,7 @@ export type AlertEvaluation = Readonly<{
   /** The evaluation's slot. */
   timeMs: number
   queryOffsetMs: number
-  /** Whether each element of an incomplete answer would also be in the complete one (partial-data.ts). */
+  /** Whether each element of an incomplete result would also be in the complete one (partial-data.ts). */
   isSureWhereSeen: boolean
   /** Whether the rule may move to another node of a hive. */
   isShared?: boolean
@@ -113,7 +113,7 @@ export class AlertingRule {
   }
 
   /**
-   * Updates every alert from the answer. If the answer lacks samples, alerts that are not in it stay as they are, and new alerts begin only
+   * Updates every alert from the result. If the result lacks samples, alerts that are not in it stay as they are, and new alerts begin only
    * if more samples could not change that.
    * @returns the samples of ALERTS and ALERTS_FOR_STATE.
    * Throws PromhiveError PROMQL_EXECUTION where two elements end up with the same labels (nothing changes then),
@@ -200,7 +200,7 @@ export class AlertingRule {
   }
 
   /** Continues an alert that fired on another node, while its samples cannot be read. @param firedMs when it is known to have fired. */
-  async goOnFiring(labels: Labels, firedMs: number, evaluation: AlertEvaluation): Promise<void> {
+  async continueFiring(labels: Labels, firedMs: number, evaluation: AlertEvaluation): Promise<void> {
     const vector = { labels: [labels], values: Float64Array.of(NaN), warnings: [] }
     const activeAtMs = firedMs - this.options.forMs
     for (const alert of (await this.#alertsOf(vector, evaluation)).values())
@@ -302,7 +302,7 @@ export class AlertingRule {
     if (now !== null) return this.#finish(inTemplate(template.name, now), evaluation)
     const respond = async (expr: string): Promise<unknown> => {
       const { labels, values, histograms, lacks } = await evaluation.query(expr, evaluation.timeMs, evaluation.signal)
-      // a text has no place for a warning, so an incomplete answer is an error
+      // a text has no place for a warning, so an incomplete result is an error
       if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
       return templateSamples(labels, values, histograms)
     }

@@ -384,7 +384,7 @@ export class GroupState {
     const offsetMs = this.#queryOffsetMs()
     const recording = this.#rules.flatMap(({ alerting, options, labels }) => (alerting === null ? [{ name: options.name, labels }] : []))
     const range = { sinceMs: sinceMs - this.intervalMs - offsetMs, untilMs: nowMs() + this.intervalMs }
-    // this stays if the look fails
+    // Stays true if the selection rejects
     this.canCatchUp = true
     const last = await lastWrittenMs(recording, range, selectLast, this.#abort.signal)
     this.canCatchUp = false

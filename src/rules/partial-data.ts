@@ -34,7 +34,7 @@ function knownOf(expr: Expr): Known {
     case 'paren':
       return knownOf(expr.expr)
     case 'unary':
-      return expr.op === '+' ? knownOf(expr.expr) : turned(knownOf(expr.expr))
+      return expr.op === '+' ? knownOf(expr.expr) : negated(knownOf(expr.expr))
     case 'subquery':
       return knownOf(expr.expr) === 'exact' ? 'exact' : 'unsure'
     case 'call':
@@ -46,7 +46,7 @@ function knownOf(expr: Expr): Known {
   }
 }
 
-function turned(known: Known): Known {
+function negated(known: Known): Known {
   return known === 'atLeast' ? 'atMost' : known === 'atMost' ? 'atLeast' : known
 }
 

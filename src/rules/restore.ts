@@ -120,7 +120,7 @@ export async function restoreEnded(
       continue
     }
     if (!isMarked && (isPartial || times[i]! + queryOffsetMs > evaluatedMs)) {
-      await rule.goOnFiring(alertLabels, times[i]! + queryOffsetMs, evaluation)
+      await rule.continueFiring(alertLabels, times[i]! + queryOffsetMs, evaluation)
       continue
     }
     const slotMs = times[i]! + queryOffsetMs - (isMarked ? intervalMs : 0)

@@ -27,7 +27,7 @@ export type Rule = {
   lackedMs: number
   /** Whether the alerts that another node left could not all be read, so that this is tried again. */
   lacksAlerts: boolean
-  /** Whether another node may have left series of this rule that have yet to be ended. */
+  /** Whether the previous owner's series may need staleness markers. */
   hasLeftSeries: boolean
   /** Whether the last evaluation failed, for another reason than missing samples. */
   isBroken: boolean

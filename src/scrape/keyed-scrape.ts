@@ -1,4 +1,4 @@
-// Reads answers with a map from exposed series to handles, and an object for each series.
+// Reads responses with a map from exposed series to handles, and an object for each series.
 // This is for protobuf, for conversion of classic histograms, and for feature flags that need more than one line at a time (start times,
 // type and unit labels). LayoutScrape reads plain formats faster.
 import { PromhiveError } from '../base/errors.ts'

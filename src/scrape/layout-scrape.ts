@@ -1,4 +1,4 @@
-// The hot path of scraping: compares a text answer with the layout of the previous one.
+// The hot path of scraping: compares a text response with the layout of the previous one.
 //
 //   line k = entry k?  ──yes──▶ the handle is known, only the number is read               (#aligned: nothing allocated, nothing hashed)
 //          └──no──▶ read the line in full, look a few entries ahead, then in an index of    (#changed: from the first difference to the end,

@@ -5,8 +5,8 @@
 //             │ suffixes[ends[k − 1], ends[k]) │ the other bytes of its prefix
 //             │ handles[k], flags[k]
 //
-// A scrape compares line k with entry k. The first `shared[k]` bytes are compared with the previous line of the same answer, which equals
-// entry k − 1; then the suffix is compared. Values, times and exemplars are not stored.
+// A scrape compares line k with entry k. The first `shared[k]` bytes are compared with the previous line of the same response, which
+// equals entry k − 1; then the suffix is compared. Values, times and exemplars are not stored.
 // An entry takes 11 bytes and its suffix; there is no JavaScript object for a series.
 import { commonPrefix, copyRange, viewOf } from '../base/byte-ranges.ts'
 import { ByteWriter } from '../base/bytes.ts'

@@ -28,7 +28,7 @@ export type ScrapeOptions = Readonly<{
   enableCompression: boolean
   /** Sorted by preference; never empty, without duplicates. Defaults: defaultScrapeProtocols / protoFirstScrapeProtocols. */
   scrapeProtocols: readonly ScrapeProtocol[]
-  /** The protocol for responses without a usable Content-Type. '' = none: such answers fail. */
+  /** The protocol for responses without a usable Content-Type. '' = none: such responses fail. */
   fallbackScrapeProtocol: ScrapeProtocol | ''
   honorLabels: boolean
   honorTimestamps: boolean
@@ -76,9 +76,9 @@ export type ScrapeFeatures = Readonly<{
   typeAndUnitLabels: boolean
   /** `metadata-relabeling`: metric_relabel_configs see the type, unit and help text of metrics. */
   metadataRelabeling: boolean
-  /** `zstd-scrape`: targets may answer in zstd. */
+  /** `zstd-scrape`: targets may respond in zstd. */
   zstd: boolean
-  /** `openmetrics2`: answers in OpenMetrics 2.0 are read. */
+  /** `openmetrics2`: responses in OpenMetrics 2.0 are read. */
   openMetrics2: boolean
   /** `exemplar-storage`: without it exemplars are not looked at. */
   exemplarStorage: boolean
