@@ -1,6 +1,6 @@
 // Makes targets from discovered labels: adds defaults, relabels and checks them, and finds the URL and the time within the interval.
 // Source: prometheus scrape/target.go (PopulateLabels, Target.URL, Target.offset).
-import { fnv1a } from '../base/fnv1a.ts'
+import { fnv1a } from '../model/label-bytes.ts'
 import { escapeQuery } from '../base/escapes.ts'
 import { compareText, labelValue, labelsFrom, mergeLabels, quote, type Labels } from '../model/labels.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'

@@ -1,5 +1,5 @@
 // An alert as an Alertmanager holds it. Its labels identify the alert; all other fields are from its senders' last updates.
-import { fnv1a } from '../../base/fnv1a.ts'
+import { fnv1a } from '../../model/label-bytes.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { xxhash64 } from '../../base/xxhash64.ts'
 import { compareText, labelsKey, labelValue, type Labels } from '../../model/labels.ts'
