@@ -1,6 +1,7 @@
 // Distributes the blocks that this node had before it joined an existing hive. sealed-blocks.ts has put them in the directory below. They
 // are foreign blocks, which may have series of any shard, so every node needs them. This node asks each of the others to fetch them, and
 // writes the file `told-‹node›` when that node has done so. When all nodes have the blocks, it removes the directory.
+// That is only for hives with nodes of older releases. Otherwise this node alone opens the blocks, and all replicas import them.
 //
 //   ‹data›/promhive/brought/{blocks/‹ULID›/…, told-‹node›}
 import { messageOf } from '../../src/base/errors.ts'
@@ -14,6 +15,7 @@ import { transferredFiles } from './replica-fetcher.ts'
 import type { Peers } from './peers.ts'
 import { slowRetryMs, transferDeadlineMs } from '../membership/timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
+import { allRead, recordFormats } from '../../protocols/bus/cluster-table.ts'
 
 export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
 /** The id under which other nodes fetch the files of these blocks. Other file transfers have random ids. */
@@ -52,12 +54,15 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
     notifying.delete(node)
   }
   const poll = (): void => {
-    const missing = membership.table.nodes.filter(({ number, state }) => state !== 'left' && !disk.exists(markerOf(number)))
+    const needsThem = (node: NodeId): boolean => node === membership.number || !allRead(membership.table, recordFormats.repairs)
+    const missing = membership.table.nodes.filter(
+      ({ number, state }) => state !== 'left' && needsThem(number) && !disk.exists(markerOf(number)),
+    )
     for (const { number } of missing) if (!notifying.has(number) && membership.isAlive(number)) void notify(number)
     if (missing.length > 0) return
     stop()
     disk.remove(directory)
-    logger.info({}, 'All nodes of the hive have the samples that this one has brought along')
+    logger.info({}, 'The hive has the samples that this node has brought along')
   }
   const stop = every(clock, slowRetryMs, poll)
   give(broughtTransferId, directory, files)

@@ -1,7 +1,7 @@
 // Routes a query to one replica of each shard and collects the responses; replica-responder.ts is the other side. It prefers the shard
 // leader, which applies each record before the writer gets its ack and therefore has all acknowledged samples. Any other replica, and a new
 // leader, must first fetch the end of the log from NATS and catch up to it. A replica in this node's zone is worth that wait, because
-// traffic between zones is slower and often charged for. If a node fails, the next in-sync replica is tried.
+// traffic between zones is slower and often charged for. If a node fails or has a loss, the next in-sync replica is tried.
 //
 // If all in-sync replicas of a shard fail, this node polls the others over HTTP for their views: what each knows about the table and the
 // ends of the logs. It then makes a last attempt, in which nodes that are partitioned from NATS may respond too, if they have every record
@@ -22,6 +22,8 @@ import { leaderOf, type Membership } from '../membership/membership.ts'
 import type { Peers } from './peers.ts'
 import { absentPeerMs, longDeadlineMs, partitionedMs, settledMs, viewDeadlineMs } from '../membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import { QueryLosses } from '../repair/query-losses.ts'
+import type { Loss } from '../../protocols/bus/repair-messages.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {
@@ -46,6 +48,7 @@ export interface OwnReplicas {
  *   isLookedUp   The node must also fetch the end of each log from NATS, and apply the records up to it.
  *   isPatient    This is the last attempt, so the node waits longer and responds even if it is partitioned.
  *   isPartial    Partial replicas may respond.
+ *   accepted     Losses in spite of which the replicas may respond.
  */
 export type ReadOptions = Readonly<{
   shards: readonly ShardId[]
@@ -54,6 +57,7 @@ export type ReadOptions = Readonly<{
   isLookedUp: boolean
   isPatient: boolean
   isPartial?: boolean
+  accepted?: readonly Loss[]
 }>
 
 /** The delay before the poll for the last attempt. Most broken connections are restored within it. */
@@ -68,7 +72,7 @@ const pingEveryMs = 5_000
 const pingWaitMs = 250
 
 /** The shards to request from one node. `isByZone`: for some of them, the node was chosen only because it is in this node's zone. */
-type Share = { readonly node: NodeId; readonly shards: ShardId[]; isLookedUp: boolean; isByZone?: boolean }
+type Share = { readonly node: NodeId; readonly shards: ShardId[]; isLookedUp: boolean; isByZone?: boolean; accepted?: Loss[] }
 /** The merged views of all nodes that responded to a poll. */
 type View = Readonly<{
   /** By shard: the highest offset that a query may already have seen. */
@@ -155,6 +159,7 @@ export class HiveHolders implements SeriesHolders {
     const lost: number[] = []
     let why: PromhiveError | null = null
     const failures = new Map<number, string>()
+    const losses = new QueryLosses(gaps)
     const hasFailed = (shard: ShardId): boolean => this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
     /** Shards that have yet to be read. */
     let open = this.#membership.table.rows.map((_, shard) => shard)
@@ -191,7 +196,7 @@ export class HiveHolders implements SeriesHolders {
         view = await this.#poll(open)
       } else if (this.#isSplitting && open.some(hasFailed)) await this.#poll(open)
       if (total < this.#membership.table.rows.length) continue
-      const { shares, without } = this.#shares(open, failures, view)
+      const { shares, without } = this.#shares(open, failures, view, losses)
       if (without.length > 0) {
         why = this.#unreadable(without[0]!, failures)
         if (gaps === undefined) throw why
@@ -217,7 +222,10 @@ export class HiveHolders implements SeriesHolders {
           return appendAll(responses, outcome.value)
         }
         const reason: unknown = outcome.reason
-        if (signal?.aborted === true || !(reason instanceof PromhiveError) || reason.code !== 'UNAVAILABLE') throw reason
+        if (losses.note(node, reason)) return appendAll(open, shards)
+        // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
+        if (signal?.aborted === true || !(reason instanceof PromhiveError) || !['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code))
+          throw reason
         if (isByZone) this.#zonesIgnoredUntilMs = this.#clock.monotonicMs() + absentPeerMs
         // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing it. A node that was
         // chosen for its zone and only refused is not excluded, because it may still answer for the shards that it leads.
@@ -326,7 +334,7 @@ export class HiveHolders implements SeriesHolders {
   }
 
   #request<Q, A>(
-    { node, shards, isLookedUp }: Share,
+    { node, shards, isLookedUp, accepted }: Share,
     view: View | null,
     operation: Operation<Q, A>,
     request: Q,
@@ -342,6 +350,7 @@ export class HiveHolders implements SeriesHolders {
       isLookedUp,
       isPatient: view !== null,
       isPartial: partial !== undefined,
+      ...(accepted !== undefined && { accepted }),
     }
     if (node === this.#membership.number) return this.#own.request(operation, request, about, signal)
     return this.#peers.request(
@@ -453,13 +462,17 @@ export class HiveHolders implements SeriesHolders {
     shards: readonly ShardId[],
     failures: ReadonlyMap<number, string>,
     view: View | null,
+    losses: QueryLosses,
   ): Readonly<{ shares: Share[]; without: number[] }> {
     const membership = this.#membership
     const shares = new Map<number, Share>()
     const without: number[] = []
     for (const shard of shards) {
       const { ready } = membership.table.rows[shard]!
-      const unfailed = ready.filter((node) => !failures.has(node))
+      const unfailed = losses.preferred(
+        shard,
+        ready.filter((node) => !failures.has(node)),
+      )
       const inSync = unfailed.filter((node) => view?.lacksSpooled.get(node)?.includes(shard) !== true)
       const left = inSync.length > 0 ? inSync : unfailed
       const hearing = left.filter((one) => view?.partitioned.has(one) !== true)
@@ -471,6 +484,9 @@ export class HiveHolders implements SeriesHolders {
       const node = (view === null && failures.size === 0 ? this.#inOwnZone([best, ...left]) : undefined) ?? best
       const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
       shares.set(node, share)
+      const accepted = losses.accept(shard, node)
+      if (accepted === null) continue
+      if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
       share.shards.push(shard)
       if (node !== best) share.isByZone = true
       if (!this.#isLeader(shard, node)) share.isLookedUp = true

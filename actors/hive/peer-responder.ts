@@ -7,7 +7,7 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
-import type { AdminOrder, CopiedFile, PeerRequest, FileTransfer, WindowRequest } from '../../protocols/bus/peer-message.ts'
+import type { AdminOrder, CopiedFile, ExtractResponse, FileTransfer, PeerRequest, WindowRequest } from '../../protocols/bus/peer-message.ts'
 import { randomHex } from '../membership/joining.ts'
 import type { Base } from '../remote-write/announced.ts'
 import { operations, type Operation } from '../storage-shard/shared/operations.ts'
@@ -20,11 +20,20 @@ import { copiedBytes } from '../../src/base/query-memory/estimate.ts'
 import { priorities } from '../../src/base/query-memory/pool.ts'
 import { abandonedMs } from '../membership/timers.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
+import { repairOperations } from '../storage-shard/shared/repair-operations.ts'
+import type { ExtractRequest, ImportState, TimeSpan } from '../../protocols/bus/repair-messages.ts'
+import { modulusOf } from '../../protocols/bus/shard-numbers.ts'
+import { foreignBlocksWorker } from '../storage-shard/shared/worker-protocol.ts'
+import type { Membership } from '../membership/membership.ts'
+import { totalOf } from '../../protocols/bus/cluster-table.ts'
 
 export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers
   replicas: Pick<ShardReplicas, 'isInUse'>
   own: OwnReplicas
+  membership: Membership
+  /** Takes note of another node's foreign blocks, and returns this node's state. */
+  exchangeImports: (from: number, state: ImportState) => Promise<ImportState>
   disk: Disk
   clock: Clock
   random: Random
@@ -49,7 +58,7 @@ const askable = new Map<string, Operation<unknown, unknown>>(
   [
     operations.runLeaves, operations.labelNames, operations.labelValues, operations.series, operations.latest, operations.lastFloats,
     operations.samples, operations.chunks, operations.exemplars, operations.status, operations.cardinality, operations.blocks, operations.lacking, operations.cleanTombstones,
-    operations.scopedCardinality, operations.queriedMetrics,
+    operations.scopedCardinality, operations.queriedMetrics, repairOperations.summary, repairOperations.countSamples,
   ].map((operation) => [operation.name, operation as Operation<unknown, unknown>]),
 ) // prettier-ignore
 /** How long an operation waits for memory before it fails. The requesting node then frees the query's memory and restarts it (peers.ts). */
@@ -96,7 +105,13 @@ export class PeerResponder {
       case 'endBackup':
         return this.#deps.obey(request)
       case 'copy':
-        return this.#transferShard(request.shard)
+        return this.#transferShard(request.shard, request.withManifest === true)
+      case 'extract':
+        return this.extract(request)
+      case 'imports':
+        return this.#deps.exchangeImports(request.from, request.state)
+      case 'scrub':
+        return this.#deps.workers.requestOwner(request.shard, repairOperations.scrub, { shard: request.shard })
       case 'window':
         return this.window(request)
       case 'read':
@@ -142,11 +157,14 @@ export class PeerResponder {
     })
   }
 
-  async #transferShard(shard: ShardId): Promise<FileTransfer> {
+  async #transferShard(shard: ShardId, withManifest: boolean): Promise<FileTransfer> {
     const { workers, replicas } = this.#deps
     if (!replicas.isInUse(shard)) throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
     const until = workers.receivedTo(shard)
-    return { ...(await this.#newTransfer((directory) => workers.requestOwner(shard, operations.linkShard, { shard, directory }))), until }
+    return {
+      ...(await this.#newTransfer((directory) => workers.requestOwner(shard, operations.linkShard, { shard, directory, withManifest }))),
+      until,
+    }
   }
 
   /**
@@ -162,6 +180,33 @@ export class PeerResponder {
       await own.request(operations.writeWindow, { directory, startMs, endMs }, about)
       return transferredFiles(disk, directory)
     })
+  }
+
+  /** Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks them. */
+  async extract({ shard, total, offset, span, key }: ExtractRequest): Promise<ExtractResponse> {
+    const { own, workers, disk, membership } = this.#deps
+    const caughtUp = { isLookedUp: true, isPatient: false }
+    let lacking: readonly TimeSpan[] = []
+    const transfer = await this.#newTransfer(async (directory) => {
+      const extraction = { shard, modulus: modulusOf(shard, total), span, directory }
+      if (key === undefined) {
+        const responses = await own.request(repairOperations.extract, extraction, {
+          shards: [shard],
+          total,
+          offsets: [offset],
+          ...caughtUp,
+        })
+        lacking = responses.find((one) => one !== null) ?? [span]
+      } else {
+        // A foreign block gets its deletions from the log of any replica on this node.
+        const { table, number } = membership
+        const shards = [...table.rows.keys()].filter((one) => table.rows[one]!.ready.includes(number)).slice(0, 1)
+        await own.request(operations.lacking, null, { shards, total: totalOf(table), offsets: [0], ...caughtUp })
+        lacking = await workers.request(foreignBlocksWorker, repairOperations.extractForeign, { ...extraction, key })
+      }
+      return transferredFiles(disk, directory)
+    })
+    return { ...transfer, lacking }
   }
 
   /** Ends a transfer by moving its files to `directory`. This replaces the download when this node has requested the transfer itself. */

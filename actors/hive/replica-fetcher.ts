@@ -7,11 +7,14 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import { Serial } from '../../src/base/serial.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
-import { isDamaged, setAsideBlock } from '../../src/tsdb/block/directory.ts'
+import { blockNames, isDamaged, setAsideBlock } from '../../src/tsdb/block/directory.ts'
 import type { CopiedFile, FileTransfer } from '../../protocols/bus/peer-message.ts'
 import { isBlockOf, removeReplicaFiles, shardDirectory } from '../storage-shard/shared/shard-files.ts'
 import type { Peers } from './peers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import { readManifest, type Manifest } from '../storage-shard/shared/manifest-file.ts'
+import { overlaps, spanOf } from '../storage-shard/shared/losses.ts'
+import { readMeta } from '../../src/tsdb/block/meta.ts'
 
 export type ReplicaFetcherDependencies = Readonly<{
   peers: Peers
@@ -19,6 +22,8 @@ export type ReplicaFetcherDependencies = Readonly<{
   clock: Clock
   dataDirectory: string
   bytesPerSecond: number
+  /** Whether replicas import their series from foreign blocks, so that these need not be copied. */
+  importsBlocks: () => boolean
   /** Adds the tombstones in the directory `from` to this node's copy of a foreign block. */
   mergeTombstones: (ulid: string, from: string) => Promise<void>
 }>
@@ -59,22 +64,30 @@ export class ReplicaFetcher {
   ): Promise<{ release: () => Promise<void>; until: Offset }> {
     const { peers, disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${shard}`
-    const { copy: transferId, files: all, until = 0 } = (await peers.request(from, { kind: 'copy', shard }, deadlineMs)) as FileTransfer
+    const {
+      copy: transferId,
+      files: all,
+      until = 0,
+    } = (await peers.request(from, { kind: 'copy', shard, withManifest: true }, deadlineMs)) as FileTransfer
     const offered = [...Map.groupBy(all, ({ name }) => blockOf(name))]
     const pathOf = (block: string): string => `${dataDirectory}/${block}`
     const isIntact = (block: string): boolean => block !== '' && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block))
     const intact = new Set(offered.map(([block]) => block).filter(isIntact))
     // A foreign block belongs to all shards, so it may be here already.
     const foreign = offered.filter(([block]) => intact.has(block) && !isBlockOf(disk, pathOf(block), shard))
-    const blocks = offered.filter((one) => !foreign.includes(one))
-    const files = blocks.flatMap(([, own]) => own)
     const release = async (): Promise<void> =>
       void (await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
-    const progress = { fetched: 0, all: files.reduce((sum, { bytes }) => sum + bytes, 0) }
+    const progress = { fetched: 0, all: 0 }
     this.progress.set(shard, progress)
     try {
       makeDurableDirectory(disk, `${directory}/shard/chunks`)
       makeDurableDirectory(disk, `${directory}/blocks`)
+      const manifest = await this.#manifest(directory, transferId, all, from)
+      const isNeeded = (block: string): boolean =>
+        block === '' || manifest === null || !this.#deps.importsBlocks() || manifest.blocks.some(({ ulid }) => ulid === block)
+      const blocks = offered.filter((one) => !foreign.includes(one) && isNeeded(one[0]))
+      const files = blocks.flatMap(([, own]) => own)
+      progress.all = files.reduce((sum, { bytes }) => sum + bytes, 0)
       const wanted = new Set(files.map(({ name }) => `${directory}/${name}`))
       // Remove staged blocks that the source no longer has. Even an empty directory would be moved into place as if it were a block.
       for (const block of disk.list(`${directory}/blocks`))
@@ -83,7 +96,10 @@ export class ReplicaFetcher {
       for (const [block, own] of blocks) if (reusesBlocks && intact.has(block)) this.#reuse(directory, own)
       for (const file of files) await this.#file(directory, transferId, file, from, progress)
       for (const [block, own] of foreign) await this.#deletions(directory, transferId, block, own, from)
+      const deletionsIn = (path: string): string => (disk.exists(`${path}/deletions`) ? disk.read(`${path}/deletions`).join() : '')
+      const hasAllDeletions = deletionsIn(shardDirectory(dataDirectory, shard)) === deletionsIn(`${directory}/shard`)
       await clear()
+      if (manifest !== null) this.#rescue(shard, directory, manifest, reusesBlocks && hasAllDeletions)
       this.#place(shard, directory)
       return { release, until }
     } catch (thrown) {
@@ -91,6 +107,33 @@ export class ReplicaFetcher {
       throw thrown
     } finally {
       this.progress.delete(shard)
+    }
+  }
+
+  /** Null if the source runs an older release. */
+  async #manifest(directory: string, transferId: string, files: readonly CopiedFile[], from: NodeId): Promise<Manifest | null> {
+    const file = files.find(({ name }) => name === 'shard/manifest')
+    if (file === undefined) return null
+    await this.#file(directory, transferId, file, from, { fetched: 0 })
+    return readManifest(this.#deps.disk, `${directory}/shard`)
+  }
+
+  /**
+   * Keeps the blocks of the old replica for whose times the new one has a loss, because they may be the only intact copy. They join the new
+   * replica if `isUsable`, and are otherwise set aside.
+   */
+  #rescue(shard: ShardId, directory: string, { losses }: Manifest, isUsable: boolean): void {
+    const { disk, dataDirectory } = this.#deps
+    for (const name of losses.length === 0 ? [] : blockNames(disk, dataDirectory)) {
+      const path = `${dataDirectory}/${name}`
+      if (!isBlockOf(disk, path, shard) || isDamaged(disk, path)) continue
+      const span = spanOf(readMeta(disk, path))
+      if (!losses.some((loss) => loss.isImport !== true && overlaps(loss, span))) continue
+      const target = isUsable ? `${directory}/blocks/${name}` : `${dataDirectory}/outdated-${name}`
+      // The source's block of this name is intact.
+      if (isUsable && disk.exists(target) && !losses.some(({ block }) => block === name)) continue
+      disk.remove(target)
+      disk.rename(path, target)
     }
   }
 
@@ -227,7 +270,7 @@ function blockOf(name: string): string {
 
 /** Whether a file with the same name and size has the same content. A deletion rewrites some files, often without changing their size. */
 function isIdentifiedBySize({ name, bytes }: CopiedFile): boolean {
-  return name.endsWith('/tombstones') ? bytes <= emptyTombstonesBytes : !name.endsWith('/deletions')
+  return name.endsWith('/tombstones') ? bytes <= emptyTombstonesBytes : !/\/(deletions|manifest)$/.test(name)
 }
 
 /** Whether this node already has a file's block. */

@@ -20,6 +20,8 @@ import type { HiveLog } from './hive-log.ts'
 import type { ShardReplicas } from './shard-replicas.ts'
 import { busyPollMs, replyMs, settledMs } from '../membership/timers.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
+import { affecting, refuseLosses, spansOf } from '../storage-shard/shared/losses.ts'
+import type { Loss } from '../../protocols/bus/repair-messages.ts'
 
 export type ReplicaResponderDependencies = Readonly<{
   replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf'>
@@ -69,7 +71,7 @@ export class ReplicaResponder implements OwnReplicas {
   async request<Q, A>(
     operation: Operation<Q, A>,
     request: Q,
-    { shards, total, offsets, isLookedUp, isPatient, isPartial = false }: ReadOptions,
+    { shards, total, offsets, isLookedUp, isPatient, isPartial = false, accepted = [] }: ReadOptions,
     signal?: Cancellation,
   ): Promise<A[]> {
     const { replicas, workers, membership, log } = this.#deps
@@ -100,7 +102,12 @@ export class ReplicaResponder implements OwnReplicas {
         await this.#untilApplied(shard, offset, waitMs)
       }),
     )
-    const responses = await workers.requestAbout(shards, operation, request, signal)
+    const isRefused = ({ shard, id }: Loss): boolean =>
+      shards.includes(shard) && !accepted.some((one) => one.shard === shard && one.id === id)
+    const demandAll = (losses: readonly Loss[]): void => refuseLosses(affecting(losses, spansOf(operation.name, request)).filter(isRefused))
+    demandAll(workers.losses.all)
+    const [responses, losses] = await workers.losses.during(() => workers.requestAbout(shards, operation, request, signal))
+    demandAll(losses)
     // If a replica was dropped or replaced during the query, the result may be incomplete.
     const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
     if (moved !== undefined)

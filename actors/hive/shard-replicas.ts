@@ -24,7 +24,7 @@ import { endsAtBase, sharedUntil } from './log-changes.ts'
 import type { Peers } from './peers.ts'
 import { replicaMachine, type Held, type Role } from './replica-machine.ts'
 import { ReplicaRoom } from './replica-room.ts'
-import { busyPollMs, requestDeadlineMs, retryMs, slowRetryMs } from '../membership/timers.ts'
+import { busyPollMs, requestDeadlineMs, retryMs, slowRetryMs, transferDeadlineMs } from '../membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 export type ShardReplicasDependencies = Readonly<{
@@ -310,6 +310,8 @@ export class ShardReplicas {
         else if (isPartial) await this.#dropSpare(shard)
         replica.isOutdated = false
       }
+      // The source must know of its damage before its files replace ones that may be intact.
+      if (isOutdated) await this.#deps.peers.request(from, { kind: 'scrub', shard }, transferDeadlineMs)
       const made = await fetcher.make(shard, from, clear, !isPartial)
       try {
         // `hold` opens the replica and waits until it has caught up with the known end of the log, so update that end first.

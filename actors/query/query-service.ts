@@ -38,6 +38,7 @@ import type { Reservation, ResponseHold } from '../../src/base/query-memory/rese
 import { QuerySlots } from './query-slots.ts'
 import { responseStream } from './response-stream.ts'
 import { Read, type Queryable } from './queryable.ts'
+import { unlessLosses } from '../storage-shard/shared/losses.ts'
 
 export type QueryServiceOptions = Readonly<{
   /** The storage workers of this node. One of them coordinates a query. */
@@ -392,7 +393,8 @@ export class QueryService {
   async #evaluate<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
     const { workers, queryable } = this.#options
     if (workers.count > 1 || !queryable.isLocal()) return this.#inStages<T>(request, signal, span)
-    return this.#withStream(await workers.request(0, operations.query, request, signal), 0, signal) as T
+    const response = await unlessLosses(workers.request(0, operations.query, request, signal))
+    return response === null ? this.#inStages<T>(request, signal, span) : (this.#withStream(response, 0, signal) as T)
   }
 
   /** If the worker has written only the first piece of a response, replaces its data by a stream of all pieces. */

@@ -56,6 +56,7 @@ import { ResponseWriter } from './response-writer.ts'
 import type { SharedPages } from '../../src/base/shared-pages.ts'
 import { compareLabels, withoutLabels, type Labels } from '../../src/model/labels.ts'
 import { withDefaults, withExternalLabels } from '../../src/promql/external-labels.ts'
+import { affecting, refuseLosses } from '../storage-shard/shared/losses.ts'
 
 /** Limit of warnings, and of infos, in a response. */
 const annotationsMax = 10
@@ -195,7 +196,17 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
       for (const [i, leaf] of sampledLeaves(planned).entries()) evaluation.count(i, [yield* leafSteps(leaf, source, budget)])
       return { body: costResponse(request, evaluation, timing, context) }
     }
+    // A query with losses is repeated in stages, which add the warnings.
+    const demandAll = (): void =>
+      refuseLosses(
+        affecting(
+          state.manifests.losses,
+          planned.leaves.map(({ leaf }) => leaf),
+        ),
+      )
+    demandAll()
     yield* leavesSteps(planned, evaluation, source, budget)
+    demandAll()
     view.close()
     return yield* responseSteps(query)
   }

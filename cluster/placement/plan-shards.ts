@@ -1,7 +1,7 @@
 // Plans which nodes hold the replicas of each shard, one step at a time. A step adds learners (nodes that are building a replica), removes
 // surplus replicas, or changes leaders; a learner promotes itself when it has caught up. So a shard never loses its last in-sync replica,
 // and concurrent planners do no harm. Missing replicas come first, then spreading over zones, then balancing replicas and leaders.
-import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
+import { nodeOf, recordFormats, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
 /** The maximum number of replicas that one node builds at the same time. */
@@ -45,6 +45,7 @@ export function planShards(table: ClusterTable, isThere: (node: NodeId) => boole
   let settled = true
   const rows = table.rows.map((before) => {
     let row = before
+    let spare: readonly NodeId[] = []
     const lost = row.learning.filter((node) => !isHost(node))
     if (lost.length > 0) row = { ...row, learning: row.learning.filter(isHost) }
     const inSync = row.ready.filter(isHost)
@@ -53,10 +54,10 @@ export function planShards(table: ClusterTable, isThere: (node: NodeId) => boole
       const node = row.ready.some(isThere) ? placeFor(row, hosts) : undefined
       if (node !== undefined) row = learn(row, node)
     } else if (inSync.length >= replicas && row.ready.length > replicas) {
-      const spare = row.ready.length > inSync.length ? row.ready.filter((node) => !isHost(node)) : [mostDispensable(inSync, zones, shards)]
+      spare = row.ready.length > inSync.length ? row.ready.filter((node) => !isHost(node)) : [mostDispensable(inSync, zones, shards)]
       for (const node of spare) add(shards, node, -1)
-      row = { ...row, ready: row.ready.filter((node) => !spare.includes(node)) }
     }
+    row = withoutSpare(table, row, spare)
     if (row !== before) changed = true
     if (row.learning.length > 0 || row.ready.length !== replicas) settled = false
     return row
@@ -67,6 +68,16 @@ export function planShards(table: ClusterTable, isThere: (node: NodeId) => boole
   if (parted !== table.rows) return parted
   const moved = levelOut(table.rows, hosts, zones, shards, learn, placeFor)
   return moved === table.rows ? balanceLeaders(table.rows, hosts) : moved
+}
+
+/** Removes surplus replicas once the remaining ones are verified, and until then asks for that. Older releases cannot verify theirs. */
+function withoutSpare(table: ClusterTable, row: TableRow, spare: readonly NodeId[]): TableRow {
+  const { verified, ...plain } = row
+  if (spare.length === 0) return verified === undefined ? row : plain
+  const ready = row.ready.filter((node) => !spare.includes(node))
+  if (ready.every((node) => verified?.includes(node) === true || (nodeOf(table, node)?.reads ?? 1) < recordFormats.repairs))
+    return { ...plain, ready }
+  return verified === undefined ? { ...row, verified: [] } : row
 }
 
 /** Adds a learner in another zone to shards that have two replicas in the same zone. A later step removes one of the two. */

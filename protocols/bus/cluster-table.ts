@@ -20,7 +20,15 @@ export const tableFormat = 3
 const needs = '0.2.0'
 
 /** Formats of the log's records, and of requests, that some releases cannot apply. */
-export const recordFormats = { replicaTags: 2, splits: 2, leafOperations: 2, targetCounts: 2, accounting: 3, newest: 3 } as const
+export const recordFormats = {
+  replicaTags: 2,
+  splits: 2,
+  leafOperations: 2,
+  targetCounts: 2,
+  accounting: 3,
+  repairs: 3,
+  newest: 3,
+} as const
 
 /** `left`: the node has handed over everything and is not in the hive any more. Its number is never used again. */
 export type NodeState = 'member' | 'draining' | 'left'
@@ -70,6 +78,8 @@ export type TableRow = Readonly<{
   /** Nodes that are building a replica (learners). */
   learning: readonly NodeId[]
   partial?: readonly NodeId[] | undefined
+  /** Set while the planner wants to remove a replica: the nodes that have found their own intact and complete since. */
+  verified?: readonly NodeId[] | undefined
   /** Logs after the first one, in order; missing if there are none. */
   logs?: readonly LaterLog[] | undefined
 }>
@@ -124,6 +134,7 @@ const row = object({
   ready: list(count),
   learning: list(count),
   partial: withDefault<readonly number[] | undefined>(list(count), undefined),
+  verified: withDefault<readonly number[] | undefined>(list(count), undefined),
   logs: withDefault<LaterLog[] | undefined>(laterLogs, undefined),
 })
 const table = object({

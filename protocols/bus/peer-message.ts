@@ -4,6 +4,7 @@
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import { msgpackCodec } from '../msgpack.ts'
+import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
 
 /** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'
@@ -30,6 +31,8 @@ export type PeerRequest =
       isPatient: boolean
       /** A partial replica may respond, because no in-sync replica does. */
       isPartial?: boolean
+      /** The replicas may respond in spite of these losses, because the caller warns of them. */
+      accepted?: readonly Loss[]
       /**
        * The query that this operation is a part of: whether it is a rule's, and the wall time of its arrival.
        * Decides who gets memory first.
@@ -37,10 +40,11 @@ export type PeerRequest =
       query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
     }>
   | HintRequest
+  | RepairRequest
   /** An admin command for the whole hive, which each node runs on its own data. */
   | AdminOrder
   /** Starts the transfer of a shard's files. They stay unchanged for `read` requests until `release`. */
-  | Readonly<{ kind: 'copy'; shard: ShardId }>
+  | Readonly<{ kind: 'copy'; shard: ShardId; withManifest?: boolean }>
   | WindowRequest
   | Readonly<{ kind: 'read'; copy: string; name: string; position: number; bytesMax: number }>
   | Readonly<{ kind: 'release'; copy: string }>
@@ -113,6 +117,8 @@ export type CopiedFile = Readonly<{ name: string; bytes: number }>
  * there must come from the log. Older versions omit it.
  */
 export type FileTransfer = Readonly<{ copy: string; files: readonly CopiedFile[]; until?: Offset }>
+/** The response to `extract`: at most one block, and the times in which it may be incomplete. */
+export type ExtractResponse = FileTransfer & Readonly<{ lacking: readonly TimeSpan[] }>
 
 /** Finds the Maps anywhere in a type. Messages must have none, because msgpack would decode them as plain objects. */
 export type MapsIn<T> =
@@ -141,13 +147,19 @@ export function decodePeerMessage(bytes: Uint8Array): unknown {
   }
 }
 
-/** `isWaitingForMemory`: the request may succeed once other queries on that node have ended. */
-type Failure = Readonly<{ code: ErrorCode; message: string; isWaitingForMemory?: boolean }>
+/** `isWaitingForMemory`: the request may succeed once other queries on that node have ended. `losses`: why a replica refuses. */
+type Failure = Readonly<{ code: ErrorCode; message: string; isWaitingForMemory?: boolean; losses?: unknown }>
 
 export function encodeFailure(thrown: unknown): Uint8Array {
   const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
   const isWaitingForMemory = thrown instanceof PromhiveError && thrown.detail['isWaitingForMemory'] === true
-  return encodePeerMessage({ code, message: messageOf(thrown), ...(isWaitingForMemory && { isWaitingForMemory }) } satisfies Failure)
+  const losses = thrown instanceof PromhiveError ? thrown.detail['losses'] : undefined
+  return encodePeerMessage({
+    code,
+    message: messageOf(thrown),
+    ...(losses !== undefined && { losses }),
+    ...(isWaitingForMemory && { isWaitingForMemory }),
+  } satisfies Failure)
 }
 
 export function decodeFailure(bytes: Uint8Array): PromhiveError {

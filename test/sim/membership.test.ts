@@ -10,6 +10,7 @@ import { simulatedNats } from '../../cluster/simulated/nats.ts'
 import { taskItem } from '../../cluster/placement/work-owner.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
 import { isLong } from '../support/long-tests.ts'
+import { verifyOnRequest } from '../support/hive/verified.ts'
 
 const shards = 16
 
@@ -61,6 +62,7 @@ function hive(seed) {
       })
     }
     node.onChange(look)
+    verifyOnRequest(node)
     look()
     nodes.set(name, { node, connection })
     return node

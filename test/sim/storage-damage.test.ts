@@ -7,6 +7,8 @@ import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
 
 const baseMs = 1_699_999_920_000
 const names = ['a', 'bb', 'ccc', 'dddd']
@@ -58,6 +60,12 @@ const damageMetrics = [
 async function counted(world: StorageWorld, storage: Storage): Promise<number> {
   const families = (await world.run(storageMetrics(storage)))!.filter(({ name }) => damageMetrics.includes(name))
   return families.reduce((sum, { samples }) => samples.reduce((part, { value }) => part + value, sum), 0)
+}
+
+async function warnings(world: StorageWorld, storage: Storage): Promise<string[]> {
+  const gaps = new Gaps({ startMs: 0 })
+  await world.run(storage.holders.requestAll(operations.labelNames, { matchers: [], startMs: 0, endMs: 2e12, limit: 0 }, undefined, gaps))
+  return gaps.warnings()
 }
 
 function change(world: StorageWorld, path: string, rng: Rng): string {
@@ -137,16 +145,17 @@ describe.each(kinds)('damaged $kind', ({ path: pattern, ending, mayLose }) => {
         model.differences((await world.run(readAll(again)))!).filter((line) => !before.has(line)),
         `${what}, opened again`,
       ).toEqual([])
+      if (lost.length > 0 && damaged.includes('/chunks/')) expect(await warnings(world, again), what).toHaveLength(1)
       await world.run(again.close())
     }
   })
 })
 
 describe('damaged blocks', () => {
-  it('answer right or with an error that names the file, and do not stop the storage', { timeout: 300_000 }, async () => {
+  it('answer right or with a warning, and do not stop the storage', { timeout: 300_000 }, async () => {
     const rng = seededRng(5)
     const origin = await filled(rng.fork(), 'closed')
-    let refused = 0
+    let warned = 0
     for (let round = 0; round < (process.env['LONG'] === '1' ? 2000 : 10); round++) {
       const world = new StorageWorld(origin.world.disk.copy(rng.fork()), origin.world.clock.nowMs(), options)
       const model = origin.model.copy()
@@ -157,24 +166,16 @@ describe('damaged blocks', () => {
       const storage = (await world.open())!
       const told = (): boolean => world.errors.some((line) => line.includes(block.slice('/data/'.length)))
       const check = async (): Promise<void> => {
-        try {
-          const wrong = model.differences((await world.run(readAll(storage)))!)
-          expect(
-            wrong.filter((line) => !line.endsWith(': lost')),
-            what,
-          ).toEqual([])
-          if (wrong.length > 0) expect(told(), `${what}: ${wrong.length} samples lost`).toBe(true)
-        } catch (thrown) {
-          // the very file, or the one that does not fit it any more
-          expect(String(thrown), what).toContain(block)
-          const file = /\/data\/[^ :]*/.exec(String(thrown))![0]
-          expect(
-            world.errors.some((line) => line.includes(file)),
-            `${what}: ${String(thrown)}`,
-          ).toBe(true)
-          expect(await counted(world, storage), what).toBeGreaterThan(0)
-          refused++
-        }
+        const wrong = model.differences((await world.run(readAll(storage)))!)
+        expect(
+          wrong.filter((line) => !line.endsWith(': lost')),
+          what,
+        ).toEqual([])
+        if (wrong.length === 0) return
+        expect(told(), `${what}: ${wrong.length} samples lost`).toBe(true)
+        expect(await warnings(world, storage), what).toEqual([expect.stringContaining('files are damaged')])
+        expect(await counted(world, storage), what).toBeGreaterThan(0)
+        warned++
       }
       await check()
       const handles = openSeries(storage, names)
@@ -186,7 +187,7 @@ describe('damaged blocks', () => {
       await check()
       await world.run(storage.close())
     }
-    expect(refused).toBeGreaterThan(3)
+    expect(warned).toBeGreaterThan(3)
   })
 })
 

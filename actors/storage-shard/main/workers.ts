@@ -2,11 +2,8 @@
 // them requests. A worker that dies is restarted, and recovers from its snapshots and the log.
 import type { Cancellation } from '../../../src/base/cancel.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
-import type { Logger } from '../../../src/base/logger.ts'
 import { noteWork } from '../../../src/base/work.ts'
-import type { Clock } from '../../../src/ports/clock.ts'
-import type { Compute, RunningWorker, WorkerEntry } from '../../../src/ports/compute.ts'
-import type { Rng } from '../../../src/base/rng.ts'
+import type { RunningWorker } from '../../../src/ports/compute.ts'
 import type { Log, LogRecord } from '../../../cluster/ports.ts'
 import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
@@ -15,7 +12,7 @@ import { close, endReplay, newShard, type HeldShard } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
 import { splitReplica, type SplitSteps } from './replica-split.ts'
 import { closeWorker, operations, type Operation, type SeriesHolders } from '../shared/operations.ts'
-import type { ReplicaPosition, OtherReplicas } from './other-replicas.ts'
+import type { ReplicaPosition } from './other-replicas.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
 import { WorkerOutbox } from './worker-outbox.ts'
 import { trimLog } from './trim-log.ts'
@@ -25,40 +22,11 @@ import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup } from '../../../src/base/query-memory/pool.ts'
 import { reservationOf } from '../../../src/base/query-memory/reservation.ts'
 import { MemoryQueue } from '../../query/memory-queue.ts'
-
-/** Progress at startup: the number of records to replay, and how many of them are applied. */
-export type ReplayProgress = { total: number; done: number }
+import { KnownLosses } from './known-losses.ts'
+import type { ReplayProgress, WorkersOptions } from './workers-options.ts'
 
 /** What a worker needs of a log. */
 export type ReadableLog = Omit<Log, 'append'>
-
-export type WorkersOptions = Readonly<{
-  /** Updated during the replay. */
-  replay: ReplayProgress
-  compute: Compute
-  entry: WorkerEntry
-  clock: Clock
-  /** Directory of the log, for messages about it. */
-  logDirectory: string
-  random: Pick<Rng, 'next'>
-  logger: Logger
-  setup: Omit<WorkerSetup, 'worker' | 'shards' | 'cancelFlags' | 'labelStamps' | 'queryPool'>
-  /** Runs a full garbage collection in the main thread. */
-  collectGarbage?: (() => void) | undefined
-  /** Measures how far the process is below its memory limit. */
-  freeBytes?: (() => number) | undefined
-  workers: number
-  /** The shards to open at startup. Default: all. */
-  held?: readonly number[]
-  /** Called after every attempt to trim the log. */
-  onTrimmed: (durationMs: number, failed: boolean) => void
-  /** Called for every applied record, with the modulus that its shard has by now. */
-  onApplied: (shard: number, offset: number, refusals: Uint32Array | null, publisher: number, modulus: number) => void
-  /** Called with `headBytes` when it may have changed. */
-  onHeadBytes?: (bytes: number) => void
-  /** Set only in a hive. There, a gap in a log need not mean lost data, because other nodes have replicas. */
-  others?: OtherReplicas
-}>
 
 interface Running {
   readonly index: number
@@ -90,6 +58,7 @@ export class StorageWorkers {
   readonly replay: ReplayProgress
   /** The memory that all queries share, in the workers and in the main thread. */
   readonly queryMemory: MemoryQueue
+  readonly losses = new KnownLosses()
   /** The number of times a crashed worker was restarted. */
   restarts = 0
   /** Records that shards have skipped, because the log was damaged. */
@@ -166,6 +135,7 @@ export class StorageWorkers {
     // If shards were added or dropped meanwhile, the worker has loaded the wrong ones, and must start again.
     if (this.#stopping || shards.join() !== [...running.shards.keys()].join()) return worker.end()
     running.worker = worker
+    this.losses.set(running.index, [])
     worker.onMessage((message) => {
       noteWork('storage answer', (message as FromWorker).kind)
       this.#heard(running, message as FromWorker)
@@ -467,6 +437,8 @@ export class StorageWorkers {
         this.publisher = Math.max(this.publisher, message.publisher)
         return
       }
+      case 'losses':
+        return this.losses.set(running.index, message.losses)
       case 'abandoned':
         running.leaving.get(message.shard)?.()
         running.leaving.delete(message.shard)
@@ -562,7 +534,13 @@ export class StorageWorkers {
   }
 
   /** Sends a request to every worker. The responses are in the order of the workers. */
-  readonly requestAll: SeriesHolders['requestAll'] = (operation, request, signal) => this.requestAbout(null, operation, request, signal)
+  readonly requestAll: SeriesHolders['requestAll'] = (operation, request, signal, gaps) => {
+    if (gaps === undefined) return this.requestAbout(null, operation, request, signal)
+    return this.losses.noting(gaps, operation.name, request, (omitted) => {
+      const rest = omitted.size === 0 ? null : this.#running.flatMap(({ shards }) => [...shards.keys()]).filter((id) => !omitted.has(id))
+      return this.requestAbout(rest, operation, request, signal)
+    })
+  }
 
   /** Like `requestAll`, but only for the series of some shards; null means all. */
   requestAbout<Q, A>(shards: readonly number[] | null, operation: Operation<Q, A>, request: Q, signal?: Cancellation): Promise<A[]> {

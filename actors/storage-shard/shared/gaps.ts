@@ -1,6 +1,8 @@
-// Collects what is missing from a response in a hive, and turns it into warnings. A caller that passes a `Gaps` to a request gets the
-// samples that can be read, rather than an error, when some replicas are down or behind.
+// Collects what is missing from a response, and turns it into warnings. A caller that passes a `Gaps` to a request gets the
+// samples that can be read, rather than an error, when some replicas are down, behind or damaged.
 import { largest, smallest } from '../../../src/base/extremes.ts'
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import { printSpan } from './losses.ts'
 
 export type GapsOptions = Readonly<{
   /** The start of the range that is read: missing samples before it are not gaps. */
@@ -22,6 +24,7 @@ export class Gaps {
   readonly #logLost = new Set<number>()
   readonly #forgotten = new Set<number>()
   readonly #spooled = new Set<number>()
+  readonly #losses: Loss[] = []
 
   constructor({ startMs, needsWholeRange = false }: GapsOptions) {
     this.startMs = startMs
@@ -59,7 +62,13 @@ export class Gaps {
     this.#spooled.add(shard)
   }
 
+  /** No replica that responds has all samples of this range. */
+  lacksSpan(loss: Loss): void {
+    this.#losses.push(loss)
+  }
+
   get isEmpty(): boolean {
+    if (this.#losses.length > 0) return false
     return this.#unread.size + this.#until.size + this.#from.size + this.#logLost.size + this.#forgotten.size + this.#spooled.size === 0
   }
 
@@ -90,6 +99,11 @@ export class Gaps {
       texts.push(
         `partial response: in ${share(this.#spooled.size)}, samples are missing that wait on the disk of a node for the NATS servers`,
       )
+    for (const [isImport, losses] of Map.groupBy(this.#losses, (loss) => loss.isImport === true)) {
+      const span = { startMs: smallest(losses.map(({ startMs }) => startMs)), endMs: largest(losses.map(({ endMs }) => endMs)) }
+      const why = isImport ? 'blocks have yet to be imported' : 'files are damaged, and no intact copy is available'
+      texts.push(`partial response: samples ${printSpan(span)} may be missing, because ${why}`)
+    }
     return texts
   }
 }

@@ -96,7 +96,7 @@ export interface SeriesHolders {
 }
 
 /** Does not compile if the request or the response has a Map, because both may travel to other nodes. */
-function operation<Q, A>(name: [MapsIn<Q | A>] extends [never] ? string : never): Operation<Q, A> {
+export function operation<Q, A>(name: [MapsIn<Q | A>] extends [never] ? string : never): Operation<Q, A> {
   return { name }
 }
 
@@ -137,7 +137,7 @@ export const operations = {
   /** Makes a TSDB snapshot in a directory: hard-links the blocks, and writes the head as a block unless `skipHead` is set. */
   snapshotTo: operation<Readonly<{ directory: string; skipHead: boolean }>, null>('snapshotTo'),
   /** Hard-links a shard's files and blocks into a directory, in the state that a restart after a crash would find. */
-  linkShard: operation<Readonly<{ shard: number; directory: string }>, readonly CopiedFile[]>('linkShard'),
+  linkShard: operation<Readonly<{ shard: number; directory: string; withManifest: boolean }>, readonly CopiedFile[]>('linkShard'),
   /**
    * Makes hinted records visible to queries before the log delivers them. Returns false, and does nothing, if the worker does not have the
    * shard or lacks a record listed in `after`.

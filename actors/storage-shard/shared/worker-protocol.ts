@@ -8,6 +8,7 @@ import type { MetricFamily } from '../../../src/base/metrics.ts'
 import type { HeadMemory } from '../../../src/tsdb/head/head.ts'
 import type { PoolSetup } from '../../../src/base/query-memory/pool.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 
 /** The worker that writes to foreign blocks, compacts and removes them. Other workers only read them. */
 export const foreignBlocksWorker = 0
@@ -22,6 +23,7 @@ export type WorkerSetup = Readonly<{
   shards: readonly number[]
   /** The number of shards before any split. */
   shardsTotal: number
+  isInHive?: boolean
   samplesPerChunk: number
   chunkRangeMs: number
   /** Whether full chunks are discarded. Set in agent mode, which only forwards samples. */
@@ -123,6 +125,8 @@ export type FromWorker =
    */
   | Readonly<{ kind: 'opened'; shard: number; applied: number; log: number; modulus: number; publisher: number; headBytes: number }>
   | Readonly<{ kind: 'abandoned'; shard: number }>
+  /** All losses of the worker's shards, whenever they change. */
+  | Readonly<{ kind: 'losses'; losses: readonly Loss[] }>
   | ForeignDeletions
   /**
    * Acks. `offsets` has a triple of shard, offset and publisher for each record. `refusals` is keyed by the index at which a triple starts.

@@ -12,13 +12,14 @@ import { blockGroups, blockRanges, planCompaction } from '../../../src/tsdb/comp
 import { writeWholeBlocks, type WholeBlockPlan } from '../../../src/tsdb/compact/whole-blocks.ts'
 import type { BlockDeletions } from './block-deletions.ts'
 import type { BlockMetrics } from './block-metrics.ts'
-import { overlap } from './block-owners.ts'
+import { isForeign, overlap } from './block-owners.ts'
 import { hashFilterOf, passes } from './foreign-blocks.ts'
 import { waitingForUpload } from './uploaded-blocks.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { Shard } from './shard.ts'
 import type { WorkerJobs } from './jobs.ts'
 import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
+import type { BlockDamage } from './repair/block-damage.ts'
 
 const compactionJob = 'compaction'
 const cleaningJob = 'clean tombstones'
@@ -32,6 +33,7 @@ export type BlockCompactionDependencies = Readonly<{
   metrics: BlockMetrics
   blocks: WorkerBlocks
   deletions: BlockDeletions
+  damage: BlockDamage
   /** Whether any shard still replays its log. */
   isReplaying: () => boolean
 }>
@@ -67,7 +69,10 @@ export class BlockCompaction {
   #plan(): BlockReader[] {
     const ranges = blockRanges(this.#deps.setup.chunkRangeMs, Math.max(this.#deps.setup.chunkRangeMs, this.options.maxBlockMs))
     const isWaiting = waitingForUpload(this.#deps.disk, this.options.uploadsFile ?? '', this.#deps.log)
-    const metas = this.#deps.blocks.inOrder().flatMap(({ meta }) => (isWaiting(meta) ? [] : [meta]))
+    const isImported = ({ meta }: BlockReader): boolean => isForeign(meta) && this.#deps.setup.isInHive === true
+    const metas = this.#deps.blocks
+      .inOrder()
+      .flatMap((block) => (isWaiting(block.meta) || block.isDamaged || isImported(block) ? [] : [block.meta]))
     const { blocks } = this.#deps
     const wide = metas.find(({ ulid, compaction }) => !compaction.failed && this.#filterFor(blocks.get(ulid)!) !== undefined)
     if (wide !== undefined) return [blocks.get(wide.ulid)!]
@@ -92,8 +97,9 @@ export class BlockCompaction {
       undefined,
       this.#filterFor(plan[0]!),
     )
+    const wasDamaged = plan.map((block) => block.isDamaged)
     const isUnchanged = (block: BlockReader, i: number): boolean =>
-      this.#deps.blocks.get(block.meta.ulid) === block && block.tombstones === tombstones[i]
+      this.#deps.blocks.get(block.meta.ulid) === block && block.tombstones === tombstones[i] && block.isDamaged === wasDamaged[i]
     this.#deps.metrics.writing++
     try {
       const made = yield* stepsWhile(steps, () => plan.every(isUnchanged))
@@ -110,6 +116,7 @@ export class BlockCompaction {
       return 'done'
     } catch (thrown) {
       this.#deps.metrics.compactionFailures++
+      this.#deps.damage.note(thrown)
       this.#deps.log.error({ err: messageOf(thrown) }, 'compaction failed: the blocks stay as they are')
       return 'failed'
     } finally {
@@ -123,6 +130,18 @@ export class BlockCompaction {
     if (owner === null || this.unsavedSplits.has(owner)) return undefined
     const filter = hashFilterOf([owner], this.#deps.setup.shardsTotal)
     return { shard: { shard: owner.id, generation: owner.modulus }, keeps: (labels) => passes(filter, labels) }
+  }
+
+  /** Replaces a damaged block by what can be read of it. Does nothing if this worker does not manage it, or cannot open it. */
+  async rewrite(ulid: string): Promise<void> {
+    const { jobs } = this.#deps
+    const failure = new PromhiveError('UNAVAILABLE', `cannot rewrite block ${ulid} now`)
+    if (jobs.has(ulid) || (await jobs.promised(ulid, failure, this.#rewriteSteps(ulid), false)) !== 'done') throw failure
+  }
+
+  *#rewriteSteps(ulid: string): Steps<string> {
+    const block = this.#deps.blocks.get(ulid)
+    return block === undefined ? 'done' : yield* this.#compact([block])
   }
 
   /** Rewrites every block with tombstones, without its deleted samples. Resolves when all are rewritten. */
@@ -169,6 +188,7 @@ export class BlockCompaction {
     } catch (thrown) {
       // A compaction may have replaced a block since the plan was made. The next plan has the new block
       const isOutdated = plan.missing.some(({ parts }) => parts.some((part) => !this.#deps.disk.exists(`${dataDirectory}/${part}`)))
+      if (!isOutdated) this.#deps.damage.note(thrown)
       this.#deps.log[isOutdated ? 'debug' : 'error']({ directory, err: messageOf(thrown) }, 'cannot write whole blocks: it is tried again')
     }
   }

@@ -10,7 +10,7 @@
 // A deletion is in the log of every shard. A node of a hive has only some shards, so each of them applies it to the foreign blocks too.
 import { utf8Bytes, utf8Text } from '../../../src/base/bytes.ts'
 import { crc32c } from '../../../src/base/crc32c.ts'
-import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
+import { messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { count, integer, object } from '../../../src/base/shape.ts'
 import { replaceFile, type Disk } from '../../../src/ports/disk.ts'
@@ -18,12 +18,17 @@ import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { shardDirectory } from '../shared/shard-files.ts'
 import type { WorkerBlocks } from './blocks.ts'
+import type { Manifests } from './repair/manifests.ts'
+import type { BlockDamage } from './repair/block-damage.ts'
+import { damagedFileOf } from '../../../src/tsdb/block/corrupt.ts'
 
 export type BlockDeletionsDependencies = Readonly<{
   disk: Disk
   dataDirectory: string
   log: Logger
   blocks: Pick<WorkerBlocks, 'of' | 'foreign'>
+  manifests: Manifests
+  damage: BlockDamage
   /** Whether samples of earlier records are still waiting to be cut into blocks. */
   hasCutsAhead: (shard: number) => boolean
 }>
@@ -65,14 +70,19 @@ export class BlockDeletions {
     const isNew = offset >= this.#offset(shard)
     waiting.push({ offset, deletions, isNew, isWritten: false })
     this.#waiting.set(shard, waiting)
+    if (isNew) this.#deps.manifests.addDeletions(shard, deletions)
     this.retry(shard)
     return isNew
   }
 
   /** Adds deletions from the shards of other workers to the foreign blocks, and retries those that could not be written before. */
   applyToForeign(deletions: readonly BatchDeletion[] = []): void {
-    const blocks = this.#deps.blocks.foreign()
-    const hasFailed = (deletion: BatchDeletion): boolean => blocks.map((block) => this.#delete(block, deletion)).some(Boolean)
+    const { blocks } = this.#deps
+    const hasFailed = (deletion: BatchDeletion): boolean =>
+      blocks
+        .foreign()
+        .map((block) => this.#delete(block, deletion))
+        .some(Boolean)
     this.#ofOthers = [...this.#ofOthers, ...deletions].filter(hasFailed)
     if (this.#ofOthers.length > 0) this.#deps.log.error({}, 'cannot write tombstones of foreign blocks: it is tried again in a minute')
   }
@@ -91,7 +101,7 @@ export class BlockDeletions {
       let failure: unknown = null
       for (const one of waiting) if (!one.isWritten) failure = this.#write(shard, one) ?? failure
       if (failure !== null) throw failure
-      if (this.#deps.hasCutsAhead(shard)) return false
+      if (!this.#deps.manifests.save(shard) || this.#deps.hasCutsAhead(shard)) return false
       const newest = waiting.at(-1)!
       if (newest.isNew) this.#save(shard, newest.offset + 1)
     } catch (thrown) {
@@ -129,15 +139,15 @@ export class BlockDeletions {
     return failure
   }
 
-  /** Returns the error if a retry may succeed, else null. A damaged or deleted block is not served, so it needs no tombstones. */
+  /** Returns the error if a retry may succeed, else null. A block that is too damaged for tombstones is set aside. */
   #delete(block: BlockReader, { matchers, startMs, endMs }: BatchDeletion): unknown {
     if (endMs < block.meta.minTime || startMs >= block.meta.maxTime) return null
     try {
       block.delete(matchers, startMs, endMs)
       return null
     } catch (thrown) {
-      if (!(thrown instanceof PromhiveError) || (thrown.code !== 'STORAGE_CORRUPT' && thrown.code !== 'NOT_FOUND')) return thrown
-      this.#deps.log.error({ block: block.meta.ulid, err: thrown.message }, 'cannot delete in a damaged block')
+      if (damagedFileOf(thrown) === null) return thrown
+      this.#deps.damage.discard(block, thrown)
       return null
     }
   }

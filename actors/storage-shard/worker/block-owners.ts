@@ -3,6 +3,7 @@
 import { byPrecedence, isPartOfWindow, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import type { Shard } from './shard.ts'
+import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 
 /** The end of the newest window that a shard has completely written to a block. */
 export function cutUntil(blocks: Iterable<BlockReader>, shard: number): number {
@@ -20,6 +21,16 @@ export function shardOf(meta: BlockMeta): number {
 export function isForeign({ shard }: BlockMeta): boolean {
   return shard === null
 }
+
+/** See `ForeignBlock.key`. */
+export function importKey(meta: BlockMeta): string {
+  const { sources } = meta.compaction
+  let key = importKeys.get(meta)
+  if (key === undefined) importKeys.set(meta, (key = ulidFrom(meta.maxTime, `${meta.minTime} ${sources.join() || meta.ulid}`)))
+  return key
+}
+/** Each query needs the keys, and a block may have hundreds of sources. */
+const importKeys = new WeakMap<BlockMeta, string>()
 
 /** Whether a shard's block is older than its last split, and so may also have series of other shards. */
 export function isWide({ shard }: BlockMeta, owner: Pick<Shard, 'modulus'>): boolean {

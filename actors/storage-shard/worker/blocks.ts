@@ -7,8 +7,8 @@ import { messageOf } from '../../../src/base/errors.ts'
 import { utf8Text } from '../../../src/base/bytes.ts'
 import type { CompiledMatcher } from '../../../src/model/matching.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
-import { deleteBlock, setAsideBlock, visitBlocks } from '../../../src/tsdb/block/directory.ts'
-import { encodeMeta, readMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
+import { canLink, deleteBlock, setAsideBlock, visitBlocks } from '../../../src/tsdb/block/directory.ts'
+import { encodeMeta, readMeta, repairHint, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import { repairIndexVersion } from '../../../src/tsdb/block/repair.ts'
@@ -16,25 +16,29 @@ import type { ReadViews } from '../../../src/tsdb/head/read-view.ts'
 import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import { byRank, byStart, cutUntil, isForeign, isWide, shardOf } from './block-owners.ts'
+import { byRank, byStart, cutUntil, importKey, isForeign, isWide, shardOf } from './block-owners.ts'
 import type { BlockMetrics } from './block-metrics.ts'
 import { filteredPart, ForeignBlocks, hashFilterOf, type BlockPart, type HashFilter } from './foreign-blocks.ts'
 import { foreignBlocksWorker, type WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Shard } from './shard.ts'
 import { linkBlocks } from '../shared/shard-files.ts'
 import type { SeriesSet } from '../../../src/model/samples.ts'
+import type { Manifests } from './repair/manifests.ts'
+import { overlaps, spanOf } from '../shared/losses.ts'
 
 const pageCacheBytes = 64 << 20
 
 export type WorkerBlocksDependencies = Readonly<{
   disk: Disk
   views: ReadViews
-  setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker' | 'memory' | 'workers'>
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker' | 'memory' | 'workers' | 'isInHive'>
   log: Logger
   metrics: BlockMetrics
   shards: ReadonlyMap<number, Shard>
   /** Called when a block was added or removed. */
   onChange: () => void
+  onReload: () => void
+  manifests: Manifests
 }>
 
 export class WorkerBlocks {
@@ -45,14 +49,16 @@ export class WorkerBlocks {
   readonly #metrics: BlockMetrics
   readonly #shards: ReadonlyMap<number, Shard>
   readonly #onChange: () => void
+  readonly #onReload: () => void
+  readonly #manifests: Manifests
   readonly #cache: PageCache
   readonly #blocks = new Map<string, BlockReader>()
   readonly #foreign: ForeignBlocks
   #parts: readonly BlockPart[] | null = null
-  /** Blocks that could not be opened, with the error, so that it is logged only once. */
-  readonly #broken = new Map<string, string>()
+  /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
+  readonly broken = new Map<string, Readonly<{ why: string; meta: BlockMeta | null }>>()
 
-  constructor({ disk, views, setup, log, metrics, shards, onChange }: WorkerBlocksDependencies) {
+  constructor({ disk, views, setup, log, metrics, shards, onChange, onReload, manifests }: WorkerBlocksDependencies) {
     this.#disk = disk
     this.#views = views
     this.#setup = setup
@@ -60,6 +66,8 @@ export class WorkerBlocks {
     this.#metrics = metrics
     this.#shards = shards
     this.#onChange = onChange
+    this.#onReload = onReload
+    this.#manifests = manifests
     const { memory = memoryBudget(Infinity), workers = 1 } = setup
     this.#cache = new PageCache(cacheBytes(memory, 'blockPages', pageCacheBytes * workers) / workers)
     this.#foreign = new ForeignBlocks({
@@ -81,6 +89,10 @@ export class WorkerBlocks {
 
   get(ulid: string): BlockReader | undefined {
     return this.#blocks.get(ulid)
+  }
+
+  isOpen(block: BlockReader): boolean {
+    return this.#blocks.get(block.meta.ulid) === block || this.#foreign.blocks().some((other) => other === block)
   }
 
   /** Blocks that a shard has cut; for the first shard, also those of other programs. */
@@ -127,14 +139,21 @@ export class WorkerBlocks {
       }))
     const { shardsTotal } = this.#setup
     const hasAll = shards === null && this.#shards.size === shardsTotal && this.#shards.values().every(({ modulus }) => modulus === 1)
-    if (hasAll) return this.#parts
-    let ofAll: HashFilter | undefined
+    if (hasAll && this.#setup.isInHive !== true) return this.#parts
     return this.#parts.flatMap((part) => {
-      if (part.shard === null) return [filteredPart(part, (ofAll ??= this.hashFilter(shards)))]
+      if (part.shard === null) {
+        const readers = this.#readersOf(part.block).filter(({ id }) => shards === null || shards[id] === 1)
+        return readers.length === 0 ? [] : [filteredPart(part, hashFilterOf(readers, shardsTotal))]
+      }
       const owner = this.#shards.get(part.shard)
       if (owner === undefined || (shards !== null && shards[owner.id] !== 1)) return []
       return [isWide(part.block.meta, owner) ? filteredPart(part, hashFilterOf([owner], shardsTotal)) : part]
     })
+  }
+
+  /** The shards that read a foreign block, because they have not imported it. */
+  #readersOf({ meta }: BlockReader): Shard[] {
+    return [...this.#shards.values()].filter(({ id }) => !this.#manifests.of(id).imported.includes(importKey(meta)))
   }
 
   /** Selects the series of this worker's shards. @param shards as for `parts`. */
@@ -151,6 +170,11 @@ export class WorkerBlocks {
 
   /** The size of a block for retention. A wide block counts in part, because its files are shared and it is about to shrink. */
   sizeOf(block: BlockReader): number {
+    if (block.meta.compaction.hints.includes(repairHint)) {
+      // Duplicates that compaction is about to remove must not make retention delete history.
+      const others = [...this.of(shardOf(block.meta))].filter((one) => one !== block && overlaps(spanOf(one.meta), spanOf(block.meta)))
+      return Math.max(0, block.sizeBytes - others.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
+    }
     const owner = this.ownerOfWide(block)
     if (owner === null) return block.sizeBytes
     return Math.ceil((block.sizeBytes * Math.max(this.#setup.shardsTotal, block.meta.shard!.generation)) / owner.modulus)
@@ -161,14 +185,19 @@ export class WorkerBlocks {
     return this.#foreign.hide(deletions)
   }
 
-  /** Hard-links the files of a shard's blocks and of all foreign blocks. Returns them with their sizes. */
+  /** Hard-links the files of a shard's blocks and of the foreign blocks that it reads. Returns them with their sizes. */
   linkTo(shard: number, directory: string): CopiedFile[] {
-    const others = this.onDisk().filter(({ meta }) => isForeign(meta))
-    return linkBlocks(this.#disk, new Set([...this.of(shard), ...others]), directory)
+    const isRead = (block: BlockReader): boolean =>
+      isForeign(block.meta) ? this.#readersOf(block).some(({ id }) => id === shard) : shardOf(block.meta) === shard
+    const blocks = this.onDisk().filter((block) => isRead(block) && canLink(this.#disk, block))
+    return linkBlocks(this.#disk, blocks, directory)
   }
 
   /** Closes the blocks of a shard, and deletes their files unless `keepsFiles` is set. */
   abandon(shard: number, keepsFiles: boolean): void {
+    const damaged = this.#manifests.of(shard).losses.flatMap(({ block }) => block ?? [])
+    this.#manifests.close(shard)
+    for (const ulid of damaged) this.setAside(ulid)
     for (const block of this.of(shard)) {
       // blocks of other programs have series of other shards, too
       if (keepsFiles || isForeign(block.meta)) this.#forget(block)
@@ -208,22 +237,55 @@ export class WorkerBlocks {
     for (const ulid of ulids) {
       const block = this.#blocks.get(ulid)
       if (block === undefined) continue
-      this.remove(block)
+      if (!isForeign(block.meta)) this.#manifests.expire(shardOf(block.meta), block.meta.maxTime)
+      this.remove(block, true)
       if (reason === 'time') this.#metrics.timeRetentions++
       else this.#metrics.sizeRetentions++
     }
   }
 
-  /** Stops serving a block and deletes its files. */
-  remove(block: BlockReader): void {
+  /** Stops serving a block and deletes its files. A damaged one is set aside, unless its retention has ended. */
+  remove(block: BlockReader, isExpired = false): void {
     const { ulid } = block.meta
+    if (block.isDamaged && !isExpired) return this.setAside(ulid)
     this.#forget(block)
+    this.#manifests.unlist(ulid)
     try {
       deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
       this.#log.info({ block: ulid }, 'Deleting obsolete block')
     } catch (thrown) {
       this.#log.error({ block: ulid, err: messageOf(thrown) }, 'cannot delete a block: it is tried again')
     }
+  }
+
+  /** Stops serving a block that may be open, broken or missing, and keeps its files under another name. */
+  setAside(ulid: string): void {
+    const { dataDirectory, worker } = this.#setup
+    const isOwn = this.#blocks.has(ulid) || this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((one) => one.ulid === ulid))
+    const isManaged = isOwn || worker === foreignBlocksWorker || (this.broken.get(ulid)?.meta?.shard ?? null) !== null
+    this.#close(ulid)
+    this.#manifests.unlist(ulid)
+    if (!isManaged || !this.#disk.exists(`${dataDirectory}/${ulid}`)) return
+    try {
+      setAsideBlock(this.#disk, dataDirectory, ulid)
+      this.#disk.syncDirectory(dataDirectory)
+      this.#log.warn({ path: `${dataDirectory}/damaged-${ulid}` }, 'a damaged block is set aside')
+    } catch (thrown) {
+      this.#log.error({ block: ulid, err: messageOf(thrown) }, 'cannot set a damaged block aside')
+    }
+  }
+
+  reopen(ulid: string): void {
+    this.#close(ulid)
+    this.reload()
+  }
+
+  #close(ulid: string): void {
+    const block = this.#blocks.get(ulid)
+    if (block !== undefined) this.#forget(block)
+    this.#foreign.forget(ulid)
+    this.broken.delete(ulid)
+    this.#changed()
   }
 
   /** Stops serving a block. */
@@ -256,8 +318,11 @@ export class WorkerBlocks {
     each: (block: BlockReader, matchers: readonly CompiledMatcher[]) => readonly T[],
   ): T[] {
     const out: T[] = []
-    for (const block of this.#blocks.values()) {
-      if (endMs < block.meta.minTime || startMs >= block.meta.maxTime || !this.#shards.has(shardOf(block.meta))) continue
+    // In a hive, shard 0 may have imported a foreign block that other shards still read.
+    const isListed = (block: BlockReader): boolean =>
+      isForeign(block.meta) && this.#setup.isInHive === true ? this.#readersOf(block).length > 0 : this.#shards.has(shardOf(block.meta))
+    for (const block of this.all()) {
+      if (endMs < block.meta.minTime || startMs >= block.meta.maxTime || !isListed(block)) continue
       for (const matchers of selectors.length === 0 ? [[]] : selectors) for (const found of each(block, matchers)) out.push(found)
     }
     return out
@@ -279,18 +344,20 @@ export class WorkerBlocks {
     this.#metrics.reloads++
     const present = new Set(visitBlocks(this.#disk, this.#setup.dataDirectory, (ulid) => this.add(ulid)))
     for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
-    for (const ulid of this.#broken.keys()) if (!present.has(ulid)) this.#broken.delete(ulid)
+    for (const ulid of this.broken.keys()) if (!present.has(ulid)) this.broken.delete(ulid)
     // a crash may have left the sources of a compaction next to its result
-    const parents = new Set([...this.#blocks.values()].flatMap(({ meta }) => meta.compaction.parents.map(({ ulid }) => ulid)))
+    const intact = [...this.#blocks.values()].filter(({ meta }) => !this.#manifests.losses.some(({ block }) => block === meta.ulid))
+    const parents = new Set(intact.flatMap(({ meta }) => meta.compaction.parents.map(({ ulid }) => ulid)))
     for (const block of this.#blocks.values()) {
       if (parents.has(block.meta.ulid) || block.meta.compaction.deletable) this.remove(block)
     }
-    for (const ulid of this.#broken.keys()) {
+    for (const ulid of this.broken.keys()) {
       if (!parents.has(ulid)) continue
       deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
-      this.#broken.delete(ulid)
+      this.broken.delete(ulid)
     }
     if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
+    this.#onReload()
   }
 
   /** Reads a block's meta.json. If that fails, only worker 0 attempts a repair and throws; the others return null. */
@@ -309,24 +376,28 @@ export class WorkerBlocks {
   add(ulid: string): void {
     if (this.#blocks.has(ulid)) return
     const path = `${this.#setup.dataDirectory}/${ulid}`
+    let meta: BlockMeta | null = null
     try {
-      const meta = this.#metaOf(path)
+      meta = this.#metaOf(path)
       if (meta === null) return
       if (isForeign(meta) ? this.#setup.worker !== foreignBlocksWorker : !this.#shards.has(shardOf(meta))) {
         if (isForeign(meta) && this.#foreign.open(ulid)) this.#changed()
+        this.broken.delete(ulid)
         return
       }
       const block = BlockReader.open(this.#disk, this.#cache, path)
       this.#blocks.set(ulid, block)
+      this.#manifests.list(meta)
       this.#changed()
-      this.#broken.delete(ulid)
+      this.broken.delete(ulid)
     } catch (thrown) {
       const why = messageOf(thrown)
       // another worker has deleted it
       if (!this.#disk.exists(path)) return
       this.#metrics.reloadFailures++
-      if (this.#broken.get(ulid) !== why) this.#log.error({ block: ulid, err: why }, 'cannot open a block: it is left alone and not served')
-      this.#broken.set(ulid, why)
+      if (this.broken.get(ulid)?.why !== why)
+        this.#log.error({ block: ulid, err: why }, 'cannot open a block: it is left alone and not served')
+      this.broken.set(ulid, { why, meta })
     }
   }
 }

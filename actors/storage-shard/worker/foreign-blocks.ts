@@ -3,7 +3,7 @@
 // The same hash filter applies to the blocks that a shard wrote before it split.
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { crc32c } from '../../../src/base/crc32c.ts'
-import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
 import { largest } from '../../../src/base/extremes.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { encodeLabels, placementHash } from '../../../src/model/label-bytes.ts'
@@ -39,30 +39,24 @@ export class ForeignBlocks {
 
   /** Opens a block, or opens it again if samples were deleted in it since. Returns whether this changed anything. */
   open(ulid: string): boolean {
-    const { disk, cache, directory, log } = this.#deps
+    const { disk, cache, directory } = this.#deps
     const path = `${directory}/${ulid}`
-    const known = this.#open.get(ulid)
-    try {
-      // a deletion that widens an earlier one may leave the size unchanged, and the file's own checksum would make this one constant
-      const tombstones = disk.exists(`${path}/tombstones`) ? disk.read(`${path}/tombstones`) : new Uint8Array(0)
-      const deleted = crc32c(tombstones, 0, Math.max(0, tombstones.length - 4))
-      if (known?.deleted === deleted) return false
-      const block = BlockReader.open(disk, cache, path)
-      // keep the files open, because the managing worker may delete the block at any time
-      block.hold()
-      this.#close(ulid)
-      this.#open.set(ulid, { block, deleted })
-      return true
-    } catch (thrown) {
-      if (disk.exists(path)) log.warn({ block: ulid, err: messageOf(thrown) }, 'a block of another program cannot be read now')
-      return false
-    }
+    // a deletion that widens an earlier one may leave the size unchanged, and the file's own checksum would make this one constant
+    const tombstones = disk.exists(`${path}/tombstones`) ? disk.read(`${path}/tombstones`) : new Uint8Array(0)
+    const deleted = crc32c(tombstones, 0, Math.max(0, tombstones.length - 4))
+    if (this.#open.get(ulid)?.deleted === deleted) return false
+    const block = BlockReader.open(disk, cache, path)
+    // keep the files open, because the managing worker may delete the block at any time
+    block.hold()
+    this.forget(ulid)
+    this.#open.set(ulid, { block, deleted })
+    return true
   }
 
   /** Closes deleted blocks. Returns whether there were any. */
   keep(present: ReadonlySet<string>): boolean {
     const gone = [...this.#open.keys()].filter((ulid) => !present.has(ulid))
-    for (const ulid of gone) this.#close(ulid)
+    for (const ulid of gone) this.forget(ulid)
     return gone.length > 0
   }
 
@@ -80,10 +74,10 @@ export class ForeignBlocks {
   }
 
   close(): void {
-    for (const ulid of this.#open.keys()) this.#close(ulid)
+    for (const ulid of this.#open.keys()) this.forget(ulid)
   }
 
-  #close(ulid: string): void {
+  forget(ulid: string): void {
     const known = this.#open.get(ulid)
     if (known === undefined) return
     this.#deps.beforeClosing()

@@ -230,7 +230,7 @@ export class HeadCuts {
     yield* this.#cut.whole(heads, directory)
     const linked = new Set<string>()
     for (;;) {
-      const block = this.#deps.blocks.ofShards().find(({ meta }) => !linked.has(meta.ulid))
+      const block = this.#deps.blocks.inOrder().find(({ meta }) => !linked.has(meta.ulid))
       if (block === undefined) break
       linked.add(block.meta.ulid)
       linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)

@@ -5,10 +5,12 @@ import { hiveShardsMax } from '../../../protocols/bus/shard-numbers.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { WorkerPorts, WorkerResponse, RequestContext, RequestHandler } from './state.ts'
 import type { FromWorker, ToWorker, WorkerSetup } from '../shared/worker-protocol.ts'
-import { closeWorker } from '../shared/operations.ts'
+import { closeWorker, operations } from '../shared/operations.ts'
 import type { workerRequests } from './requests.ts'
 import { WorkerTasks } from './tasks.ts'
 import type { ThreadMemory } from '../../../src/base/query-memory/account.ts'
+import type { BlockDamage } from './repair/block-damage.ts'
+import { lossesOf, spansOf } from '../shared/losses.ts'
 
 export type WorkerRequest = Extract<ToWorker, { kind: 'request' }>
 
@@ -18,8 +20,7 @@ export type RequestDispatcherDependencies = Readonly<{
   ports: WorkerPorts
   log: Logger
   send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
-  /** Files of blocks that requests have found damaged. */
-  damagedFiles: Set<string>
+  damage: BlockDamage
   memory: ThreadMemory
   /** Handles the messages that have arrived during a request. Records are applied at once, and requests are queued. */
   takeMessages: () => void
@@ -79,13 +80,14 @@ export class RequestDispatcher {
 
   /** Starts a request. The response is sent synchronously unless the handler pauses or returns a promise. */
   #begin(request: WorkerRequest): void {
-    const { send, close, memory } = this.#deps
+    const { send, close, memory, damage } = this.#deps
     if (request.op === closeWorker.name) {
       close()
       send({ kind: 'answer', id: request.id, body: null })
       return
     }
     const context = this.#context(request)
+    const { found } = damage
     const end = (): void => {
       context.memory.close()
       // before the response, because the main thread then gives the request's memory to other queries
@@ -97,7 +99,10 @@ export class RequestDispatcher {
     }
     const failed = (thrown: unknown): void => {
       end()
-      this.#fail(request, thrown)
+      // A read that has met new damage starts over. It then skips that damage, and its caller knows of the loss.
+      const isNewDamage = damage.note(thrown) && damage.found > found
+      if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0)) this.take(request, true)
+      else this.#fail(request, thrown)
     }
     const isUrgent = memory.pool.isOfRule(request.reservation)
     try {
@@ -135,21 +140,13 @@ export class RequestDispatcher {
   #fail({ id, op }: WorkerRequest, thrown: unknown): void {
     const { log, send } = this.#deps
     if (thrown instanceof PromhiveError) {
-      if (thrown.code === 'STORAGE_CORRUPT') this.#logDamage(thrown)
-      send({ kind: 'failure', id, code: thrown.code, message: thrown.message, detail: {} })
+      const losses = lossesOf(thrown)
+      send({ kind: 'failure', id, code: thrown.code, message: thrown.message, detail: losses.length > 0 ? { losses } : {} })
       return
     }
     const error = thrown instanceof Error ? thrown : new Error(String(thrown))
     log.error({ op, err: error.stack }, 'a request to a storage worker failed')
     send({ kind: 'failure', id, code: 'INTERNAL', message: error.message, detail: {} })
-  }
-
-  #logDamage({ message, detail }: PromhiveError): void {
-    const { damagedFiles, log } = this.#deps
-    const file = String(detail['file'])
-    if (damagedFiles.has(file)) return
-    damagedFiles.add(file)
-    log.error({ file, err: message }, 'a file of a block is damaged: requests that read it fail, the others are answered')
   }
 }
 

@@ -44,9 +44,13 @@ import type { MemoryAccount } from '../../../src/base/query-memory/account.ts'
 import { copiedBytes } from '../../../src/base/query-memory/estimate.ts'
 import { sharedPageBytes } from '../../../src/base/shared-pages.ts'
 import { SeriesList } from './series-list.ts'
+import { repairRequests, type RepairHandlers } from './repair/requests.ts'
+import { affecting, refuseLosses } from '../shared/losses.ts'
+import { writeManifest } from '../shared/manifest-file.ts'
+import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
 
-export function workerRequests(state: WorkerState): Handlers {
-  return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state) }
+export function workerRequests(state: WorkerState): Handlers & RepairHandlers {
+  return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state), ...repairRequests(state) }
 }
 
 type SeriesOperation = 'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'
@@ -92,6 +96,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     series: (request, { memory }) => ({ body: packLabels(cut(series(request, memory), request.limit)) }),
     listed: (request, { memory }) => {
       const { kind, limit } = request
+      refuseLosses(affecting(state.manifests.losses, [request]))
       const written = new WrittenResponse(pages, () => memory.reserve(sharedPageBytes))
       const { out } = written
       let truncated: boolean
@@ -253,9 +258,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       await cuts.writeHeads(directory, unapplied.shards())
       return done
     },
-    linkShard: ({ shard, directory }) => ({
-      body: [...linkShardFiles(state.ports.disk, state.setup.dataDirectory, shard, directory), ...blocks.linkTo(shard, directory)],
-    }),
+    linkShard: (request) => ({ body: linkShard(state, request) }),
     since({ shard, offset }) {
       const { maxTime, cutUntil, minTime } = shards.get(shard)!
       const fromMs = shards.get(shard)!.oldestSince(offset)
@@ -275,6 +278,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       state.head.trim()
       state.queryMemory.trim()
       blocks.reload()
+      state.scrub.recheck()
       for (const shard of shards.keys()) deletions.retry(shard)
       deletions.applyToForeign()
       compaction.start()
@@ -318,6 +322,16 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
   }
 }
 
+function linkShard(state: WorkerState, { shard, directory, withManifest }: RequestOf<Operations['linkShard']>): CopiedFile[] {
+  const { ports, setup, blocks, manifests } = state
+  const files = [...linkShardFiles(ports.disk, setup.dataDirectory, shard, directory), ...blocks.linkTo(shard, directory)]
+  if (withManifest)
+    return [...files, { name: 'shard/manifest', bytes: writeManifest(ports.disk, `${directory}/shard`, manifests.of(shard)) }]
+  // An older release would take the copy for complete.
+  refuseLosses(manifests.losses.filter((loss) => loss.shard === shard && loss.isCovered !== true))
+  return files
+}
+
 function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Operations['split']>): boolean {
   const { shards, blocks, hinted, ports, setup } = state
   const shard = shards.get(id)
@@ -326,7 +340,7 @@ function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Oper
   const own = [...blocks.of(id)].filter(({ meta }) => !isForeign(meta))
   // A replica that replays a split from an older snapshot may have blocks that already lack the child's series.
   const hasChild = child !== null && own.every(({ meta }) => meta.shard!.generation < modulus)
-  if (hasChild) linkChild(ports.disk, setup.dataDirectory, { shard: id, blocks: own }, child)
+  if (hasChild) linkChild(ports.disk, setup.dataDirectory, { shard: id, blocks: own, manifest: state.manifests.of(id) }, child)
   state.compaction.unsavedSplits.add(shard)
   narrowShard(shard, modulus)
   hinted.narrow(shard)
@@ -392,7 +406,7 @@ function status(state: WorkerState): WorkerStatus {
     exemplarCapacity: ring.capacity,
     exemplarsFromMs: ring.oldestMs,
     applied: Array.from(shards, ([shard, { applied }]) => ({ shard, applied })),
-    filesDamaged: state.deletions.filesDamaged + state.damagedFiles.size,
+    filesDamaged: state.deletions.filesDamaged + state.damage.found + state.manifests.filesDamaged,
     families: [...blocks.metrics(), ...state.families()],
   }
 }

@@ -5,14 +5,15 @@ import { ByteWriter } from '../../../src/base/bytes.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
 import type { ShardId } from '../../../src/model/ids.ts'
 import { placementHash } from '../../../src/model/label-bytes.ts'
-import { linkBlock } from '../../../src/tsdb/block/directory.ts'
+import { canLink, linkBlock } from '../../../src/tsdb/block/directory.ts'
 import { writeMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import { derivedUlid } from '../../../src/tsdb/block/ulid.ts'
 import { linkShardFiles, removeReplicaFiles, shardDirectory } from '../shared/shard-files.ts'
 import type { Shard } from './shard.ts'
+import { writeManifest, type Manifest } from '../shared/manifest-file.ts'
 
-type Parent = Readonly<{ shard: ShardId; blocks: readonly BlockReader[] }>
+type Parent = Readonly<{ shard: ShardId; blocks: readonly BlockReader[]; manifest: Manifest }>
 
 /** Creates the child's files from the parent's newest snapshot and its blocks. The child's directory appears last, when all is durable. */
 export function linkChild(disk: Disk, dataDirectory: string, parent: Parent, child: ShardId): void {
@@ -21,7 +22,7 @@ export function linkChild(disk: Disk, dataDirectory: string, parent: Parent, chi
   removeReplicaFiles(disk, dataDirectory, child)
   disk.remove(unfinished)
   disk.syncDirectory(`${dataDirectory}/promhive/shards`)
-  for (const { path, meta } of parent.blocks) {
+  for (const { path, meta } of parent.blocks.filter((block) => canLink(disk, block))) {
     const linked = childMeta(meta, child)
     const target = `${dataDirectory}/${linked.ulid}`
     disk.remove(`${target}.tmp`)
@@ -32,15 +33,31 @@ export function linkChild(disk: Disk, dataDirectory: string, parent: Parent, chi
   disk.syncDirectory(dataDirectory)
   makeDurableDirectory(disk, `${unfinished}/shard/chunks`)
   linkShardFiles(disk, dataDirectory, parent.shard, unfinished)
+  writeManifest(disk, `${unfinished}/shard`, childManifest(parent.manifest, child))
   for (const directory of ['shard/chunks', 'shard']) disk.syncDirectory(`${unfinished}/${directory}`)
   disk.rename(`${unfinished}/shard`, own)
   disk.syncDirectory(`${dataDirectory}/promhive/shards`)
   disk.remove(unfinished)
 }
 
+function renamerFor(child: ShardId): (ulid: string) => string {
+  return (ulid) => derivedUlid(ulid, `shard ${child}`)
+}
+
+function childManifest(manifest: Manifest, child: ShardId): Manifest {
+  const rename = renamerFor(child)
+  return {
+    ...manifest,
+    blocks: manifest.blocks.map((block) => ({ ...block, ulid: rename(block.ulid), source: rename(block.source) })),
+    losses: manifest.losses.map((loss) =>
+      loss.block === undefined ? loss : { ...loss, id: rename(loss.block), block: rename(loss.block) },
+    ),
+  }
+}
+
 /** The sources are renamed too: a shard skips a cut if any block lists the name of that cut's block as a source. */
 function childMeta(meta: BlockMeta, child: ShardId): BlockMeta {
-  const rename = (ulid: string): string => derivedUlid(ulid, `shard ${child}`)
+  const rename = renamerFor(child)
   return {
     ...meta,
     ulid: rename(meta.ulid),

@@ -12,6 +12,7 @@ import type { FromWorker } from '../shared/worker-protocol.ts'
 import type { Shard } from './shard.ts'
 import { removeSnapshotsAfter, writeSnapshot, type WrittenSnapshot } from '../shared/shard-files.ts'
 import type { SnapshotSchedule } from './snapshot-schedule.ts'
+import type { Manifests } from './repair/manifests.ts'
 
 export type WorkerSnapshotDependencies = Readonly<{
   disk: Disk
@@ -20,6 +21,7 @@ export type WorkerSnapshotDependencies = Readonly<{
   jobs: WorkerJobs
   chunks: ChunkStore
   deletions: BlockDeletions
+  manifests: Manifests
   schedule: SnapshotSchedule
   log: Logger
   send: (message: FromWorker) => void
@@ -114,10 +116,10 @@ export class WorkerSnapshots {
 
   /**
    * False while a cut of stale series or a deletion is unfinished. A restart replays only the log after the snapshot, and would never
-   * finish them.
+   * finish them. Nor would it find a loss again that is not in the manifest.
    */
   #mayBegin(shard: Shard): boolean {
-    return shard.retiring === null && this.#deps.deletions.retry(shard.id)
+    return shard.retiring === null && this.#deps.deletions.retry(shard.id) && this.#deps.manifests.save(shard.id)
   }
 
   /** Returns null if the snapshot may not be written now. */

@@ -18,6 +18,9 @@ import type { WorkerBlocks } from './blocks.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { MemoryAccount, ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import type { QueriedMetrics } from './queried-metrics.ts'
+import type { Manifests } from './repair/manifests.ts'
+import type { BlockDamage } from './repair/block-damage.ts'
+import type { Scrub } from './repair/scrub.ts'
 
 /** `nextTurn` runs a function after the pending messages have been handled. Default: a timer without delay. */
 export type WorkerPorts = Readonly<{
@@ -45,8 +48,9 @@ export type WorkerState = Readonly<{
   pages: SharedPages
   queryMemory: ThreadMemory
   queried: QueriedMetrics
-  /** Files of blocks that requests have found damaged. */
-  damagedFiles: Set<string>
+  manifests: Manifests
+  damage: BlockDamage
+  scrub: Scrub
   /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
   save: (shard: Shard) => boolean
   /** Metrics of the head's files, and of the shards' actors. */

@@ -36,6 +36,10 @@ import { memoryBudget } from '../../../src/base/memory-budget.ts'
 import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup } from '../../../src/base/query-memory/pool.ts'
 import { QueriedMetrics } from './queried-metrics.ts'
+import { Manifests } from './repair/manifests.ts'
+import { BlockDamage } from './repair/block-damage.ts'
+import { Scrub } from './repair/scrub.ts'
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 
 /** Starts the worker, which serves messages on the port until it is closed. */
 export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
@@ -46,7 +50,14 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     if (!hasFailed) port.send(message, transfer)
   }
   const log = workerLogger(send, { worker: setup.worker })
-  const head = openHead(setup, ports, log)
+  const labelStamps = new Int32Array(setup.labelStamps)
+  const onChange = (): void => void Atomics.add(labelStamps, setup.worker, 1)
+  const onLosses = (losses: readonly Loss[]): void => {
+    onChange()
+    send({ kind: 'losses', losses })
+  }
+  const manifests = new Manifests({ disk, setup, log, onLosses })
+  const head = openHead(setup, ports, log, manifests)
   const { chunks } = head
   const exemplars = new ExemplarRing(setup.exemplarsMax)
   const shards = new Map<number, Shard>()
@@ -60,6 +71,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     if (modulus > Math.max(setup.shardsTotal, shard.modulus)) narrowShard(shard, modulus)
   }
   const load = (id: number, least = 1): Shard => {
+    manifests.open(id)
     const shard = new Shard(id, head, exemplars, log)
     const found = loadSnapshot(disk, dataDirectory, { shard: id, head, log, buffer, onDamaged: () => snapshotsDamaged++ })
     if (found !== null) shard.restore(found.state)
@@ -76,18 +88,18 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   head.index()
   for (const shard of shards.values()) narrow(shard)
 
-  const labelStamps = new Int32Array(setup.labelStamps)
-  const onChange = (): void => void Atomics.add(labelStamps, setup.worker, 1)
   head.onLabels = onChange
   const jobs = new WorkerJobs(clock, setup.sliceMs)
   const ofBlocks = { disk, clock, jobs, setup, log, metrics: new BlockMetrics() }
-  const blocks = new WorkerBlocks({ ...ofBlocks, views: head.views, shards, onChange })
+  const blocks = new WorkerBlocks({ ...ofBlocks, views: head.views, shards, manifests, onChange, onReload: () => damage.reconcile() })
+  const damage: BlockDamage = new BlockDamage({ ...ofBlocks, shards, blocks, manifests })
+  const scrub = new Scrub({ ...ofBlocks, shards, blocks, damage, manifests })
   blocks.reload()
   const hasCutsAhead = (id: number): boolean => shards.get(id)!.windowPassed || shards.get(id)!.retiring !== null
-  const deletions = new BlockDeletions({ disk, dataDirectory, log, blocks, hasCutsAhead })
-  const compaction = new BlockCompaction({ ...ofBlocks, blocks, deletions, isReplaying: () => open.isReplaying })
+  const deletions = new BlockDeletions({ disk, dataDirectory, log, blocks, manifests, damage, hasCutsAhead })
+  const compaction = new BlockCompaction({ ...ofBlocks, blocks, deletions, damage, isReplaying: () => open.isReplaying })
   const cuts = new HeadCuts({ ...ofBlocks, blocks, deletions, onCut: () => compaction.start() })
-  const snapshots = new WorkerSnapshots({ disk, dataDirectory, clock, jobs, chunks, deletions, schedule, log, send })
+  const snapshots = new WorkerSnapshots({ disk, dataDirectory, clock, jobs, chunks, deletions, manifests, schedule, log, send })
 
   const metrics = new MetricsRegistry()
   const runtime = new ActorRuntime({ clock, random, logger: log, metrics })
@@ -137,7 +149,9 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     pages: new SharedPages(responsePagesMax, () => dispatcher.tasks.tookPage()),
     queryMemory: new ThreadMemory(queryPool, ports.collectGarbage),
     queried: new QueriedMetrics(clock),
-    damagedFiles: new Set(),
+    manifests,
+    damage,
+    scrub,
     save: (shard) => open.save(shard),
     families: () => [...headFamilies(chunks, snapshotsDamaged, snapshots), ...metrics.families()],
   }
@@ -147,7 +161,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     ports,
     log,
     send,
-    damagedFiles: state.damagedFiles,
+    damage,
     memory: state.queryMemory,
     takeMessages: () => {
       try {
@@ -158,6 +172,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     },
     close: () => {
       jobs.stop()
+      scrub.stop()
       dispatcher.tasks.stop()
       schedule.stop()
       open.close()
@@ -172,6 +187,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const fail = (thrown: unknown): never => {
     hasFailed = true
     jobs.stop()
+    scrub.stop()
     schedule.stop()
     clock.after(0, () => {
       throw thrown
@@ -188,18 +204,18 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   port.onMessage((message) => hear(message as ToWorker, false))
 }
 
-function openHead(setup: WorkerSetup, { disk }: WorkerPorts, log: Logger): Head {
+function openHead(setup: WorkerSetup, { disk }: WorkerPorts, log: Logger, manifests: Manifests): Head {
   const chunks = new ChunkStore(
     disk,
     (shard) => `${shardDirectory(setup.dataDirectory, shard)}/chunks`,
     setup.residentBytesMax,
-    (problem) =>
-      log.error(
-        { ...problem },
-        problem.chunks > 0
-          ? 'head chunks are damaged and set aside: the rest is served'
-          : 'cannot write full head chunks: they stay in memory',
-      ),
+    ({ lost, ...problem }) => {
+      const { shard, path, why } = problem
+      if (lost === undefined) return log.error(problem, 'cannot write full head chunks: they stay in memory')
+      log.error(problem, 'head chunks are damaged and set aside: the rest is served')
+      if (problem.chunks > 0) manifests.addLoss(shard, { ...lost, id: `${path} ${lost.endMs}`, cause: `${path} is damaged: ${why}` })
+      manifests.save(shard)
+    },
     setup.headSegmentBytes,
   )
   const head = new Head(chunks, {

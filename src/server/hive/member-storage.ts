@@ -26,7 +26,16 @@ import {
   type PeerRequest,
   type PeerView,
 } from '../../../protocols/bus/peer-message.ts'
-import { accountingOf, decodeTable, firstShardsOf, logOf, shardHeadBytes, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import {
+  accountingOf,
+  allRead,
+  decodeTable,
+  firstShardsOf,
+  logOf,
+  recordFormats,
+  shardHeadBytes,
+  type TableRow,
+} from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { RecordAcks } from '../../../actors/hive/record-acks.ts'
 import { broughtTransferId, distributeBroughtBlocks } from '../../../actors/hive/brought-blocks.ts'
@@ -68,6 +77,7 @@ import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.
 import type { HivePart, RemoteWriteOfHive } from '../storage/hive-part.ts'
 import { busyPollMs, heartbeatDueMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
 
 export type MemberStorageDependencies = Readonly<{
   bus: Bus
@@ -348,7 +358,8 @@ export class MemberStorage implements HivePart {
     const peers = this.#peers
     const mergeTombstones = async (ulid: string, from: string): Promise<void> =>
       void (await workers.request(foreignBlocksWorker, operations.mergeTombstones, { ulid, from }))
-    const fetcher = new ReplicaFetcher({ ...this.#deps, peers, bytesPerSecond: copyBytesPerSecond, mergeTombstones })
+    const importsBlocks = (): boolean => allRead(membership.table, recordFormats.repairs)
+    const fetcher = new ReplicaFetcher({ ...this.#deps, peers, bytesPerSecond: copyBytesPerSecond, mergeTombstones, importsBlocks })
     this.#fetcher = fetcher
     const replicas = new ShardReplicas({
       ...this.#deps,
@@ -375,9 +386,23 @@ export class MemberStorage implements HivePart {
     }
     const obey: PeerResponderDependencies['obey'] = (order) => this.obey(order)
     const recordsSpooled = (): number => this.recordsSpooled
-    const responder = new PeerResponder({ ...this.#deps, workers, replicas, own, obey, recordsSpooled, baseOf, sentOf, bring })
+    const exchangeImports: PeerResponderDependencies['exchangeImports'] = (...given) => repair.imports.exchange(...given)
+    const responder = new PeerResponder({
+      ...this.#deps,
+      workers,
+      replicas,
+      own,
+      obey,
+      recordsSpooled,
+      baseOf,
+      sentOf,
+      bring,
+      exchangeImports,
+    })
     this.#responder = responder
+    const repair = new ReplicaRepair({ ...this.#deps, workers, replicas, own, peers, fetcher, responder })
     this.#tasks = [
+      () => repair.stop(),
       logDataLoss(this.#deps),
       distributeBroughtBlocks({ ...this.#deps, peers, give: (...given) => responder.give(...given), onPlaced }),
       trimLogs({ ...this.#deps, needed: (shard) => (workers.holds(shard) ? this.#log.needed(shard) : undefined) }),

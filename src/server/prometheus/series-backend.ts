@@ -11,6 +11,7 @@ import { operations, type LatestResponse, type Operation } from '../../../actors
 import { reservationOf } from '../../base/query-memory/reservation.ts'
 import { Read, type Queryable } from '../../../actors/query/queryable.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
+import { unlessLosses } from '../../../actors/storage-shard/shared/losses.ts'
 
 export function seriesBackend(workers: StorageWorkers, queryable: Queryable): Omit<SeriesBackend, 'reserving'> {
   const lists = new LabelLists(workers)
@@ -24,7 +25,8 @@ export function seriesBackend(workers: StorageWorkers, queryable: Queryable): Om
     labelValues: (name, query, signal) => texts(name, query, signal),
     async listed(query, signal) {
       const { kind, limit } = query
-      if (workers.count === 1 && queryable.isLocal()) return lists.request(query, signal)
+      const direct = workers.count === 1 && queryable.isLocal() ? await unlessLosses(lists.request(query, signal)) : null
+      if (direct !== null) return direct
       const reservation = reservationOf(signal)
       const out = new JsonBytes(() => {
         reservation?.reserve(pageBytes)

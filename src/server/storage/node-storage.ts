@@ -8,12 +8,12 @@ import { nodeRandom } from '../../ports/node/random.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
-import type { ReplayProgress } from '../../../actors/storage-shard/main/workers.ts'
 import type { HivePart } from './hive-part.ts'
 import { openStorage, type Storage } from './storage.ts'
 import type { StorageSettings } from './storage-options.ts'
 import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 import { residentBytes } from '../../ports/node/resident-memory.ts'
+import type { ReplayProgress } from '../../../actors/storage-shard/main/workers-options.ts'
 
 /** For agents, which never write blocks. */
 const agentRangeMs = 365 * 86_400_000

@@ -16,7 +16,6 @@ import { sweepBlockFiles, sweepUnfinished } from '../../tsdb/block/directory.ts'
 import { segmentName } from '../../../cluster/embedded/log-format.ts'
 import { openEmbeddedLog, type EmbeddedLog, type LogFiles } from '../../../cluster/embedded/log.ts'
 import { LogAppender, type RecordLog } from '../../../actors/storage-shard/main/appender.ts'
-import { StorageWorkers, type ReadableLog, type ReplayProgress, type WorkersOptions } from '../../../actors/storage-shard/main/workers.ts'
 import { publisherEpochs } from '../../../actors/storage-shard/shared/publishers.ts'
 import { setAsideNames } from '../../../actors/storage-shard/shared/shard-files.ts'
 import type { HivePart } from './hive-part.ts'
@@ -31,6 +30,8 @@ import type { SeriesHolders } from '../../../actors/storage-shard/shared/operati
 import { recoverSnapshots } from './snapshot-recovery.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { storageWorker } from './storage-worker.ts'
+import type { ReplayProgress, WorkersOptions } from '../../../actors/storage-shard/main/workers-options.ts'
+import { StorageWorkers, type ReadableLog } from '../../../actors/storage-shard/main/workers.ts'
 
 export type StorageDependencies = Readonly<{
   disk: Disk
@@ -276,7 +277,8 @@ function oversizedHeads(options: StorageOptions, deps: StorageDependencies, layo
     // An agent has no blocks
     memory: (options.forgetsChunks === true ? undefined : options.memory) ?? memoryBudget(Infinity),
     shards: hive?.held ?? Array.from({ length: layout.shards }, (_, shard) => shard),
-    workerOf: (shard) => newWorkers({ ...options, workers: 1 }, alone, layout, { onTrimmed() {}, onApplied() {}, held: [shard] }),
+    workerOf: (shard) =>
+      newWorkers({ ...options, workers: 1 }, alone, layout, { onTrimmed() {}, onApplied() {}, held: [shard] }, hive !== undefined),
   })
 }
 
@@ -285,6 +287,7 @@ function newWorkers(
   deps: StorageDependencies,
   layout: Layout,
   heard: Pick<WorkersOptions, 'onTrimmed' | 'onApplied' | 'onHeadBytes' | 'held'>,
+  isInHive = deps.hive !== undefined,
 ): StorageWorkers {
   const { compute, clock, random, logger, hive } = deps
   const { memory = memoryBudget(Infinity) } = options
@@ -301,6 +304,7 @@ function newWorkers(
     setup: {
       dataDirectory: options.dataDirectory,
       shardsTotal: layout.shards,
+      isInHive,
       samplesPerChunk: options.samplesPerChunk,
       chunkRangeMs: options.chunkRangeMs,
       forgetsChunks: options.forgetsChunks ?? false,

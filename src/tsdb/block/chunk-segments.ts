@@ -109,6 +109,9 @@ export class ChunkSegmentsReader {
     this.#foreignEncoding = foreignEncoding
     const names = disk.list(directory).filter((name) => /^\d+$/.test(name))
     names.sort((a, b) => Number(a) - Number(b))
+    // References count the files, so after a gap they would lead to valid chunks of other series
+    const gap = names.findIndex((name, i) => Number(name) !== i + 1)
+    if (gap >= 0 && Number(names[0]) > 0) throw corrupt(`${directory}/${segmentName(gap)}`, 0, 'the segment is missing')
     this.#files = names.map((name) => new PagedFile(disk, cache, `${directory}/${name}`))
     this.#checked = names.map(() => false)
     this.#directory = directory
@@ -141,6 +144,12 @@ export class ChunkSegmentsReader {
         throw thrown
       })
     }
+  }
+
+  /** Checks a chunk, and returns its size. Reads far ahead, because the caller checks all chunks in order. */
+  verify(ref: number): number {
+    this.#load(ref, Infinity)
+    return this.#end - this.#start
   }
 
   /** Opens all files, so that they can be read even after they are removed. */

@@ -14,3 +14,12 @@ export function decodeAt<T>(path: string, offset: number, decode: () => T): T {
     throw thrown
   }
 }
+
+/** The file that an error or one of its causes blames, if it has wrong bytes, a bad sector, or is missing. Other errors may pass. */
+export function damagedFileOf(thrown: unknown): string | null {
+  if (!(thrown instanceof PromhiveError)) return null
+  const { code, detail, cause } = thrown
+  const file = detail['file'] ?? detail['path']
+  const isDamage = code === 'STORAGE_CORRUPT' || code === 'NOT_FOUND' || detail['errno'] === 'EIO'
+  return isDamage && typeof file === 'string' ? file : damagedFileOf(cause)
+}

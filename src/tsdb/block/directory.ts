@@ -146,6 +146,11 @@ export function makeForeign(disk: Disk, directory: string, salt = (): string => 
   disk.syncDirectory(directory)
 }
 
+/** False for a block that is known to be damaged, and lacks a file that `linkBlock` needs. */
+export function canLink(disk: Disk, block: BlockReader): boolean {
+  return !block.isDamaged || ['index', 'meta.json'].every((name) => disk.exists(`${block.path}/${name}`))
+}
+
 /** Copies a block by hard links to its files, for snapshots. Throws NOT_FOUND if another thread deletes it meanwhile. */
 export function linkBlock(disk: Disk, from: string, to: string): void {
   disk.makeDirectory(`${to}/chunks`)

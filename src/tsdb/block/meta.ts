@@ -19,6 +19,8 @@ export const blockHints = {
   staleSeries: 'from-stale-series',
   selectedSeries: 'from-selected-series',
 } as const
+/** Marks a block from another replica, which repeats samples of the blocks that it overlaps until compaction has merged them. */
+export const repairHint = 'from-repair'
 
 export type BlockStats = Readonly<{
   numSamples: number
@@ -183,6 +185,9 @@ export function readMeta(disk: Disk, block: string): BlockMeta {
   }
   const { promhive, version: _, ...rest } = checked
   if (rest.maxTime < rest.minTime) throw corrupt(path, 0, `maxTime ${rest.maxTime} is before minTime ${rest.minTime}`)
+  // A flipped bit in the key would switch off the checksum, and make the block a foreign one
+  if (promhive === undefined && /"generation": \d+,\s+"check": /.test(utf8Text(bytes)))
+    throw corrupt(path, 0, 'the key "promhive" is damaged')
   const meta: BlockMeta = { ...rest, shard: promhive === undefined ? null : shardOf(promhive) }
   if (promhive !== undefined && promhive.check !== checkOf(withoutDefaults(meta), promhive)) {
     throw corrupt(path, 0, 'checksum of the block description does not match')

@@ -1,6 +1,6 @@
 // Reads a block, of Prometheus or of Promhive.
 // Its index is read through a page cache. Each section, series and chunk is checked when it is read.
-// Damage leads to an error that names file and offset, never to a wrong answer.
+// Damage leads to an error that names file and offset, never to a wrong answer, unless the owner has set `isDamaged`.
 import { assert } from '../../base/assert.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
@@ -14,7 +14,7 @@ import { IndexReader, SeriesEntry } from '../index/reader.ts'
 import { selectPostings } from '../index/select.ts'
 import type { ChunkData } from '../chunks/encode.ts'
 import { ChunkSegmentsReader } from './chunk-segments.ts'
-import { corrupt } from './corrupt.ts'
+import { corrupt, damagedFileOf } from './corrupt.ts'
 import { covers, type Interval, overlapsAny } from './intervals.ts'
 import { type BlockMeta, metaFile, readMeta, writeMeta } from './meta.ts'
 import { type PageCache, PagedFile } from './pages.ts'
@@ -30,6 +30,8 @@ export class BlockReader implements SeriesSource {
   #tombstones: Tombstones
   /** True if there are deletions that have not been written to the files yet. */
   #unsaved = false
+  /** Makes reads skip what is damaged instead of failing. Whoever sets it must warn that their results are incomplete. */
+  isDamaged = false
 
   /**
    * Reads meta.json, tombstones, and header and table of contents of the index. Throws STORAGE_CORRUPT, NOT_FOUND.
@@ -48,6 +50,8 @@ export class BlockReader implements SeriesSource {
       throw corrupt(`${path}/${metaFile}`, 0, `it describes block ${this.#meta.ulid}`)
     }
     this.#tombstones = readTombstones(disk, path)
+    if (this.#meta.stats.numTombstones > 0 && this.#meta.shard !== null && this.#tombstones.count === 0)
+      throw corrupt(`${path}/tombstones`, 0, 'the tombstones that meta.json counts are missing')
     this.#indexFile = new PagedFile(disk, cache, `${path}/index`)
     try {
       this.index = new IndexReader(this.#indexFile)
@@ -87,7 +91,7 @@ export class BlockReader implements SeriesSource {
   selectCompiled(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints: SelectHints = {}): BlockSeriesSet {
     const range = { startMs, endMs, windows: hints.windows ?? null }
     if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, new Uint32Array(0), range)
-    const found = selectPostings(this.index, matchers)
+    const found = this.#readable(() => selectPostings(this.index, matchers))
     // Every series of a block has a chunk in it. So if the whole block is wanted, no series needs to be read
     if (startMs <= this.#meta.minTime && endMs >= this.#meta.maxTime - 1 && this.#tombstones.count === 0)
       return new BlockSeriesSet(this, found, range)
@@ -103,8 +107,36 @@ export class BlockReader implements SeriesSource {
     return new BlockSeriesSet(this, kept.subarray(0, n), range, onlyChunks)
   }
 
+  /** All series, sorted by labels. */
+  allSeries(): Uint32Array {
+    return this.#readable(() => this.index.allPostings())
+  }
+
+  #readable(select: () => Uint32Array): Uint32Array {
+    if (!this.isDamaged) return select()
+    const isIntact = (ref: number): boolean => this.#attempt(() => this.labelsOf(ref)) !== null
+    return this.#attempt(select)?.filter(isIntact) ?? new Uint32Array(0)
+  }
+
+  #attempt<T>(read: () => T): T | null {
+    try {
+      return read()
+    } catch (thrown) {
+      return this.#skip(thrown)
+    }
+  }
+
+  #skip(thrown: unknown): null {
+    if (!this.isDamaged || damagedFileOf(thrown) === null) throw thrown
+    return null
+  }
+
   /** Sorted label names of all series, or of those that match. */
   labelNames(matchers: readonly Matcher[] = []): string[] {
+    return this.#attempt(() => this.#labelNames(matchers)) ?? []
+  }
+
+  #labelNames(matchers: readonly Matcher[]): string[] {
     if (matchers.length === 0) return this.index.table.names()
     const symbols = new Set<number>()
     for (const ref of selectPostings(this.index, compileMatchers(matchers))) {
@@ -116,6 +148,10 @@ export class BlockReader implements SeriesSource {
 
   /** Sorted values of a label, of all series or of those that match; at most `limit` (0 = all). */
   labelValues(name: string, matchers: readonly Matcher[] = [], limit = 0): string[] {
+    return this.#attempt(() => this.#labelValues(name, matchers, limit)) ?? []
+  }
+
+  #labelValues(name: string, matchers: readonly Matcher[], limit: number): string[] {
     const most = limit > 0 ? limit : Infinity
     if (matchers.length === 0) {
       const out: string[] = []
@@ -139,8 +175,12 @@ export class BlockReader implements SeriesSource {
       const minTime = minTimes[i]!
       const maxTime = maxTimes[i]!
       if (covers(deleted, minTime, maxTime)) continue
-      const bytes = this.chunks.read(chunkRefs[i]!, chunkRefs[chunkCount - 1]!)
-      out.push({ encoding: this.chunks.encoding, minTime, maxTime, bytes })
+      try {
+        const bytes = this.chunks.read(chunkRefs[i]!, chunkRefs[chunkCount - 1]!)
+        out.push({ encoding: this.chunks.encoding, minTime, maxTime, bytes })
+      } catch (thrown) {
+        this.#skip(thrown)
+      }
     }
     return out
   }
@@ -174,7 +214,7 @@ export class BlockReader implements SeriesSource {
       if (fromMs > maxTime || (deleted.length > 0 && covers(deleted, minTime, maxTime))) continue
       const toMs = windows === null ? endMs : Math.min(endMs, lastWindowEnd(windows, maxTime))
       const from = into.length
-      this.chunks.decode(chunkRefs[i]!, chunkRefs[chunkCount - 1]!, fromMs, toMs, into)
+      this.#decode(chunkRefs[i]!, chunkRefs[chunkCount - 1]!, fromMs, toMs, into)
       if (deleted.length > 0 && overlapsAny(deleted, minTime, maxTime)) dropDeleted(into, from, deleted)
     }
   }
@@ -182,9 +222,17 @@ export class BlockReader implements SeriesSource {
   /** Like `readSeries`, for a series of which only this chunk overlaps the range. Does not read the index. */
   readOnlyChunk(ref: number, chunkRef: number, startMs: number, endMs: number, into: SampleColumns): void {
     const from = into.length
-    this.chunks.decode(chunkRef, chunkRef, startMs, endMs, into)
+    this.#decode(chunkRef, chunkRef, startMs, endMs, into)
     const deleted = this.#tombstones.of(ref)
     if (deleted.length > 0) dropDeleted(into, from, deleted)
+  }
+
+  #decode(ref: number, lastRef: number, startMs: number, endMs: number, into: SampleColumns): void {
+    try {
+      this.chunks.decode(ref, lastRef, startMs, endMs, into)
+    } catch (thrown) {
+      this.#skip(thrown)
+    }
   }
 
   /**

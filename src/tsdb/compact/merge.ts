@@ -6,7 +6,7 @@ import { compareLabels, type Labels } from '../../model/labels.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Interval } from '../block/intervals.ts'
 import { segmentBytesDefault } from '../block/chunk-segments.ts'
-import { decodeAt } from '../block/corrupt.ts'
+import { damagedFileOf, decodeAt } from '../block/corrupt.ts'
 import { byPrecedence, type BlockMeta, type BlockShard } from '../block/meta.ts'
 import type { BlockReader } from '../block/reader.ts'
 import { compactedUlid } from '../block/ulid.ts'
@@ -26,7 +26,7 @@ export type SeriesFilter = Readonly<{ shard: BlockShard; keeps: (labels: Labels)
  * Compacts blocks into a new block in `parent`, in steps. The old blocks stay, and the caller deletes them when the new block is open.
  * If no sample is left, no block is written, the old ones are marked as deletable, and null is returned.
  * After an error, the old blocks are marked as failed, so that they are not tried again, and the error is thrown.
- * A full disk marks nothing. `return()` ends the compaction and removes what was written.
+ * Damage marks only its own block, and a full disk none. `return()` ends the compaction and removes what was written.
  * @param joinedBytesMax see joinChunks.
  * @returns description of the new block. Its name follows from the old ones, so all nodes give the same block the same name.
  */
@@ -64,7 +64,10 @@ export function* compactBlocks(
     return meta
   } catch (thrown) {
     const passing = thrown instanceof PromhiveError && (thrown.code === 'STORAGE_FULL' || thrown.code === 'UNAVAILABLE')
-    if (!passing) for (const block of sorted) block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, failed: true } })
+    const damaged = sorted.filter(({ path }) => damagedFileOf(thrown)?.startsWith(`${path}/`))
+    if (!passing)
+      for (const block of damaged.length > 0 ? damaged : sorted)
+        block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, failed: true } })
     const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
     const names = metas.map((meta) => meta.ulid)
     throw new PromhiveError(code, `cannot compact blocks ${names.join(', ')}: ${messageOf(thrown)}`, { blocks: names }, thrown)
@@ -75,11 +78,13 @@ export function* compactBlocks(
 
 /**
  * All series of the blocks, sorted by labels and without duplicates, with their chunks in [minTime, maxTime) and without deleted samples.
+ * Series that `keeps` rejects come without chunks, so that the caller can pause among them.
  */
 export function* mergedSeries(
   blocks: readonly BlockReader[],
   minTime: number,
   maxTime: number,
+  keeps?: (labels: Labels) => boolean,
 ): Generator<{ labels: Labels; chunks: ChunkData[] }> {
   const cursors = blocks.map((block) => new SeriesCursor(block))
   for (;;) {
@@ -90,13 +95,15 @@ export function* mergedSeries(
     if (labels === null) return
     const chunks: ChunkData[] = []
     let sources = 0
+    const isKept = keeps?.(labels) ?? true
     for (const cursor of cursors) {
       if (cursor.current === null || compareLabels(cursor.current, labels) !== 0) continue
       sources++
-      appendAll(chunks, cursor.chunks(minTime, maxTime))
+      if (isKept) appendAll(chunks, cursor.chunks(minTime, maxTime))
       cursor.advance()
     }
-    if (chunks.length > 0) yield { labels, chunks: sources === 1 ? chunks : mergeChunks(chunks) }
+    if (!isKept) yield { labels, chunks }
+    else if (chunks.length > 0) yield { labels, chunks: sources === 1 ? chunks : mergeChunks(chunks) }
   }
 }
 
@@ -108,7 +115,7 @@ class SeriesCursor {
   #at = -1
   constructor(block: BlockReader) {
     this.#block = block
-    this.#refs = block.index.allPostings()
+    this.#refs = block.allSeries()
     this.advance()
   }
   advance(): void {

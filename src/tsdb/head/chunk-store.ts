@@ -59,7 +59,14 @@ class Segment {
 }
 
 /** A problem that the store reports: a damaged file, which it has renamed, or a failed write, which it will try again. */
-export type ChunkStoreProblem = Readonly<{ shard: number; path: string; chunks: number; why: string }>
+export type ChunkStoreProblem = Readonly<{
+  shard: number
+  path: string
+  chunks: number
+  why: string
+  /** A range that includes all lost samples. */
+  lost?: Readonly<{ startMs: number; endMs: number }>
+}>
 
 /** A chunk without samples, which stands for a lost one. */
 const emptyChunk = new Uint8Array(2)
@@ -478,7 +485,19 @@ export class ChunkStore {
     } catch {
       // The file keeps its name, but is not read again by this process
     }
-    this.#onProblem({ shard: segment.shard, path, chunks: segment.chunks, why })
+    this.#onProblem({ shard: segment.shard, path, chunks: segment.chunks, why, lost: this.#timesOf(segment) })
+  }
+
+  /** Released entries keep their places, and may widen the range. */
+  #timesOf(segment: Segment): Readonly<{ startMs: number; endMs: number }> {
+    const index = this.#segments.indexOf(segment)
+    const times = { startMs: Infinity, endMs: -Infinity }
+    for (let entry = 0; entry < this.#count; entry++) {
+      if (this.places[entry]! >>> 16 !== index) continue
+      times.startMs = Math.min(times.startMs, this.minTimes[entry]!)
+      times.endMs = Math.max(times.endMs, this.maxTime(entry))
+    }
+    return times
   }
 
   #path(segment: Segment): string {
@@ -588,7 +607,10 @@ export class ChunkStore {
 
 /** Damage is permanent. Other read errors may pass, so they do not make a segment lost. */
 function isDamage(thrown: unknown): thrown is PromhiveError {
-  return thrown instanceof PromhiveError && (thrown.code === 'STORAGE_CORRUPT' || thrown.code === 'NOT_FOUND')
+  return (
+    thrown instanceof PromhiveError &&
+    (thrown.code === 'STORAGE_CORRUPT' || thrown.code === 'NOT_FOUND' || thrown.detail['errno'] === 'EIO')
+  )
 }
 
 function fileName(file: number): string {

@@ -8,6 +8,7 @@ import { clusterBackend, clusterMetrics } from '../../../src/server/hive/cluster
 import { printStatus } from '../../../src/cli/tool/cluster.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
+import { verifyOnRequest } from '../../support/hive/verified.ts'
 
 it('shows the hive, and takes orders by name', async () => {
   const clock = simulatedClock(1.7e12)
@@ -65,6 +66,7 @@ it('shows the hive, and takes orders by name', async () => {
   nats.cut('b', false)
   await clock.advance(10_000)
   await expect(backend.drain('c')).rejects.toThrow('the hive has no node "c"; it has a, b')
+  verifyOnRequest(a)
   void backend.drain('b')
   await clock.advance(10_000)
   expect(backend.status().nodes[1]).toMatchObject({ name: 'b', state: 'left', shards: 0, workPercent: 0 })

@@ -5,6 +5,7 @@ import { silentLogger } from '../../../../src/base/logger.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { ReplicaResponder } from '../../../../actors/hive/replica-responder.ts'
 import { ShardReplicas } from '../../../../actors/hive/shard-replicas.ts'
+import { KnownLosses } from '../../../../actors/storage-shard/main/known-losses.ts'
 
 /** Node 1 with a replica of each shard in `held`; `done` lists what it has the storage and the table do. */
 function node(rows, held, changes = {}) {
@@ -30,6 +31,7 @@ function node(rows, held, changes = {}) {
     changeLogs: async () => {},
   }
   const workers = {
+    losses: new KnownLosses(),
     headBytes: 0,
     holds: (shard) => replicas.has(shard),
     positionOf: (shard) => (replicas.has(shard) ? { log: replicas.get(shard), offset: 5 } : null),

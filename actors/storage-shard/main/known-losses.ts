@@ -1,0 +1,68 @@
+// The losses of this node's replicas, in the main thread. A worker reports a loss before it responds to the request that found it.
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { Gaps } from '../shared/gaps.ts'
+import { affecting, spansOf } from '../shared/losses.ts'
+
+export class KnownLosses {
+  readonly #ofWorkers: (readonly Loss[])[] = []
+  /** For each running `during`, the losses so far. */
+  readonly #watchers = new Set<Map<string, Loss>>()
+  #onNew: (() => void) | null = null
+  all: readonly Loss[] = []
+  /** The number of losses since the start, without pending imports. */
+  found = 0
+
+  set(worker: number, losses: readonly Loss[]): void {
+    const known = new Set(this.all.map(keyOf))
+    const added = losses.filter((loss) => !known.has(keyOf(loss)))
+    this.found += added.filter(({ isImport }) => isImport !== true).length
+    this.#ofWorkers[worker] = losses
+    this.all = this.#ofWorkers.flat()
+    for (const seen of this.#watchers)
+      for (const loss of losses) if (seen.get(keyOf(loss))?.isCovered !== false) seen.set(keyOf(loss), loss)
+    if (added.length > 0) this.#onNew?.()
+  }
+
+  /** Sets the one listener for new losses. Returns a function that removes it. */
+  onNew(listener: () => void): () => void {
+    this.#onNew = listener
+    return () => void (this.#onNew = null)
+  }
+
+  /** Returns the result of a read, and all losses that existed at any time during it. A repair may end one that the read has met. */
+  async during<T>(read: () => Promise<T>): Promise<readonly [result: T, losses: readonly Loss[]]> {
+    const before = this.all
+    const seen = new Map<string, Loss>()
+    this.#watchers.add(seen)
+    try {
+      return [await read(), seen.size === 0 ? before : [...before, ...seen.values()]]
+    } finally {
+      this.#watchers.delete(seen)
+    }
+  }
+
+  /**
+   * Reads from a storage without other replicas, and notes in `gaps` what the response lacks.
+   * @param read gets the shards to leave out.
+   */
+  async noting<T>(gaps: Gaps, operation: string, request: unknown, read: (omitted: ReadonlySet<number>) => Promise<T>): Promise<T> {
+    const omitted = new Set<number>()
+    const note = (losses: readonly Loss[]): void => {
+      for (const loss of affecting(losses, spansOf(operation, request))) {
+        gaps.lacksSpan(loss)
+        if (gaps.needsWholeRange) omitted.add(loss.shard)
+      }
+    }
+    note(this.all)
+    for (;;) {
+      const { size } = omitted
+      const [result, losses] = await this.during(() => read(omitted))
+      note(losses)
+      if (omitted.size === size) return result
+    }
+  }
+}
+
+function keyOf({ shard, id }: Loss): string {
+  return `${shard} ${id}`
+}

@@ -1,0 +1,29 @@
+// The operations of storage workers for verification, repair and imports (docs/internals/repair.md). See operations.ts for all others.
+import type { ForeignBlock, ImportState, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { operation } from './operations.ts'
+
+export type Extraction = Readonly<{ shard: number; modulus: number; span: TimeSpan; directory: string }>
+/** `id` names the loss. `path` is null if the source has no samples. `rest` is the range that the source may lack too. */
+export type Installation = Readonly<{ shard: number; id: string; path: string | null; rest: TimeSpan | null }>
+type OfShard = Readonly<{ shard: number }>
+
+/** Those whose response can be null return that from the workers that do not have the shard. */
+export const repairOperations = {
+  /** Checks all files of a shard, or of all shards. Damage becomes losses. */
+  scrub: operation<Readonly<{ shard: number | null }>, null>('scrub'),
+  summary: operation<OfShard, ReplicaSummary | null>('summary'),
+  countSamples: operation<OfShard & Readonly<{ span: TimeSpan }>, number | null>('countSamples'),
+  addLoss: operation<OfShard & Readonly<{ span: TimeSpan; cause: string }>, null>('addLoss'),
+  /** Both write a block to the directory, and return the times in which it may be incomplete. */
+  extract: operation<Extraction, readonly TimeSpan[] | null>('extract'),
+  extractForeign: operation<Extraction & Readonly<{ key: string }>, readonly TimeSpan[]>('extractForeign'),
+  install: operation<Installation, null>('install'),
+  /** Ends the losses before a time, which retention would have removed anyway. */
+  expireLosses: operation<Readonly<{ untilMs: number }>, null>('expireLosses'),
+  /** Gives up these losses of a shard, and rewrites their blocks without the unreadable series. */
+  acceptLosses: operation<OfShard & Readonly<{ ids: readonly string[] }>, null>('acceptLosses'),
+  /** Makes all replicas expect these foreign blocks, and forget that they have imported the blocks with the keys in `gone`. */
+  imports: operation<Readonly<{ expected: readonly ForeignBlock[]; gone: readonly string[] }>, ImportState>('imports'),
+  /** Removes foreign blocks that all replicas of the hive have imported. */
+  dropImported: operation<readonly ForeignBlock[], null>('dropImported'),
+} as const

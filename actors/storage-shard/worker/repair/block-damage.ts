@@ -1,0 +1,171 @@
+// Turns damaged and missing blocks into losses (docs/internals/repair.md). A damaged block stays in use without its unreadable series
+// until its loss ends. Setting it aside at once would make one flipped bit cost days of all series, where no other replica has them.
+import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
+import { messageOf } from '../../../../src/base/errors.ts'
+import type { Logger } from '../../../../src/base/logger.ts'
+import type { Disk } from '../../../../src/ports/disk.ts'
+import { damagedFileOf } from '../../../../src/tsdb/block/corrupt.ts'
+import type { BlockReader } from '../../../../src/tsdb/block/reader.ts'
+import { ulidTimeMs } from '../../../../src/tsdb/block/ulid.ts'
+import { spanOf } from '../../shared/losses.ts'
+import type { ListedBlock } from '../../shared/manifest-file.ts'
+import type { WorkerSetup } from '../../shared/worker-protocol.ts'
+import { importKey, isForeign, shardOf } from '../block-owners.ts'
+import type { WorkerBlocks } from '../blocks.ts'
+import type { Manifests } from './manifests.ts'
+import type { Shard } from '../shard.ts'
+
+export type BlockDamageDependencies = Readonly<{
+  disk: Disk
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'isInHive'>
+  log: Logger
+  shards: ReadonlyMap<number, Shard>
+  blocks: WorkerBlocks
+  manifests: Manifests
+}>
+
+export class BlockDamage {
+  readonly #deps: BlockDamageDependencies
+  /** How often an open block was found damaged. */
+  found = 0
+
+  constructor(deps: BlockDamageDependencies) {
+    this.#deps = deps
+  }
+
+  /** Notes the damage that an error shows. Returns whether it concerns an open block, which from now on skips what it cannot read. */
+  note(thrown: unknown): boolean {
+    const { blocks, log } = this.#deps
+    const file = damagedFileOf(thrown)
+    // The path may be that of a hard link in another directory.
+    const block = blocks.all().find(({ meta }) => file?.includes(`/${meta.ulid}/`))
+    if (block === undefined) return false
+    if (block.isDamaged) return true
+    block.isDamaged = true
+    this.found++
+    log.error({ file, err: messageOf(thrown) }, 'a file of a block is damaged: reads use another replica, or get a warning')
+    const { meta } = block
+    this.#lose(isForeign(meta) ? null : shardOf(meta), meta.ulid, spanOf(meta), messageOf(thrown))
+    this.#save()
+    return true
+  }
+
+  /** Sets a block aside in which a deletion has failed, because other queries might still find the deleted samples. */
+  discard(block: BlockReader, thrown: unknown): void {
+    this.note(thrown)
+    this.#deps.blocks.setAside(block.meta.ulid)
+  }
+
+  /** Compares the blocks with the manifests. To be called after each reload. */
+  reconcile(): void {
+    const { disk, setup, log, shards, blocks, manifests } = this.#deps
+    for (const shard of shards.keys()) {
+      for (const listed of manifests.of(shard).blocks) {
+        const { ulid, startMs, endMs } = listed
+        if (blocks.get(ulid) !== undefined) continue
+        if (this.#wasCompacted(shard, listed)) manifests.unlist(ulid)
+        else if (this.#lose(shard, ulid, { startMs, endMs }, blocks.broken.get(ulid)?.why ?? `block ${ulid} is missing or unreadable`))
+          log.error({ shard, block: ulid }, 'a replica lacks a block: reads use another replica, or get a warning')
+      }
+    }
+    for (const [ulid, { meta, why }] of blocks.broken) {
+      if (meta !== null) this.#lose(meta.shard?.shard ?? null, ulid, spanOf(meta), why)
+      else this.#lose(null, ulid, this.#guessSpan(ulid), why)
+    }
+    for (const { shard, id, block } of manifests.losses) {
+      if (block === undefined) continue
+      // Outside a hive, an operator who removes a damaged block accepts its loss.
+      if (setup.isInHive !== true && !disk.exists(`${setup.dataDirectory}/${block}`)) manifests.removeLoss(shard, id)
+      else this.#distrust(shard, block)
+    }
+    if (setup.isInHive === true) for (const shard of shards.keys()) this.expect(shard, this.foreignBlocks())
+    this.#save()
+  }
+
+  /** The foreign blocks that this worker reads, and those that it cannot open. */
+  foreignBlocks(): ForeignBlock[] {
+    const { blocks } = this.#deps
+    const open = blocks.all().map(({ meta, isDamaged }) => ({ meta, isDamaged }))
+    const broken = [...blocks.broken.values()].flatMap(({ meta }) => (meta === null ? [] : [{ meta, isDamaged: true }]))
+    return [...open, ...broken]
+      .filter(({ meta }) => isForeign(meta))
+      .map(({ meta, isDamaged }) => ({
+        ...spanOf(meta),
+        key: importKey(meta),
+        ulid: meta.ulid,
+        bytes: blocks.get(meta.ulid)?.sizeBytes ?? 0,
+        isDamaged,
+      }))
+  }
+
+  /** Notes that a replica must import its series from these blocks, unless it has done so. */
+  expect(shard: number, foreign: readonly ForeignBlock[]): void {
+    for (const { key, ulid, startMs, endMs } of foreign)
+      this.#deps.manifests.addLoss(shard, { id: key, startMs, endMs, isImport: true, cause: `block ${ulid} has yet to be imported` })
+  }
+
+  /** Called when a damaged block has passed a scrub, because its files were restored or have now been copied completely. */
+  heal({ meta: { ulid } }: BlockReader): void {
+    const { blocks, manifests, log } = this.#deps
+    blocks.reopen(ulid)
+    const block = blocks.all().find(({ meta }) => meta.ulid === ulid)
+    if (block === undefined) return
+    block.isDamaged = false
+    for (const loss of manifests.losses) if (loss.block === ulid) manifests.removeLoss(loss.shard, loss.id)
+    this.#save()
+    log.info({ block: ulid }, 'a block that was damaged is intact again')
+  }
+
+  /** Ends a loss that is repaired, accepted or beyond the retention, and sets its block aside. */
+  end({ shard, id, block, isImport }: Loss): void {
+    const { blocks, manifests } = this.#deps
+    if (block !== undefined) blocks.setAside(block)
+    if (isImport === true) manifests.change(shard, { imported: [...manifests.of(shard).imported, id] })
+    manifests.removeLoss(shard, id)
+    manifests.save(shard)
+  }
+
+  /** @param shard null if the block may have series of all shards. In a hive, their pending imports stand for such a loss. */
+  #lose(shard: number | null, ulid: string, span: TimeSpan, cause: string): boolean {
+    const { setup, shards, manifests } = this.#deps
+    const all = setup.isInHive === true ? [] : [...shards.keys()]
+    let isNew = false
+    for (const id of shard === null ? all : [shard]) isNew = manifests.addLoss(id, { ...span, id: ulid, block: ulid, cause }) || isNew
+    return isNew
+  }
+
+  /** A block with a loss that has just been opened counts as damaged until a scrub says otherwise, and may have missed deletions. */
+  #distrust(shard: number, ulid: string): void {
+    const { blocks, manifests } = this.#deps
+    const block = blocks.all().find(({ meta }) => meta.ulid === ulid)
+    if (block === undefined || block.isDamaged) return
+    block.isDamaged = true
+    try {
+      for (const { matchers, startMs, endMs } of manifests.of(shard).losses.find((loss) => loss.block === ulid)?.deletions ?? []) {
+        if (blocks.get(ulid) === block) block.delete(matchers, startMs, endMs)
+        else block.hide(matchers, startMs, endMs)
+      }
+    } catch (thrown) {
+      this.discard(block, thrown)
+    }
+  }
+
+  /** The manifest misses a compaction if the disk was full, or if an older release has used the directory since. */
+  #wasCompacted(shard: number, { source, startMs, endMs }: ListedBlock): boolean {
+    return this.#deps.blocks
+      .of(shard)
+      .some(({ meta }) => meta.minTime <= startMs && meta.maxTime > endMs && meta.compaction.sources.includes(source))
+  }
+
+  /** Without its meta.json, all that is known of a block is that it ends before the time in its name, and normally before the heads. */
+  #guessSpan(ulid: string): TimeSpan {
+    const headsFromMs = this.#deps.shards.values().reduce((least, { minTime }) => Math.min(least, minTime), Infinity)
+    return { startMs: -Infinity, endMs: Math.min(ulidTimeMs(ulid), headsFromMs) - 1 }
+  }
+
+  #save(): void {
+    const { shards, blocks, manifests } = this.#deps
+    manifests.cover(new Set(blocks.all().flatMap(({ meta, isDamaged }) => (isForeign(meta) && !isDamaged ? [importKey(meta)] : []))))
+    for (const shard of shards.keys()) manifests.save(shard)
+  }
+}

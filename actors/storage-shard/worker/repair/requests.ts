@@ -1,0 +1,86 @@
+// The handlers of ../../shared/repair-operations.ts.
+import type { ReplicaSummary } from '../../../../protocols/bus/repair-messages.ts'
+import { spanOf } from '../../shared/losses.ts'
+import type { RequestOf, ResponseOf } from '../../shared/operations.ts'
+import type { repairOperations } from '../../shared/repair-operations.ts'
+import { foreignBlocksWorker } from '../../shared/worker-protocol.ts'
+import { isForeign } from '../block-owners.ts'
+import { countSamples, extractFromForeign, extractFromReplica, headFromMs, install } from './repair-blocks.ts'
+import type { Shard } from '../shard.ts'
+import type { RequestHandler, WorkerState } from '../state.ts'
+
+type Operations = typeof repairOperations
+export type RepairHandlers = {
+  readonly [Name in keyof Operations]: RequestHandler<RequestOf<Operations[Name]>, ResponseOf<Operations[Name]>>
+}
+
+export function repairRequests(state: WorkerState): RepairHandlers {
+  const { setup, shards, blocks, manifests, damage, scrub, compaction, log } = state
+  const done = { body: null }
+  const ifHere = async <T>(id: number, work: (shard: Shard) => T | Promise<T>): Promise<Readonly<{ body: T | null }>> => {
+    const shard = shards.get(id)
+    return { body: shard === undefined ? null : await work(shard) }
+  }
+  return {
+    scrub: ({ shard }) => scrub.now(shard).then(() => done),
+    summary: ({ shard }) => ifHere(shard, (found) => summaryOf(state, found)),
+    countSamples: ({ shard, span }) => ifHere(shard, (found) => scrub.run(countSamples(state, found, span))),
+    addLoss({ shard, span, cause }) {
+      manifests.addLoss(shard, { ...span, id: `${span.startMs} ${span.endMs}`, cause })
+      manifests.save(shard)
+      return done
+    },
+    extract: (request) => ifHere(request.shard, (found) => extractFromReplica(state, found, request)),
+    extractForeign: async (request) => ({ body: await scrub.run(extractFromForeign(state, request.key, request)) }),
+    install: (request) => ifHere(request.shard, (found) => scrub.run(install(state, found, request)).then(() => null)),
+    expireLosses({ untilMs }) {
+      for (const loss of manifests.losses.filter(({ endMs }) => endMs < untilMs)) {
+        manifests.expire(loss.shard, loss.endMs + 1)
+        damage.end(loss)
+      }
+      return done
+    },
+    async acceptLosses({ shard, ids }) {
+      for (const loss of manifests.losses.filter((one) => one.shard === shard && ids.includes(one.id))) {
+        if (loss.block !== undefined) await compaction.rewrite(loss.block)
+        damage.end(loss)
+        log.warn({ shard, cause: loss.cause }, 'a loss is accepted: responses no longer warn of it')
+      }
+      blocks.reload()
+      return done
+    },
+    imports({ expected, gone }) {
+      for (const shard of shards.keys()) {
+        const { imported } = manifests.of(shard)
+        if (imported.some((key) => gone.includes(key))) manifests.change(shard, { imported: imported.filter((key) => !gone.includes(key)) })
+        damage.expect(shard, expected)
+      }
+      // Other nodes remove their blocks on this response, so it lists only what is durable.
+      const imported = Array.from(shards.keys(), (shard) => [shard, manifests.save(shard) ? manifests.of(shard).imported : []] as const)
+      return { body: { blocks: setup.worker === foreignBlocksWorker ? damage.foreignBlocks() : [], imported } }
+    },
+    dropImported(imported) {
+      for (const { ulid } of imported) {
+        const block = blocks.get(ulid)
+        if (block === undefined || block.isDamaged) blocks.setAside(ulid)
+        else blocks.remove(block)
+      }
+      return done
+    },
+  }
+}
+
+function summaryOf({ blocks, manifests }: WorkerState, shard: Shard): ReplicaSummary {
+  const metas = [...blocks.of(shard.id)].map(({ meta }) => meta).filter((meta) => !isForeign(meta))
+  return {
+    blocks: metas.map((meta) => ({
+      ...spanOf(meta),
+      ulid: meta.ulid,
+      samples: meta.stats.numSamples,
+      tombstones: meta.stats.numTombstones,
+    })),
+    losses: manifests.losses.filter((loss) => loss.shard === shard.id),
+    settled: { startMs: manifests.of(shard.id).expiredMs, endMs: headFromMs(shard) - 1 },
+    deletions: shard.deletions,
+  }
+}

@@ -1,0 +1,59 @@
+// What nodes send each other to verify and repair their replicas (docs/internals/repair.md). Releases before 0.3 know none of it.
+import type { Offset, ShardId } from '../../src/model/ids.ts'
+
+/** A closed range of sample times. */
+export type TimeSpan = Readonly<{ startMs: number; endMs: number }>
+
+/** A range in which a replica may lack samples. */
+export type Loss = TimeSpan &
+  Readonly<{
+    shard: ShardId
+    /** Unique among the losses of a replica. */
+    id: string
+    cause: string
+    /** The block that is damaged or missing. */
+    block?: string
+    /** Set if the replica has yet to import its series from a foreign block. `id` is that block's key. */
+    isImport?: boolean
+    /** That foreign block is intact on this node, so reads lack nothing. */
+    isCovered?: boolean
+  }>
+
+export type BlockSummary = TimeSpan & Readonly<{ ulid: string; samples: number; tombstones: number }>
+
+export type ReplicaSummary = Readonly<{
+  blocks: readonly BlockSummary[]
+  losses: readonly Loss[]
+  /** The times whose samples are all in blocks: after what retention has removed, and before the head. */
+  settled: TimeSpan
+  /** Changes with each deletion that the replica applies. */
+  deletions: number
+}>
+
+/** `key` identifies the samples of a foreign block, and stays the same when it is rewritten without deleted ones. */
+export type ForeignBlock = TimeSpan & Readonly<{ key: string; ulid: string; bytes: number; isDamaged: boolean }>
+
+/** The foreign blocks on a node, and for each of its replicas the keys of those that it has imported. */
+export type ImportState = Readonly<{
+  blocks: readonly ForeignBlock[]
+  imported: readonly (readonly [shard: ShardId, keys: readonly string[]])[]
+}>
+
+/** Requests a shard's samples in a range as a block: from the node's replica or, with `key`, from that foreign block. */
+export type ExtractRequest = Readonly<{
+  kind: 'extract'
+  shard: ShardId
+  /** The number of shards in the caller's table. */
+  total: number
+  /** The replica must have applied this offset, and with it all deletions that the caller has. */
+  offset: Offset
+  span: TimeSpan
+  key?: string
+}>
+
+export type RepairRequest =
+  | ExtractRequest
+  /** Announces the sender's foreign blocks. The response is the receiver's `ImportState`. */
+  | Readonly<{ kind: 'imports'; from: number; state: ImportState }>
+  /** Makes a node check all files of a replica before it responds. */
+  | Readonly<{ kind: 'scrub'; shard: ShardId }>

@@ -1,0 +1,39 @@
+import type { Steps } from '../../base/steps.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { SeriesEntry } from '../index/reader.ts'
+import { PageCache } from './pages.ts'
+import { BlockReader } from './reader.ts'
+
+const cacheBytes = 1 << 20
+const bytesPerStep = 256 << 10
+/** Finding a series, chunk or posting list takes about as long as checking this many bytes. */
+const lookupBytes = 256
+
+/**
+ * Checks every checksum of a block that a query could meet, without decoding samples. It opens the block again, because a reader in use
+ * has parts of it in memory. Throws an error for which `damagedFileOf` names the file.
+ */
+export function* verifyBlock(disk: Disk, path: string): Steps {
+  const block = BlockReader.open(disk, new PageCache(cacheBytes), path)
+  const { index, chunks } = block
+  let bytes = 0
+  try {
+    // Symbols and postings table are checked when they are first used
+    void index.symbols
+    yield
+    for (const name of index.table.names()) {
+      for (const [, offset] of index.table.values(name)) {
+        bytes += lookupBytes + index.postings(offset).byteLength
+        for (; bytes >= bytesPerStep; bytes -= bytesPerStep) yield
+      }
+    }
+    const entry = new SeriesEntry()
+    for (const ref of index.allPostings()) {
+      index.series(ref, entry)
+      for (let i = 0; i < entry.chunkCount; i++) bytes += lookupBytes + chunks.verify(entry.chunkRefs[i]!)
+      for (; bytes >= bytesPerStep; bytes -= bytesPerStep) yield
+    }
+  } finally {
+    block.close()
+  }
+}

@@ -1,0 +1,14 @@
+/** For tests of nodes without a storage: lists a node's replicas as verified whenever the planner asks for that. */
+export function verifyOnRequest(node) {
+  const step = (row) => (row.verified?.includes(node.number) === false ? { ...row, verified: [...row.verified, node.number] } : null)
+  let isBusy = false
+  node.onChange(async () => {
+    if (isBusy) return
+    isBusy = true
+    for (const shard of node.table.rows.keys()) {
+      const row = node.table.rows[shard]
+      if (row.ready.includes(node.number) && step(row) !== null) await node.changeLogs(shard, step).catch(() => {})
+    }
+    isBusy = false
+  })
+}
