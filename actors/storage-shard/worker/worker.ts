@@ -2,11 +2,9 @@
 // main thread's messages. It runs in a worker thread, or inline in the simulator, so its disk, clock and port are injected.
 //
 //   load each shard's newest valid snapshot ─▶ send `opened` ─▶ replay records ─▶ receive `caughtUp` ─▶ ready
-import { narrowShard } from './shard-split.ts'
 import type { Logger } from '../../../src/base/logger.ts'
-import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { MetricsRegistry, type HistogramMetric } from '../../../src/base/metrics.ts'
 import { SharedPages } from '../../../src/base/shared-pages.ts'
-import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { WorkerPort } from '../../../src/ports/compute.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
@@ -20,9 +18,8 @@ import { BlockMetrics } from './block-metrics.ts'
 import { HintedRecords } from './hinted-records.ts'
 import { HeadCuts } from './head-cuts.ts'
 import { headFamilies } from './head-metrics.ts'
-import { publisherEpochs } from '../shared/publishers.ts'
-import { Shard } from './shard.ts'
-import { FileBuffer, loadSnapshot, shardDirectory, snapshotSizes } from '../shared/shard-files.ts'
+import type { Shard } from './shard.ts'
+import { shardDirectory, snapshotSizes } from '../shared/shard-files.ts'
 import { SnapshotSchedule } from './snapshot-schedule.ts'
 import { responsePagesMax } from './written-response.ts'
 import { WorkerBlocks } from './blocks.ts'
@@ -40,6 +37,7 @@ import { Manifests } from './repair/manifests.ts'
 import { BlockDamage } from './repair/block-damage.ts'
 import { Scrub } from './repair/scrub.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import { ShardLoader } from './shard-loader.ts'
 
 /** Starts the worker, which serves messages on the port until it is closed. */
 export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
@@ -62,31 +60,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const exemplars = new ExemplarRing(setup.exemplarsMax)
   const shards = new Map<number, Shard>()
   const schedule = new SnapshotSchedule(clock, { tailUs: setup.snapshotTailUs, quietMs: setup.snapshotQuietMs }, (id) => open.grew(id))
-  let snapshotsDamaged = 0
-  const buffer = new FileBuffer()
-  const modulusOf = ({ id, modulus }: Shard, least: number): number => Math.max(setup.shardsTotal, firstModulusOf(id), modulus, least)
-  /** A new shard starts from its parent's snapshot, which has the series of both. The head must be indexed. */
-  const narrow = (shard: Shard, least = 1): void => {
-    const modulus = modulusOf(shard, least)
-    if (modulus > Math.max(setup.shardsTotal, shard.modulus)) narrowShard(shard, modulus)
-  }
-  const load = (id: number, least = 1): Shard => {
-    manifests.open(id)
-    const shard = new Shard(id, head, exemplars, log)
-    const found = loadSnapshot(disk, dataDirectory, { shard: id, head, log, buffer, onDamaged: () => snapshotsDamaged++ })
-    if (found !== null) shard.restore(found.state)
-    schedule.opened(id, found?.series ?? 0)
-    chunks.sweep(id)
-    shards.set(id, shard)
-    const publisher = Array.from(shard.publishers.keys(), (key) => key % publisherEpochs).reduce((a, b) => Math.max(a, b), 0)
-    // the main thread reads this shard's log while the other shards are loaded
-    const modulus = modulusOf(shard, least)
-    send({ kind: 'opened', shard: id, applied: shard.applied, log: shard.log, modulus, publisher, headBytes: headBytes(head) })
-    return shard
-  }
-  for (const id of setup.shards) load(id)
-  head.index()
-  for (const shard of shards.values()) narrow(shard)
+  const loader = new ShardLoader({ disk, setup, log, head, exemplars, shards, manifests, schedule, send })
+  loader.loadFirst()
 
   head.onLabels = onChange
   const jobs = new WorkerJobs(clock, setup.sliceMs)
@@ -107,13 +82,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const open = new WorkerShards({
     head,
     shards,
-    load: (id, modulus) => {
-      const first = head.count
-      const shard = load(id, modulus)
-      head.indexFrom(first)
-      narrow(shard, modulus)
-      return shard
-    },
+    load: (id, modulus) => loader.add(id, modulus),
     runtime,
     setup,
     disk,
@@ -124,11 +93,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     snapshots,
     schedule,
     hinted,
-    late: metrics.histogram(
-      'prometheus_tsdb_sample_ooo_delta',
-      'Delta in seconds by which a sample is considered out of order (reported regardless of OOO time window and whether sample is accepted or not).',
-      [600, 1800, 3600, 7200, 10_800, 21_600, 43_200],
-    ),
+    late: lateHistogram(metrics),
     log,
     send,
   })
@@ -153,7 +118,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     damage,
     scrub,
     save: (shard) => open.save(shard),
-    families: () => [...headFamilies(chunks, snapshotsDamaged, snapshots), ...metrics.families()],
+    families: () => [...headFamilies(chunks, loader.snapshotsDamaged, snapshots), ...metrics.families()],
   }
   const dispatcher = new RequestDispatcher({
     handlers: workerRequests(state),
@@ -202,6 +167,14 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     else open.hear(message)
   }
   port.onMessage((message) => hear(message as ToWorker, false))
+}
+
+function lateHistogram(metrics: MetricsRegistry): HistogramMetric {
+  return metrics.histogram(
+    'prometheus_tsdb_sample_ooo_delta',
+    'Delta in seconds by which a sample is considered out of order (reported regardless of OOO time window and whether sample is accepted or not).',
+    [600, 1800, 3600, 7200, 10_800, 21_600, 43_200],
+  )
 }
 
 function openHead(setup: WorkerSetup, { disk }: WorkerPorts, log: Logger, manifests: Manifests): Head {

@@ -18,6 +18,7 @@ import { lookAheadBytes } from '../chunks/xor.ts'
 import { nextCapacity } from './columns.ts'
 import { DecodedChunks } from './decoded-chunks.ts'
 import { readSegmentFile, SegmentReader, writeSegmentFile } from './segment-files.ts'
+import { Segment, type Bytes } from './segment.ts'
 
 const segmentBytesDefault = 1 << 20
 const unit = 16
@@ -31,31 +32,6 @@ export const chunkSpanMsMax = 0xffffffff
 /** Length of the aligned windows that no chunk leaves: that of blocks, or a fraction of it if a chunk cannot span so much time. */
 export function chunkWindowMs(blockMs: number): number {
   return blockMs / 2 ** Math.max(0, Math.ceil(Math.log2(blockMs / chunkSpanMsMax)))
-}
-
-type Bytes = Readonly<{ bytes: Uint8Array; view: DataView }>
-
-class Segment {
-  readonly shard: number
-  readonly file: number
-  /** Null if its bytes are only in a file. */
-  memory: Bytes | null = null
-  reader: SegmentReader | null = null
-  /** Null until this process has written its file, or read all of it. */
-  checksums: Uint32Array | null = null
-  used = 0
-  /** Number of its chunks that series still refer to. */
-  chunks = 0
-  /** Number of its bytes that are durable. */
-  saved = 0
-  isSpilled = false
-  /** Its file cannot be read, so its chunks read as empty. */
-  lost = false
-
-  constructor(shard: number, file: number) {
-    this.shard = shard
-    this.file = file
-  }
 }
 
 /** A problem that the store reports: a damaged file, which it has renamed, or a failed write, which it will try again. */
