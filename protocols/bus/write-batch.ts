@@ -13,7 +13,8 @@
 //                  uvarint length, bytes: canonical label bytes of which the first a and the last b are those of the previous announcement.
 //                  A publisher is one start of a node: each start begins without refs, and announces every series before its first sample
 //                  In record format 2, a replica tag may precede the label bytes (src/model/replica-tag.ts)
-//   histograms, exemplars, deletions: msgpack arrays, because they are rare. Limits and origins follow the exemplars (batch-parts.ts)
+//   histograms    a msgpack array, see batch-histograms.ts
+//   exemplars, deletions: msgpack arrays, because they are rare. Limits and origins follow the exemplars (batch-parts.ts)
 //   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records that have them
 //
 // Batches of the first version ("PWB1") have plain columns; they can be read, but are no longer written (write-batch-plain.ts).
@@ -26,6 +27,7 @@ import type { SampleBatch } from '../../src/model/appender.ts'
 import { origin, type Origin } from '../../src/model/sample-origin.ts'
 import { readAnnouncements } from './announcements.ts'
 import { corrupt, packRuns, packValues, unpackRuns, unpackValues } from './batch-columns.ts'
+import { HistogramListWriter, unpackedHistograms } from './batch-histograms.ts'
 import { packStarts, unpackStarts } from './batch-starts.ts'
 import { packed, packedExemplars, unpacked, unpackedExemplars } from './batch-parts.ts'
 import type { Announcements, BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits, OriginRun } from './batch-parts.ts'
@@ -40,12 +42,7 @@ const announcementsAreDated = 8
 const isSpooled = 16
 const checksClock = 32
 const modulusShift = 8
-/**
- * Sizes in msgpack, which repeats the names of all fields: of a histogram without its lists, of a span,
- * and of any other item without its texts.
- */
-const histogramBytes = 280
-const spanBytes = 25
+/** The size of an item without its texts in msgpack, which repeats the names of all fields. */
 const itemBytes = 70
 /** Most parts of most records are empty. */
 const noBytes = new Uint8Array(0)
@@ -150,7 +147,7 @@ export class WriteBatchBuilder {
   #lastCreated = 0
   readonly #lastLabels = new ByteWriter(firstCapacity)
   #released: number[] = []
-  #histograms: BatchHistogram[] = []
+  readonly #histograms = new HistogramListWriter()
   #exemplars: BatchExemplar[] = []
   #deletions: BatchDeletion[] = []
   #origins: OriginRun[] = []
@@ -214,7 +211,7 @@ export class WriteBatchBuilder {
    * samples then need their refs again.
    */
   get releasesNow(): boolean {
-    return this.length === 0 && this.#histograms.length === 0
+    return this.length === 0 && this.#histograms.byteLength === 0
   }
   /** Number of refs that the next record releases: the first of those that wait. */
   get releaseCount(): number {
@@ -223,7 +220,7 @@ export class WriteBatchBuilder {
   /** Sets the origin of the samples that are added from now on, until the record is encoded. */
   setOrigin(next: Origin): void {
     if (next === (this.#origins.at(-1)?.[2] ?? origin.plain)) return
-    this.#origins.push([this.length, this.#histograms.length, next])
+    this.#origins.push([this.length, this.#histograms.count, next])
     this.#otherBytes += itemBytes
   }
   add(ref: number, timeMs: number, value: number): void {
@@ -255,10 +252,9 @@ export class WriteBatchBuilder {
     this.#starts[this.length - 1] = startTimeMs
   }
   addHistogram(sample: BatchHistogram): void {
-    this.#histograms.push(sample)
-    const { positiveBuckets, negativeBuckets, positiveSpans, negativeSpans, customBounds } = sample.histogram
-    const numbers = positiveBuckets.length + negativeBuckets.length + (customBounds?.length ?? 0)
-    this.#otherBytes += histogramBytes + numbers * 8 + (positiveSpans.length + negativeSpans.length) * spanBytes
+    const before = this.#histograms.byteLength
+    this.#histograms.add(sample)
+    this.#otherBytes += this.#histograms.byteLength - before
   }
   addExemplar(exemplar: BatchExemplar): void {
     this.#exemplars.push(exemplar)
@@ -336,7 +332,7 @@ export class WriteBatchBuilder {
     const startBytes = packing.length - startsFrom
     const announcements = this.#announcements.length
     const released = this.releaseCount
-    const histograms = packed(this.#histograms)
+    const histograms = this.#histograms.byteLength === 0 ? noBytes : this.#histograms.take()
     const exemplars = packedExemplars(this.#exemplars, limitsOf?.(this.#announcements.written()) ?? null, this.#origins)
     const deletions = packed(this.#deletions)
     const timesAt = headerBytes + valueBytes
@@ -384,7 +380,6 @@ export class WriteBatchBuilder {
     this.#otherBytes = 0
     this.#cutStaleSeries = false
     if (released > 0) this.#released = this.#released.slice(released)
-    if (this.#histograms.length > 0) this.#histograms = []
     if (this.#exemplars.length > 0) this.#exemplars = []
     if (this.#deletions.length > 0) this.#deletions = []
     if (this.#origins.length > 0) this.#origins = []
@@ -424,7 +419,7 @@ export function decodeWriteBatch(record: Uint8Array, columns = new BatchColumns(
   else plainColumn(record, refsAt, releasedAt, refs, n)
   const part = (length: number): Uint8Array => (length === 0 ? noBytes : record.subarray(at, (at += length)))
   const announcements = { bytes: part(size(24)), frontCoded: true, dated: (flags & announcementsAreDated) !== 0 }
-  const histograms = unpacked<BatchHistogram>(part(size(28)))
+  const histograms = unpackedHistograms(part(size(28)))
   const { exemplars, limits, origins } = unpackedExemplars(part(size(32)), n, histograms.length)
   return {
     appendedMs: view.getFloat64(16, true),

@@ -1,5 +1,6 @@
 // Reads native histograms from remote-write requests (prometheus.Histogram and io.prometheus.write.v2.Histogram have the same fields) into
 // the model's form, with absolute bucket counts. src/model/histogram-check.ts checks them afterwards.
+import { pooledBuckets } from '../../src/model/bucket-pool.ts'
 import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../src/model/histogram.ts'
 import type { ProtoReader } from './protobuf.ts'
 
@@ -11,7 +12,6 @@ const bucketsMax = 100_000
 
 export type WireHistogram = Readonly<{ histogram: Histogram; timeMs: number; startTimeMs: number }>
 
-const no: Float64Array = new Float64Array(0)
 const noSpans: readonly Span[] = []
 
 /** Reads a histogram message from the reader's position up to `end`. Throws PromhiveError DECODE. */
@@ -104,7 +104,7 @@ export function readHistogram(reader: ProtoReader, end: number): WireHistogram {
     negativeSpans: negativeSpans ?? noSpans,
     positiveBuckets: isFloat ? column(positiveCounts) : absolute(positiveDeltas),
     negativeBuckets: isFloat ? column(negativeCounts) : absolute(negativeDeltas),
-    customBounds: bounds.length > 0 || schema === customBucketsSchema ? Float64Array.from(bounds) : null,
+    customBounds: bounds.length > 0 || schema === customBucketsSchema ? column(bounds) : null,
     counterReset: (reset <= 3 ? reset : 0) as CounterReset,
   }
   return { histogram, timeMs, startTimeMs }
@@ -144,11 +144,12 @@ function readNumbers(reader: ProtoReader, tag: number, into: number[], zigzag: b
 }
 
 function column(values: number[]): Float64Array {
-  return values.length === 0 ? no : Float64Array.from(values)
+  const out = pooledBuckets(values.length)
+  out.set(values)
+  return out
 }
 function absolute(deltas: number[]): Float64Array {
-  if (deltas.length === 0) return no
-  const out = new Float64Array(deltas.length)
+  const out = pooledBuckets(deltas.length)
   let current = 0
   for (let i = 0; i < deltas.length; i++) out[i] = current += deltas[i]!
   return out

@@ -6,6 +6,7 @@
 // Chunks of one series may overlap each other and the chunks of samples in order, so readers sort.
 // If two samples have the same time, the first one to arrive counts, whenever chunks are closed.
 // Cutting a block freezes the chunks, and drops them once the block is written. Source: prometheus tsdb/ooo_head.go.
+import { unpooled } from '../../model/bucket-pool.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import { SampleColumns } from '../../model/samples.ts'
@@ -78,7 +79,7 @@ export class OutOfOrder {
     bits[at * 2 + 1] = given.high
     if (histograms !== null) {
       histograms.copyWithin(at + 1, at, end)
-      histograms[at] = given.histogram
+      histograms[at] = given.histogram && unpooled(given.histogram)
     }
     return true
   }
