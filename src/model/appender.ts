@@ -69,5 +69,5 @@ export type AppendResult = Readonly<{
   firstError: string
 }>
 
-/** Writers try a refused series again after this time. */
-export const refusedRetryMs = 60_000
+/** Writers try a refused series again after this time at most. */
+export const refusedRetryMs = 30_000

@@ -6,12 +6,13 @@ import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { staleNaN } from '../../src/model/staleness.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { DeletedSeries } from '../../src/server/prometheus/deleted-series.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { limitStatus } from '../../src/server/storage/limit-status.ts'
 import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
-import { readAll } from '../support/storage/model.ts'
+import { everything, readAll } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const chunkRangeMs = 7_200_000
@@ -120,6 +121,18 @@ it('a flood whose series end at once is refused after ten to twenty times the me
     await sender.send(pods - 5, pods - 4)
   }
   expect(await sender.send(1000, 1008)).toBe(204)
+})
+
+it('a deleted flood frees its room within half a minute', async () => {
+  const world = worldOf()
+  const storage = await world.open()
+  const sender = new Sender(world, storage)
+  expect([await sender.send(0, 20), await sender.send(20, 27)]).toEqual([400, 400])
+  await world.run(storage.appender.deleteSeries(everything.matchers, 0, Infinity))
+  new DeletedSeries(world.clock, null, (idleMs) => sender.receiver.sweep(idleMs)).notifyAll()
+  await world.clock.advance(30_000)
+  expect(await sender.send(20, 27)).toBe(204)
+  expect(storage.workers.headBytes).toBeLessThan(60_000)
 })
 
 it('in a hive, rollouts lose nothing on any replica, although nodes crash', async () => {

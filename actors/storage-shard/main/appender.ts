@@ -160,6 +160,7 @@ export class LogAppender implements Appender {
     const ref = handle >>> this.#shardBits
     outbox.builder.release(ref)
     outbox.released.push(ref)
+    this.#schedule(true)
   }
 
   append(batch: SampleBatch): Promise<AppendResult> {

@@ -61,7 +61,7 @@ it.each([{}, { typeAndUnitLabels: true }])(
     expect((await rig.scrape()).error).toBe('new series are refused, because job="j" is at its limit of 1 series')
     const samples = () => rig.appender.batches.at(-1).slice(0, 200).map(({ series, value }) => [series, value]) // prettier-ignore
     const first = samples()
-    for (const seconds of [1, 2, 4, 8, 16]) {
+    for (const seconds of [1, 2, 4, 8, 16, 30, 30]) {
       expect((await rig.scrape(seconds * 1000 - 1)).opened).toBe(0)
       expect((await rig.scrape(1)).opened).toBe(rig.refusedIds.size)
     }
