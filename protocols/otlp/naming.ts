@@ -66,7 +66,13 @@ export class Naming {
   constructor(options: OtlpTranslation & Readonly<{ typeAndUnitLabels: boolean }>, cache: Omit<SeriesCacheOptions, 'release'>) {
     this.#options = options
     this.#labels = new SeriesLabels(options)
-    this.#contexts = new SeriesCache({ ...cache, bytesMax: 16 << 20, entriesMax: 100_000, release: () => {} })
+    this.#contexts = new SeriesCache({
+      ...cache,
+      bytesMax: Math.min(16 << 20, cache.bytesMax / 2),
+      entriesMax: 100_000,
+      hasWideHandles: true,
+      release: () => {},
+    })
   }
 
   /** For the last message: labels that several attributes were converted to, each with a warning in words. */

@@ -23,6 +23,8 @@ export type SeriesCacheOptions = Readonly<{
   idleMs: number
   /** Prevents senders from choosing labels whose hashes collide. */
   seed: number
+  /** For numbers that are never reused, and so may pass 2^32. */
+  hasWideHandles?: boolean
 }>
 
 /** Receivers release a series that was not sent for this time. Until then it cannot make room for others. */
@@ -41,8 +43,8 @@ export class SeriesCache {
   #mask = 1023
   #offsets = new Uint32Array(256).fill(none)
   #hashes = new Uint32Array(256)
-  #partitions = new Uint32Array(256)
-  #handles = new Uint32Array(256)
+  #partitions = new Float64Array(256)
+  #handles: Uint32Array<ArrayBuffer> | Float64Array<ArrayBuffer>
   #used = new Uint32Array(256)
   #successors = new Int32Array(256)
   #entryEnd = 0
@@ -63,6 +65,7 @@ export class SeriesCache {
 
   constructor(options: SeriesCacheOptions) {
     this.#options = options
+    this.#handles = options.hasWideHandles === true ? new Float64Array(256) : new Uint32Array(256)
     this.#segmentsMax = Math.max(2, Math.min(4095, Math.floor(options.bytesMax / segmentBytes)))
   }
 

@@ -76,11 +76,18 @@ export function sourceOf(sample: readonly Labels[]): SeriesSource | null {
   return { metric, share: series.length / sample.length, label: most?.[0] ?? '' }
 }
 
-/** Gives numbers from 1 on to the causes of refusals, so that a column can hold them. The oldest are forgotten, but no number is reused. */
+/**
+ * Gives numbers from 1 on to the causes of refusals, so that a column can hold them. The oldest are forgotten. With more causes than are
+ * kept, each refusal may take a new number, so numbers start over before they outgrow 31 bits.
+ */
 export class CauseTable<T> {
   readonly #ids = new Map<string, number>()
   readonly #entries = new Map<number, T>()
-  #lastId = 0
+  #lastId: number
+
+  constructor(lastId = 0) {
+    this.#lastId = lastId
+  }
 
   /** The number of a limit. Creates its entry if it is new. */
   idOf(by: string, value: string, create: () => T): number {
@@ -92,7 +99,8 @@ export class CauseTable<T> {
       this.#ids.delete(oldest)
       this.#entries.delete(id)
     }
-    this.#ids.set(key, ++this.#lastId)
+    this.#lastId = (this.#lastId % idMax) + 1
+    this.#ids.set(key, this.#lastId)
     this.#entries.set(this.#lastId, create())
     return this.#lastId
   }
@@ -107,3 +115,4 @@ export class CauseTable<T> {
 }
 
 const causesMax = 100
+const idMax = 2 ** 31 - 1

@@ -111,16 +111,21 @@ export class ZookeeperConnection {
   close(): void {
     if (this.#failure !== null) return
     const farewell = new ByteWriter()
-    farewell.u32be(++this.#numbers)
+    farewell.u32be(this.#nextNumber())
     farewell.u32be(operations.closeSession)
     this.#stream.write(framed(farewell)).catch(() => {}) // the connection is closed anyway
     this.#fail(new PromhiveError('UNAVAILABLE', 'closed'))
   }
 
+  /** The numbers of requests have 31 bits: negative ones stand for pings and events. */
+  #nextNumber(): number {
+    return (this.#numbers = (this.#numbers % 0x7fffffff) + 1)
+  }
+
   #ask(operation: number, path: string): Promise<ByteReader | null> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     const request = new ByteWriter()
-    const number = ++this.#numbers
+    const number = this.#nextNumber()
     request.u32be(number)
     request.u32be(operation)
     buffer(request, utf8Bytes(path))
