@@ -2,6 +2,7 @@
 // plans the query, hands out its leaves (the parts that read samples) stage by stage, and evaluates the rest on their results.
 //
 //   main ─queryStart─▶ coordinator ─leaves─▶ main ─runLeaves─▶ every worker ─results─▶ main ─queryProvide─▶ coordinator ─▶ … ─▶ response
+import { threadCaches } from '../../src/base/thread-caches.ts'
 import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../storage-shard/worker/state.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { MemoryAccount } from '../../src/base/query-memory/account.ts'
@@ -303,9 +304,9 @@ function costResponse(request: QueryRequest, evaluation: Evaluation, timing: Tim
   }
 }
 
-/** Caches syntax trees, because dashboards and rules repeat the same queries. The oldest are removed first. */
+/** Caches syntax trees, because dashboards and rules repeat the same queries. */
 const trees = new Map<string, Expr>()
-const treesMax = 256
+const treeBytesPerCharacter = 30
 
 function planOf(request: QueryRequest): Plan {
   const { query, promql, external } = request
@@ -315,9 +316,7 @@ function planOf(request: QueryRequest): Plan {
     const parsed = parseExpr(query, promql)
     if (parsed.expr === null || parsed.problems.length > 0)
       throw new PromhiveError('PROMQL_PARSE', printProblem(query, parsed.problems[0]!))
-    expr = parsed.expr
-    if (trees.size >= treesMax) trees.delete(trees.keys().next().value!)
-    if (query.length < 4096) trees.set(key, expr)
+    expr = threadCaches.compiled.keep(trees, key, parsed.expr, query.length * treeBytesPerCharacter)
   }
   if (external !== undefined) expr = withExternalLabels(expr, external.labels, new Set(external.hidden))
   return plan(expr, {

@@ -4,6 +4,7 @@
 //
 // All work before the append is synchronous and uses shared memory, so requests never mix. A long message of version 1 is handled in parts,
 // and other work of the thread runs between them.
+import { threadCaches } from '../../src/base/thread-caches.ts'
 import { limits } from '../../src/base/limits.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -268,7 +269,7 @@ export class WriteReceiver {
   }
 
   #reserve(length: number): void {
-    const kept = 8 << 20
+    const kept = Math.min(8 << 20, threadCaches.spareBytesMax)
     if (length <= this.#memory.length && (this.#memory.length <= kept || length > kept)) return
     // memory grows by doubling, and is released after an unusually large request
     let size = 1 << 16

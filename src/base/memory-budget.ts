@@ -43,7 +43,7 @@ export function workersWithin({ limitBytes }: MemoryBudget): number {
 }
 
 /** The parts of `MemoryBudget.cacheBytes`. */
-const cacheShares = { headChunks: 0.4, blockPages: 0.2, queries: 0.2, history: 0.2 } as const
+const cacheShares = { headChunks: 0.25, labelValues: 0.1, patterns: 0.05, blockPages: 0.2, queries: 0.2, history: 0.2 } as const
 
 /** The size of one kind of cache in all threads together: `wantedBytes`, or less if the budget is small. */
 export function cacheBytes(budget: MemoryBudget, cache: keyof typeof cacheShares, wantedBytes: number): number {

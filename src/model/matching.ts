@@ -2,6 +2,7 @@
 // Also provides information for looking up values in an index.
 
 import { keyPart } from './labels.ts'
+import { threadCaches } from '../base/thread-caches.ts'
 import type { Matcher, MatchKind } from './matcher.ts'
 import { compileRegex, type Regex } from './regex.ts'
 import { regexPrefix, regexShape, type Glob } from './regex-shape.ts'
@@ -41,12 +42,7 @@ export function compileMatcher(matcher: Matcher): CompiledMatcher {
   const key = kind + keyPart(name) + '\xff' + value
   const known = remembered.get(key)
   if (known !== undefined) return known
-  const made = compilePattern(matcher)
-  if (value.length <= rememberedLengthMax) {
-    if (remembered.size >= rememberedMax) remembered.delete(remembered.keys().next().value!)
-    remembered.set(key, made)
-  }
-  return made
+  return threadCaches.compiled.keep(remembered, key, compilePattern(matcher), matcherBytes.fixed + value.length * matcherBytes.perCharacter)
 }
 
 /** Compiles all matchers. Throws the errors of compileMatcher. */
@@ -54,13 +50,10 @@ export function compileMatchers(matchers: readonly Matcher[]): CompiledMatcher[]
   return matchers.map(compileMatcher)
 }
 
-/**
- * Cached matchers with patterns, including their results for label values, because rules and dashboards repeat their queries.
- * The oldest are removed first.
- */
+/** Cached matchers with patterns, including their results for label values, because rules and dashboards repeat their queries. */
 const remembered = new Map<string, CompiledMatcher>()
-const rememberedMax = 256
-const rememberedLengthMax = 4096
+/** The memory of a matcher besides its regular expression. */
+const matcherBytes = { fixed: 1_000, perCharacter: 20 }
 
 type Test = (text: string) => boolean
 
@@ -212,18 +205,9 @@ function slowTest(regex: Regex, prefix: string): Test {
   const judged = new Map<string, boolean>()
   return (text) => {
     if (prefix !== '' && !text.startsWith(prefix)) return false
-    const known = judged.get(text)
-    if (known !== undefined) return known
-    const verdict = regex.test(text)
-    if (text.length <= judgedLengthMax) {
-      if (judged.size >= judgedMax) judged.clear()
-      judged.set(text, verdict)
-    }
-    return verdict
+    return judged.get(text) ?? threadCaches.results.keep(judged, text, regex.test(text))
   }
 }
-const judgedMax = 512
-const judgedLengthMax = 256
 
 function isAscii(text: string): boolean {
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) > 127) return false

@@ -2,6 +2,7 @@
 // and replacement templates. Used by matchers, relabelling, label_replace and templates.
 
 import { RE2JS } from 're2js'
+import { threadCaches } from '../base/thread-caches.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
 
 /** Longest pattern in UTF-16 units. It is as long as a query or rule file may be, so every pattern in them is accepted. */
@@ -41,11 +42,7 @@ export function compileRegex(source: string, options: Readonly<{ anchored?: bool
   const known = remembered.get(key)
   if (known !== undefined) return known
   const made = new Re2Regex(source, anchored, compilePattern(anchored ? `^(?s:${source})$` : source, source))
-  if (source.length <= rememberedLengthMax) {
-    if (remembered.size >= rememberedMax) remembered.delete(remembered.keys().next().value!)
-    remembered.set(key, made)
-  }
-  return made
+  return threadCaches.compiled.keep(remembered, key, made, compiledBytes.fixed + source.length * compiledBytes.perCharacter)
 }
 
 /** The error message that `compileRegex` throws for a pattern, or null. */
@@ -65,10 +62,9 @@ export function regexProblem(source: string, options: Readonly<{ anchored?: bool
  */
 const plain = /^(?:[\w:/ -]|\.[*+?]?){0,200}$/
 
-/** A limited cache of compiled patterns. The oldest are removed first. */
 const remembered = new Map<string, Regex>()
-const rememberedMax = 512
-const rememberedLengthMax = 4096
+/** The memory of a compiled pattern after some use. */
+const compiledBytes = { fixed: 20_000, perCharacter: 80 }
 
 function compilePattern(pattern: string, source: string): RE2JS {
   if (source.length > regexLengthMax) {

@@ -3,6 +3,7 @@
 //   BodyBuffer (one request) ──reserve──▶ takes a free piece of BodyMemory, or creates one ──free──▶ the piece is free again
 //
 // A buffer has memory only from its first byte until `free`, so a thousand requests that wait for slow servers need no memory.
+import { threadCaches } from '../base/thread-caches.ts'
 import { freeColumn } from '../base/short-lived-columns.ts'
 
 const nothing = new Uint8Array(0)
@@ -25,11 +26,15 @@ export class BodyMemory {
   #largest = 0
   #largestBefore = 0
 
-  readonly #heldMax: number
+  readonly #ownMax: number | undefined
 
-  /** @param spareBytes a lower limit for the size of all free pieces. */
-  constructor(spareBytes = Infinity) {
-    this.#heldMax = Math.min(spareBytes, allSparesBytesMax)
+  /** @param spareBytes a lower limit for the size of all free pieces. Default: that of the thread. */
+  constructor(spareBytes?: number) {
+    this.#ownMax = spareBytes
+  }
+
+  get #heldMax(): number {
+    return Math.min(this.#ownMax ?? threadCaches.spareBytesMax, allSparesBytesMax)
   }
 
   /** A buffer without memory. */

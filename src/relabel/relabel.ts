@@ -4,6 +4,7 @@
 //
 // Relabelling runs once for each new series that is scraped. So rules are compiled once, expressions without special characters are
 // compared instead of matched, and results for texts are remembered.
+import { threadCaches } from '../base/thread-caches.ts'
 import { md5Modulo } from '../base/md5.ts'
 import { isLegacyLabelName, isUtf8Name, withoutLabels } from '../model/labels.ts'
 import type { Labels } from '../model/labels.ts'
@@ -239,22 +240,15 @@ function compileRename(rule: RelabelRule): (name: string) => string | null {
   return remember((name) => (regex.test(name) ? regex.replaceAll(name, rule.replacement) : null))
 }
 
-const rememberedMax = 4096
-/** Results for longer texts are not remembered, because they would take too much memory. */
-const rememberedLengthMax = 1024
+/** A result has at most a few strings, made of parts of the text. */
+const resultBytes = 64
 
-/**
- * Remembers results, because texts repeat: the series of a target share most of their labels. Forgets everything when there are too many.
- */
+/** Remembers results, because texts repeat: the series of a target share most of their labels. */
 function remember<T>(compute: (text: string) => T): (text: string) => T {
   const known = new Map<string, T>()
   return (text) => {
     const before = known.get(text)
     if (before !== undefined) return before
-    const made = compute(text)
-    if (text.length > rememberedLengthMax) return made
-    if (known.size >= rememberedMax) known.clear()
-    known.set(text, made)
-    return made
+    return threadCaches.results.keep(known, text, compute(text), resultBytes + text.length)
   }
 }

@@ -1,6 +1,7 @@
 // The memory that a scrape needs from reading the response to the append: columns for the samples, and room to compare lines.
 // A scrape usually returns it before another one needs it, so all targets share one set.
 // A scrape that lets others run in between, because it has very many new series, keeps its set until it ends.
+import { threadCaches } from '../base/thread-caches.ts'
 import { Serial } from '../base/serial.ts'
 import { freeColumn } from '../base/short-lived-columns.ts'
 import { LineReader, type Dialect } from '../../protocols/exposition/line-reader.ts'
@@ -28,7 +29,7 @@ export class LayoutScratch {
   }
 
   trim(): void {
-    if (this.before.bytes.length + this.after.bytes.length <= keptBytesMax) return
+    if (this.before.bytes.length + this.after.bytes.length <= Math.min(keptBytesMax, threadCaches.spareBytesMax)) return
     for (const { bytes, starts, handles } of [this.before, this.after]) for (const column of [bytes, starts, handles]) freeColumn(column)
     this.before = new FlatLayout()
     this.after = new FlatLayout()

@@ -8,8 +8,11 @@ import { startWorker } from '../../actors/storage-shard/worker/worker.ts'
 import type { WorkerSetup } from '../../actors/storage-shard/shared/worker-protocol.ts'
 import { collectGarbage } from '../ports/node/collect-garbage.ts'
 import { cacheBytes, memoryBudget } from '../base/memory-budget.ts'
+import { limitThreadCaches } from '../base/thread-caches.ts'
 import { labelTexts } from '../model/label-texts.ts'
 import { limitDecodedChunks } from '../tsdb/head/decoded-chunks.ts'
+
+const decodedBytesMax = 4 << 20
 
 export function worker(port: WorkerPort, setup: unknown): void {
   limitQueryCaches(setup as WorkerSetup)
@@ -22,9 +25,10 @@ export function worker(port: WorkerPort, setup: unknown): void {
   })
 }
 
-/** These caches belong to the thread. Half of their share is for label texts, and a quarter each for open and for full chunks. */
+/** These caches belong to the thread. A quarter of their share each is for label sets, their texts, open chunks and full chunks. */
 function limitQueryCaches({ memory = memoryBudget(Infinity), workers = 1 }: WorkerSetup): void {
-  const bytes = cacheBytes(memory, 'queries', workers * 2 * labelTexts.bytesMax) / workers
-  labelTexts.bytesMax = Math.floor(bytes / 2)
-  limitDecodedChunks(bytes / 4)
+  const bytes = cacheBytes(memory, 'queries', Infinity) / workers / 4
+  labelTexts.bytesMax = Math.min(labelTexts.bytesMax, Math.floor(bytes))
+  limitDecodedChunks(Math.min(decodedBytesMax, bytes))
+  limitThreadCaches(memory, workers)
 }

@@ -1,4 +1,5 @@
 // Functions of instant vectors and scalars. They work on columns, cell by cell. Source: prometheus promql/functions.go.
+import { threadCaches } from '../../base/thread-caches.ts'
 import { compareLabels, compareText, isUtf8Name, labelValue, withLabel, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
@@ -269,7 +270,7 @@ export function labelReplace(input: Vector, [dst, replacement, src, pattern]: re
       const match = regex.match(value)
       result = match === null ? null : regex.expand(replacement!, match)
       context.budget.reserve(result?.length ?? 0)
-      known.set(value, result)
+      threadCaches.results.keep(known, value, result, result?.length)
     }
     const replaced = result === null ? own : withLabel(own, dst!, result)
     context.budget.reserve(labelSetBytes(replaced))
@@ -287,18 +288,11 @@ export function labelReplace(input: Vector, [dst, replacement, src, pattern]: re
  * Kept for later queries, because matching takes most of the time of the function.
  */
 const replacements = new Map<string, Map<string, string | null>>()
-const replacementsMax = 32
-const replacedValuesMax = 4096
+const emptyMapBytes = 200
 
 function replacementsOf(pattern: string, replacement: string): Map<string, string | null> {
   const key = `${pattern.length} ${pattern}${replacement}`
-  const known = replacements.get(key)
-  if (known !== undefined && known.size <= replacedValuesMax) return known
-  const made = new Map<string, string | null>()
-  if (key.length > 1024) return made
-  if (replacements.size >= replacementsMax) replacements.delete(replacements.keys().next().value!)
-  replacements.set(key, made)
-  return made
+  return replacements.get(key) ?? threadCaches.results.keep(replacements, key, new Map<string, string | null>(), emptyMapBytes)
 }
 
 function compiled(pattern: string): { regex: ReturnType<typeof compileRegex> | null; problem: unknown } {

@@ -11,6 +11,7 @@ import { budgetMetrics } from '../../base/memory-budget.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import type { AccessFile } from '../access/access-file.ts'
 import { dialMetrics, listenerMetrics } from '../connection-metrics.ts'
+import { limitThreadCaches } from '../../base/thread-caches.ts'
 import { startApi, type PrometheusApi } from '../../api/prometheus/prometheus-api.ts'
 import { Notifications, notices } from '../../api/prometheus/notifications.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
@@ -272,6 +273,7 @@ export class Server {
       ownAlertmanager: alertmanager === null ? null : (alerts) => alertmanager.take(alerts),
     })
     const { workers, appender } = storage
+    limitThreadCaches(this.#settings.memory, workers.count)
     const orderOthers = member === null ? null : member.storage.order.bind(member.storage)
     const deleted = (this.#deleted = new DeletedSeries(clock, member?.hive.bus ?? null, (idleMs) => {
       this.#api?.releaseIdle(idleMs)

@@ -8,12 +8,15 @@ type Series = Readonly<{ seriesRemoved: number; labels(series: number): Labels }
 
 /** Number of label sets that are kept. More series than this should be read with `Head.labels`. */
 export const knownLabelsMax = 1 << 14
+/** The memory of a kept set besides its strings: two entries of Maps and an array, and a pointer for each name and value. */
+const setBytes = { fixed: 128, perText: 8 }
 
 export class KnownLabels {
   readonly #head: Series
   readonly #sets = new Map<number, Labels>()
   /** Number of series that had been removed when the first set was kept. Numbers of removed series are used again. */
   #removed = 0
+  #bytes = 0
 
   constructor(head: Series) {
     this.#head = head
@@ -21,7 +24,8 @@ export class KnownLabels {
 
   of(series: number): Labels {
     const { seriesRemoved } = this.#head
-    if (this.#removed !== seriesRemoved || this.#sets.size > knownLabelsMax) {
+    if (this.#removed !== seriesRemoved || this.#sets.size > knownLabelsMax || this.#bytes > labelTexts.bytesMax) {
+      this.#bytes = 0
       this.#sets.clear()
       labelTexts.clear()
       this.#removed = seriesRemoved
@@ -30,6 +34,7 @@ export class KnownLabels {
     if (known !== undefined) return known
     const labels = this.#head.labels(series)
     this.#sets.set(series, labels)
+    this.#bytes += setBytes.fixed + labels.length * setBytes.perText
     labelTexts.expect(labels)
     return labels
   }

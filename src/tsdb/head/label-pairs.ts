@@ -6,6 +6,7 @@
 //   names    one entry per label name, with the ids of its pairs
 //
 // Pairs that no series has any more are removed, so that changing values (pods, versions) do not accumulate.
+import { threadCaches } from '../../base/thread-caches.ts'
 import { assert } from '../../base/assert.ts'
 import { commonPrefix, viewOf } from '../../base/byte-ranges.ts'
 import { ByteReader, ByteWriter, utf8Text } from '../../base/bytes.ts'
@@ -16,7 +17,11 @@ import { hashBytes } from '../../model/label-bytes.ts'
 /** The arena is compacted only if it has at least this many unused bytes. */
 const deadBytesMin = 1 << 16
 
+const stringBytes = 24
+
 export class LabelPairs {
+  /** The memory of the strings that were put into `#values` since it was last emptied. */
+  #valueBytes = 0
   /** All ids, used and free, are below this number. */
   count = 0
   #arena = new Uint8Array(firstCapacity * 8)
@@ -118,6 +123,11 @@ export class LabelPairs {
       const reader = new ByteReader(this.#arena, this.#starts[pair]!, this.#starts[pair]! + this.#lengths[pair]!)
       reader.raw(reader.uvarint())
       value = reader.text()
+      this.#valueBytes += stringBytes + value.length
+      if (this.#valueBytes > threadCaches.labelValueBytesMax) {
+        this.#values.fill(undefined)
+        this.#valueBytes = 0
+      }
       this.#values[pair] = value
     }
     return value

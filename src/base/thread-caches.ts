@@ -1,0 +1,56 @@
+// The many small caches of a thread, which belong to modules or to compiled rules, and cannot each be given a share of the memory budget.
+// Caches of one kind share an allowance of bytes, and all are emptied when it is used up. That needs no bookkeeping for a hit, and a
+// working set that does not fit costs about what it would without a cache.
+import { cacheBytes, type MemoryBudget } from './memory-budget.ts'
+
+/** An entry of a Map, and the header of its key. */
+const entryBytes = 64
+
+export class CacheAllowance {
+  bytesMax: number
+  bytes = 0
+  readonly #filled = new Set<Map<string, unknown>>()
+
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax
+  }
+
+  /** Stores a new entry in one of the caches, unless it is very large. @param valueBytes about the memory that the value holds. */
+  keep<T>(cache: Map<string, T>, key: string, value: T, valueBytes = 0): T {
+    const bytes = entryBytes + key.length + valueBytes
+    if (bytes > this.bytesMax / 8) return value
+    if (this.bytes + bytes > this.bytesMax) {
+      for (const filled of this.#filled) filled.clear()
+      this.#filled.clear()
+      this.bytes = 0
+    }
+    if (cache.size === 0) this.#filled.add(cache)
+    this.bytes += bytes
+    cache.set(key, value)
+    return value
+  }
+}
+
+const usualBytes = { compiled: 16 << 20, results: 16 << 20, spare: 64 << 20 }
+/** The runtime's share of the budget includes this much, which the rules and dashboards of a small server need. */
+const leastBytes = { compiled: 3 << 20, results: 1 << 20, spare: 1 << 20 }
+
+export const threadCaches = {
+  /** Syntax trees, matchers and regular expressions. */
+  compiled: new CacheAllowance(usualBytes.compiled),
+  /** The results of regular expressions for label values. */
+  results: new CacheAllowance(usualBytes.results),
+  /** For the strings that a head has made of its label values. */
+  labelValueBytesMax: Infinity,
+  /** For each pool of buffers that wait for the next scrape or request. */
+  spareBytesMax: usualBytes.spare,
+}
+
+/** To be called by the main thread and by each storage worker. */
+export function limitThreadCaches(budget: MemoryBudget, workers: number): void {
+  const patternBytes = cacheBytes(budget, 'patterns', Infinity) / (workers + 1) / 2
+  for (const kind of ['compiled', 'results'] as const)
+    threadCaches[kind].bytesMax = Math.min(usualBytes[kind], leastBytes[kind] + patternBytes)
+  threadCaches.labelValueBytesMax = cacheBytes(budget, 'labelValues', Infinity) / workers
+  threadCaches.spareBytesMax = Math.min(usualBytes.spare, leastBytes.spare + budget.scrapeBytes / 8)
+}
