@@ -15,7 +15,7 @@ export type Role = 'ready' | 'learning' | 'partial' | 'spare' | 'none'
  */
 export type Held = 'nothing' | 'outdated' | 'former' | 'current'
 
-/** `mayCopy`: the node is below its limit of simultaneous work on replicas and, if this replica is a new one, has memory for it. */
+/** `mayCopy`: the node is below its limit of simultaneous work on replicas and, if this replica is a new one, has room for it. */
 type Reconcile = Readonly<{ type: 'reconcile'; role: Role; held: Held; mayCopy: boolean }>
 
 const when = (guard: (event: Reconcile) => boolean) => ({ guard: ({ event }: Readonly<{ event: Reconcile }>) => guard(event) })

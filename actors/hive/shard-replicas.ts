@@ -18,6 +18,7 @@ import { LifeCycle } from '../runtime/life-cycle.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import type { ReplicaFetcher } from './replica-fetcher.ts'
+import type { DiskRoom } from './disk-room.ts'
 import type { HandedOver } from './hand-over.ts'
 import type { HiveLog } from './hive-log.ts'
 import { endsAtBase, sharedUntil } from './log-changes.ts'
@@ -33,6 +34,7 @@ export type ShardReplicasDependencies = Readonly<{
   hiveLog: HiveLog
   log: SharedLog
   fetcher: ReplicaFetcher
+  diskRoom: Pick<DiskRoom, 'admits' | 'keeps'>
   /** Appends the samples that a replica received after an offset to the current log. */
   handOver: (shard: ShardId, offset: Offset, isWanted: () => boolean) => Promise<HandedOver>
   /** Whether a replica that ends at this offset was restored from a snapshot and may lack later records that it had once applied. */
@@ -178,9 +180,9 @@ export class ShardReplicas {
       const role = this.#roleIn(row, held)
       // In a large hive, a node has nothing to do with most shards, so skip the work below for these.
       if (role === 'none' && held === 'nothing') return
-      const moving = this.#replicas.filter((other) => other.life.hasTag('moving')).length
+      const moving = [...this.#replicas.keys()].filter((other) => this.isMoving(other))
       const isNew = role === 'learning' && held === 'nothing'
-      const mayCopy = moving < transfersAtOnceMax && (!isNew || this.#room.admits(shard, moving))
+      const mayCopy = moving.length < transfersAtOnceMax && (!isNew || this.#room.admits(shard, moving))
       if (life.send({ type: 'reconcile', role, held, mayCopy })) this.#enter(shard, life.state as Work)
     })
   }
@@ -301,8 +303,9 @@ export class ShardReplicas {
     const replica = this.#of(shard)
     const { isOutdated } = replica
     const isPartial = workers.holds(shard) && (await workers.requestAbout([shard], operations.lacking, null)).flat().length > 0
+    const isNew = !workers.holds(shard) || isPartial
     let until = 0
-    if (!workers.holds(shard) || isOutdated || isPartial) {
+    if (isNew || isOutdated) {
       const from = membership.table.rows[shard]!.ready.find((node) => node !== membership.number && membership.isAlive(node))
       if (from === undefined) throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
       const clear = async (): Promise<void> => {
@@ -329,6 +332,10 @@ export class ShardReplicas {
     if (workers.receivedTo(shard) < until) {
       await this.#drop(shard, true)
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })
+    }
+    if (isNew && !(await this.#deps.diskRoom.keeps(shard)) && (await this.#isInSyncElsewhere(shard))) {
+      await this.#dropSpare(shard)
+      throw new PromhiveError('STORAGE_FULL', `the replica of shard ${shard} does not fit within the retention size`, { shard })
     }
     await membership.promote(shard)
     logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'This node has a replica of a shard')

@@ -5,13 +5,14 @@
 import { nextToSplit, wantedShards } from '../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
+import type { TableRow } from '../../protocols/bus/cluster-table.ts'
 import { markModulus, WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { ShardId } from '../../src/model/ids.ts'
 import { modulusOf } from '../../protocols/bus/shard-numbers.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
-import { leaderOf, type Membership } from '../membership/membership.ts'
+import { diskSpaceOf, leaderOf, type Membership } from '../membership/membership.ts'
 import { pollEveryMs } from '../membership/timers.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
@@ -62,7 +63,10 @@ export class ShardSplitter {
     const { rows, nodes } = membership.table
     const down = nodes.filter(({ number, state }) => state !== 'left' && !membership.isAlive(number))
     if (down.length > 0) return `waiting until ${down.map(({ name }) => name).join(' and ')} responds or is drained`
-    const { learning, partial = [] } = rows[shard]!
+    const { ready, learning, partial = [] } = rows[shard]!
+    const space = diskSpaceOf(membership)
+    const full = nodes.filter(({ number }) => ready.includes(number) && !space.fitsSplit(number, rows.length))
+    if (full.length > 0) return `waiting for disk space on ${full.map(({ name }) => name).join(' and ')}`
     const isSettled = learning.length + partial.length === 0 && owedUntilMs(membership, shard) === -Infinity
     return isSettled ? null : `waiting for a replica of shard ${shard}`
   }
@@ -105,6 +109,24 @@ export class ShardSplitter {
       if (this.#failure !== messageOf(thrown)) logger.warn({ err: messageOf(thrown) }, 'Cannot split a shard now: retrying')
       this.#failure = messageOf(thrown)
     }
+  }
+
+  /**
+   * Called while this node's replica cannot split, usually because its disk filled after the split began. It applies no records meanwhile,
+   * so it becomes a learner, and another replica acks them. Never rejects.
+   */
+  async stepDown(shard: ShardId): Promise<void> {
+    const { membership } = this.#deps
+    const { number } = membership
+    const demoted = (row: TableRow): TableRow | null => {
+      const space = diskSpaceOf(membership)
+      const others = row.ready.filter((node) => node !== number)
+      if (!row.ready.includes(number) || !others.some((node) => membership.isAlive(node) && !space.isFull(node))) return null
+      return { ...row, ready: others, learning: [...row.learning, number] }
+    }
+    const row = membership.table.rows[shard]
+    // If NATS is unavailable, the next failed attempt to split calls this again.
+    if (row !== undefined && demoted(row) !== null) await membership.changeLogs?.(shard, demoted).catch(() => {})
   }
 
   async #mark(shard: ShardId, modulus: number): Promise<void> {

@@ -2,6 +2,7 @@
 // also receives its own heartbeats through NATS. When these stop, it is partitioned and cannot know which others are down, so their states
 // are frozen until it reconnects.
 import { largest, smallest } from '../../src/base/extremes.ts'
+import type { DiskReport } from '../../cluster/placement/disk-space.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
@@ -29,6 +30,8 @@ export type Heartbeat = Readonly<{
   revision?: number
   /** Set during shutdown: the time since the node stopped scraping and evaluating rules. */
   idleMs?: number
+  /** Older versions omit the field, and so does a process that is still starting. */
+  disk?: DiskReport
   wallMs: number
 }>
 /** A node's latest heartbeat. `sinceMs` is the start of its current run of heartbeats without a gap. */
@@ -110,6 +113,10 @@ export class Liveness {
   /** The revision of a node's table at its last heartbeat; 0 if unknown. */
   revisionOf(node: NodeId): number {
     return this.#heard.get(node)?.heartbeat.revision ?? 0
+  }
+
+  diskOf(node: NodeId): DiskReport | undefined {
+    return this.#heard.get(node)?.heartbeat.disk
   }
 
   failingJobsOf(node: NodeId): readonly string[] {

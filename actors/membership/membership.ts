@@ -1,6 +1,7 @@
 // The interface through which the rest of a node sees the hive: the table, which nodes are alive, who leads each shard, and which work is
 // this node's. node-membership.ts implements it.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
+import { DiskSpace, type DiskReport } from '../../cluster/placement/disk-space.ts'
 import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
@@ -44,6 +45,10 @@ export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' |
 /** Whether this node is the live member with the lowest number, which does the tasks that only one node should do. */
 export function isPlanner(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>): boolean {
   return membership.table.nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number === membership.number
+}
+
+export function diskSpaceOf(membership: Pick<Membership, 'table' | 'diskOf'>, table = membership.table): DiskSpace {
+  return new DiskSpace(table, (node) => membership.diskOf(node))
 }
 
 export interface Membership {
@@ -97,6 +102,10 @@ export interface Membership {
   reshard(shards: number): Promise<void>
   /** The revision of a node's table at its last heartbeat. */
   revisionOf(node: NodeId): number
+  /** Sets the source of the disk space that this node's heartbeats report. */
+  reportDiskBy(report: () => DiskReport | undefined): void
+  /** A node's disk space at its last heartbeat; undefined if it is starting, or runs an older release. */
+  diskOf(node: NodeId): DiskReport | undefined
   /** Reads the table from NATS. Throws UNAVAILABLE. */
   refresh(): Promise<void>
   /** While NATS lacks the hive's table, the members whose heartbeats still arrive through it; otherwise undefined. */

@@ -3,6 +3,7 @@
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
+import type { DiskReport } from '../../cluster/placement/disk-space.ts'
 import { withoutPartial } from '../../cluster/placement/plan-partial.ts'
 import { withWantedShards } from '../../cluster/placement/plan-splits.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
@@ -74,6 +75,7 @@ export class NodeMembership implements Membership {
   readonly #skewed = new Set<number>()
   readonly #unresponsive = new Set<number>()
   #known: KnownWork = { targets: () => [], groups: () => [], failingJobs: () => [] }
+  #diskReport: () => DiskReport | undefined = () => undefined
   readonly #inventories: Inventories
   /** The result of `#describeLiveNodes` when the handlers were last called. */
   #liveNodes = ''
@@ -313,6 +315,14 @@ export class NodeMembership implements Membership {
     return node === this.number ? this.table.revision : this.#liveness.revisionOf(node)
   }
 
+  reportDiskBy(report: () => DiskReport | undefined): void {
+    this.#diskReport = report
+  }
+
+  diskOf(node: NodeId): DiskReport | undefined {
+    return node === this.number ? this.#diskReport() : this.#liveness.diskOf(node)
+  }
+
   async refresh(): Promise<void> {
     await this.#localTable.refresh()
   }
@@ -389,6 +399,7 @@ export class NodeMembership implements Membership {
   #sendHeartbeat(): void {
     if (this.fence !== null) return
     const unseen = this.#known.failingJobs()
+    const disk = this.#diskReport()
     const heartbeat: Heartbeat = {
       number: this.number,
       configuration: this.#configurationForOlder,
@@ -396,6 +407,7 @@ export class NodeMembership implements Membership {
       ...(unseen.length > 0 && { unseen }),
       ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
       ...(this.#incarnation !== null && { epoch: this.#incarnation.epoch }),
+      ...(disk !== undefined && { disk }),
       firsts: this.#ledShards,
       revision: this.table.revision,
       wallMs: this.#deps.clock.nowMs(),

@@ -9,7 +9,7 @@ import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import type { MembershipDependencies } from './joining.ts'
 import type { LocalTable } from './local-table.ts'
 import { isEstablished } from './member-machine.ts'
-import { isPlanner, type Membership } from './membership.ts'
+import { diskSpaceOf, isPlanner, type Membership } from './membership.ts'
 import { heartbeatEveryMs, lostMs } from './timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
@@ -23,7 +23,7 @@ export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger
     pinned: () => ReadonlySet<number>
   }>
 
-/** How often the balance of work is checked while neither the table nor the set of live nodes changes. */
+/** How often the balance of work and disk space is checked while neither the table nor the set of live nodes changes. */
 const levelEveryMs = 30_000
 /**
  * Planning pauses for this long after a NATS outage: a node that was isolated together with its NATS server kept receiving its own
@@ -46,7 +46,8 @@ export class Planner {
     const { membership, localTable, pinned, clock, logger } = this.#deps
     if (this.#isPlanning || !this.#mayPlan || !isPlanner(membership)) return
     const { table } = membership
-    const liveness = table.nodes.map(({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)}`)
+    const space = diskSpaceOf(membership)
+    const liveness = table.nodes.map(({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)} ${space.isFull(number)}`)
     const inputs = [table.revision, pinned().size, ...liveness].join()
     if (this.#settled?.inputs === inputs && clock.monotonicMs() < this.#settled.untilMs) return
     if (this.#next(table) === null) return void (this.#settled = { inputs, untilMs: clock.monotonicMs() + levelEveryMs })
@@ -72,7 +73,7 @@ export class Planner {
   #next(table: ClusterTable): Partial<ClusterTable> | null {
     const { membership, weights, pinned } = this.#deps
     const isAlive = (node: NodeId): boolean => membership.isAlive(node)
-    const rows = planPartial(table, planShards(table, this.#isThere), isAlive, this.#isThere)
+    const rows = planPartial(table, planShards(table, this.#isThere, diskSpaceOf(membership, table)), isAlive, this.#isThere)
     assertPlan(table.rows, rows)
     const work = planWork(table, isAlive, weights(), { pinned: pinned() })
     const isEmpty = ({ number, state }: ClusterNode): boolean => state === 'draining' && !isEstablished({ ...table, rows, work }, number)

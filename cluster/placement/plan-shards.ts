@@ -1,61 +1,37 @@
 // Plans which nodes hold the replicas of each shard, one step at a time. A step adds learners (nodes that are building a replica), removes
 // surplus replicas, or changes leaders; a learner promotes itself when it has caught up. So a shard never loses its last in-sync replica,
-// and concurrent planners do no harm. Missing replicas come first, then spreading over zones, then balancing replicas and leaders.
+// and concurrent planners do no harm. Missing replicas come first, then spreading over zones, then relieving nodes that
+// are near their retention limit, then balancing replicas and leaders. No node gets a replica that does not fit on it.
 import { nodeOf, recordFormats, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId } from '../../src/model/ids.ts'
-
-/** The maximum number of replicas that one node builds at the same time. */
-const learningMax = 2
+import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import { DiskSpace } from './disk-space.ts'
+import { Hosts } from './hosts.ts'
 
 /**
  * @param isThere false for nodes that have been unresponsive for so long that their replicas are replaced by new ones on other nodes.
  * @returns the rows; the same array if there is nothing to do.
  */
-export function planShards(table: ClusterTable, isThere: (node: NodeId) => boolean): readonly TableRow[] {
-  const hosts = table.nodes.filter(({ number, state }) => state === 'member' && isThere(number)).map(({ number }) => number)
-  if (hosts.length === 0) return table.rows
-  const zones = new Map(table.nodes.map(({ number, zone }) => [number, zone]))
-  const replicas = Math.min(table.copies, hosts.length)
-  const isHost = (node: NodeId): boolean => hosts.includes(node)
-  const shards = new Map(hosts.map((node) => [node, 0]))
-  const learning = new Map(hosts.map((node) => [node, 0]))
-  const add = (counts: Map<number, number>, node: NodeId, by: number): void => {
-    const known = counts.get(node)
-    if (known !== undefined) counts.set(node, known + by)
-  }
-  for (const row of table.rows) {
-    for (const node of [...row.ready, ...row.learning]) add(shards, node, 1)
-    for (const node of row.learning) add(learning, node, 1)
-  }
-  /** The best node for one more replica: in another zone if possible, then the one with the fewest shards. */
-  const placeFor = (row: TableRow, among: readonly NodeId[]): number | undefined => {
-    const holders = [...row.ready, ...row.learning]
-    const taken = new Set(holders.filter(isHost).map((node) => zones.get(node)))
-    const free = among.filter((node) => !holders.includes(node) && learning.get(node)! < learningMax)
-    const cost = (node: NodeId): number => (taken.has(zones.get(node)) ? table.rows.length : 0) + shards.get(node)!
-    return free.sort((a, b) => cost(a) - cost(b) || a - b)[0]
-  }
-  const learn = (row: TableRow, node: NodeId): TableRow => {
-    add(shards, node, 1)
-    add(learning, node, 1)
-    return { ...row, learning: [...row.learning, node] }
-  }
-
+export function planShards(table: ClusterTable, isThere: (node: NodeId) => boolean, space = new DiskSpace(table)): readonly TableRow[] {
+  const hosts = new Hosts(table, isThere, space)
+  if (hosts.all.length === 0) return table.rows
+  const replicas = Math.min(table.copies, hosts.all.length)
+  const isHost = hosts.has
   let changed = false
   let settled = true
-  const rows = table.rows.map((before) => {
+  const rows = table.rows.map((before, shard) => {
     let row = before
     let spare: readonly NodeId[] = []
     const lost = row.learning.filter((node) => !isHost(node))
     if (lost.length > 0) row = { ...row, learning: row.learning.filter(isHost) }
     const inSync = row.ready.filter(isHost)
     if (inSync.length + row.learning.length < replicas) {
-      // If all in-sync replicas are down, a learner has no source to copy from, and would only count against `learningMax`.
-      const node = row.ready.some(isThere) ? placeFor(row, hosts) : undefined
-      if (node !== undefined) row = learn(row, node)
+      // If all in-sync replicas are down, a learner has no source to copy from, and would only keep its node from building others.
+      const node = row.ready.some(isThere) ? hosts.placeFor(shard, row) : undefined
+      if (node !== undefined) row = hosts.learn(shard, row, node)
+      else if (row.ready.some(isThere)) settled = false
     } else if (inSync.length >= replicas && row.ready.length > replicas) {
-      spare = row.ready.length > inSync.length ? row.ready.filter((node) => !isHost(node)) : [mostDispensable(inSync, zones, shards)]
-      for (const node of spare) add(shards, node, -1)
+      spare = row.ready.length > inSync.length ? row.ready.filter((node) => !isHost(node)) : [hosts.mostDispensable(inSync)]
+      for (const node of spare) hosts.remove(shard, node)
     }
     row = withoutSpare(table, row, spare)
     if (row !== before) changed = true
@@ -64,10 +40,21 @@ export function planShards(table: ClusterTable, isThere: (node: NodeId) => boole
   })
   if (changed) return rows
   if (!settled) return table.rows
-  const parted = partZones(table.rows, hosts, zones, learn, placeFor)
-  if (parted !== table.rows) return parted
-  const moved = levelOut(table.rows, hosts, zones, shards, learn, placeFor)
-  return moved === table.rows ? balanceLeaders(table.rows, hosts) : moved
+  for (const step of [partZones, relieve, levelOut]) {
+    const planned = step(table.rows, hosts)
+    if (planned !== table.rows) return planned
+  }
+  return balanceLeaders(table.rows, hosts.all)
+}
+
+/** The shards that lack a replica because no node has the disk space for it. */
+export function shardsWithoutRoom(table: ClusterTable, isThere: (node: NodeId) => boolean, space: DiskSpace): ShardId[] {
+  const hosts = new Hosts(table, isThere, space)
+  return [...table.rows.keys()].filter((shard) => {
+    const { ready, learning } = table.rows[shard]!
+    const others = hosts.all.filter((node) => !ready.includes(node) && !learning.includes(node))
+    return hosts.all.length - others.length < table.copies && others.length > 0 && !others.some((node) => hosts.fits(shard, node))
+  })
 }
 
 /** Removes surplus replicas once the remaining ones are verified, and until then asks for that. Older releases cannot verify theirs. */
@@ -81,23 +68,26 @@ function withoutSpare(table: ClusterTable, row: TableRow, spare: readonly NodeId
 }
 
 /** Adds a learner in another zone to shards that have two replicas in the same zone. A later step removes one of the two. */
-function partZones(
-  rows: readonly TableRow[],
-  hosts: readonly NodeId[],
-  zones: ReadonlyMap<number, string>,
-  learn: (row: TableRow, node: NodeId) => TableRow,
-  placeFor: (row: TableRow, among: readonly NodeId[]) => number | undefined,
-): readonly TableRow[] {
-  const parted = rows.map((row) => {
-    const taken = new Set(row.ready.map((node) => zones.get(node)))
+function partZones(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
+  const parted = rows.map((row, shard) => {
+    const taken = new Set(row.ready.map(hosts.zoneOf))
     if (taken.size === row.ready.length) return row
-    const node = placeFor(
-      row,
-      hosts.filter((host) => !taken.has(zones.get(host))),
-    )
-    return node === undefined ? row : learn(row, node)
+    const elsewhere = hosts.all.filter((host) => !taken.has(hosts.zoneOf(host)))
+    const node = hosts.placeFor(shard, row, elsewhere)
+    return node === undefined ? row : hosts.learn(shard, row, node)
   })
   return parted.some((row, shard) => row !== rows[shard]) ? parted : rows
+}
+
+/** Moves one replica off a node that is near its retention limit, so that a small disk does not shorten the history of all nodes. */
+function relieve(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
+  for (const [shard, row] of rows.entries())
+    for (const from of row.ready.filter(hosts.isNearLimit)) {
+      const targets = hosts.all.filter((to) => hosts.hasAmpleRoom(shard, to) && hosts.mostDispensable([...row.ready, to]) === from)
+      const to = hosts.placeFor(shard, row, targets)
+      if (to !== undefined) return rows.with(shard, hosts.learn(shard, row, to))
+    }
+  return rows
 }
 
 /** Makes each node the leader of about equally many shards, because the leader of a shard answers its queries. */
@@ -123,48 +113,34 @@ function balanceLeaders(rows: readonly TableRow[], hosts: readonly NodeId[]): re
   return shared.some((row, shard) => row !== rows[shard]) ? shared : rows
 }
 
-/** Chooses the surplus replica to remove: preferably one that shares its zone, then the one on the node with the most shards. */
-function mostDispensable(ready: readonly NodeId[], zones: ReadonlyMap<number, string>, shards: ReadonlyMap<number, number>): number {
-  const inZone = (node: NodeId): number => ready.filter((other) => zones.get(other) === zones.get(node)).length
-  return ready.toSorted((a, b) => inZone(b) - inZone(a) || shards.get(b)! - shards.get(a)! || b - a)[0]!
-}
-
 /**
  * Moves a few replicas from the fullest nodes to the emptiest, until their counts differ by at most one. A move only adds a learner; a
  * later step removes the surplus replica.
  */
-function levelOut(
-  rows: readonly TableRow[],
-  hosts: readonly NodeId[],
-  zones: ReadonlyMap<number, string>,
-  shards: ReadonlyMap<number, number>,
-  learn: (row: TableRow, node: NodeId) => TableRow,
-  placeFor: (row: TableRow, among: readonly NodeId[]) => number | undefined,
-): readonly TableRow[] {
+function levelOut(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
   const moved = rows.slice()
   const leaving = new Map<number, number>()
-  const load = (node: NodeId): number => shards.get(node)! - (leaving.get(node) ?? 0)
+  const load = (node: NodeId): number => hosts.replicasOf(node) - (leaving.get(node) ?? 0)
   // the replica that is removed in the end must be on the fuller node, or the shard would move back and forth forever
-  const canMove = (row: TableRow, from: NodeId, to: NodeId): boolean =>
+  const canMove = (shard: ShardId, row: TableRow, from: NodeId, to: NodeId): boolean =>
     row.learning.length === 0 &&
     row.ready.includes(from) &&
-    placeFor(row, [to]) !== undefined &&
-    mostDispensable([...row.ready, to], zones, shards) === from
+    hosts.placeFor(shard, row, [to]) !== undefined &&
+    (hosts.hasAmpleRoom(shard, to) || (!leaving.has(from) && hosts.fillOf(to, shard) < hosts.fillOf(from))) &&
+    hosts.mostDispensable([...row.ready, to]) === from
   /** Zones may allow no move from the fullest node to the emptiest, so the next best pairs are tried too. */
   const nextMove = (): Readonly<{ shard: number; from: NodeId; to: NodeId }> | null => {
-    const byLoad = hosts.toSorted((a, b) => load(a) - load(b) || a - b)
+    const byLoad = hosts.all.toSorted((a, b) => load(a) - load(b) || a - b)
     for (const from of byLoad.toReversed()) {
       for (const to of byLoad.filter((node) => load(from) - load(node) >= 2)) {
-        const shard = moved.findIndex((row) => canMove(row, from, to))
+        const shard = moved.findIndex((row, its) => canMove(its, row, from, to))
         if (shard >= 0) return { shard, from, to }
       }
     }
     return null
   }
-  for (let moves = 0; moves < learningMax * hosts.length; moves++) {
-    const move = nextMove()
-    if (move === null) break
-    moved[move.shard] = learn(moved[move.shard]!, move.to)
+  for (let move = nextMove(); move !== null; move = nextMove()) {
+    moved[move.shard] = hosts.learn(move.shard, moved[move.shard]!, move.to)
     leaving.set(move.from, (leaving.get(move.from) ?? 0) + 1)
   }
   return leaving.size > 0 ? moved : rows

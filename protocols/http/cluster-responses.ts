@@ -16,6 +16,8 @@ export type ClusterNodeStatus = Readonly<{
   workPercent: number
   /** Hash of the configuration in use; '' if unknown. Nodes share work with the nodes that have the same configuration. */
   configuration: string
+  /** The size of the node's replicas, the most that its disk and retention allow, and whether one more fits. Missing if unknown. */
+  disk?: Readonly<{ usedBytes: number; capacityBytes: number; hasRoom: boolean }>
 }>
 /** A replica of a shard, as reported by the node that has it. */
 export type ReplicaStatus = Readonly<{

@@ -16,6 +16,7 @@ export const longTests = {
   'test/sim/hive-split{,-races}.test.ts': 'scripts/splits.txt and the twin test split shards too',
   'test/e2e/{hive,hive-split,native-histograms}.test.ts': 'the twin test covers these events',
   'test/e2e/{chart-pods,hive-script}.test.ts': 'chart.test.ts and chaos.test.ts start hives too',
+  'test/e2e/hive-{backup,clocks,disks}.test.ts': 'real hives that wait for retention and for lost nodes',
   'test/e2e/hive-{history,losses,node-limit,other-nats,reloads}.test.ts': 'test/sim covers these faults',
 }
 

@@ -25,6 +25,8 @@ export interface OtherReplicas {
   isListed(shard: ShardId): boolean
   /** Whether this node is copying or dropping its replica of a shard. */
   isMoving(shard: ShardId): boolean
+  /** Called after each failed attempt of a replica to split. */
+  cannotSplit(shard: ShardId): void
   /** Called when a replica has split. */
   hasSplit(): void
   /** Whether applying a shard's records may be deferred, because another node acks them and serves its queries. */

@@ -23,7 +23,7 @@ export type SplitSteps = Readonly<{
 
 export type SplitDependencies = Readonly<{
   workers: Readonly<{ holds(shard: ShardId): boolean; drop(shard: ShardId): Promise<void> }>
-  others: Pick<OtherReplicas, 'isListed' | 'isMoving'>
+  others: Pick<OtherReplicas, 'isListed' | 'isMoving' | 'cannotSplit'>
   clock: Clock
   logger: Logger
 }>
@@ -46,6 +46,7 @@ export async function splitReplica(
       } catch (thrown) {
         if (!isOver() && messageOf(thrown) !== logged)
           logger.error({ shard, err: (logged = messageOf(thrown)) }, 'Cannot split the replica of a shard now: it waits and retries')
+        if (!isOver()) others.cannotSplit(shard)
         await clock.sleep(retryMs)
       }
     }

@@ -1,5 +1,6 @@
 // The operations that storage workers serve, with their request and response types. These are plain data, because they cross threads and
 // nodes. The handlers are in ../worker/requests.ts and actors/query/worker-query.ts.
+import type { ReplicaSize } from '../../../cluster/placement/disk-space.ts'
 import type { Cancellation } from '../../../src/base/cancel.ts'
 import type { Histogram } from '../../../src/model/histogram.ts'
 import type { Labels } from '../../../src/model/labels.ts'
@@ -167,6 +168,8 @@ export const operations = {
   ),
   /** Periodic upkeep: reloads blocks, retries tombstones and starts compaction. Returns what retention and uploads need to know. */
   maintain: operation<null, MaintainResponse>('maintain'),
+  /** The disk space of each of the worker's shards. */
+  replicaSizes: operation<null, readonly ReplicaSize[]>('replicaSizes'),
   /** Writes extra copies of the blocks, merged into one per window, for tools that reject overlapping blocks. */
   writeWholeBlocks: operation<Readonly<{ directory: string; plan: WholeBlockPlan }>, null>('writeWholeBlocks'),
   /** Writes the head of each given shard as a block to a directory, unless that block exists. Returns the names of the blocks. */

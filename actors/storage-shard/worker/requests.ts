@@ -43,6 +43,7 @@ import { queryRequests, type QueryOperation } from '../../query/worker-query.ts'
 import type { MemoryAccount } from '../../../src/base/query-memory/account.ts'
 import { copiedBytes } from '../../../src/base/query-memory/estimate.ts'
 import { sharedPageBytes } from '../../../src/base/shared-pages.ts'
+import { replicaSizes } from './replica-sizes.ts'
 import { SeriesList } from './series-list.ts'
 import { repairRequests, type RepairHandlers } from './repair/requests.ts'
 import { affecting, refuseLosses } from '../shared/losses.ts'
@@ -292,6 +293,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       }
       return { body: response }
     },
+    replicaSizes: () => ({ body: replicaSizes(state) }),
     writeWholeBlocks: ({ directory, plan }) => {
       compaction.startWholeBlocks(directory, plan)
       return done

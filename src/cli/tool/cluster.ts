@@ -120,8 +120,8 @@ class Hive {
 
   async backUp(directory: string): Promise<ExitCode> {
     const blocks = await backUp(directory, { client: this.#client, disk: toolPorts.disk, progress: progressBar(this.#io) })
-    const megabytes = (bytesOf(blocks.flatMap(({ files }) => files)) / 1e6).toFixed(1)
-    this.#io.print(`Wrote ${blocks.length} blocks, ${megabytes} MB. To use them: promhive serve --storage.tsdb.path=${directory}`)
+    const size = megabytes(bytesOf(blocks.flatMap(({ files }) => files)))
+    this.#io.print(`Wrote ${blocks.length} blocks, ${size}. To use them: promhive serve --storage.tsdb.path=${directory}`)
     return exitCodes.success
   }
 
@@ -172,6 +172,8 @@ class Hive {
   }
 }
 
+const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`
+
 function pauseText(until: string | undefined): string {
   return until === undefined ? 'not paused' : `paused until ${until}`
 }
@@ -209,6 +211,11 @@ export function printStatus(status: ClusterStatus): string[] {
     '',
     `hive ${status.hive}, ${status.shards.length} shards with ${status.copies} copies each: ${status.settled ? 'all is where it should be' : status.underWay.join(', ')}`,
     ...(members < status.copies ? [`There can be only ${members} of the ${status.copies} copies: the hive needs more nodes`] : []),
+    ...status.nodes.flatMap(({ name, state, alive, disk }) =>
+      state === 'member' && alive && disk?.hasRoom === false
+        ? [`${name} has no disk space for another copy: it uses ${megabytes(disk.usedBytes)} of ${megabytes(disk.capacityBytes)}`]
+        : [],
+    ),
     ...(groups.length > 1
       ? [`These nodes have different configurations, and each uses its own for its share of the work: ${groups.join(' | ')}`]
       : []),

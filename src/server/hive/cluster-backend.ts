@@ -3,11 +3,13 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import type { ClusterBackend } from '../../api/prometheus/cluster-routes.ts'
 import { goneOf } from '../../../cluster/placement/later-logs.ts'
-import { planShards } from '../../../cluster/placement/plan-shards.ts'
+import { capacityBytes, usedBytes, type DiskSpace } from '../../../cluster/placement/disk-space.ts'
+import { planShards, shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
-import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import type { ClusterNodeStatus, ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { goneStatus } from '../../../actors/hive/data-loss-logger.ts'
+import { diskSpaceOf } from '../../../actors/membership/membership.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { lostMs } from '../../../actors/membership/timers.ts'
 
@@ -52,7 +54,8 @@ function clusterStatus(
   const { table, isApart } = membership
   const names = new Map(table.nodes.map(({ number, name }) => [number, name]))
   const named = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))
-  const underWay = [...stepsLeft(membership), ...unsettled]
+  const space = diskSpaceOf(membership)
+  const underWay = [...stepsLeft(membership, space), ...unsettled]
   const work = membership.workShares()
   return {
     hive,
@@ -70,6 +73,7 @@ function clusterStatus(
       copying: table.rows.filter(({ learning }) => learning.includes(number)).length,
       workPercent: Math.round(100 * (work.get(number) ?? 0)),
       configuration: membership.configurationOf(number) ?? '',
+      ...diskStatus(membership, number, space),
     })),
     shards: table.rows.map(({ ready, learning }) => ({ ready: named(ready), copying: named(learning) })),
     shardsWanted: wantedShards(table),
@@ -78,8 +82,17 @@ function clusterStatus(
   }
 }
 
+function diskStatus(membership: NodeMembership, node: number, space: DiskSpace): Pick<ClusterNodeStatus, 'disk'> {
+  const report = membership.diskOf(node)
+  if (report === undefined) return {}
+  const used = usedBytes(report)
+  const otherSizes = membership.table.rows.flatMap(({ ready }, shard) => (ready.includes(node) ? [] : [space.sizeOf(node, shard)]))
+  const hasRoom = (otherSizes.length === 0 ? [0] : otherSizes).some((bytes) => space.fits(node, used + bytes))
+  return { disk: { usedBytes: used, capacityBytes: capacityBytes(report), hasRoom } }
+}
+
 /** Descriptions of what remains to be done until the hive is settled. */
-function stepsLeft(membership: NodeMembership): string[] {
+function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const { table } = membership
   const many = (count: number, one: string, more: string): string[] => (count === 0 ? [] : [`${count} ${count === 1 ? one : more}`])
   const copying = table.rows.reduce((sum, { learning }) => sum + learning.length, 0)
@@ -87,15 +100,17 @@ function stepsLeft(membership: NodeMembership): string[] {
   const leaving = table.nodes.filter(({ state }) => state === 'draining')
   const { here } = membership
   const members = table.nodes.filter(({ state }) => state !== 'left').length
+  const isThere = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
   const steps = [
     ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
     ...(here === undefined ? [] : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
     ...many(copying, 'copy is being made', 'copies are being made'),
     ...many(unavailableShards(membership), 'shard has no whole copy on a living node', 'shards have no whole copy on a living node'),
     ...many(short, 'shard has fewer copies than it should', 'shards have fewer copies than they should'),
+    ...many(shardsWithoutRoom(table, isThere, space).length, 'copy waits for disk space', 'copies wait for disk space'),
     ...leaving.map(({ name, number }) => `${name} still has ${table.rows.filter(({ ready }) => ready.includes(number)).length}`),
   ]
-  const isPlanned = planShards(table, (node) => membership.sinceHeartbeatMs(node) <= lostMs) === table.rows
+  const isPlanned = planShards(table, isThere, space) === table.rows
   return steps.length > 0 || isPlanned ? steps : ['shards are about to move']
 }
 

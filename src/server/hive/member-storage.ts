@@ -41,6 +41,7 @@ import { RecordAcks } from '../../../actors/hive/record-acks.ts'
 import { broughtTransferId, distributeBroughtBlocks } from '../../../actors/hive/brought-blocks.ts'
 import { ReplicaResponder } from '../../../actors/hive/replica-responder.ts'
 import { ReplicaFetcher } from '../../../actors/hive/replica-fetcher.ts'
+import { DiskRoom } from '../../../actors/hive/disk-room.ts'
 import { HintSender } from '../../../actors/hive/hint-sender.ts'
 import { releaseDepartedWriters } from '../../../actors/hive/departed-writers.ts'
 import { logDataLoss } from '../../../actors/hive/data-loss-logger.ts'
@@ -270,6 +271,11 @@ export class MemberStorage implements HivePart {
     return membership.table.rows[shard]!.ready[0] === membership.number
   }
 
+  serves(shard: ShardId): boolean {
+    const { membership } = this.#deps
+    return membership.table.rows[shard]?.ready.includes(membership.number) === true || this.isPartial(shard)
+  }
+
   isPartial(shard: ShardId): boolean {
     const { membership } = this.#deps
     return membership.table.rows[shard]?.partial?.includes(membership.number) === true
@@ -312,6 +318,10 @@ export class MemberStorage implements HivePart {
     return this.#replicas?.isMoving(shard) ?? false
   }
 
+  cannotSplit(shard: ShardId): void {
+    void this.#splitter?.stepDown(shard)
+  }
+
   hasSplit(): void {
     this.#replicas?.joined()
   }
@@ -343,7 +353,7 @@ export class MemberStorage implements HivePart {
     }
   }
 
-  opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean): SeriesHolders {
+  opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean, limitBytes: () => number): SeriesHolders {
     const { clock, membership } = this.#deps
     this.#hasEnded = hasEnded
     this.#workers = workers
@@ -361,8 +371,10 @@ export class MemberStorage implements HivePart {
     const importsBlocks = (): boolean => allRead(membership.table, recordFormats.repairs)
     const fetcher = new ReplicaFetcher({ ...this.#deps, peers, bytesPerSecond: copyBytesPerSecond, mergeTombstones, importsBlocks })
     this.#fetcher = fetcher
+    const diskRoom = new DiskRoom({ ...this.#deps, workers, limitBytes })
     const replicas = new ShardReplicas({
       ...this.#deps,
+      diskRoom,
       workers,
       hiveLog: this.#log,
       fetcher,
@@ -403,6 +415,7 @@ export class MemberStorage implements HivePart {
     const repair = new ReplicaRepair({ ...this.#deps, workers, replicas, own, peers, fetcher, responder })
     this.#tasks = [
       () => repair.stop(),
+      () => diskRoom.stop(),
       logDataLoss(this.#deps),
       distributeBroughtBlocks({ ...this.#deps, peers, give: (...given) => responder.give(...given), onPlaced }),
       trimLogs({ ...this.#deps, needed: (shard) => (workers.holds(shard) ? this.#log.needed(shard) : undefined) }),

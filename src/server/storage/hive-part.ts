@@ -45,13 +45,16 @@ export interface HivePart extends OtherReplicas {
   applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void
   /** Whether this node is the leader of a shard, which triggers work that must be done once. */
   isLeader(shard: ShardId): boolean
+  /** Whether the table lists this node with an in-sync or partial replica of a shard. */
+  serves(shard: ShardId): boolean
   /** The time from which all nodes have enough disk space for blocks. */
   readonly horizon: Pick<RetentionHorizon, 'fromMs' | 'publish'>
   /**
    * Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all series.
    * @param hasEnded whether the last run ended cleanly.
+   * @param limitBytes the size above which retention deletes history; 0 if there is none.
    */
-  opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean): SeriesHolders
+  opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean, limitBytes: () => number): SeriesHolders
   /** Starts remote write of the hive's samples, which the nodes share. */
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): Pick<RemoteWrite, 'apply' | 'stop'>
   stop(): void

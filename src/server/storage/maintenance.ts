@@ -75,6 +75,16 @@ export class Maintenance {
     return Math.min(wantedMs, this.shipping?.inBucketUntilMs() ?? -Infinity)
   }
 
+  /** The size above which retention deletes history; 0 if there is no limit, or if a bucket keeps what is deleted. */
+  historyBytesMax(settings: StorageSettings): number {
+    return this.shipping === null ? this.#bytesMax(settings) : 0
+  }
+
+  #bytesMax({ blocks: { retentionBytes: bytes, retentionPercentage } }: StorageSettings): number {
+    const { disk, options } = this.#deps
+    return retentionPercentage > 0 ? retentionBytes(bytes, retentionPercentage, disk.space(options.dataDirectory).totalBytes) : bytes
+  }
+
   async run(settings: StorageSettings): Promise<void> {
     const { workers, options } = this.#deps
     const responses = await workers.requestAll(operations.maintain, null)
@@ -120,17 +130,23 @@ export class Maintenance {
 
   /** Removes blocks according to the retention. @returns their names. */
   async #retain(
-    { blocks: { retentionMs, retentionBytes: bytes, retentionPercentage } }: StorageSettings,
+    settings: StorageSettings,
     responses: readonly MaintainResponse[],
     uploadedUntilMs: number | null,
   ): Promise<ReadonlySet<string>> {
-    const { disk, clock, logger, workers, logFiles, hive, options } = this.#deps
-    const totalBytes = retentionPercentage > 0 ? disk.space(options.dataDirectory).totalBytes : 0
-    const maxBytes = retentionPercentage > 0 ? retentionBytes(bytes, retentionPercentage, totalBytes) : bytes
-    const headBytes = logFiles.size().bytes + responses.reduce((sum, response) => sum + response.headBytes, 0)
+    const { clock, logger, workers, logFiles, hive } = this.#deps
+    const { retentionMs, retentionBytes: bytes, retentionPercentage } = settings.blocks
+    const maxBytes = this.#bytesMax(settings)
+    // A replica that is being copied or dropped must not displace the history of the others
+    const counts = ({ shard }: Readonly<{ shard: number }>): boolean => hive?.serves(shard) ?? true
+    const ofHeads = ({ heads, headBytes }: MaintainResponse): number =>
+      (headBytes * heads.filter(counts).length) / Math.max(1, heads.length)
+    const headBytes = responses.reduce((sum, response) => sum + ofHeads(response), logFiles.size().bytes)
     this.#sizeLimit = retentionPercentage > 0 ? `${retentionPercentage}%` : `${bytes}`
     const roomFromMs = hive?.horizon.fromMs(this.#sizeLimit) ?? -Infinity
-    const blocks = responses.flatMap((response) => response.blocks)
+    const blocks = responses
+      .flatMap((response) => response.blocks)
+      .map(({ meta, sizeBytes }) => ({ meta, sizeBytes: meta.shard === null || counts(meta.shard) ? sizeBytes : 0 }))
     const nowMs = clock.nowMs()
     const hasJumped = this.#jumps.retention.check()
     if (hasJumped && !this.#isRetentionPaused)

@@ -195,7 +195,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       log: retained,
       hive: hive ?? null,
       workers,
-      holders: hive?.opened(workers, opened, cleanStart) ?? workers,
+      holders: hive?.opened(workers, opened, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers,
       appender: opened,
       get shards() {
         return opened.shards

@@ -1,7 +1,8 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
+import { DiskSpace } from '../../../cluster/placement/disk-space.ts'
 import { planPartial } from '../../../cluster/placement/plan-partial.ts'
-import { planShards } from '../../../cluster/placement/plan-shards.ts'
+import { planShards, shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
 import { planWork, standIn, workShares, workSlots } from '../../../cluster/placement/plan-work.ts'
 
 const table = (nodes, rows, extra = {}) => ({
@@ -180,4 +181,44 @@ it('replicas that were made while there was one zone come apart when another one
   expect(planShards({ copies: 2, nodes, rows }, () => true)).toBe(rows)
   expect(rows.map(({ ready }) => [ready.length, ready.includes(3)])).toEqual(rows.map(() => [2, true]))
   expect(rows.filter(({ ready }) => ready.includes(1))).toHaveLength(8)
+})
+
+/** Like `settle`, with a size for each shard and a retention limit for each node. No step may take a node beyond its limit. */
+function settleOnDisks(start, sizes, limits, isThere = () => true) {
+  const replicas = ({ rows }, node) => rows.flatMap(({ ready }, shard) => (ready.includes(node) ? [[shard, sizes[shard], 0]] : []))
+  const used = (of, node) => replicas(of, node).reduce((sum, [, bytes]) => sum + bytes, 0)
+  for (let now = start, step = 0; step < 500; step++) {
+    const space = new DiskSpace(now, (node) => ({ limitBytes: limits[node - 1], freeBytes: 1e9, replicas: replicas(now, node) }))
+    const rows = planShards(now, isThere, space)
+    if (rows === now.rows) return { loads: loads(now), waiting: shardsWithoutRoom(now, isThere, space).length }
+    now = { ...now, rows: rows.map(({ ready, learning }) => ({ ready: [...ready, ...learning], learning: [] })) }
+    for (const node of rows.flatMap(({ learning }) => learning)) if (used(now, node) > limits[node - 1]) throw new Error('beyond the limit')
+  }
+  throw new Error('never settles')
+}
+
+it.each([
+  ['a node is down, and the others are full', [44, 44, 44], 3, { loads: [4, 4, 4], waiting: 4 }],
+  ['a node is down, and one has just enough room', [60, 59, 44], 3, { loads: [6, 5, 1], waiting: 1 }],
+  ['a dead node of a full hive is replaced', [40, 40, 40, 40], 3, { loads: [4, 4, 0, 4], waiting: 0 }],
+  ['a node joins a full hive', [40, 40, 40, 40], 0, { loads: [3, 3, 3, 3], waiting: 0 }],
+  ['a small node joins', [99, 99, 99, 21], 0, { loads: [4, 4, 3, 1], waiting: 0 }],
+  ['a small node nears its limit', [99, 99, 42], 0, { loads: [5, 4, 3], waiting: 0 }],
+])('places only what fits: %s', (_, limits, down, expected) => {
+  const rows = Array.from({ length: 6 }, (_, shard) => [[1 + (shard % 3), 1 + ((shard + 1) % 3)]])
+  const nodes = limits.map((_, i) => ({ number: i + 1 }))
+  const { loads, waiting } = settleOnDisks(table(nodes, rows), Array(6).fill(10), limits, (node) => node !== down)
+  expect([loads.slice(0, 2).toSorted((a, b) => b - a), loads.slice(2), waiting].flat()).toEqual([...expected.loads, expected.waiting])
+})
+
+it('comes to rest with any sizes of shards and disks', () => {
+  const node = fc.record({ limit: fc.integer({ min: 10, max: 200 }), zone: fc.constantFrom('', 'x', 'y') })
+  const sizes = fc.array(fc.integer({ min: 5, max: 20 }), { minLength: 16, maxLength: 16 })
+  const settles = (given, sizes) => {
+    const nodes = given.map(({ zone }, i) => ({ number: i + 1, zone }))
+    const rows = sizes.map((_, shard) => [[1 + (shard % 3), 1 + ((shard + 1) % 3)]])
+    const limits = given.map(({ limit }) => limit)
+    expect(settleOnDisks(table(nodes, rows), sizes, limits).waiting).toBe(0)
+  }
+  fc.assert(fc.property(fc.array(node, { minLength: 3, maxLength: 7 }), sizes, settles), { seed: 1, numRuns: 30 })
 })

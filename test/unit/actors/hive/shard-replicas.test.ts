@@ -58,6 +58,7 @@ function node(rows, held, changes = {}) {
   const log = { end: () => 5, refresh: async () => {} }
   const peers = { request: async () => [] }
   const parts = { membership, workers, fetcher, hiveLog, log, peers, clock, logger: silentLogger, isTorn: () => false, ...changes }
+  parts.diskRoom = { admits: () => true, keeps: async () => true }
   return { ...parts, replicas: new ShardReplicas(parts), done }
 }
 

@@ -1,0 +1,118 @@
+// Tells whether this node's wall clock is wrong, by comparing it with the times in the heartbeats of the other nodes. The majority is
+// right. Without one, as in a hive of two, the clock that has run longest without a jump is right, but only a large difference counts.
+//
+// The other clocks are stored relative to this node's monotonic clock, so a jump of its wall clock is noticed at once, before any sample
+// is written with it.
+import { largest } from '../../src/base/extremes.ts'
+import { printDuration } from '../../src/model/duration.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import { busyPollMs, heartbeatDueMs, unresponsiveMs } from './timers.ts'
+
+/** A clock is judged by the least delayed of this many heartbeats, because a stalled NATS server may deliver many of them late. */
+const heartbeatsKept = 30
+const skewHeartbeatsMin = 5
+/** Clocks that are closer than this agree. */
+const toleranceMs = 10_000
+/** The same without a majority. Beyond it, one node would reject the other's samples as too far ahead. */
+const tieToleranceMs = 600_000
+/** How long a wrong clock stays in doubt when no node is left to compare it with. */
+const doubtMs = 24 * 3_600_000
+
+export type ClockReading = Readonly<{
+  number: NodeId
+  wallMs: number
+  /** For how long the sender's clock has neither jumped nor been in doubt. Older versions omit the field. */
+  trustedMs?: number
+}>
+
+/** A lead is a wall time minus this node's monotonic time. */
+type Heard = Readonly<{ reading: ClockReading; atMs: number; leadsMs: readonly number[]; leadMs: number }>
+
+export class ClockCheck {
+  readonly #clock: Clock
+  readonly #own: NodeId
+  readonly #startMs: number
+  readonly #heard = new Map<NodeId, Heard>()
+  /** How long this node's last heartbeat took to come back. Those of the others may be as late, and then look like slow clocks. */
+  #delayMs = 0
+  #lastLeadMs: number
+  #trustedSinceMs: number
+  #doubtedUntilMs = -Infinity
+
+  constructor(clock: Clock, own: NodeId) {
+    this.#clock = clock
+    this.#own = own
+    this.#startMs = this.#trustedSinceMs = clock.monotonicMs()
+    this.#lastLeadMs = this.#leadMs
+  }
+
+  get #leadMs(): number {
+    return this.#clock.nowMs() - this.#clock.monotonicMs()
+  }
+
+  get #hasJumped(): boolean {
+    return Math.abs(this.#leadMs - this.#lastLeadMs) > toleranceMs
+  }
+
+  hear(reading: ClockReading): void {
+    if (reading.number === this.#own) return void (this.#delayMs = Math.max(0, this.#clock.nowMs() - reading.wallMs))
+    const atMs = this.#clock.monotonicMs()
+    const before = this.#heard.get(reading.number)
+    const isContinued = before !== undefined && reading.wallMs > before.reading.wallMs - toleranceMs
+    const leadsMs = [...(isContinued ? before.leadsMs : []), reading.wallMs - atMs].slice(-heartbeatsKept)
+    this.#heard.set(reading.number, { reading, atMs, leadsMs, leadMs: largest(leadsMs) })
+  }
+
+  /** Updates the trust in this node's clock, and returns its reading. Must be called for every heartbeat. */
+  read(): ClockReading {
+    const nowMs = this.#clock.monotonicMs()
+    if (this.problem !== null) this.#doubtedUntilMs = nowMs + doubtMs
+    else if (this.#witnesses.some(this.#agrees)) this.#doubtedUntilMs = -Infinity
+    if (this.#hasJumped || this.isDoubted) this.#trustedSinceMs = nowMs
+    this.#lastLeadMs = this.#leadMs
+    return { number: this.#own, wallMs: this.#clock.nowMs(), trustedMs: nowMs - this.#trustedSinceMs }
+  }
+
+  /** How far a node's wall clock is ahead of this one's; 0 until enough heartbeats have arrived for a precise value. */
+  skewMs(node: NodeId): number {
+    const heard = this.#heard.get(node)
+    return heard === undefined || heard.leadsMs.length < skewHeartbeatsMin ? 0 : heard.leadMs - this.#leadMs
+  }
+
+  get #witnesses(): Heard[] {
+    const nowMs = this.#clock.monotonicMs()
+    return [...this.#heard.values()].filter(({ atMs }) => nowMs - atMs <= unresponsiveMs)
+  }
+
+  readonly #agrees = ({ leadMs }: Heard): boolean => {
+    const skewMs = leadMs - this.#leadMs
+    return skewMs <= toleranceMs && skewMs >= -toleranceMs - this.#delayMs
+  }
+
+  /** Says how this node's clock is wrong; null unless it is known to be. */
+  get problem(): string | null {
+    const { agreeing = [], others = [] } = Object.groupBy(this.#witnesses, (one) => (this.#agrees(one) ? 'agreeing' : 'others'))
+    const trustOf = (group: readonly Heard[]): number => largest(group.map(({ reading }) => reading.trustedMs ?? 0))
+    for (const { leadMs } of others) {
+      const group = others.filter((one) => Math.abs(one.leadMs - leadMs) < toleranceMs)
+      const skewMs = Math.abs(leadMs - this.#leadMs)
+      const ownTrustMs = Math.max(trustOf(agreeing), this.#hasJumped ? 0 : this.#clock.monotonicMs() - this.#trustedSinceMs)
+      const winsTie = skewMs > tieToleranceMs && trustOf(group) > ownTrustMs
+      if (group.length + Number(winsTie) <= agreeing.length + 1) continue
+      const direction = leadMs > this.#leadMs ? 'behind' : 'ahead of'
+      return `the clock of this node is ${printDuration(Math.round(skewMs / 1000) * 1000)} ${direction} the hive`
+    }
+    return null
+  }
+
+  /** Whether the clock is wrong, or was when it could last be compared. Work that cannot be undone must not rely on it then. */
+  get isDoubted(): boolean {
+    return this.#clock.monotonicMs() < this.#doubtedUntilMs || this.problem !== null
+  }
+
+  /** Resolves when this many other nodes have been heard, or have had the time for a heartbeat since this node started. */
+  async whenCompared(nodes: number): Promise<void> {
+    while (this.#heard.size < nodes && this.#clock.monotonicMs() < this.#startMs + 2 * heartbeatDueMs) await this.#clock.sleep(busyPollMs)
+  }
+}

@@ -1,0 +1,27 @@
+// Measures the disk space of a worker's shards, for the placement of replicas (cluster/placement/disk-space.ts).
+import type { ReplicaSize } from '../../../cluster/placement/disk-space.ts'
+import { isForeign } from './block-owners.ts'
+import type { WorkerState } from './state.ts'
+
+/** About the size of meta.json and of the headers of a block's files. */
+const blockOverheadBytes = 1_000
+
+/** Counts what retention by size counts. The head's chunks are divided evenly among the shards. */
+export function replicaSizes({ shards, blocks, head, ports }: WorkerState): ReplicaSize[] {
+  return Array.from(shards.keys(), (shard) => {
+    let bytes = head.chunks.chunkBytes / shards.size
+    let splitBytes = 0
+    for (const block of blocks.of(shard)) {
+      if (isForeign(block.meta)) continue
+      const { sizeBytes, index, path } = block
+      // Both halves may need every symbol and label pair. A pair has an entry in the table, and a list header that is about as large.
+      const pairBytes = 2 * (ports.disk.stat(`${path}/index`).sizeBytes - index.toc.postingsTable)
+      const repeatedBytes = Math.min(sizeBytes, index.toc.series + pairBytes + blockOverheadBytes)
+      // A wide block counts with the size that it will have once it is rewritten.
+      const share = blocks.ownerOfWide(block) === null ? 1 : blocks.sizeOf(block) / sizeBytes
+      bytes += repeatedBytes + (sizeBytes - repeatedBytes) * share
+      splitBytes += repeatedBytes
+    }
+    return [shard, Math.ceil(bytes), splitBytes]
+  })
+}

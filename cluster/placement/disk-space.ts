@@ -1,0 +1,78 @@
+// Decides which replicas fit on a node, from the sizes that all nodes report in their heartbeats. A node that passes its limit for retention
+// by size makes the whole hive delete its oldest blocks, so a copy or a split that does not fit would cost history.
+import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
+import type { NodeId, ShardId } from '../../src/model/ids.ts'
+
+/** `splitBytes` estimates what a split adds: both halves of a block repeat parts of its index. */
+export type ReplicaSize = readonly [shard: ShardId, bytes: number, splitBytes: number]
+
+export type DiskReport = Readonly<{
+  /** The size above which retention deletes history; 0 if there is none. */
+  limitBytes: number
+  freeBytes: number
+  replicas: readonly ReplicaSize[]
+  /** The number of shards in the hive when the replicas were measured. */
+  shards: number
+}>
+
+/** The part of a disk's space that replicas may take. Compactions and snapshots need the rest. */
+const usableShare = 0.9
+/** With less free space, not even the snapshot of a small head can be written. */
+const freeBytesMin = 1 << 20
+
+export const usedBytes = ({ replicas }: DiskReport): number => replicas.reduce((sum, [, bytes]) => sum + bytes, 0)
+
+/** The size that a node's replicas may have together. */
+export function capacityBytes(report: DiskReport): number {
+  return Math.floor(Math.min(report.limitBytes || Infinity, usableShare * (usedBytes(report) + report.freeBytes)))
+}
+
+/** Everything fits on a node without a report: it runs an older release, or is starting and will check for itself before it copies. */
+export class DiskSpace {
+  readonly #reports = new Map<NodeId, Readonly<{ report: DiskReport; sizes: ReadonlyMap<ShardId, number> }>>()
+  readonly #sizes = new Map<ShardId, number>()
+  readonly #averageBytes: number
+
+  constructor(table: ClusterTable, reportOf: (node: NodeId) => DiskReport | undefined = () => undefined) {
+    for (const { number } of table.nodes) {
+      const report = reportOf(number)
+      if (report === undefined) continue
+      // Other replicas may be partial, and will grow.
+      const inSync = report.replicas.filter(([shard]) => table.rows[shard]?.ready.includes(number))
+      this.#reports.set(number, { report, sizes: new Map(inSync.map(([shard, bytes]) => [shard, bytes])) })
+      for (const [shard, bytes] of inSync) this.#sizes.set(shard, Math.max(bytes, this.#sizes.get(shard) ?? 0))
+    }
+    this.#averageBytes = this.#sizes.values().reduce((sum, bytes) => sum + bytes, 0) / Math.max(1, this.#sizes.size)
+  }
+
+  /** The size of a shard's replica on a node, or the size that it would have there. */
+  sizeOf(node: NodeId, shard: ShardId): number {
+    return this.#reports.get(node)?.sizes.get(shard) ?? this.#sizes.get(shard) ?? this.#averageBytes
+  }
+
+  /** Whether a node can hold replicas of this total size. */
+  fits(node: NodeId, bytes: number): boolean {
+    const report = this.#reports.get(node)?.report
+    return report === undefined || (!this.isFull(node) && bytes <= capacityBytes(report))
+  }
+
+  /** The fraction of a node's retention limit that this size takes; 0 if it has no limit. */
+  fill(node: NodeId, bytes: number): number {
+    return bytes / (this.#reports.get(node)?.report.limitBytes || Infinity)
+  }
+
+  isFull(node: NodeId): boolean {
+    return (this.#reports.get(node)?.report.freeBytes ?? Infinity) < freeBytesMin
+  }
+
+  /** Whether a node has room for the split that creates `child`, and for those that have happened since its report. */
+  fitsSplit(node: NodeId, child: ShardId): boolean {
+    const report = this.#reports.get(node)?.report
+    if (report === undefined) return true
+    let bytes = usedBytes(report)
+    for (let added = report.shards; added <= child; added++)
+      bytes += report.replicas.find(([shard]) => shard === shardOfHash(added, report.shards))?.[2] ?? 0
+    return this.fits(node, bytes)
+  }
+}

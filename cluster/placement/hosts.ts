@@ -1,0 +1,92 @@
+// The nodes that may hold replicas, with the load that each has so far in one step of planning (plan-shards.ts).
+import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
+import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { DiskSpace } from './disk-space.ts'
+
+/** The maximum number of replicas that one node builds at the same time. */
+const learningMax = 2
+/**
+ * Fractions of a node's retention limit. Above the high watermark, a node gives replicas to nodes that stay below the low one. The gap
+ * keeps replicas from moving back and forth as blocks are written and deleted.
+ */
+const watermarks = { low: 0.8, high: 0.9 } as const
+
+type Load = { replicas: number; learning: number; bytes: number }
+
+export class Hosts {
+  readonly all: readonly NodeId[]
+  readonly #loads: ReadonlyMap<NodeId, Load>
+  readonly #zones: ReadonlyMap<NodeId, string>
+  readonly #space: DiskSpace
+
+  constructor({ nodes, rows }: ClusterTable, isThere: (node: NodeId) => boolean, space: DiskSpace) {
+    this.all = nodes.filter(({ number, state }) => state === 'member' && isThere(number)).map(({ number }) => number)
+    this.#loads = new Map(this.all.map((node) => [node, { replicas: 0, learning: 0, bytes: 0 }]))
+    this.#zones = new Map(nodes.map(({ number, zone }) => [number, zone]))
+    this.#space = space
+    rows.forEach(({ ready, learning }, shard) => {
+      for (const node of ready) this.#add(shard, node, 1, 0)
+      for (const node of learning) this.#add(shard, node, 1, 1)
+    })
+  }
+
+  #add(shard: ShardId, node: NodeId, replicas: number, learning: number): void {
+    const load = this.#loads.get(node)
+    if (load === undefined) return
+    load.replicas += replicas
+    load.learning += learning
+    load.bytes += replicas * this.#space.sizeOf(node, shard)
+  }
+
+  readonly has = (node: NodeId): boolean => this.#loads.has(node)
+  readonly zoneOf = (node: NodeId): string | undefined => this.#zones.get(node)
+  readonly isNearLimit = (node: NodeId): boolean => this.fillOf(node) > watermarks.high
+
+  replicasOf(node: NodeId): number {
+    return this.#loads.get(node)?.replicas ?? 0
+  }
+
+  #bytesOf(node: NodeId, added?: ShardId): number {
+    return (this.#loads.get(node)?.bytes ?? 0) + (added === undefined ? 0 : this.#space.sizeOf(node, added))
+  }
+
+  /** The fraction of its retention limit that a node uses, or would use with one more replica. */
+  fillOf(node: NodeId, added?: ShardId): number {
+    return this.#space.fill(node, this.#bytesOf(node, added))
+  }
+
+  fits(shard: ShardId, node: NodeId): boolean {
+    return this.#space.fits(node, this.#bytesOf(node, shard))
+  }
+
+  hasAmpleRoom(shard: ShardId, node: NodeId): boolean {
+    return this.fillOf(node, shard) <= watermarks.low
+  }
+
+  /** The best node for one more replica: in another zone if possible, then one with ample room, then the one with the fewest shards. */
+  placeFor(shard: ShardId, row: TableRow, among = this.all): NodeId | undefined {
+    const holders = [...row.ready, ...row.learning]
+    const taken = new Set(holders.filter(this.has).map(this.zoneOf))
+    const free = among.filter((node) => !holders.includes(node) && this.#loads.get(node)!.learning < learningMax && this.fits(shard, node))
+    const inZone = (node: NodeId): number => Number(taken.has(this.zoneOf(node)))
+    const fill = (node: NodeId): number => Math.max(watermarks.low, this.fillOf(node, shard))
+    return free.sort((a, b) => inZone(a) - inZone(b) || fill(a) - fill(b) || this.replicasOf(a) - this.replicasOf(b) || a - b)[0]
+  }
+
+  /** The surplus replica to remove: preferably one that shares its zone, then on a node near its limit, then with the most shards. */
+  mostDispensable(ready: readonly NodeId[]): NodeId {
+    const inZone = (node: NodeId): number => ready.filter((other) => this.zoneOf(other) === this.zoneOf(node)).length
+    const fill = (node: NodeId): number => Math.max(watermarks.high, this.fillOf(node))
+    return ready.toSorted((a, b) => inZone(b) - inZone(a) || fill(b) - fill(a) || this.replicasOf(b) - this.replicasOf(a) || b - a)[0]!
+  }
+
+  /** Returns the row with one more learner. */
+  learn(shard: ShardId, row: TableRow, node: NodeId): TableRow {
+    this.#add(shard, node, 1, 1)
+    return { ...row, learning: [...row.learning, node] }
+  }
+
+  remove(shard: ShardId, node: NodeId): void {
+    this.#add(shard, node, -1, 0)
+  }
+}
