@@ -15,6 +15,8 @@ export type HiveShippingDependencies = Readonly<{
   isOwn: () => boolean
   /** The position of this node among all nodes. It staggers takeovers, so that the nodes do not all take over at once. */
   rank: () => number
+  /** While this is true, no window counts as over. */
+  isClockDoubted?: () => boolean
   /** The time of the hive's oldest sample. Throws UNAVAILABLE if it is unknown. */
   oldestMs: () => Promise<number>
   /** Lists the bucket. */
@@ -120,7 +122,7 @@ export class HiveShipping {
   }
 
   #isDue(window: Readonly<{ startMs: number; endMs: number }>): boolean {
-    return Number.isFinite(window.startMs) && this.#dueMs(window) <= this.#deps.clock.nowMs()
+    return this.#deps.isClockDoubted?.() !== true && Number.isFinite(window.startMs) && this.#dueMs(window) <= this.#deps.clock.nowMs()
   }
 
   /** The oldest window that is not in the bucket; null if it is not due. */

@@ -24,6 +24,8 @@ export type ClockReading = Readonly<{
   wallMs: number
   /** For how long the sender's clock has neither jumped nor been in doubt. Older versions omit the field. */
   trustedMs?: number
+  /** Set if the sender knows that its clock is wrong. */
+  isClockWrong?: true
 }>
 
 /** A lead is a wall time minus this node's monotonic time. */
@@ -67,11 +69,12 @@ export class ClockCheck {
   /** Updates the trust in this node's clock, and returns its reading. Must be called for every heartbeat. */
   read(): ClockReading {
     const nowMs = this.#clock.monotonicMs()
-    if (this.problem !== null) this.#doubtedUntilMs = nowMs + doubtMs
+    const isWrong = this.problem !== null
+    if (isWrong) this.#doubtedUntilMs = nowMs + doubtMs
     else if (this.#witnesses.some(this.#agrees)) this.#doubtedUntilMs = -Infinity
     if (this.#hasJumped || this.isDoubted) this.#trustedSinceMs = nowMs
     this.#lastLeadMs = this.#leadMs
-    return { number: this.#own, wallMs: this.#clock.nowMs(), trustedMs: nowMs - this.#trustedSinceMs }
+    return { number: this.#own, wallMs: this.#clock.nowMs(), trustedMs: nowMs - this.#trustedSinceMs, ...(isWrong && { isClockWrong: true }) }
   }
 
   /** How far a node's wall clock is ahead of this one's; 0 until enough heartbeats have arrived for a precise value. */
@@ -104,6 +107,11 @@ export class ClockCheck {
       return `the clock of this node is ${printDuration(Math.round(skewMs / 1000) * 1000)} ${direction} the hive`
     }
     return null
+  }
+
+  /** Whether a node knows that its clock is wrong. */
+  isWrong(node: NodeId): boolean {
+    return node === this.#own ? this.problem !== null : this.#heard.get(node)?.reading.isClockWrong === true
   }
 
   /** Whether the clock is wrong, or was when it could last be compared. Work that cannot be undone must not rely on it then. */

@@ -1,21 +1,13 @@
-// Tracks the heartbeats of all nodes, to tell which are alive, which shards they claim to lead, and how far their clocks are off. A node
-// also receives its own heartbeats through NATS. When these stop, it is partitioned and cannot know which others are down, so their states
-// are frozen until it reconnects.
-import { largest, smallest } from '../../src/base/extremes.ts'
+// Tracks the heartbeats of all nodes, to tell which are alive and which shards they claim to lead. A node also receives its own heartbeats
+// through NATS. When these stop, it is partitioned and cannot know which others are down, so their states are frozen until it reconnects.
 import type { DiskReport } from '../../cluster/placement/disk-space.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { partitionedMs, unresponsiveMs } from './timers.ts'
+import { ClockCheck, type ClockReading } from './clock-check.ts'
+import { partitionedMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
-/** Clock skew is estimated from this many heartbeats, because a stalled NATS server may deliver many of them late, in a burst. */
-const skewHeartbeats = 30
-const skewHeartbeatsMin = 5
-/** A node's clock counts as wrong if it is this far from all others. */
-const clockOffMs = 10_000
-
 /** The message that a node sends to the others once per second. */
-export type Heartbeat = Readonly<{
-  number: NodeId
+export type Heartbeat = ClockReading & Readonly<{
   /** Checksum of the configuration in use; '' if the node takes no work. Older versions omit the field. */
   checksum?: string
   /** The checksum for release 0.1, which shares work only with nodes that send the same. Newer nodes send that of a 0.1 node, if any. */
@@ -32,10 +24,9 @@ export type Heartbeat = Readonly<{
   idleMs?: number
   /** Older versions omit the field, and so does a process that is still starting. */
   disk?: DiskReport
-  wallMs: number
 }>
 /** A node's latest heartbeat. `sinceMs` is the start of its current run of heartbeats without a gap. */
-type Heard = { readonly heartbeat: Heartbeat; readonly atMs: number; readonly sinceMs: number; skewsMs: readonly number[] }
+type Heard = { readonly heartbeat: Heartbeat; readonly atMs: number; readonly sinceMs: number }
 
 export class Liveness {
   readonly #clock: Clock
@@ -48,30 +39,25 @@ export class Liveness {
   #partitionedMs: number | null = null
   /** When this node started or last reconnected. Heartbeats that it missed before then do not count against their senders. */
   #listeningMs: number
-  /** By how much the wall clock is ahead of the monotonic one. */
-  #leadMs: number
+  readonly clocks: ClockCheck
 
   constructor(clock: Clock, own: NodeId) {
     this.#clock = clock
     this.#own = own
     this.startMs = this.#listeningMs = clock.monotonicMs()
-    this.#leadMs = clock.nowMs() - this.startMs
+    this.clocks = new ClockCheck(clock, own)
   }
 
   hear(heartbeat: Heartbeat): void {
     const nowMs = this.#clock.monotonicMs()
-    const leadMs = this.#clock.nowMs() - nowMs
-    // This node's wall clock has jumped, so the skews measured so far are obsolete.
-    if (Math.abs(leadMs - this.#leadMs) > clockOffMs) for (const heard of this.#heard.values()) heard.skewsMs = []
-    this.#leadMs = leadMs
+    this.clocks.hear(heartbeat)
     if (heartbeat.number === this.#own && this.isPartitioned) {
       this.#listeningMs = nowMs
       this.#partitionedMs = null
     }
     const before = this.#heard.get(heartbeat.number)
-    const skewsMs = [...(before?.skewsMs ?? []), heartbeat.wallMs - this.#clock.nowMs()].slice(-skewHeartbeats)
     const sinceMs = before !== undefined && nowMs - before.atMs <= partitionedMs ? before.sinceMs : nowMs
-    this.#heard.set(heartbeat.number, { heartbeat, atMs: nowMs, sinceMs, skewsMs })
+    this.#heard.set(heartbeat.number, { heartbeat, atMs: nowMs, sinceMs })
     if (heartbeat.number !== this.#own) for (const shard of heartbeat.firsts ?? []) this.#claimedMs[shard] = nowMs
   }
 
@@ -129,24 +115,10 @@ export class Liveness {
     return heard === undefined || heard.atMs < this.#listeningMs ? undefined : (heard.heartbeat.firsts ?? [])
   }
 
-  /** How far a node's wall clock is ahead of this one's, judged by its least delayed recent heartbeat; 0 until enough have arrived. */
-  skewMs(node: NodeId): number {
-    const skewsMs = this.#heard.get(node)?.skewsMs ?? []
-    return skewsMs.length < skewHeartbeatsMin ? 0 : largest(skewsMs)
-  }
-
-  /** Whether this node's wall clock is wrong: all other live nodes, at least two, agree on a different time. */
-  get isClockOff(): boolean {
-    const others = [...this.#heard.keys()].filter((node) => node !== this.#own && this.sinceHeartbeatMs(node) <= unresponsiveMs)
-    const skewsMs = others.map((node) => this.skewMs(node))
-    const [leastMs, mostMs] = [smallest(skewsMs), largest(skewsMs)]
-    return skewsMs.length > 1 && (leastMs > clockOffMs || mostMs < -clockOffMs) && mostMs - leastMs < clockOffMs
-  }
-
   /** Wall time, by this node's clock, at which a node was last known to work; its heartbeat may have arrived much later. */
   lastSignMs(node: NodeId): number {
     const heartbeat = this.#heard.get(node)?.heartbeat
-    return heartbeat === undefined ? -Infinity : heartbeat.wallMs - (heartbeat.idleMs ?? 0) - this.skewMs(node)
+    return heartbeat === undefined ? -Infinity : heartbeat.wallMs - (heartbeat.idleMs ?? 0) - this.clocks.skewMs(node)
   }
 
   /** For how long a node has not been working, because it is unresponsive or shutting down. */

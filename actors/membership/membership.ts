@@ -3,6 +3,7 @@
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import { DiskSpace, type DiskReport } from '../../cluster/placement/disk-space.ts'
 import type { WorkItem } from '../../cluster/placement/work-owner.ts'
+import type { ClockCheck } from './clock-check.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
@@ -56,6 +57,7 @@ export interface Membership {
   readonly number: NodeId
   readonly table: ClusterTable
   readonly work: WorkShare
+  readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
   /** Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the table. */
   readonly isPartitioned: boolean
   /** Whether an established member knows that this node has joined, so that it may accept writes (member-machine.ts). */

@@ -56,6 +56,7 @@ const skewMaxMs = 1_000
 export class NodeMembership implements Membership {
   readonly number: NodeId
   readonly work: OwnWork
+  readonly clocks: Liveness['clocks']
   /** Reaches the nodes of this hive, and not those of another one with the same name. */
   readonly bus: Bus
   fence: Membership['fence'] = null
@@ -100,6 +101,7 @@ export class NodeMembership implements Membership {
     this.#deps = deps
     this.#localTable = localTable
     this.#liveness = new Liveness(deps.clock, number)
+    this.clocks = this.#liveness.clocks
     this.#directory = options.directory
     this.#joinedRevision = this.table.revision
     this.bus = scopedBus(deps.bus, scopeOf(this.table))
@@ -401,7 +403,7 @@ export class NodeMembership implements Membership {
     const unseen = this.#known.failingJobs()
     const disk = this.#diskReport()
     const heartbeat: Heartbeat = {
-      number: this.number,
+      ...this.clocks.read(),
       configuration: this.#configurationForOlder,
       checksum: this.#shared,
       ...(unseen.length > 0 && { unseen }),
@@ -410,14 +412,13 @@ export class NodeMembership implements Membership {
       ...(disk !== undefined && { disk }),
       firsts: this.#ledShards,
       revision: this.table.revision,
-      wallMs: this.#deps.clock.nowMs(),
     }
     this.bus.publish(heartbeatSubject, { body: heartbeat })
   }
 
   /** The checksum of this node's configuration; '' if it takes no work, because it is starting, is fenced or has a wrong clock. */
   get #shared(): string {
-    return this.fence !== null || this.#liveness.isClockOff ? '' : this.#configuration
+    return this.fence !== null || this.clocks.problem !== null ? '' : this.#configuration
   }
 
   #hear(heartbeat: Heartbeat): void {
@@ -437,7 +438,7 @@ export class NodeMembership implements Membership {
     if (this.#life.state === 'joining' && revision >= this.#joinedRevision && isEstablished(this.table, number))
       this.#life.send({ type: 'admitted' })
     this.#unreached.hear(heartbeat.number)
-    const skewMs = this.#liveness.skewMs(heartbeat.number)
+    const skewMs = this.clocks.skewMs(heartbeat.number)
     const isSkewed = heartbeat.number !== this.number && Math.abs(skewMs) > skewMaxMs
     if (isSkewed === this.#skewed.has(heartbeat.number)) return
     if (!isSkewed) this.#skewed.delete(heartbeat.number)

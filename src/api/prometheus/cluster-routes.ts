@@ -8,6 +8,8 @@ import type { EdgeOf } from './prometheus-edge.ts'
 /** Nodes are given by name or number. Throws NOT_FOUND if there is no such node. */
 export interface ClusterBackend {
   status(): ClusterStatus
+  /** Why clients must use another node, although this one has started; null if they need not. */
+  whyNotReady(): string | null
   /** The progress of each replica of each shard. */
   copies(): Promise<readonly ReplicaStatus[]>
   /** Moves all data and work of a node to others. */

@@ -112,7 +112,7 @@ function prometheusSurface(edge: Edge): Surface {
       name: 'prometheus_ready',
       help: 'Whether Prometheus startup was fully completed and the server is ready for normal operation.',
       kind: 'gauge',
-      samples: [{ suffix: '', labels: [], value: backend.life.state() === 'ready' ? 1 : 0 }],
+      samples: [{ suffix: '', labels: [], value: backend.life.state() === 'ready' && !backend.cluster?.whyNotReady() ? 1 : 0 }],
     },
   ])
   const routes = prometheusRoutes(edge)
@@ -136,6 +136,8 @@ function prometheusSurface(edge: Edge): Surface {
       if (route.needsReady !== false && state !== 'ready') {
         return plain(503, 'Service Unavailable', { 'X-Prometheus-Stopping': String(state === 'stopping') })
       }
+      const why = route.needsReady === false ? null : backend.cluster?.whyNotReady()
+      if (why) return errorResponse(new PromhiveError('UNAVAILABLE', why), route.api === true)
       if (route.serverOnly !== true || !options.agent) return null
       return errorResponse(new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent'), route.api === true)
     },

@@ -43,7 +43,7 @@ export type HistoryPorts = Readonly<{
 
 /** What the history needs of a hive: one of its nodes uploads and compacts for all. */
 export type HistoryOfHive = Readonly<{
-  hive: Readonly<{ membership: Pick<Membership, 'number' | 'table' | 'work'> }>
+  hive: Readonly<{ membership: Pick<Membership, 'number' | 'table' | 'work' | 'clocks'> }>
   storage: Readonly<{ collectWindow: HiveShippingDependencies['collect'] }>
 }>
 
@@ -213,10 +213,11 @@ export async function openHistory(
 }
 
 /** This node's share in the work that one node does for the whole hive. */
-function shareOf(membership: HistoryOfHive['hive']['membership']): Pick<HiveShippingDependencies, 'isOwn' | 'rank'> {
+function shareOf(membership: HistoryOfHive['hive']['membership']): Pick<HiveShippingDependencies, 'isOwn' | 'rank' | 'isClockDoubted'> {
   const { number, work } = membership
   return {
     isOwn: () => work.isOwn(taskItem('history')),
+    isClockDoubted: () => membership.clocks.isDoubted,
     rank: () => membership.table.nodes.filter(({ state }) => state !== 'left').findIndex((node) => node.number === number),
   }
 }

@@ -24,13 +24,14 @@ export type UploadLoop = Readonly<{
 export function startUploadLoop(
   client: HistoryClient,
   shipping: HiveShipping | null,
-  membership: Pick<Membership, 'work'> | null,
+  membership: Pick<Membership, 'work' | 'clocks'> | null,
   { clock, logger }: Readonly<{ clock: Clock; logger: Logger }>,
 ): UploadLoop {
   /** Whether this node uploads and compacts now. */
   let isAtWork = shipping === null
   let timer: Timer
   let trouble = ''
+  const isClockDoubted = (): boolean => membership?.clocks.isDoubted ?? false
   const upload = async (): Promise<void> => {
     try {
       isAtWork = shipping === null || (await shipping.isAtWork())
@@ -47,7 +48,7 @@ export function startUploadLoop(
     // a backlog is worked off job by job, until it is time for uploads again
     const untilMs = clock.monotonicMs() + uploadEveryMs
     try {
-      for (let hasMore = isAtWork; hasMore && !closed && clock.monotonicMs() < untilMs;) hasMore = await client.call('compact', null)
+      for (let hasMore = isAtWork; hasMore && !closed && !isClockDoubted() && clock.monotonicMs() < untilMs;) hasMore = await client.call('compact', null)
     } catch (thrown) {
       if (!closed) logger.warn({ err: messageOf(thrown) }, 'Blocks in the bucket are not compacted now: it is tried again in an hour')
     }
@@ -62,7 +63,7 @@ export function startUploadLoop(
   const [uploadJump, retentionJump] = [new ClockJump(clock, trustAfterMs.uploads), new ClockJump(clock, trustAfterMs.retention)]
   const run = async (): Promise<void> => {
     isRunning = true
-    if (!uploadJump.check()) await upload()
+    if (!uploadJump.check() && !isClockDoubted()) await upload()
     // compaction also applies the bucket's retention
     if (!retentionJump.check()) await compact()
     isRunning = false

@@ -38,6 +38,7 @@ export function clusterBackend(
   }
   return {
     status: () => ({ ...clusterStatus(hive, membership, unsettled()), recordsKept: recordsSpooled(), natsFull: natsFull() }),
+    whyNotReady: () => membership.clocks.problem,
     copies: replicas,
     drain: async (node) => membership.drain(find(node).number),
     restore: async (node) => membership.restore(find(node).number),
@@ -101,7 +102,9 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const { here } = membership
   const members = table.nodes.filter(({ state }) => state !== 'left').length
   const isThere = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
+  const wrongClocks = table.nodes.filter(({ number, state }) => state !== 'left' && membership.isAlive(number) && membership.clocks.isWrong(number))
   const steps = [
+    ...wrongClocks.map(({ name }) => `the clock of ${name} is wrong`),
     ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
     ...(here === undefined ? [] : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
     ...many(copying, 'copy is being made', 'copies are being made'),

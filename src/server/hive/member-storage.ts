@@ -507,8 +507,13 @@ export class MemberStorage implements HivePart {
     response.end(reply.body)
   }
 
-  refusal(): string | null {
-    return this.#deps.membership.isAdmitted ? null : 'this node has joined the hive, and no member knows of it yet'
+  refusal(isScrape: boolean): string | null {
+    const { clocks, isAdmitted } = this.#deps.membership
+    return isScrape || isAdmitted ? clocks.problem : 'this node has joined the hive, and no member knows of it yet'
+  }
+
+  get isClockDoubted(): boolean {
+    return this.#deps.membership.clocks.isDoubted
   }
 
   accounting: HivePart['accounting'] = () => accountingOf(this.#deps.membership.table)

@@ -22,6 +22,8 @@ import { sendRest } from './send-rest.ts'
 export type HiveNode = Readonly<{
   hive: Hive
   storage: MemberStorage
+  /** Resolves when this node knows whether its clock is wrong, or has no other node to compare it with. */
+  clockChecked: Promise<void>
   /** If this node's pod was removed by scaling down: resolves when other nodes have all its samples. */
   leave: () => Promise<void>
 }>
@@ -80,5 +82,7 @@ export async function openHiveNode(
     logger.info({ statefulSet }, 'The StatefulSet was scaled down: this node gives its samples to others, and ends then')
     await hive.membership.leave()
   }
-  return { hive, storage, leave }
+  const { clocks, table } = hive.membership
+  const clockChecked = clocks.whenCompared(table.nodes.filter(({ state }) => state !== 'left').length - 1)
+  return { hive, storage, clockChecked, leave }
 }

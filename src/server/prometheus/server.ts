@@ -182,6 +182,7 @@ export class Server {
     const { alertmanager, opening, loaded } = this.#deps
     await alertmanager?.start(this.#notifications)
     const storage = await opening.storage
+    await this.#deps.member?.clockChecked
     const { roles } = (this.#opened = await this.#open(storage))
     await this.#configuration.apply()
     roles.start()

@@ -33,8 +33,10 @@ export interface HivePart extends OtherReplicas {
   announceAgain(shard: ShardId): void
   /** Makes the records of an unresponsive shard safe, before their appends succeed without an ack. */
   beforeUnacked(shard: ShardId): Promise<void>
-  /** Why writes other than scrapes are refused at present; null if they are taken. */
-  refusal(): string | null
+  /** Why scrapes, or other writes, are refused at present; null if they are taken. */
+  refusal(isScrape: boolean): string | null
+  /** Whether this node's clock disagrees with the hive, so that nothing may be deleted or count as complete by it. */
+  readonly isClockDoubted: boolean
   /** The memory for the series of one shard; null while a member runs a release without series limits. */
   shardHeadBytes(shard: ShardId): number | null
   /** The newest accounting of memory that all members know. */

@@ -80,6 +80,10 @@ export class Maintenance {
     return this.shipping === null ? this.#bytesMax(settings) : 0
   }
 
+  get #isClockDoubted(): boolean {
+    return this.#deps.hive?.isClockDoubted ?? false
+  }
+
   #bytesMax({ blocks: { retentionBytes: bytes, retentionPercentage } }: StorageSettings): number {
     const { disk, options } = this.#deps
     return retentionPercentage > 0 ? retentionBytes(bytes, retentionPercentage, disk.space(options.dataDirectory).totalBytes) : bytes
@@ -92,7 +96,7 @@ export class Maintenance {
     const removed = await this.#retain(settings, responses, uploadedUntilMs)
     // after a jump ahead, the current window has been cut; it gets more samples if the clock is set back
     const hasJumped = this.#jumps.uploads.check()
-    if (!hasJumped && (this.shipping?.directory || options.wholeBlocksDirectory))
+    if (!hasJumped && !this.#isClockDoubted && (this.shipping?.directory || options.wholeBlocksDirectory))
       await this.#copy(settings, responses, removed, uploadedUntilMs)
     await this.#cutStaleSeries(settings, responses)
   }
@@ -152,7 +156,7 @@ export class Maintenance {
     if (hasJumped && !this.#isRetentionPaused)
       logger.warn({}, 'the clock has jumped ahead: retention by time pauses until the clock is set back, or for a day')
     this.#isRetentionPaused = hasJumped
-    const wanted = planRetention(blocks, { retentionMs: hasJumped ? 0 : retentionMs, nowMs, maxBytes, headBytes, roomFromMs })
+    const wanted = planRetention(blocks, { retentionMs: hasJumped || this.#isClockDoubted ? 0 : retentionMs, nowMs, maxBytes, headBytes, roomFromMs })
     const { shipping } = this
     const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, blocks, uploadedUntilMs ?? -Infinity, shipping.noticeMs)
     hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)
