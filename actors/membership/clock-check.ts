@@ -74,7 +74,12 @@ export class ClockCheck {
     else if (this.#witnesses.some(this.#agrees)) this.#doubtedUntilMs = -Infinity
     if (this.#hasJumped || this.isDoubted) this.#trustedSinceMs = nowMs
     this.#lastLeadMs = this.#leadMs
-    return { number: this.#own, wallMs: this.#clock.nowMs(), trustedMs: nowMs - this.#trustedSinceMs, ...(isWrong && { isClockWrong: true }) }
+    return {
+      number: this.#own,
+      wallMs: this.#clock.nowMs(),
+      trustedMs: nowMs - this.#trustedSinceMs,
+      ...(isWrong && { isClockWrong: true }),
+    }
   }
 
   /** How far a node's wall clock is ahead of this one's; 0 until enough heartbeats have arrived for a precise value. */

@@ -7,24 +7,25 @@ import { partitionedMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 /** The message that a node sends to the others once per second. */
-export type Heartbeat = ClockReading & Readonly<{
-  /** Checksum of the configuration in use; '' if the node takes no work. Older versions omit the field. */
-  checksum?: string
-  /** The checksum for release 0.1, which shares work only with nodes that send the same. Newer nodes send that of a 0.1 node, if any. */
-  configuration: string
-  /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
-  unseen?: readonly string[]
-  /** The shards that this node believes it leads. Older versions omit the field. */
-  firsts?: readonly ShardId[]
-  /** The epoch of the sender's incarnation. Older versions omit the field, and so does a process that is still starting. */
-  epoch?: number
-  /** Revision of this node's table. Older versions omit the field. */
-  revision?: number
-  /** Set during shutdown: the time since the node stopped scraping and evaluating rules. */
-  idleMs?: number
-  /** Older versions omit the field, and so does a process that is still starting. */
-  disk?: DiskReport
-}>
+export type Heartbeat = ClockReading &
+  Readonly<{
+    /** Checksum of the configuration in use; '' if the node takes no work. Older versions omit the field. */
+    checksum?: string
+    /** The checksum for release 0.1, which shares work only with nodes that send the same. Newer nodes send that of a 0.1 node, if any. */
+    configuration: string
+    /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
+    unseen?: readonly string[]
+    /** The shards that this node believes it leads. Older versions omit the field. */
+    firsts?: readonly ShardId[]
+    /** The epoch of the sender's incarnation. Older versions omit the field, and so does a process that is still starting. */
+    epoch?: number
+    /** Revision of this node's table. Older versions omit the field. */
+    revision?: number
+    /** Set during shutdown: the time since the node stopped scraping and evaluating rules. */
+    idleMs?: number
+    /** Older versions omit the field, and so does a process that is still starting. */
+    disk?: DiskReport
+  }>
 /** A node's latest heartbeat. `sinceMs` is the start of its current run of heartbeats without a gap. */
 type Heard = { readonly heartbeat: Heartbeat; readonly atMs: number; readonly sinceMs: number }
 

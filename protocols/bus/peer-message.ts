@@ -108,7 +108,9 @@ export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly ShardId[
 export type AdminOrder =
   | Readonly<{ kind: 'cleanTombstones' }>
   | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean }>
-  | Readonly<{ kind: 'startBackup' | 'endBackup'; name: string }>
+  /** `withState` asks for the files that are not blocks too. Release 0.2 neither sets nor reads it. */
+  | Readonly<{ kind: 'startBackup'; name: string; withState?: boolean }>
+  | Readonly<{ kind: 'endBackup'; name: string }>
   | Readonly<{ kind: 'readBackup'; name: string; path: string; position: number }>
 
 export type CopiedFile = Readonly<{ name: string; bytes: number }>

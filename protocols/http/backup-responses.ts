@@ -1,9 +1,15 @@
 // Responses of /api/promhive/backups.
 
-/** `path` is relative to a data directory, and begins with the name of a block. */
+/** The folders of a backup that are not blocks. */
+export const stateFolders: readonly string[] = ['alertmanager', 'dashboards']
+/** The files in `alertmanager/`: silences and the notification log. */
+export const alertmanagerFiles: readonly string[] = ['silences', 'nflog']
+
+/** `path` is relative to a data directory. */
 export type BackupFile = Readonly<{ path: string; bytes: number }>
 
-/** The files of one node. `node` is '' for the node that was asked. */
-export type BackupPart = Readonly<{ node: string; files: readonly BackupFile[] }>
+/** The files of one node: those of blocks, and those in `stateFolders`, if any. `node` is '' for the node that was asked. */
+export type BackupPart = Readonly<{ node: string; files: readonly BackupFile[]; state?: readonly BackupFile[] }>
 
-export type Backup = Readonly<{ name: string; parts: readonly BackupPart[] }>
+/** `skipped` has the nodes that could not write their part, whose shards are in the parts of others. Release 0.2 omits it. */
+export type Backup = Readonly<{ name: string; parts: readonly BackupPart[]; skipped?: readonly Readonly<{ node: string; why: string }>[] }>

@@ -3,7 +3,10 @@ import { resolve } from 'node:path'
 import type { Backup, BackupFile } from '../../../protocols/http/backup-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { PageCache } from '../../tsdb/block/pages.ts'
+import { BlockReader } from '../../tsdb/block/reader.ts'
 import type { ApiClient } from './api-client.ts'
+import { mergeState } from './backup-state.ts'
 import { sleep, type ProgressBar } from './tool-io.ts'
 
 const path = '/api/promhive/backups'
@@ -13,31 +16,63 @@ const attemptsMax = 3
 const retryMs = 1_000
 
 export type Block = Readonly<{ name: string; node: string; files: readonly BackupFile[] }>
+type Download = Readonly<{ node: string; files: readonly BackupFile[]; directory: string }>
 export type BackupDependencies = Readonly<{ client: ApiClient; disk: Disk; progress: ProgressBar }>
 
-/** Returns the blocks that were written. After an error, the destination is empty, so that it cannot be taken for a complete backup. */
-export async function backUp(destination: string, deps: BackupDependencies): Promise<Block[]> {
+/** Returns the blocks that were written, and the nodes that were left out. */
+export function backUp(
+  destination: string,
+  deps: BackupDependencies,
+): Promise<Readonly<{ blocks: Block[] }> & Required<Pick<Backup, 'skipped'>>> {
   const { client, disk } = deps
+  return fillDirectory(disk, destination, 'write a backup', async (directory) => {
+    const backup = (await client.request('POST', `${path}/start`, [], startTimeoutMs)).data as Backup
+    try {
+      const blocks = distinctBlocks(backup)
+      const states = backup.parts.map(({ node, state = [] }, i) => ({ node, files: state, directory: `${directory}/nodes/${i}` }))
+      const odd = states.flatMap(({ files }) => files).find((file) => file.path.split(/[/\\]/).includes('..'))
+      if (odd !== undefined) throw new PromhiveError('DECODE', `the server lists ${JSON.stringify(odd.path)}, which is outside the backup`)
+      await download(backup.name, [...states, ...blocks.map((block) => ({ ...block, directory }))], deps)
+      for (const { name } of blocks) checkBlock(disk, `${directory}/${name}`)
+      mergeState(
+        disk,
+        states.map((state) => state.directory),
+        directory,
+      )
+      disk.remove(`${directory}/nodes`)
+      return { blocks, skipped: backup.skipped ?? [] }
+    } finally {
+      // If this fails, the nodes remove their parts after a while
+      await client.request('POST', `${path}/end`, [['name', backup.name]]).catch(() => {})
+    }
+  })
+}
+
+/**
+ * Lets `write` fill an empty directory. After an error it is empty, so that it cannot be taken for a complete one.
+ * @param action for the error message.
+ */
+export async function fillDirectory<T>(disk: Disk, destination: string, action: string, write: (to: string) => Promise<T>): Promise<T> {
   const directory = resolve(destination)
   // The destination may be a mount point, which cannot be renamed, and has `lost+found`
   const incomplete = `${directory}/incomplete`
   if (disk.list(directory).some((name) => name !== 'lost+found' && name !== 'incomplete'))
-    throw new PromhiveError('BAD_REQUEST', `cannot write a backup to ${destination}: it is not empty`)
+    throw new PromhiveError('BAD_REQUEST', `cannot ${action} to ${destination}: it is not empty`)
   disk.remove(incomplete)
   makeDurableDirectory(disk, incomplete)
-  let backup: Backup | null = null
   try {
-    backup = (await client.request('POST', `${path}/start`, [], startTimeoutMs)).data as Backup
-    const blocks = distinctBlocks(backup)
-    await download(backup.name, blocks, incomplete, deps)
-    for (const { name } of blocks) disk.rename(`${incomplete}/${name}`, `${directory}/${name}`)
-    return blocks
+    const result = await write(incomplete)
+    for (const name of disk.list(incomplete)) disk.rename(`${incomplete}/${name}`, `${directory}/${name}`)
+    return result
   } finally {
     disk.remove(incomplete)
     disk.syncDirectory(directory)
-    // If this fails, the nodes remove their parts after a while
-    if (backup !== null) await client.request('POST', `${path}/end`, [['name', backup.name]]).catch(() => {})
   }
+}
+
+/** Throws if the copy of a block is damaged. */
+export function checkBlock(disk: Disk, block: string): void {
+  BlockReader.open(disk, new PageCache(0), block).close()
 }
 
 export const bytesOf = (files: readonly BackupFile[]): number => files.reduce((sum, { bytes }) => sum + bytes, 0)
@@ -55,12 +90,12 @@ export function distinctBlocks({ parts }: Backup): Block[] {
 }
 
 /** Reads from all nodes at once, because a node removes its part if nobody reads it. */
-async function download(name: string, blocks: readonly Block[], directory: string, deps: BackupDependencies): Promise<void> {
+async function download(name: string, downloads: readonly Download[], deps: BackupDependencies): Promise<void> {
   const { client, disk, progress } = deps
-  const total = bytesOf(blocks.flatMap(({ files }) => files))
+  const total = bytesOf(downloads.flatMap(({ files }) => files))
   let done = 0
   let failure: PromhiveError | null = null
-  const copy = async (node: string, { path: relative, bytes }: BackupFile): Promise<void> => {
+  const copy = async (node: string, { path: relative, bytes }: BackupFile, directory: string): Promise<void> => {
     const target = `${directory}/${relative}`
     const parent = target.slice(0, target.lastIndexOf('/'))
     makeDurableDirectory(disk, parent)
@@ -79,15 +114,16 @@ async function download(name: string, blocks: readonly Block[], directory: strin
       file.close()
     }
   }
-  const ofNode = async ([node, own]: [string, Block[]]): Promise<void> => {
-    for (const file of own.flatMap(({ files }) => files)) {
-      if (failure !== null) return
-      await copy(node, file).catch((thrown: unknown) => {
-        failure ??= new PromhiveError('UNAVAILABLE', `cannot back up ${file.path}: ${messageOf(thrown)}`, {}, thrown)
-      })
-    }
+  const ofNode = async ([node, own]: [string, Download[]]): Promise<void> => {
+    for (const { files, directory } of own)
+      for (const file of files) {
+        if (failure !== null) return
+        await copy(node, file, directory).catch((thrown: unknown) => {
+          failure ??= new PromhiveError('UNAVAILABLE', `cannot back up ${file.path}: ${messageOf(thrown)}`, {}, thrown)
+        })
+      }
   }
-  await Promise.all(Array.from(Map.groupBy(blocks, ({ node }) => node), ofNode)) // prettier-ignore
+  await Promise.all(Array.from(Map.groupBy(downloads, ({ node }) => node), ofNode)) // prettier-ignore
   if (failure !== null) throw failure as PromhiveError
 }
 

@@ -8,6 +8,7 @@ import { largest } from '../../base/extremes.ts'
 import { ApiClient } from './api-client.ts'
 import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
+import { restoreBackup } from './restore-backup.ts'
 import { progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 
 const askAgainMs = 1_000
@@ -72,9 +73,17 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
   )
   verb(
     'backup <directory>',
-    'Downloads all samples into a directory, on which a server, a Prometheus or a new hive can start.',
+    'Downloads all samples, silences, the notification log and saved dashboards into a directory.',
     (hive, directory) => hive.backUp(directory),
   )
+  program
+    .command('restore-backup <backup> <data-directory>')
+    .description('Copies a backup into an empty data directory, on which a server, a Prometheus or a new hive can start.')
+    .action(async (backup: string, directory: string) => {
+      const blocks = await restoreBackup(backup, directory, { disk: toolPorts.disk, progress: progressBar(io) })
+      io.print(`Restored ${blocks} blocks. To use them: promhive serve --storage.tsdb.path=${directory}`)
+      ended(exitCodes.success)
+    })
   const pauseFor = ['--for <duration>', 'how long, at most 7d; 0 ends a pause', '1h'] as const
   verb('pause-target <job> [url]', 'Pauses the scraping of one target or all targets of a job.', (hive, job, { for: duration = '' }, url) =>
     hive.pauseTargets(job, url, duration),
@@ -119,9 +128,10 @@ class Hive {
   }
 
   async backUp(directory: string): Promise<ExitCode> {
-    const blocks = await backUp(directory, { client: this.#client, disk: toolPorts.disk, progress: progressBar(this.#io) })
+    const { blocks, skipped } = await backUp(directory, { client: this.#client, disk: toolPorts.disk, progress: progressBar(this.#io) })
+    for (const { node, why } of skipped) this.#io.print(`Left out ${node || 'the node at --url'}, whose shards others have: ${why}`)
     const size = megabytes(bytesOf(blocks.flatMap(({ files }) => files)))
-    this.#io.print(`Wrote ${blocks.length} blocks, ${size}. To use them: promhive serve --storage.tsdb.path=${directory}`)
+    this.#io.print(`Wrote ${blocks.length} blocks, ${size}. To use them: promhive cluster restore-backup ${directory} DATA_DIRECTORY`)
     return exitCodes.success
   }
 

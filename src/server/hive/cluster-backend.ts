@@ -102,7 +102,9 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const { here } = membership
   const members = table.nodes.filter(({ state }) => state !== 'left').length
   const isThere = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
-  const wrongClocks = table.nodes.filter(({ number, state }) => state !== 'left' && membership.isAlive(number) && membership.clocks.isWrong(number))
+  const wrongClocks = table.nodes.filter(
+    ({ number, state }) => state !== 'left' && membership.isAlive(number) && membership.clocks.isWrong(number),
+  )
   const steps = [
     ...wrongClocks.map(({ name }) => `the clock of ${name} is wrong`),
     ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),

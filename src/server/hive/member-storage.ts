@@ -34,6 +34,7 @@ import {
   logOf,
   recordFormats,
   shardHeadBytes,
+  totalOf,
   type TableRow,
 } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
@@ -457,8 +458,16 @@ export class MemberStorage implements HivePart {
   }
 
   /** See orderOthers. */
-  order(order: AdminOrder, only?: string): Promise<Map<string, unknown>> {
-    return orderOthers(order, only, this.#deps.membership, this.#peers)
+  order(order: AdminOrder, only?: string, own?: Promise<unknown>): Promise<Map<string, unknown>> {
+    return orderOthers(order, only, this.#deps.membership, this.#peers, own)
+  }
+
+  /** Resolves when this node's in-sync replicas have applied all acknowledged records. Throws UNAVAILABLE. */
+  async catchUp(): Promise<void> {
+    const { table, number } = this.#deps.membership
+    const shards = table.rows.flatMap(({ ready }, shard) => (ready.includes(number) ? [shard] : []))
+    const about = { shards, total: totalOf(table), offsets: shards.map(() => 0), isLookedUp: true, isPatient: true }
+    await this.#responder!.respond({ kind: 'ask', operation: operations.lacking.name, question: null, ...about }, new Cancel())
   }
 
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */

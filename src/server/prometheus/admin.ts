@@ -4,7 +4,7 @@ import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
-import type { BackupFile } from '../../../protocols/http/backup-responses.ts'
+import { stateFolders, type BackupFile } from '../../../protocols/http/backup-responses.ts'
 import type { AdminBackend } from '../../api/prometheus/admin-routes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { quote } from '../../model/labels.ts'
@@ -13,9 +13,10 @@ import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
 import { BackupFiles } from '../storage/backup-files.ts'
+import { copyState } from '../storage/backup-state.ts'
 
-/** Sends an order to the other nodes of a hive, or only to the one with this name. Returns the responses by the nodes' names. */
-export type OrderOthers = (order: AdminOrder, only?: string) => Promise<ReadonlyMap<string, unknown>>
+/** Sends an order to the other nodes of a hive, or only to the one with this name. See actors/hive/admin-orders.ts. */
+export type OrderOthers = (order: AdminOrder, only?: string, own?: Promise<unknown>) => Promise<ReadonlyMap<string, unknown>>
 
 export type AdminDependencies = Readonly<{
   workers: StorageWorkers
@@ -25,6 +26,10 @@ export type AdminDependencies = Readonly<{
   random: Random
   dataDirectory: string
   onDeleted: () => void
+  /** --alertmanager.storage.path; '' for the default. */
+  alertmanagerDirectory: string
+  /** In a hive: resolves when this node's replicas have applied all acknowledged records. */
+  catchUp?: (() => Promise<void>) | undefined
   /** Null on a node that is alone. */
   orderOthers: OrderOthers | null
 }>
@@ -38,7 +43,7 @@ export class Admin implements AdminBackend {
 
   constructor(deps: AdminDependencies) {
     this.#deps = deps
-    this.#orderOthers = deps.orderOthers ?? (() => Promise.resolve(new Map()))
+    this.#orderOthers = deps.orderOthers ?? ((_order, _only, own) => Promise.resolve(own).then(() => new Map()))
     this.#backups = new BackupFiles(deps)
   }
 
@@ -60,11 +65,14 @@ export class Admin implements AdminBackend {
   async startBackup(): ReturnType<AdminBackend['startBackup']> {
     const name = this.#newName()
     try {
-      const parts = Array.from(await this.#everywhere({ kind: 'startBackup', name }), ([node, files]) => {
-        if (Array.isArray(files)) return { node, files: files as BackupFile[] }
-        throw new PromhiveError('UNAVAILABLE', `cannot start a backup: ${node} runs a version before 0.2.0`)
+      const responses = [...(await this.#everywhere({ kind: 'startBackup', name, withState: true }))]
+      const parts = responses.flatMap(([node, all]) => {
+        if (all instanceof Error) return []
+        if (!Array.isArray(all)) throw new PromhiveError('UNAVAILABLE', `cannot start a backup: ${node} runs a version before 0.2.0`)
+        const kindOf = ({ path }: BackupFile) => (stateFolders.includes(path.split('/')[0]!) ? 'state' : 'files')
+        return [{ node, files: [], ...Object.groupBy(all as BackupFile[], kindOf) }]
       })
-      return { name, parts }
+      return { name, parts, skipped: responses.flatMap(([node, error]) => (error instanceof Error ? [{ node, why: error.message }] : [])) }
     } catch (thrown) {
       await this.endBackup(name).catch(() => {})
       throw thrown
@@ -92,7 +100,9 @@ export class Admin implements AdminBackend {
         await this.#writeSnapshot(order.name, order.skipHead)
         return null
       case 'startBackup':
-        return this.#backups.add(order.name, await this.#writeSnapshot(order.name, false))
+        // Only a leader applies records at once, and its part may fail
+        await this.#deps.catchUp?.()
+        return this.#backups.add(order.name, await this.#writeSnapshot(order.name, false, order.withState))
       case 'readBackup':
         return this.#backups.read(order.name, order.path, order.position)
       case 'endBackup':
@@ -101,12 +111,13 @@ export class Admin implements AdminBackend {
     }
   }
 
-  /** Returns the responses of all nodes; this node's has the name ''. */
+  /** Returns the responses of all nodes; this node's has the name ''. That of a node whose failure is tolerated is the error. */
   async #everywhere(order: AdminOrder): Promise<Map<string, unknown>> {
-    const [own, others] = [this.obey(order), this.#orderOthers(order)]
+    const own = this.obey(order)
+    const others = this.#orderOthers(order, undefined, own)
     // After a failure, the caller can clean up only when all work has ended
     await Promise.allSettled([own, others])
-    return new Map([['', await own], ...(await others)])
+    return new Map([['', await own.catch((thrown: unknown) => thrown)], ...(await others)])
   }
 
   #newName(): string {
@@ -116,7 +127,7 @@ export class Admin implements AdminBackend {
   }
 
   /** Returns the snapshot's directory. */
-  async #writeSnapshot(name: string, skipHead: boolean): Promise<string> {
+  async #writeSnapshot(name: string, skipHead: boolean, withState = false): Promise<string> {
     const { disk, dataDirectory, appender, workers } = this.#deps
     const all = `${dataDirectory}/snapshots`
     if (disk.exists(`${all}/${name}`)) throw new PromhiveError('INTERNAL', `cannot create snapshot ${name}: it exists`)
@@ -131,6 +142,7 @@ export class Admin implements AdminBackend {
       await workers.snapshotTo(`${all}/${temporary}`, skipHead)
       // The server that starts on a hive's snapshot has another number of shards
       if (this.#deps.orderOthers !== null) makeForeign(disk, `${all}/${temporary}`)
+      if (withState) copyState(this.#deps, `${all}/${temporary}`)
       disk.rename(`${all}/${temporary}`, `${all}/${name}`)
       disk.syncDirectory(all)
       return `${all}/${name}`

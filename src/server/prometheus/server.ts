@@ -280,7 +280,20 @@ export class Server {
       this.#api?.releaseIdle(idleMs)
       void this.#otlp?.sweep(idleMs)
     }))
-    const admin = new Admin({ workers, appender, disk, clock, random, dataDirectory, orderOthers, onDeleted: () => deleted.notifyAll() })
+    const catchUp = member?.storage.catchUp.bind(member.storage)
+    const alertmanagerDirectory = this.#settings.flags['alertmanager.storage.path']
+    const admin = new Admin({
+      workers,
+      appender,
+      disk,
+      clock,
+      random,
+      dataDirectory,
+      alertmanagerDirectory,
+      catchUp,
+      orderOthers,
+      onDeleted: () => deleted.notifyAll(),
+    })
     if (member === null) return { storage, roles, history, admin, everyone: null }
     const { control } = roles
     member.storage.obey = (order) => admin.obey(order)

@@ -150,13 +150,19 @@ export class Maintenance {
     const roomFromMs = hive?.horizon.fromMs(this.#sizeLimit) ?? -Infinity
     const blocks = responses
       .flatMap((response) => response.blocks)
-      .map(({ meta, sizeBytes }) => ({ meta, sizeBytes: meta.shard === null || counts(meta.shard) ? sizeBytes : 0 }))
+      .map(({ meta, sizeBytes }) => ({ meta, sizeBytes: meta.shard && !counts(meta.shard) ? 0 : sizeBytes }))
     const nowMs = clock.nowMs()
     const hasJumped = this.#jumps.retention.check()
     if (hasJumped && !this.#isRetentionPaused)
       logger.warn({}, 'the clock has jumped ahead: retention by time pauses until the clock is set back, or for a day')
     this.#isRetentionPaused = hasJumped
-    const wanted = planRetention(blocks, { retentionMs: hasJumped || this.#isClockDoubted ? 0 : retentionMs, nowMs, maxBytes, headBytes, roomFromMs })
+    const wanted = planRetention(blocks, {
+      retentionMs: hasJumped || this.#isClockDoubted ? 0 : retentionMs,
+      nowMs,
+      maxBytes,
+      headBytes,
+      roomFromMs,
+    })
     const { shipping } = this
     const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, blocks, uploadedUntilMs ?? -Infinity, shipping.noticeMs)
     hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)

@@ -5,8 +5,7 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 it('tells a clock that is wrong from heartbeats that were held back', async () => {
   const clock = simulatedClock(1_000_000)
   const clocks = new ClockCheck(clock, 1)
-  const heartbeat = (lateMs: number, skewMs = 0): void =>
-    clocks.hear({ number: 2, wallMs: clock.nowMs() - lateMs + skewMs })
+  const heartbeat = (lateMs: number, skewMs = 0): void => clocks.hear({ number: 2, wallMs: clock.nowMs() - lateMs + skewMs })
   for (let i = 0; i < 40; i++) {
     heartbeat(5)
     await clock.advance(1000)
@@ -57,7 +56,8 @@ function hiveOfClocks(count: number) {
   const run = async (seconds, live = nodes, delayMs = 0) => {
     for (let i = 0; i < seconds; i++) {
       await clock.advance(1000)
-      for (const reading of live.map((one) => one.read())) for (const one of live) one.hear({ ...reading, wallMs: reading.wallMs - delayMs })
+      for (const reading of live.map((one) => one.read()))
+        for (const one of live) one.hear({ ...reading, wallMs: reading.wallMs - delayMs })
     }
     return nodes.flatMap(({ problem }, node) => (problem === null ? [] : [node]))
   }

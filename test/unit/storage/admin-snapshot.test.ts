@@ -73,3 +73,15 @@ it('fails a snapshot during which a shard has moved', async () => {
   const moving = { request: () => Promise.resolve((membership.table = { nodes, rows: [{ ready: [1] }] })) }
   await expect(orderOthers(order, undefined, membership, moving)).rejects.toThrow('has just moved')
 })
+
+it('backs up without a node that fails, unless no other has its shards', async () => {
+  const nodes = ['a', 'b'].map((name, number) => ({ name, number, state: 'member' }))
+  const membership = { number: 0, isAlive: () => true, table: { nodes, rows: [{ ready: [0, 1] }] } }
+  const [works, fails] = [() => Promise.resolve([]), () => Promise.reject(new Error('disk full'))]
+  const run = (own, request, kind = 'startBackup') => orderOthers({ kind, name: 'n' }, undefined, membership, { request }, own())
+  expect((await run(works, fails)).get('b')).toEqual(new Error('disk full'))
+  expect((await run(fails, works)).get('b')).toEqual([])
+  await expect(run(fails, fails)).rejects.toThrow('complete snapshot: disk full')
+  await expect(run(fails, works, 'snapshot')).rejects.toThrow('disk full')
+  await expect(adminOf(simulatedDisk(seededRng(1)), { snapshotTo: fails }).startBackup()).rejects.toThrow('disk full')
+})

@@ -1,0 +1,51 @@
+// `promhive cluster restore-backup`: makes a data directory from a backup. A server that started on the backup itself would compact its
+// blocks and apply retention to them. The files are copied, not linked, so that damage to the new ones cannot reach the backup.
+import { dirname, resolve } from 'node:path'
+import { filesBelow } from '../../../actors/hive/replica-fetcher.ts'
+import { stateFolders } from '../../../protocols/http/backup-responses.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { blockNames } from '../../tsdb/block/directory.ts'
+import { checkBlock, fillDirectory, type BackupDependencies } from './backup.ts'
+
+const pieceBytes = 4 << 20
+
+/** Returns the number of blocks. After an error, the destination is empty. */
+export async function restoreBackup(backup: string, destination: string, deps: Omit<BackupDependencies, 'client'>): Promise<number> {
+  const { disk, progress } = deps
+  const source = resolve(backup)
+  const refuse = (why: string): never => {
+    throw new PromhiveError('BAD_REQUEST', `cannot restore ${backup}: ${why}`)
+  }
+  if (`${resolve(destination)}/`.startsWith(`${source}/`)) refuse('the data directory must be outside of it')
+  if (disk.exists(`${source}/incomplete`)) refuse('the backup was interrupted')
+  if (disk.exists(`${source}/promhive`) || disk.exists(`${source}/wal`)) refuse('a server has used it, so its blocks may lack samples')
+  const blocks = blockNames(disk, source)
+  const paths = [...blocks, ...stateFolders].flatMap((name) => filesBelow(disk, `${source}/${name}`))
+  if (paths.length === 0) refuse('there is no backup in this directory')
+  const total = paths.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
+  let done = 0
+  await fillDirectory(disk, destination, 'restore a backup', async (directory) => {
+    for (const path of paths) await copyFile(disk, path, directory + path.slice(source.length), (bytes) => progress((done += bytes), total))
+    for (const name of blocks) checkBlock(disk, `${directory}/${name}`)
+  })
+  return blocks.length
+}
+
+async function copyFile(disk: Disk, from: string, to: string, onCopied: (bytes: number) => void): Promise<void> {
+  makeDurableDirectory(disk, dirname(to))
+  const [source, target] = [disk.open(from, 'read'), disk.open(to, 'create')]
+  try {
+    const piece = new Uint8Array(Math.min(pieceBytes, source.size()))
+    for (let position = 0; position < source.size(); position += piece.length) {
+      const length = source.read(piece, position)
+      target.write(piece.subarray(0, length), position)
+      onCopied(length)
+    }
+    await target.sync()
+    disk.syncDirectory(dirname(to))
+  } finally {
+    source.close()
+    target.close()
+  }
+}
