@@ -46,7 +46,7 @@ describe.skipIf(natsMissing)(`a node with a wrong clock ${natsMissing}`, { timeo
     await until('all targets are scraped', async () => (await a.value('count(up)')) === 12, waitMs)
     hive.homes.c.write('shift', String(4 * hourMs))
     await expect.poll(() => readiness(c), polling).toMatch(/ahead of the hive/)
-    await expect(c.value('count(up)')).rejects.toThrow()
+    await expect(c.value('count(up)')).rejects.toThrow(/^503 .*clock/)
     await c.stop()
     await hive.start('c')
     await sleep(10_000)

@@ -34,7 +34,7 @@ export type AppenderOptions = Readonly<{
   /** Called for a record of an unresponsive shard, before its callers stop waiting for an ack. */
   beforeUnacked?: (shard: number) => Promise<void>
   /** Why scrapes, or other writes, are currently rejected; null if they are accepted. */
-  refusal?: (isScrape?: boolean) => string | null
+  refusal?: (isScrape: boolean) => string | null
   /**
    * A shard never rejects samples up to this age as too old. An append of older samples fails unless an in-sync replica acks it. Default:
    * no limit.

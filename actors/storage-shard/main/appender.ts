@@ -237,7 +237,7 @@ export class LogAppender implements Appender {
     if (this.#fenced !== null) return Promise.reject(this.#fenced)
     const { refusal } = this.#options
     const isFull = this.#outstandingBytes > bytesMax
-    const why = isFull ? `${this.#outstandingBytes} bytes are waiting for the log` : linger ? null : (refusal?.() ?? null)
+    const why = isFull ? `${this.#outstandingBytes} bytes are waiting for the log` : (refusal?.(linger) ?? null)
     if (why !== null) {
       this.appendsRefused++
       return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot append ${batch.length} samples: ${why}`))

@@ -137,7 +137,7 @@ function prometheusSurface(edge: Edge): Surface {
         return plain(503, 'Service Unavailable', { 'X-Prometheus-Stopping': String(state === 'stopping') })
       }
       const why = route.needsReady === false ? null : backend.cluster?.whyNotReady()
-      if (why) return errorResponse(new PromhiveError('UNAVAILABLE', why), route.api === true)
+      if (why) return route.api === true ? failure(503, 'unavailable', why) : plainError(503, why)
       if (route.serverOnly !== true || !options.agent) return null
       return errorResponse(new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent'), route.api === true)
     },

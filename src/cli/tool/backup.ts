@@ -2,9 +2,9 @@
 import { resolve } from 'node:path'
 import type { Backup, BackupFile } from '../../../protocols/http/backup-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { finishSteps } from '../../base/steps.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
-import { PageCache } from '../../tsdb/block/pages.ts'
-import { BlockReader } from '../../tsdb/block/reader.ts'
+import { verifyBlock } from '../../tsdb/block/verify.ts'
 import type { ApiClient } from './api-client.ts'
 import { mergeState } from './backup-state.ts'
 import { sleep, type ProgressBar } from './tool-io.ts'
@@ -72,7 +72,7 @@ export async function fillDirectory<T>(disk: Disk, destination: string, action: 
 
 /** Throws if the copy of a block is damaged. */
 export function checkBlock(disk: Disk, block: string): void {
-  BlockReader.open(disk, new PageCache(0), block).close()
+  finishSteps(verifyBlock(disk, block))
 }
 
 export const bytesOf = (files: readonly BackupFile[]): number => files.reduce((sum, { bytes }) => sum + bytes, 0)

@@ -353,7 +353,7 @@ function newAppender(
       resendsFrom: (shard: number) => hive.resendsFrom(shard),
       announceAgain: (shard: number) => hive.announceAgain(shard),
       beforeUnacked: (shard: number) => hive.beforeUnacked(shard),
-      refusal: (isScrape = false) => hive.refusal(isScrape),
+      refusal: (isScrape: boolean) => hive.refusal(isScrape),
     }),
   })
   appender.outOfOrderWindowMs = options.outOfOrderTimeWindowMs
