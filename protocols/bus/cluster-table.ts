@@ -27,6 +27,8 @@ export const recordFormats = {
   targetCounts: 2,
   accounting: 3,
   repairs: 3,
+  origins: 3,
+  writtenMetadata: 3,
   newest: 3,
 } as const
 

@@ -107,6 +107,7 @@ export class OtlpDecoder extends WriteDecoder {
     this.streams.begin(nowMs)
     this.zeros.clear()
     this.infos.clear()
+    this.infos.origin = this.columns.origin
     this.emptyWithSum = 0
     this.emptyMetrics = 0
     this.infiniteBounds = 0

@@ -1,22 +1,32 @@
 // The appender of the remote-write receiver. It replaces the replica label of a series by a tag (src/model/replica-tag.ts), so that both
-// servers of an HA pair write to one series, and the storage chooses between them. This happens once per series, when it is opened.
+// servers of an HA pair write to one series. This happens once per series, when it is opened. Their samples then pass an election (pairs/).
 import { ByteWriter } from '../../src/base/bytes.ts'
 import type { Appender } from '../../src/model/appender.ts'
 import { ReplicaLabels } from '../../src/model/replica-tag.ts'
+import { origin } from '../../src/model/sample-origin.ts'
+import { PairWriter, type PairWriterDependencies } from './pairs/pair-writer.ts'
+import { Sources } from './pairs/sources.ts'
 
-export type ReplicaOptions = Readonly<{
-  /** The names of replica labels. Empty: all series are stored as they are sent. */
-  labels: readonly string[]
-  /** Whether the storage understands tags. In a hive, this is false until all nodes are upgraded. */
-  isSupported: () => boolean
-  /** Called for the first series with a common replica label, if no replica labels are configured. */
-  onUnexpected: (label: string) => void
-}>
+export type ReplicaOptions = Pick<PairWriterDependencies, 'elect' | 'clock'> &
+  Readonly<{
+    /** The names of replica labels. Empty: all series are stored as they are sent. */
+    labels: readonly string[]
+    /** Whether the storage understands tags. In a hive, this is false until all nodes are upgraded. */
+    isSupported: () => boolean
+    /** The same for the results of elections. Until then, the storage chooses a server for each series on its own. */
+    isElecting: () => boolean
+    /** Called for the first series with a common replica label, if no replica labels are configured. */
+    onUnexpected: (label: string) => void
+  }>
 
 /** The defaults of Mimir and of prometheus-operator. */
 const commonLabels = new ReplicaLabels(['__replica__', 'prometheus_replica'])
 
 export class ReplicaAppender implements Appender {
+  /** The scope of the request whose series are being opened. Tenants have separate elections. */
+  tenant = ''
+  readonly #sources: Sources
+  readonly #writer: PairWriter
   readonly #appender: Appender
   readonly #options: ReplicaOptions
   readonly #labels: ReplicaLabels
@@ -24,7 +34,9 @@ export class ReplicaAppender implements Appender {
   #isTagging = false
   #looksForCommon: boolean
 
-  constructor(appender: Appender, options: ReplicaOptions) {
+  constructor(appender: Appender, options: ReplicaOptions, heldMax: number) {
+    this.#sources = new Sources(options.labels)
+    this.#writer = new PairWriter({ appender, sources: this.#sources, elect: options.elect, clock: options.clock, heldMax })
     this.#appender = appender
     this.#options = options
     this.#labels = new ReplicaLabels(options.labels)
@@ -45,10 +57,21 @@ export class ReplicaAppender implements Appender {
       this.#options.onUnexpected(unexpected)
     }
     this.#tagged.length = 0
-    return this.#appender.openBytes(this.#isTagging && this.#labels.replace(labels, this.#tagged) ? this.#tagged.written() : labels)
+    if (!this.#isTagging || !this.#labels.replace(labels, this.#tagged)) return this.#appender.openBytes(labels)
+    const tagged = this.#tagged.written()
+    const handle = this.#appender.openBytes(tagged)
+    this.#sources.add(handle, this.tenant, labels, tagged)
+    return handle
   }
   open: Appender['open'] = (labels) => this.#appender.open(labels)
   isRefused: Appender['isRefused'] = (handle) => this.#appender.isRefused(handle)
-  release: Appender['release'] = (handle) => this.#appender.release(handle)
-  append: Appender['append'] = (batch) => this.#appender.append(batch)
+  release: Appender['release'] = (handle) => (this.#sources.of(handle) === null ? this.#appender : this.#writer).release(handle)
+  append: Appender['append'] = (batch) => {
+    const isElecting = this.#isTagging && batch.origin !== origin.startZero && this.#options.isElecting()
+    return (isElecting ? this.#writer : this.#appender).append(batch)
+  }
+
+  close(): Promise<void> {
+    return this.#writer.close()
+  }
 }

@@ -2,6 +2,7 @@
 // so that queries count a counter's first value as an increase.
 import type { Appender, AppendResult, HistogramSample } from '../../src/model/appender.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
+import { origin } from '../../src/model/sample-origin.ts'
 import type { WriteColumns } from './write-columns.ts'
 
 export class StartZeros {
@@ -72,6 +73,7 @@ export class StartZeros {
             values: new Float64Array(length),
             times: Float64Array.from(times),
             timeMs: 0,
+            origin: origin.startZero,
             ...(histograms.length > 0 && { histograms }),
           })
     const samples = columns.isEmpty ? null : appender.append(columns.batch())

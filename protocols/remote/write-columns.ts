@@ -1,18 +1,26 @@
 import { growTo } from '../../src/base/grow-column.ts'
 import type { ExemplarSample, HistogramSample, SampleBatch } from '../../src/model/appender.ts'
+import { origin, type Origin } from '../../src/model/sample-origin.ts'
 import { isStale } from '../../src/model/staleness.ts'
 
 /** A batch that is being filled. The columns are reused for every request. Sample i belongs to handles[i]. */
 export class WriteColumns {
   length = 0
-  handles = new Uint32Array(4096)
-  values = new Float64Array(4096)
-  times = new Float64Array(4096)
+  handles: Uint32Array
+  values: Float64Array
+  times: Float64Array
+  origin: Origin = origin.plain
   /** Start times of samples, 0 if unknown; null if no sample has one. */
   startTimes: Float64Array | null = null
   histograms: HistogramSample[] = []
   exemplars: ExemplarSample[] = []
   #areEndedTaken = false
+
+  constructor(capacity = 4096) {
+    this.handles = new Uint32Array(Math.max(1, capacity))
+    this.values = new Float64Array(this.handles.length)
+    this.times = new Float64Array(this.handles.length)
+  }
 
   /** Adds the handles that have a staleness marker, once for each batch. */
   takeEnded(into: Set<number>): void {
@@ -45,6 +53,11 @@ export class WriteColumns {
     this.values[i] = value
     this.times[i] = timeMs
   }
+  /** Adds a float of another batch. */
+  copy(from: SampleBatch | WriteColumns, index: number): void {
+    this.add(from.handles[index]!, from.times === null ? (from as SampleBatch).timeMs : from.times[index]!, from.values[index]!)
+    if (from.startTimes) this.startedAt(from.startTimes[index]!)
+  }
   /** Sets the start time of the last sample; 0 if unknown. */
   startedAt(startTimeMs: number): void {
     if (startTimeMs === 0) return
@@ -73,6 +86,7 @@ export class WriteColumns {
     const batch: SampleBatch = { length: this.length, handles: this.handles, values: this.values, times: this.times, timeMs: 0 }
     return {
       ...batch,
+      ...(this.origin !== origin.plain && { origin: this.origin }),
       ...(this.startTimes !== null && { startTimes: this.startTimes }),
       ...(this.histograms.length > 0 && { histograms: this.histograms }),
       ...(this.exemplars.length > 0 && { exemplars: this.exemplars }),

@@ -5,6 +5,7 @@ import { copyToSchema } from '../../src/model/histogram-arithmetic.ts'
 import { checkHistogram } from '../../src/model/histogram-check.ts'
 import { decodeLabels, labelBytes } from '../../src/model/label-bytes.ts'
 import { printLabels } from '../../src/model/labels.ts'
+import { origin } from '../../src/model/sample-origin.ts'
 import type { Scope } from '../../src/model/scope.ts'
 import { limits } from '../../src/base/limits.ts'
 import { limitText } from '../../src/model/series-limits.ts'
@@ -68,6 +69,7 @@ export abstract class WriteDecoder {
   /** Restricts the following messages to a scope. Each scope has its own partition of the cache, because tenants send equal bytes. */
   restrictTo(scope: Scope | null): void {
     this.#scope = scope
+    this.columns.origin = scope === null ? origin.plain : origin.tenant
     if (scope !== null && !this.#partitions.has(scope.text)) {
       if (this.#partitions.size >= partitionsMax) this.#partitions.delete(this.#partitions.keys().next().value!)
       this.#partitions.set(scope.text, ++this.#partitionLast)

@@ -74,6 +74,7 @@ const nothing = { samples: 0, histograms: 0, exemplars: 0 }
 export class WriteReceiver {
   readonly #options: WriteReceiverOptions
   readonly #replicas: ReplicaAppender | null
+  readonly #appender: Appender
   readonly #v1: WriteV1Decoder
   readonly #v2: WriteV2Decoder
   #memory = new Uint8Array(1 << 16)
@@ -88,8 +89,8 @@ export class WriteReceiver {
       idleMs: options.cacheIdleMs ?? receivedIdleMs,
       seed: options.seed,
     }
-    this.#replicas = options.replicas === undefined ? null : new ReplicaAppender(options.appender, options.replicas)
-    const appender = this.#replicas ?? options.appender
+    this.#replicas = options.replicas === undefined ? null : new ReplicaAppender(options.appender, options.replicas, 2 * cache.entriesMax)
+    const appender = (this.#appender = this.#replicas ?? options.appender)
     this.#v1 = new WriteV1Decoder(appender, cache)
     this.#v2 = new WriteV2Decoder(appender, cache, {
       typeAndUnitLabels: options.typeAndUnitLabels,
@@ -142,12 +143,12 @@ export class WriteReceiver {
     const second = message === 'io.prometheus.write.v2.Request'
     const decoder: WriteDecoder = second ? this.#v2 : this.#v1
     try {
-      if (this.#replicas?.refresh() === true) this.close()
+      if (this.#replicas?.refresh() === true) this.#releaseAll()
       const { length, body: start } = snappyLength(body, limits.remoteWriteDecompressedBytesMax)
       this.#reserve(length + decodeSlackBytes)
       decodeSnappy(body, start, length, this.#memory)
       if (!second && length > wholeBytesMax) return this.#receiveInParts(length, scope)
-      decoder.restrictTo(scope)
+      this.#restrict(decoder, scope)
       decoder.decode(this.#memory, this.#view, length, this.#options.nowMs())
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) return Promise.resolve(this.#failed(thrown, second))
@@ -155,6 +156,11 @@ export class WriteReceiver {
     }
     this.#countInvalid(decoder)
     return second ? this.#appendV2() : this.#appendV1()
+  }
+
+  #restrict(decoder: WriteDecoder, scope: Scope | null): void {
+    decoder.restrictTo(scope)
+    if (this.#replicas !== null) this.#replicas.tenant = scope?.text ?? ''
   }
 
   #countInvalid({ invalidLabels, firstInvalid }: WriteDecoder): void {
@@ -181,7 +187,7 @@ export class WriteReceiver {
         await this.#options.pause?.()
         noteWork('remote write')
         // another request may have used the decoder during the pause
-        this.#v1.restrictTo(scope)
+        this.#restrict(this.#v1, scope)
         this.#v1.decode(memory, view, end, nowMs, start)
         this.#countInvalid(this.#v1)
         appends.push(this.#appendV1())
@@ -205,8 +211,13 @@ export class WriteReceiver {
     for (const decoder of [this.#v1, this.#v2]) decoder.sweep(this.#options.nowMs(), idleMs)
   }
 
-  /** Releases all series handles. */
-  close(): void {
+  /** Releases all series handles, and stores the samples of HA pairs that still wait for an election. */
+  async close(): Promise<void> {
+    this.#releaseAll()
+    await this.#replicas?.close()
+  }
+
+  #releaseAll(): void {
     for (const decoder of [this.#v1, this.#v2]) {
       decoder.cache.clear()
       decoder.releaseLoose()
@@ -220,7 +231,7 @@ export class WriteReceiver {
     try {
       if (samples + columns.exemplars.length > 0) {
         // one batch, which the log makes durable as a whole
-        const appending = this.#options.appender.append(columns.batch())
+        const appending = this.#appender.append(columns.batch())
         this.#v1.releaseLoose()
         const result = await appending
         refusal = [refusal || result.firstError, this.#v1.limited(result)].filter((text) => text !== '').join('\n')
@@ -241,7 +252,7 @@ export class WriteReceiver {
       exemplars: columns.exemplars.length,
     }
     try {
-      const appending = zeros.append(this.#options.appender, columns)
+      const appending = zeros.append(this.#appender, columns)
       this.#v2.releaseLoose()
       const result = await appending
       // Even without an ack, the series that were refused earlier are known

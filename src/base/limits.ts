@@ -18,6 +18,9 @@ export const limits = {
   remoteWriteDecompressedBytesMax: 128 << 20,
   /** The age up to which the backlog of a tenant or of an HA pair is accepted without `out_of_order_time_window`. */
   backlogMsMax: 86_400_000,
+  /** Targets of HA pairs that have an election of their own, and different pairs whose targets have equal labels. */
+  pairTargetsMax: 100_000,
+  pairsPerTargetMax: 256,
   /** Size of an OTLP request in JSON after decompression. It is parsed in one step. */
   otlpJsonBytesMax: 16 << 20,
   /** Size of a scraped answer after decompression, if `body_size_limit` is 0. */

@@ -48,7 +48,7 @@ export class ReplicaLabels {
   /** The name of a series' first replica label; null if it has none. */
   find(labels: Uint8Array): string | null {
     for (let at = 0; at < labels.length; at = labelEnd(labels, at)) {
-      const index = this.#indexAt(labels, at)
+      const index = this.indexAt(labels, at)
       if (index >= 0) return this.#names[index]!
     }
     return null
@@ -59,19 +59,19 @@ export class ReplicaLabels {
     let replica = 0
     for (let at = 0, end = 0; at < labels.length; at = end) {
       end = labelEnd(labels, at)
-      if (this.#indexAt(labels, at) >= 0) replica = hashBytes(labels, at, end, replica) || 1
+      if (this.indexAt(labels, at) >= 0) replica = hashBytes(labels, at, end, replica) || 1
     }
     if (replica === 0) return false
     writeReplicaTag(replica, into)
     for (let at = 0, end = 0; at < labels.length; at = end) {
       end = labelEnd(labels, at)
-      if (this.#indexAt(labels, at) < 0) into.part(labels, at, end)
+      if (this.indexAt(labels, at) < 0) into.part(labels, at, end)
     }
     return true
   }
 
   /** Which of the names the label at `at` has; −1 for none. */
-  #indexAt(labels: Uint8Array, at: number): number {
+  indexAt(labels: Uint8Array, at: number): number {
     for (let index = 0; index < this.#encoded.length; index++) {
       const name = this.#encoded[index]!
       let same = 0

@@ -13,14 +13,3 @@ export const origin = {
   startZero: 4,
 } as const
 export type Origin = (typeof origin)[keyof typeof origin]
-
-/** The interval that is assumed until a sender has sent two samples: Prometheus' default. */
-export const unknownStepMs = 60_000
-
-/**
- * How far the standby of an HA pair must be ahead of the elected server before that one counts as failed. Senders hold samples back for up
- * to 5 s (`batch_send_deadline`). The upper bound keeps the wait within the lookback of queries, for intervals of up to two minutes.
- */
-export function failoverMs(stepMs: number): number {
-  return stepMs + Math.min(Math.max(stepMs / 2, 7_500), 30_000)
-}

@@ -2,13 +2,13 @@
 // counter reset, and the hive's own remote write passes on the same samples.
 import { expect, it } from 'vitest'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { allRead, recordFormats } from '../../protocols/bus/cluster-table.ts'
 import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { printLabels } from '../../src/model/labels.ts'
 import { staleNaN } from '../../src/model/staleness.ts'
+import { Receiving } from '../../src/server/prometheus/receiving.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Receiver } from '../../src/server/simulation/receiver.ts'
@@ -49,7 +49,11 @@ async function live(seed, names, trouble, { failing = true } = {}) {
           seed: 1,
           typeAndUnitLabels: false,
           startTimestampZeros: false,
-          replicas: { labels: ['__replica__'], isSupported: () => allRead(node.membership.table, recordFormats.replicaTags) },
+          replicas: {
+            labels: ['__replica__'],
+            clock,
+            ...new Receiving(clock, { bus: node.membership.bus, membership: node.membership }).pairs,
+          },
         }),
       ) // prettier-ignore
       .get(node)
@@ -108,7 +112,11 @@ const crashes = (names) => async (world, rng) => {
 it.each(seeds.flatMap((seed) => (isLong ? ['a', 'abc'] : ['abc']).map((names) => [seed, names])))('seed %i, nodes %s crash in turn', async (seed, names) => {
   for (const { stored, passedOn } of await live(seed, names.split(""), crashes(names === "a" ? "aaa" : names))) {
     expect(flawsOf(stored).gapMs).toBeLessThanOrEqual(5 * stepMs)
-    expect(passedOn).toEqual(stored.map(({ timeMs }) => timeMs))
+    // Late samples that fill a gap are stored, but would be out of order for the receiver
+    const inOrder = stored.filter(({ timeMs }) => passedOn.includes(timeMs))
+    expect(passedOn).toEqual(inOrder.map(({ timeMs }) => timeMs))
+    expect(flawsOf(inOrder).gapMs).toBeLessThanOrEqual(5 * stepMs)
+    expect(inOrder.at(-1)).toEqual(stored.at(-1))
   }
 }) // prettier-ignore
 

@@ -72,7 +72,7 @@ export class FakeBackend implements ApiBackend {
   names = ['__name__', 'instance', 'job']
   values = ['down', 'up', 'up_total']
   readonly appender = new RecordingAppender()
-  takesReplicaTags = () => true
+  pairs = { isSupported: () => true, isElecting: () => false, elect: async () => [] }
   readonly registry = new MetricsRegistry()
   otlp: ApiBackend['otlp'] = null
   consoles: ApiBackend['consoles'] = null

@@ -23,7 +23,7 @@ export const longTests = {
 /** Tests of rare faults, damaged files and hostile input. They have their own script to keep `npm test` short. CI runs both. */
 export const faultTests = [
   'test/sim/hive{,-availability,-ending,-gone,-history,-kept,-losses,-moved,-partial,-scripts}.test.ts',
-  'test/sim/{alertmanager-cluster,clock-*,ha-pair,membership,remote-write,series-limits,shipping}.test.ts',
+  'test/sim/{alertmanager-cluster,clock-*,ha-pair*,membership,remote-write,series-limits,shipping}.test.ts',
   'test/sim/{dump,head-files,snapshot-recovery,storage-deletion,storage-full,storage-life,worker-snapshot}.test.ts',
   'test/{sim,peers}/*-{crash,crash-late,damage,faults}.test.ts',
   'test/e2e/{alertmanager-storage,bad-input,chaos,disk-full,hive-fencing,hostile-query,kill}.test.ts',

@@ -36,7 +36,7 @@ export function fillsGap(
   if (judged === verdict.duplicate) return false
   // The range is a whole step long, so it has a sample wherever the other server's are stored
   const fromMs = timeMs - stepMs * spacingSteps
-  if (role === origin.elected) return read(head, series, fromMs, fromMs + stepMs * 1.02) === 0
+  if (role === origin.elected) return !head.replicas.hasPartner(series) || read(head, series, fromMs, fromMs + stepMs * 1.02) === 0
   // The standby needs proof of a gap, and older samples may have left the head
   if (isMarker || fromMs < bounds.minValidMs || read(head, series, fromMs, timeMs + standbyWaitMs(stepMs)) > 0) return false
   const before = read(head, series, bounds.minValidMs, timeMs)

@@ -59,7 +59,8 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
         startTimestamps: options.startTimestamps,
         replicas: {
           labels: options.replicaLabels,
-          isSupported: () => backend.takesReplicaTags(),
+          ...backend.pairs,
+          clock,
           onUnexpected(label) {
             logger.warn({}, notices.replicaLabel(label))
             tools.notifications.add(notices.replicaLabel(label))
@@ -83,11 +84,11 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
       close: async (graceMs) => {
         await api.close(graceMs)
         sweeps?.cancel()
-        receiver?.close()
+        await receiver?.close()
       },
     }
   } catch (thrown) {
-    receiver?.close()
+    await receiver?.close()
     throw thrown
   }
 }

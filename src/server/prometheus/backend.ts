@@ -26,7 +26,7 @@ export type BackendDependencies = ReadDependencies &
   StatusDependencies &
   BacktestDependencies &
   ApiBackend['life'] &
-  Pick<ApiBackend, 'appender' | 'takesReplicaTags' | 'otlp' | 'profiles' | 'cluster' | 'alertmanager'> &
+  Pick<ApiBackend, 'appender' | 'pairs' | 'otlp' | 'profiles' | 'cluster' | 'alertmanager'> &
   Readonly<{
     disk: Disk
     random: Random
@@ -80,7 +80,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       endBackup: (name) => deps.admin().endBackup(name),
     },
     appender: deps.appender,
-    takesReplicaTags: deps.takesReplicaTags,
+    pairs: deps.pairs,
     otlp: deps.otlp,
     consoles: consoles({
       templates: settings.flags['web.console.templates'],

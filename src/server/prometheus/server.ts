@@ -40,7 +40,7 @@ import { apiOptions } from './api-options.ts'
 import { buildInfo } from './build-info.ts'
 import { reloadConfiguration, sharedChecksumOf, type Loaded } from './configuration.ts'
 import { ConfigurationInUse, type Configuration } from './configuration-in-use.ts'
-import { DeferredAppender } from '../storage/deferred-appender.ts'
+import { Receiving } from './receiving.ts'
 import { processMetrics } from './process-metrics.ts'
 import { profilesBackend } from './profiles.ts'
 import { Roles } from './roles.ts'
@@ -111,7 +111,7 @@ export class Server {
     countsOf: dialMetrics(this.#metrics),
   })
   readonly #tracing: Tracing
-  readonly #appender = new DeferredAppender()
+  readonly #receiving: Receiving
   readonly #notifications: Notifications
   readonly #startTimeMs = this.#clock.nowMs()
   readonly #watch: LoopWatch
@@ -130,6 +130,7 @@ export class Server {
     this.#logger = logger
     this.#deps = deps
     const [clock, metrics] = [this.#clock, this.#metrics]
+    this.#receiving = new Receiving(clock, deps.member?.hive ?? null)
     this.#watch = new LoopWatch(logger)
     this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http: this.#http, metrics, logger })
     this.#notifications = new Notifications(() => clock.nowMs(), settings.flags['web.max-notifications-subscribers'], metrics)
@@ -239,7 +240,7 @@ export class Server {
           chunkRangeMs: storage.chunkRangeMs,
         })
     storage.filesDamaged += taken?.damages ?? 0
-    this.#appender.become(storage.appender.receiving())
+    this.#receiving.start(storage.appender.receiving())
     metrics.collect(async () => {
       const families = await storageMetrics(storage)
       return isAgent ? [...families, ...agentMetrics(families, storage.appender.exemplarsAppended)] : families
@@ -428,8 +429,8 @@ export class Server {
       clock: this.#clock,
       random: this.#random,
       metrics: this.#metrics,
-      appender: this.#appender,
-      takesReplicaTags: () => member === null || allRead(member.hive.membership.table, recordFormats.replicaTags),
+      appender: this.#receiving.appender,
+      pairs: this.#receiving.pairs,
       allCountTargets: () => member === null || allRead(member.hive.membership.table, recordFormats.targetCounts),
       startTimeMs: this.#startTimeMs,
       state: () => this.#state,

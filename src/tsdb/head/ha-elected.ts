@@ -6,7 +6,7 @@
 //   - The elected server does not send the series, or its queue is stuck. The standby's samples are then stored.
 //
 // The result depends only on the order of the samples in the log, so all replicas of a shard and all readers of its log agree.
-import { failoverMs, unknownStepMs } from '../../model/sample-origin.ts'
+import { failoverMs, nextStepMs } from '../../model/pair-timing.ts'
 import { rowTime, rowTimes, rowWords, verdict, word, type HaReplicas, type Verdict } from './ha-replicas.ts'
 
 /** `awaited`: since when a sample of the elected server is awaited. `gapless`: from this time on, the stored samples have no gap. */
@@ -52,15 +52,13 @@ export function judgeWithElection(
   if ((isElected || begins) && timeMs > times[t + time.awaited]!) times[t + time.awaited] = timeMs
 
   if (leadMs <= 0) {
-    // Without a partner, a sender gets the same responses as one without a replica label
-    if (isElected && words[w + word.standby] === 0 && !isMarker) return verdict.store
-    if (timeMs >= times[t + time.gapless]!) return verdict.duplicate
+    // Without a partner, a sender gets the same responses to repeated samples as one without a replica label
+    if (timeMs >= times[t + time.gapless]!) return isElected && !rows.hasPartner(series) && !isMarker ? verdict.store : verdict.duplicate
     return isActive && isElected ? verdict.late : verdict.lateOfPartner
   }
   if (isMarker) {
-    // The series may have samples from before it had a replica label, or in a block, so the marker may be the first that is seen of it
-    const isFirst = leadMs === Infinity && distanceMs === Infinity && isElected
-    if (isAbsent ? !isFirst : !isElected && !isActive) return verdict.duplicate
+    // A marker may be the first entry of a series, whose samples are in a block, or still held by another node
+    if (isElected ? isAbsent && leadMs < Infinity : isAbsent || !isActive) return verdict.duplicate
   } else if (isElected) {
     if (!isActive && !isAbsent && leadMs <= (words[w + word.step]! * spacingSteps || unknownSpacingMs)) return verdict.duplicate
   } else if (Math.min(timeMs - times[t + time.awaited]!, isActive ? Infinity : leadMs) <= standbyWaitMs(stepMs)) return verdict.duplicate
@@ -72,12 +70,8 @@ export function judgeWithElection(
   return verdict.store
 }
 
-/** The estimate changes only if two distances in a row agree, and at most doubles, so that a pause is not taken for the interval. */
 function learnStep(words: Uint32Array, w: number, exactMs: number): void {
   const distanceMs = Math.min(Math.ceil(exactMs), distanceMsMax)
-  const previousMs = words[w + word.flags]! >>> distanceShift || distanceMs
-  const stepMs = words[w + word.step]! || unknownStepMs / 2
-  const medianMs = Math.max(Math.min(distanceMs, previousMs), Math.min(Math.max(distanceMs, previousMs), stepMs))
-  words[w + word.step] = Math.min(medianMs, 2 * stepMs)
+  words[w + word.step] = nextStepMs(words[w + word.step]!, words[w + word.flags]! >>> distanceShift || distanceMs, distanceMs)
   words[w + word.flags] = (distanceMs << distanceShift) | (words[w + word.flags]! & endedBit)
 }

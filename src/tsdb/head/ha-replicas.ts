@@ -1,7 +1,7 @@
 // The state that a head keeps for each series of an HA pair: a row of 56 bytes, which snapshots and checkpoints store as it is.
 // The active replica is the server that sent the newest stored sample, and the standby is the last other one that sent the series.
 import { growTo } from '../../base/grow-column.ts'
-import { unknownStepMs } from '../../model/sample-origin.ts'
+import { unknownStepMs } from '../../model/pair-timing.ts'
 
 export const verdict = {
   /** The sample is handled like one without a replica. */
@@ -39,6 +39,11 @@ export class HaReplicas {
   /** The replica whose samples are stored; 0 if no replica has sent the series. */
   active(series: number): number {
     return this.words[series * rowWords + word.active] ?? 0
+  }
+
+  /** Whether a second replica has sent the series. */
+  hasPartner(series: number): boolean {
+    return this.words[series * rowWords + word.standby] !== 0
   }
 
   /** The estimated interval of a series that has a replica. */

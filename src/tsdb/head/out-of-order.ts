@@ -77,6 +77,8 @@ export class OutOfOrder {
     times[at] = time
     bits[at * 2] = given.low
     bits[at * 2 + 1] = given.high
+    // Readers find a histogram's staleness marker in the column of values
+    if (given.histogram !== null) open.values[at] = given.histogram.sum
     if (histograms !== null) {
       histograms.copyWithin(at + 1, at, end)
       histograms[at] = given.histogram && unpooled(given.histogram)

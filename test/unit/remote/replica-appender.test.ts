@@ -5,6 +5,7 @@ import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { taggedReplica, untagged } from '../../../src/model/replica-tag.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { compressed, encodeV1, RecordingAppender } from '../../support/remote-write.ts'
 
 function receiverOf(labels: string[]) {
@@ -16,7 +17,13 @@ function receiverOf(labels: string[]) {
     state.replicas.push(start === 0 ? 0 : taggedReplica(bytes, 0))
     return open(bytes.subarray(start))
   }
-  const replicas = { labels, isSupported: () => state.isSupported, onUnexpected: (label) => state.unexpected.push(label) }
+  const replicas = {
+    labels,
+    clock: simulatedClock(),
+    isElecting: () => false,
+    isSupported: () => state.isSupported,
+    onUnexpected: (label) => state.unexpected.push(label),
+  }
   const receiver = new WriteReceiver({ appender, accepted: [], metrics: new MetricsRegistry(), nowMs: () => 1, logger, seed: 1, replicas })
   const send = (more) =>
     receiver.receive(

@@ -1,0 +1,106 @@
+// The elections for all targets of all HA pairs. One process runs them, in a hive too, and keeps them only in memory: the storage guards
+// each series against a wrong or forgotten result (src/tsdb/head/ha-elected.ts).
+//
+// Mimir elects one server for each value of a cluster label, and drops everything from the others. That loses data where the label is
+// missing or means something else. Here, servers compete only after they have sent an equal series, and only for targets that both send.
+import { limits } from '../../../src/base/limits.ts'
+import { TargetElection, type Claim } from './target-election.ts'
+import type { Timeline } from './terms.ts'
+
+/** Returns a timeline for each claim. Never rejects. */
+export type Elect = (claims: readonly Claim[]) => Promise<readonly Timeline[]>
+
+/** A server's progress at one site. It counts as down while it has sent nothing after `dueMs`. */
+type Progress = { newestMs: number; dueMs: number }
+
+const partnersMax = 16
+/** A new target does not wait for a server that is so far behind. */
+const behindMsMax = 300_000
+
+export class Elections {
+  /** Different pairs may have targets with equal labels, and each has its own election. */
+  readonly #targets: RecentMap<TargetElection[]>
+  readonly #partners: RecentMap<Set<string>>
+  readonly #progress: RecentMap<Progress>
+
+  constructor(targetsMax: number = limits.pairTargetsMax) {
+    this.#targets = new RecentMap(targetsMax, () => [])
+    this.#partners = new RecentMap(targetsMax, () => new Set())
+    this.#progress = new RecentMap(targetsMax, () => ({ newestMs: -Infinity, dueMs: -Infinity }))
+  }
+
+  elect(claims: readonly Claim[], nowMs: number): Timeline[] {
+    for (const map of [this.#targets, this.#partners, this.#progress]) map.expire(nowMs)
+    const lists = claims.map(({ tenant, target }) => this.#targets.get(`${target} ${tenant}`))
+    claims.forEach((claim, i) => this.#findPartners(claim, lists[i]!))
+    return claims.map((claim, i) => {
+      const progress = this.#progressOf(claim, claim.replica)
+      progress.newestMs = Math.max(progress.newestMs, claim.times.at(-1)!)
+      const election = this.#electionOf(claim, lists[i]!)
+      return election.claim(claim, (replica, dueMs) => (this.#progressOf(claim, replica).dueMs = dueMs))
+    })
+  }
+
+  #partnersOf({ tenant }: Claim, replica: string): Set<string> {
+    return this.#partners.get(`${replica.length} ${replica}${tenant}`)
+  }
+
+  #progressOf({ tenant, site }: Claim, replica: string): Progress {
+    return this.#progress.get(`${site} ${replica.length} ${replica}${tenant}`)
+  }
+
+  #findPartners(claim: Claim, elections: readonly TargetElection[]): void {
+    const add = (replica: string, partner: string): void => {
+      const partners = this.#partnersOf(claim, replica).add(partner)
+      if (partners.size > partnersMax) partners.delete(partners.values().next().value!)
+    }
+    for (const { candidates } of elections)
+      for (const [replica, { probeRank }] of candidates) {
+        if (replica === claim.replica || probeRank !== claim.probe?.rank) continue
+        add(replica, claim.replica)
+        add(claim.replica, replica)
+      }
+  }
+
+  /** Finds or starts an election. If a server had one of its own before its partner was known, the older one counts from then on. */
+  #electionOf(claim: Claim, elections: TargetElection[]): TargetElection {
+    const pair = [claim.replica, ...this.#partnersOf(claim, claim.replica)]
+    const known = elections.find(({ candidates }) => pair.some((replica) => candidates.has(replica)))
+    if (known !== undefined) return known
+    const working = pair.filter((replica) => {
+      const { newestMs, dueMs } = this.#progressOf(claim, replica)
+      return replica === claim.replica || newestMs > Math.max(dueMs, claim.times[0]! - behindMsMax)
+    })
+    if (elections.length === limits.pairsPerTargetMax) elections.shift()
+    elections.push(new TargetElection(working.sort()[0]!))
+    return elections.at(-1)!
+  }
+}
+
+/** Creates values on demand, in two generations. A value that is not used during a whole generation is dropped. */
+class RecentMap<T> {
+  static readonly #generationMs = 6 * 3_600_000
+  readonly #sizeMax: number
+  readonly #create: () => T
+  #young = new Map<string, T>()
+  #old = new Map<string, T>()
+  #sinceMs = -Infinity
+
+  constructor(sizeMax: number, create: () => T) {
+    this.#sizeMax = sizeMax
+    this.#create = create
+  }
+
+  get(key: string): T {
+    let value = this.#young.get(key)
+    if (value === undefined) this.#young.set(key, (value = this.#old.get(key) ?? this.#create()))
+    return value
+  }
+
+  expire(nowMs: number): void {
+    if (this.#young.size <= this.#sizeMax && nowMs - this.#sinceMs < RecentMap.#generationMs) return
+    this.#old = this.#young
+    this.#young = new Map()
+    this.#sinceMs = nowMs
+  }
+}

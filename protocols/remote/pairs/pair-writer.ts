@@ -1,0 +1,248 @@
+// Writes the samples of HA pairs, each with the role that the election gives its server at the sample's time.
+//
+//   request ─▶ claims ─▶ election ─┬─ elected ───────────────────────────────────────────────▶ log
+//                                  ├─ standby ───────────────────────────────────────────────▶ log, for series that the other one lacks
+//                                  └─ undecided ─▶ as standby, and held ─ the leader fails ──▶ log again, as elected
+//
+// Held samples are those that the standby is ahead by: a scrape or two. A crash loses them, which matters only if the leader fails too.
+import type { Appender, AppendResult, SampleBatch, SeriesHandle } from '../../../src/model/appender.ts'
+import { failoverMs } from '../../../src/model/pair-timing.ts'
+import { origin, type Origin } from '../../../src/model/sample-origin.ts'
+import { isStale } from '../../../src/model/staleness.ts'
+import { WriteColumns } from '../write-columns.ts'
+import type { Elect } from './elections.ts'
+import type { Source, Sources } from './sources.ts'
+import type { Claim } from './target-election.ts'
+import { placeMarker, roleOfSample, type Timeline } from './terms.ts'
+
+export type PairWriterDependencies = Readonly<{
+  appender: Appender
+  sources: Sources
+  elect: Elect
+  clock: Readonly<{ monotonicMs(): number; after(delayMs: number, task: () => void): unknown }>
+  /** Further undecided samples are not held, and a failover then leaves a gap. */
+  heldMax: number
+}>
+
+/** `size`: what the samples count towards `heldMax`. `endMs`: the end of the last term when they were held. */
+type Held = { readonly samples: WriteColumns; readonly endMs: number; size: number; hasMarkers: boolean; overdueAtMs: number }
+type Sorted = Readonly<{ elected: WriteColumns; standby: WriteColumns }>
+
+const pollEveryMs = 1_000
+const claimsPerPollMax = 1_000
+/** A native histogram takes about as much memory as this many floats. */
+const histogramSize = 50
+
+export class PairWriter {
+  readonly #deps: PairWriterDependencies
+  readonly #held = new Map<Source, Held>()
+  #heldSize = 0
+  /** Samples that were held and are being appended. They are held again if that fails. */
+  readonly #appending = new Set<WriteColumns>()
+  /** Released handles, which stay open while samples refer to them. */
+  #released: SeriesHandle[] = []
+  /** Elections may return in any order, but samples must reach the log in the order of their requests. */
+  #turn: Promise<unknown> = Promise.resolve()
+  #isPolling = false
+  #isClosed = false
+  readonly #plain = new WriteColumns()
+  readonly #sorted: Sorted = { elected: new WriteColumns(), standby: new WriteColumns() }
+
+  constructor(deps: PairWriterDependencies) {
+    this.#deps = deps
+  }
+
+  /** Like `Appender.append`. Series without a replica label pass unchanged. */
+  async append(batch: SampleBatch): Promise<AppendResult> {
+    const { sources, elect } = this.#deps
+    const [plain, paired] = [this.#plain, new WriteColumns(batch.length)]
+    const columnsOf = (handle: SeriesHandle): WriteColumns => (sources.of(handle) === null ? plain : paired)
+    plain.clear()
+    for (let i = 0; i < batch.length; i++) columnsOf(batch.handles[i]!).copy(batch, i)
+    for (const sample of batch.histograms ?? []) columnsOf(sample.handle).histograms.push(sample)
+    for (const exemplar of batch.exemplars ?? []) columnsOf(exemplar.handle).exemplars.push(exemplar)
+    if (paired.isEmpty) return this.#deps.appender.append(batch)
+
+    const claims = sources.claims(paired, false)
+    const electing = elect([...claims.values()])
+    const appending = this.#inTurn(electing, (results) => {
+      const timelines = new Map(claims.keys().map((source, i) => [source, results[i]!]))
+      const earlier = this.#resolveHeld(timelines, new Set())
+      const { elected, standby } = this.#sorted
+      for (const columns of [elected, standby]) columns.clear()
+      this.#sort(paired, timelines, this.#sorted, 'new')
+      elected.exemplars = paired.exemplars
+      return Promise.all([earlier, this.#write(elected, origin.elected), this.#write(standby, origin.standby)])
+    })
+    const [ofPlain, [, ...ofPair]] = await Promise.all([this.#write(plain, batch.origin ?? origin.plain), appending])
+    return [ofPlain, ...ofPair].filter((result) => result !== null).reduce(addResults, nothingAppended)
+  }
+
+  /** Only for handles that have a source. */
+  release(handle: SeriesHandle): void {
+    this.#released.push(handle)
+    this.#pollLater()
+  }
+
+  /** Stores the held samples that no leader has covered, because they were acknowledged. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#turn
+    await this.#poll(Infinity)
+  }
+
+  /** Runs a task once its input is there and all earlier tasks have started their appends. */
+  async #inTurn<T, R>(input: Promise<T>, task: (input: T) => R): Promise<Awaited<R>> {
+    const started = Promise.all([input, this.#turn]).then(([value]) => ({ result: task(value) }))
+    this.#turn = started.catch(() => {}) // the caller gets the error
+    return await (
+      await started
+    ).result
+  }
+
+  async #write(columns: WriteColumns, role: Origin): Promise<AppendResult | null> {
+    return columns.isEmpty ? null : this.#deps.appender.append({ ...columns.batch(), origin: role })
+  }
+
+  /** Distributes samples by their roles. Those that were held are in the log as the standby's already, except for staleness markers. */
+  #sort(samples: WriteColumns, timelines: ReadonlyMap<Source, Timeline>, into: Sorted, age: 'new' | 'held' | 'overdue'): void {
+    const { length, handles, times, values, histograms } = samples
+    const nowMs = this.#deps.clock.monotonicMs()
+    let source: Source | null = null
+    let timeline!: Timeline
+    for (let i = 0; i < length + histograms.length; i++) {
+      const sample = i < length ? null : histograms[i - length]!
+      const own = this.#deps.sources.of(sample?.handle ?? handles[i]!)!
+      if (own !== source) timeline = timelines.get((source = own))!
+      const timeMs = sample === null ? times[i]! : sample.timeMs
+      const marker = isStale(sample === null ? values[i]! : sample.histogram.sum) ? placeMarker(timeline, own.replica, timeMs) : null
+      let role = marker?.role ?? roleOfSample(timeline, own.replica, timeMs)
+      if (role === 'undecided') {
+        const isHeld = age !== 'overdue' && this.#heldSize < this.#deps.heldMax
+        if (isHeld) this.#hold(own, samples, i, marker !== null, timeline).overdueAtMs = nowMs + 2 * failoverMs(timeline.stepMs)
+        if (isHeld && marker !== null) continue
+        // The last samples of a dropped target would revive series that the leader has ended a little earlier
+        role = age === 'overdue' && (marker !== null || !timeline.hasEnded) ? 'elected' : 'standby'
+      }
+      if (role === 'elected' || age === 'new' || marker !== null) copyEntry(samples, i, into[role], marker?.timeMs)
+    }
+  }
+
+  #hold(source: Source, samples: WriteColumns, entry: number, isMarker: boolean, timeline: Timeline): Held {
+    let held = this.#held.get(source)
+    if (held === undefined) {
+      this.#held.set(source, (held = { samples: new WriteColumns(8), endMs: endOf(timeline), size: 0, hasMarkers: false, overdueAtMs: 0 }))
+      this.#pollLater()
+    }
+    copyEntry(samples, entry, held.samples)
+    const size = entry < samples.length ? 1 : histogramSize
+    held.size += size
+    this.#heldSize += size
+    held.hasMarkers ||= isMarker
+    return held
+  }
+
+  /** Appends or drops the held samples on which these timelines decide. */
+  async #resolveHeld(timelines: ReadonlyMap<Source, Timeline>, overdue: ReadonlySet<Source>): Promise<void> {
+    const sorted = { elected: new WriteColumns(8), standby: new WriteColumns(8) }
+    for (const [source, timeline] of timelines) {
+      const held = this.#held.get(source)
+      // The many requests of one large scrape must not each go through the earlier ones
+      if (held === undefined || (endOf(timeline) === held.endMs && !overdue.has(source))) continue
+      this.#held.delete(source)
+      this.#heldSize -= held.size
+      this.#sort(held.samples, timelines, sorted, overdue.has(source) ? 'overdue' : 'held')
+      const rest = this.#held.get(source)
+      if (rest !== undefined) rest.overdueAtMs = held.overdueAtMs
+    }
+    const { elected, standby } = sorted
+    this.#appending.add(elected)
+    try {
+      await Promise.all([this.#write(elected, origin.elected), this.#write(standby, origin.standby)])
+    } catch (thrown) {
+      const undecided = new Map(timelines.entries().map(([source, timeline]) => [source, { ...timeline, terms: [] }]))
+      this.#sort(elected, undecided, sorted, 'held')
+      throw thrown
+    } finally {
+      this.#appending.delete(elected)
+    }
+  }
+
+  #pollLater(): void {
+    if (this.#isPolling || this.#isClosed) return
+    this.#isPolling = true
+    this.#deps.clock.after(pollEveryMs, () => void (this.#isClosed || this.#poll(this.#deps.clock.monotonicMs())))
+  }
+
+  /** Looks after held samples whose server has stopped, or sends to other nodes now. Markers are urgent, because queries fail without. */
+  async #poll(nowMs: number): Promise<void> {
+    const due: Source[] = []
+    for (const [source, held] of this.#held) if (held.hasMarkers || held.overdueAtMs <= nowMs) due.push(source)
+    for (let from = 0; from < due.length; from += claimsPerPollMax) {
+      const claims = new Map<Source, Claim>()
+      for (const source of due.slice(from, from + claimsPerPollMax)) {
+        const held = this.#held.get(source)
+        if (held !== undefined) claims.set(source, this.#deps.sources.claims(held.samples, held.overdueAtMs <= nowMs).get(source)!)
+      }
+      await this.#inTurn(this.#deps.elect([...claims.values()]), (results) => {
+        const overdue = new Set<Source>()
+        for (const [source, { isOverdue }] of claims)
+          if (isOverdue && (this.#held.get(source)?.overdueAtMs ?? 0) <= nowMs) overdue.add(source)
+        return this.#resolveHeld(new Map(claims.keys().map((source, i) => [source, results[i]!])), overdue)
+      }).catch(() => {}) // the samples are held again, and requests report the storage's failure
+    }
+    await this.#inTurn(Promise.resolve(this.#released.splice(0)), (handles) => this.#releaseUnused(handles))
+    this.#isPolling = false
+    if (this.#held.size + this.#released.length > 0) this.#pollLater()
+  }
+
+  #releaseUnused(handles: readonly SeriesHandle[]): void {
+    const { sources, appender } = this.#deps
+    const unused = new Set(handles)
+    const held = new Set(handles.flatMap((handle) => this.#held.get(sources.of(handle)!)?.samples ?? []))
+    for (const samples of [...held, ...this.#appending]) {
+      for (const handle of samples.handles.subarray(0, samples.length)) if (unused.delete(handle)) this.#released.push(handle)
+      for (const { handle } of samples.histograms) if (unused.delete(handle)) this.#released.push(handle)
+    }
+    for (const handle of unused) {
+      sources.remove(handle)
+      appender.release(handle)
+    }
+  }
+}
+
+const endOf = ({ terms }: Timeline): number => terms.at(-1)?.toMs ?? -Infinity
+
+/** Copies a float, or a histogram, which are numbered after the floats. @param timeMs replaces its time. */
+function copyEntry(from: WriteColumns, entry: number, into: WriteColumns, timeMs?: number): void {
+  if (entry >= from.length) {
+    const sample = from.histograms[entry - from.length]!
+    into.histograms.push(timeMs === undefined ? sample : { ...sample, timeMs })
+    return
+  }
+  into.copy(from, entry)
+  if (timeMs !== undefined) into.times[into.length - 1] = timeMs
+}
+
+const noCounts = {
+  appended: 0,
+  outOfOrder: 0,
+  duplicate: 0,
+  outOfBounds: 0,
+  tooOld: 0,
+  overLimit: 0,
+  histogramsRefused: 0,
+  exemplarsOutOfOrder: 0,
+}
+const nothingAppended: AppendResult = { ...noCounts, firstOverLimit: null, pending: false, firstError: '' }
+
+function addResults(a: AppendResult, b: AppendResult): AppendResult {
+  const counts = { ...noCounts }
+  for (const name of Object.keys(counts) as (keyof typeof counts)[]) counts[name] = a[name] + b[name]
+  return {
+    ...counts,
+    firstOverLimit: a.firstOverLimit ?? b.firstOverLimit,
+    pending: a.pending || b.pending,
+    firstError: a.firstError || b.firstError,
+  }
+}

@@ -1,0 +1,34 @@
+// What the receivers of remote write and OTLP need from the server. They start before the storage is open, and in a hive they must write
+// only what all nodes understand.
+import { pairElections } from '../../../actors/hive/pair-elections.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
+import type { ApiBackend } from '../../api/prometheus/backend.ts'
+import type { Appender } from '../../model/appender.ts'
+import { origin } from '../../model/sample-origin.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Hive } from '../hive/join.ts'
+import { DeferredAppender } from '../storage/deferred-appender.ts'
+
+export class Receiving {
+  readonly appender = new DeferredAppender()
+  readonly pairs: ApiBackend['pairs']
+  readonly #allRead: (format: number) => boolean
+
+  /** @param hive null for a lone node. */
+  constructor(clock: Clock, hive: Pick<Hive, 'bus' | 'membership'> | null) {
+    this.#allRead = (format) => hive === null || allRead(hive.membership.table, format)
+    this.pairs = {
+      isSupported: () => this.#allRead(recordFormats.replicaTags),
+      isElecting: () => this.#allRead(recordFormats.origins),
+      elect: pairElections(clock, hive),
+    }
+  }
+
+  start(storage: Appender): void {
+    this.appender.become({
+      ...storage,
+      // An older node ignores origins, so its replica would differ from the others
+      append: (batch) => storage.append(this.#allRead(recordFormats.origins) ? batch : { ...batch, origin: origin.plain }),
+    })
+  }
+}

@@ -1,0 +1,178 @@
+// An HA pair sends a changing fleet to a storage with several shards and workers, with random phases, delays and batches. The expected
+// results are what the servers themselves have scraped. Several receivers share one election, as the nodes of a hive do.
+import { describe, expect, it } from 'vitest'
+import { pairElections } from '../../actors/hive/pair-elections.ts'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
+import { silentLogger as logger } from '../../src/base/logger.ts'
+import { MetricsRegistry } from '../../src/base/metrics.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { promisesOnly, simulatedClock } from '../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { isLong } from '../support/long-tests.ts'
+import { flawsOf, pairFaults } from '../support/storage/ha-pair.ts'
+import { fleetBody, fleetRequests, fleetSamples, miscounts, steadyPods, type FleetSample } from '../support/storage/pair-fleet.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+
+const startMs = 1_800_000_000_000
+const options = {
+  ...smallWorld,
+  shards: 4,
+  workers: 2,
+  samplesPerChunk: 120,
+  chunkRangeMs: 7_200_000,
+  walSegmentBytes: 1 << 20,
+  snapshotTailUs: 1e6,
+}
+const everything = { matchers: [{ name: '__name__', kind: '!=', value: '' }], startMs: 0, endMs: 2e12, samplesMax: 1e6 }
+
+/** Plays requests, and events `{ atMs, restart: 'crash' | 'stop' }` of the store. Every request must get status 204. */
+async function stored(events, { nodes = 1, rng = seededRng(1), ...more } = {}): Promise<FleetSample[]> {
+  const world = new StorageWorld(simulatedDisk(rng.fork()), startMs, options)
+  let storage, receivers
+  const start = async () => {
+    world.clock = simulatedClock(world.clock.nowMs(), promisesOnly())
+    storage = await world.open()
+    const { clock } = world
+    const replicas = { labels: ['__replica__'], isSupported: () => true, isElecting: () => true, elect: pairElections(clock, null), clock }
+    const shared = { appender: storage.appender.receiving(), nowMs: () => clock.nowMs(), logger, seed: 1, replicas, ...more }
+    receivers = Array.from({ length: nodes }, () => new WriteReceiver({ ...shared, metrics: new MetricsRegistry() }))
+  }
+  await start()
+  for (const event of events.toSorted((a, b) => a.atMs - b.atMs)) {
+    await world.clock.advance(Math.max(0, startMs + event.atMs - world.clock.nowMs()))
+    if (event.restart === undefined) {
+      const receiving = receivers[rng.below(nodes)].receive('prometheus.WriteRequest', fleetBody(event, startMs, event.labels))
+      expect(await world.run(receiving)).toMatchObject({ status: 204, message: '' })
+      continue
+    }
+    if (event.restart === 'stop') await world.run(Promise.all(receivers.map((one) => one.close())).then(() => storage.close()))
+    world.crash()
+    await start()
+  }
+  await world.clock.advance(190_000)
+  const found = (await world.run(storage.workers.requestAll(operations.samples, everything))).flat()
+  expect(world.errors).toEqual([])
+  await world.run(storage.close())
+  return fleetSamples(found, startMs)
+}
+
+const of = (samples, name: string) => samples.filter(({ series }) => series === name)
+
+function expectCounters(samples, gapMsMax: number): void {
+  for (const series of steadyPods.flatMap((pod) => [`read_ms ${pod}`, `latency ${pod}`])) {
+    const { resets, gapMs } = flawsOf(of(samples, series))
+    expect(resets, series).toBe(0)
+    expect(gapMs, series).toBeGreaterThan(0)
+    expect(gapMs, series).toBeLessThanOrEqual(gapMsMax)
+  }
+}
+
+describe.each(Array.from({ length: isLong ? 48 : 4 }, (_, seed) => seed))('seed %i', (seed) => {
+  const stepMs = [15_000, 2_000, 30_000, 5_000][seed % 4]
+  const [queues, nodes] = [1 + (seed % 3), seed % 5 < 3 ? 1 : 3]
+  const endMs = 45 * stepMs + 240_000
+  /** By then the servers are known to be a pair. */
+  const settledMs = 4 * stepMs + 20_000
+  const lastMs = endMs - 2 * stepMs
+  const allMiscounts = (samples) => steadyPods.flatMap((pod) => miscounts(samples, pod, settledMs, lastMs))
+
+  it('of a healthy pair, exactly the samples of the first server are stored', async () => {
+    const rng = seededRng(seed)
+    const requests = fleetRequests(rng, { stepMs, endMs, queues })
+    const lines = (samples) =>
+      samples
+        .filter(({ timeMs }) => timeMs > settledMs && timeMs < lastMs)
+        .map((one) => Object.values(one).join())
+        .sort()
+    const first = requests.flatMap(({ replica, samples }) => (replica === 1 ? samples : []))
+    expect(lines(await stored(requests, { nodes, rng }))).toEqual(lines(first))
+  })
+
+  it('a pod counts once while either server is down or late', async () => {
+    const rng = seededRng(seed)
+    // After a shorter stop the server is still elected, and lacks the staleness markers that it lacks in its own storage too
+    const faults = pairFaults(rng, stepMs, endMs).map((one) => ({
+      ...one,
+      kind: one.kind === 'held' || one.toMs - one.fromMs < 3 * stepMs + 15_000 ? 'held' : 'down',
+    }))
+    const samples = await stored(fleetRequests(rng, { stepMs, endMs, queues, faults }), { nodes, rng })
+    expectCounters(samples, 1.6 * stepMs)
+    expect(allMiscounts(samples)).toEqual([])
+  })
+
+  it('a target comes from the server that reaches it', async () => {
+    const rng = seededRng(seed)
+    const faults = [{ replica: 1, kind: 'blind', fromMs: endMs / 3, toMs: (endMs * 2) / 3 }]
+    const samples = await stored(fleetRequests(rng, { stepMs, endMs, queues, faults }), { nodes, rng })
+    expectCounters(samples, 3 * stepMs + 10_000)
+    expect(of(samples, 'up p0').filter(({ value }) => value === 0).length).toBeLessThanOrEqual(2 + 10_000 / stepMs)
+    expect(steadyPods.flatMap((pod) => miscounts(samples, pod, endMs / 2, lastMs))).toEqual([])
+  })
+
+  it.each(['no', 'the first', 'the second'])('the store is down, and %s server loses its backlog', async (which) => {
+    const rng = seededRng(seed)
+    const [fromMs, toMs] = [endMs / 3, (endMs * 2) / 3]
+    const faults = ['the first', 'the second'].map((name, i) => ({
+      replica: i + 1,
+      kind: name === which ? 'down' : 'held',
+      fromMs,
+      toMs: toMs + rng.below(30_000),
+    }))
+    const restart = { atMs: fromMs + 8_000, restart: rng.chance(0.5) ? 'crash' : 'stop' }
+    const samples = await stored([...fleetRequests(rng, { stepMs, endMs, queues, faults }), restart], { nodes, rng })
+    expectCounters(samples, 3 * stepMs)
+    expect(of(samples, 'read_ms p0').length).toBeLessThanOrEqual(endMs / stepMs + 4)
+    // Where one queue of a server is minutes behind another, its series are filled from the partner's backlog
+    if (queues === 1 && which === 'no') expect(allMiscounts(samples)).toEqual([])
+  })
+})
+
+/** A request with a sample every 15 s of a closed range. All times are in seconds. */
+function request(replica: number, from: number, to = from, { at = to, series = 'depth p0', labels = {} } = {}) {
+  const timesMs = Array.from({ length: (to - from) / 15 + 1 }, (_, i) => (from + i * 15) * 1000)
+  return { atMs: at * 1000, replica, labels, samples: timesMs.map((timeMs) => ({ series, timeMs, value: timeMs })) }
+}
+const scrapes = (replica: number, from: number, to: number, more = {}) =>
+  request(replica, from, to).samples.map(({ timeMs }) => request(replica, timeMs / 1000, timeMs / 1000, more))
+
+it.each([600, 10_800])('a backlog of %i s fills the gap before the first sample of a restarted partner', async (seconds) => {
+  const events = [request(1, 0, 105), request(2, 7, 112), request(2, seconds + 127), request(1, 120, seconds + 105, { at: seconds + 200 })]
+  expect(await stored(events)).toHaveLength(seconds / 15 + 9)
+})
+
+it('a backlog that the partner has covered is dropped, although the election is forgotten and the samples are in blocks', async () => {
+  const events = [request(1, 0, 105), request(2, 7, 14_407), { atMs: 14_500_000, restart: 'stop' }, request(1, 120, 14_400, { at: 14_600 })]
+  expect(await stored(events)).toHaveLength(8 + (14_407 - 112) / 15)
+})
+
+it('a series that pauses after its first sample still fails over', async () => {
+  const samples = await stored([request(1, 0), request(2, 7), ...scrapes(1, 1_800, 1_830), ...scrapes(2, 1_807, 1_957)])
+  expect(flawsOf(samples.filter(({ timeMs }) => timeMs > 1e6)).gapMs).toBeLessThanOrEqual(30_000)
+  expect(samples.at(-1).timeMs).toBe(1_957_000)
+})
+
+it('pairs with equal targets and replicas that differ in an unusual label fail over separately', async () => {
+  const [x, y] = [{ labels: { ship: 'x' } }, { labels: { ship: 'y' } }]
+  const samples = await stored([...scrapes(1, 0, 600, x), ...scrapes(2, 7, 607, x), ...scrapes(1, 3, 303, y), ...scrapes(2, 11, 611, y)])
+  expect(flawsOf(of(samples, 'depth p0 y')).gapMs).toBeLessThanOrEqual(45_000)
+  expect(of(samples, 'depth p0 y').at(-1).timeMs).toBe(611_000)
+})
+
+it('servers without a common series are no pair, and lose nothing', async () => {
+  expect(await stored([...scrapes(1, 0, 135), ...scrapes(2, 7, 142, { series: 'other p0' })])).toHaveLength(20)
+})
+
+it('a single sample of a target that only the standby has is stored', async () => {
+  const samples = await stored([...scrapes(1, 0, 135), ...scrapes(2, 7, 142), request(2, 50, 50, { series: 'depth p1' })])
+  expect(of(samples, 'depth p1')).toHaveLength(1)
+})
+
+it.each([
+  [1, 45_000],
+  [1_000, 22_500],
+])('with room for %i series, a failover leaves a gap of at most %i ms', async (cacheEntriesMax, gapMsMax) => {
+  const rng = seededRng(1)
+  const faults = [{ replica: 1, kind: 'down', fromMs: 200_000, toMs: Infinity }]
+  expectCounters(await stored(fleetRequests(rng, { stepMs: 15_000, endMs: 400_000, queues: 2, faults }), { cacheEntriesMax }), gapMsMax)
+})
