@@ -161,7 +161,9 @@ export class TargetElection {
     const [previous, next] = [terms[index], terms[index + 1]]
     const sinceSteps = (timeMs - (previous?.toMs ?? -Infinity)) / this.#stepMs
     const untilSteps = ((next?.fromMs ?? Infinity) - timeMs) / this.#stepMs
-    if (sinceSteps <= (previous?.replica === replica ? 0 : afterSteps) || (next?.replica !== replica && untilSteps < beforeSteps)) return
+    if (sinceSteps <= (previous?.replica === replica ? 0 : afterSteps)) return
+    // One scrape before the first term is no backlog: this server has only reached a new target first
+    if (next?.replica !== replica && untilSteps < (previous === undefined ? 1.1 : beforeSteps)) return
     const joinsPrevious = previous?.replica === replica && sinceSteps <= gapSteps
     const joinsNext = next?.replica === replica && untilSteps <= gapSteps
     if (joinsPrevious) previous.toMs = joinsNext ? terms.splice(index + 1, 1)[0]!.toMs : timeMs
