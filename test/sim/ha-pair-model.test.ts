@@ -137,7 +137,7 @@ const scrapes = (replica: number, from: number, to: number, more = {}) =>
   request(replica, from, to).samples.map(({ timeMs }) => request(replica, timeMs / 1000, timeMs / 1000, more))
 
 it.each([600, 10_800])('a backlog of %i s fills the gap before the first sample of a restarted partner', async (seconds) => {
-  const events = [request(1, 0, 105), request(2, 7, 112), request(2, seconds + 127), request(1, 120, seconds + 105, { at: seconds + 200 })]
+  const events = [request(1, 0, 105), request(2, 5, 110), request(2, seconds + 127), request(1, 120, seconds + 105, { at: seconds + 200 })]
   expect(await stored(events)).toHaveLength(seconds / 15 + 9)
 })
 
