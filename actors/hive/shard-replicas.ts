@@ -13,7 +13,7 @@ import { firstModulusOf, modulusOf, parentOf } from '../../protocols/bus/shard-n
 import type { Clock } from '../../src/ports/clock.ts'
 import { owes, divergenceOf, withBrought, withReturned } from '../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../cluster/ports.ts'
-import type { Membership } from '../membership/membership.ts'
+import { diskSpaceOf, type Membership } from '../membership/membership.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
@@ -306,7 +306,9 @@ export class ShardReplicas {
     const isNew = !workers.holds(shard) || isPartial
     let until = 0
     if (isNew || isOutdated) {
-      const from = membership.table.rows[shard]!.ready.find((node) => node !== membership.number && membership.isAlive(node))
+      const sources = membership.table.rows[shard]!.ready.filter((node) => node !== membership.number && membership.isAlive(node))
+      // A source needs some disk space to prepare the transfer.
+      const from = sources.find((node) => !diskSpaceOf(membership).isFull(node)) ?? sources[0]
       if (from === undefined) throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
       const clear = async (): Promise<void> => {
         if (isOutdated) await this.#drop(shard, !isPartial)

@@ -1,5 +1,5 @@
-// Decides which replicas fit on a node, from the sizes that all nodes report in their heartbeats. A node that passes its limit for retention
-// by size makes the whole hive delete its oldest blocks, so a copy or a split that does not fit would cost history.
+// Decides which replicas fit on a node, from the sizes that all nodes report in their heartbeats. A node that passes its retention
+// size makes the whole hive delete its oldest blocks, so a copy or a split that does not fit would cost history.
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'

@@ -22,6 +22,7 @@ function node(rows, held, changes = {}) {
     steadyMs: Infinity,
     unclaimedMs: () => Infinity,
     alive: [1, 2],
+    diskOf: () => undefined,
     table: { rows, nodes: [] },
     isAlive: (one) => membership.alive.includes(one),
     onChange: (handler) => ((membership.changed = handler), () => {}),
