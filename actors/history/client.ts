@@ -65,6 +65,12 @@ export class HistoryClient {
     await this.call('identify', identity)
   }
 
+  /** Sets the storage's deletions, also for a restarted thread. */
+  async hide(deletions: HistoryCalls['hide'][0]): Promise<void> {
+    this.#setup = { ...this.#setup, deletions }
+    await this.call('hide', deletions)
+  }
+
   async close(): Promise<void> {
     this.#closed = true
     const thread = await this.#thread.catch(() => null)

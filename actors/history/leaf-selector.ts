@@ -58,9 +58,9 @@ function resolutionFor({ work, grid }: Leaf, resolution: Resolution): number {
   return needingSamples.has(work.call.func) ? 0 : Math.min(allowedMs, work.call.rangeMs / 2)
 }
 
-/** Marks with 1 the steps that read any of the ranges before `untilMs`. */
-export function stepsWithin(leaf: Leaf, ranges: readonly TimeRange[], untilMs = Infinity): Uint8Array {
+/** Marks with 1 the steps that read any of the ranges. */
+export function stepsWithin(leaf: Leaf, ranges: readonly TimeRange[]): Uint8Array {
   const marked = new Uint8Array(leaf.grid.steps)
-  for (const { startMs, endMs } of ranges) marked.fill(1, ...stepsReading(leaf, startMs, Math.min(endMs, untilMs - 1)))
+  for (const { startMs, endMs } of ranges) marked.fill(1, ...stepsReading(leaf, startMs, endMs))
   return marked
 }

@@ -6,12 +6,12 @@
 //   partner's blocks  ████████████████████████████████████████████
 //   steps run here    ╰─────────────────╯        ╰────────╯
 //
-// Each step of this server's series is evaluated on one side. Steps that read older samples than the storage has, or a gap that a partner
+// Each step of this server's series is evaluated on one side. Steps that read a time which the storage may lack, or a gap that a partner
 // may fill, are evaluated here, with the local samples of their windows. Series of other servers are evaluated here at all steps.
 import { appendAll } from '../../src/base/append-all.ts'
 import type { TimeRange } from '../../src/history/cover.ts'
-import type { HistorySelector, MissingPart, Reading } from '../../src/history/reading.ts'
-import type { LocalSeries, Selection } from '../../src/history/selection.ts'
+import { timesRead, type HistorySelector, type MissingPart, type Reading } from '../../src/history/reading.ts'
+import { finestSamples, type LocalSeries, type Selection } from '../../src/history/selection.ts'
 import { SeriesSamples, type SampleUse } from '../../src/history/series-samples.ts'
 import type { Source } from '../../src/history/sources.ts'
 import { replicaOrder } from '../../src/history/target-outages.ts'
@@ -37,6 +37,8 @@ export type LeafDependencies = Readonly<{
   /** The memory of the query's finished results. */
   kept: LiveMemory
   resolution: Resolution
+  /** Up to this number of samples, a pass reads raw ones whatever the resolution allows. */
+  rawSamplesMax: number
   /** Lets other work of the thread run. */
   pause: () => Promise<void>
 }>
@@ -46,6 +48,8 @@ type Pass = Readonly<{
   selector: HistorySelector & SampleUse
   sources: readonly Source[]
   selection: Selection
+  /** Whether it reads downsampled points because the raw samples are too many. */
+  isForCost: boolean
   /** Null for series of other servers. */
   local: LocalSeries | null
   /** 1 for each step that is not evaluated in this pass. */
@@ -71,20 +75,28 @@ export async function runHistoryLeaf(request: HistoryLeaf, deps: LeafDependencie
     passes = await Promise.all(selectors.map((one) => passOf(one, reading.sources, new Uint8Array(steps.length), deps)))
   }
   const results: LeafResult[] = []
-  const missing: MissingPart[] = reading.unlisted(leaf)
+  const missing: MissingPart[] = reading.unlisted(selector)
   for (const pass of passes) {
     appendAll(results, await runPass(leaf, pass, request.isSkippedLocally, deps))
     appendAll(missing, reading.missing(pass.selector, pass.selection.parts, pass.sources))
   }
   const tooCoarse = reading.tooCoarse(selector).map(({ startMs, endMs }) => ({ startMs, endMs }))
-  return { steps, results: results.map((result) => packLeafResult(result).message), missing, tooCoarse }
+  const downsampled = passes.flatMap(({ selection, isForCost }) =>
+    selection.parts
+      .filter(({ block, series }) => block.resolutionMs > 0 && series > 0)
+      .map(({ startMs, endMs }) => ({ startMs, endMs, isForCost })),
+  )
+  return { steps, downsampled, results: results.map((result) => packLeafResult(result).message), missing, tooCoarse }
 }
 
 /** Marks the steps at which this server's series are evaluated here. */
-function ownSteps({ leaf, isSkippedLocally, incomplete }: HistoryLeaf, { sources, ownUntilMs }: Reading): Uint8Array {
+function ownSteps({ leaf, isSkippedLocally, incomplete }: HistoryLeaf, { sources, scope }: Reading): Uint8Array {
   if (isSkippedLocally) return new Uint8Array(leaf.grid.steps).fill(1)
   const own = sources.filter(({ kind }) => kind !== 'other')
-  const steps = stepsWithin(leaf, own, ownUntilMs)
+  const steps = stepsWithin(
+    leaf,
+    own.flatMap((source) => timesRead(source.kind, source, scope)),
+  )
   if (incomplete === null) return steps
   const fillable = stepsWithin(leaf, own.filter(({ kind }) => kind === 'partner')) // prettier-ignore
   return steps.map((isOlder, k) => isOlder | (incomplete[k]! & fillable[k]!))
@@ -105,14 +117,17 @@ async function passOf(
   selector: Pass['selector'],
   sources: readonly Source[],
   omitted: Uint8Array,
-  { reading, storage, budget }: LeafDependencies,
+  { reading, storage, budget, rawSamplesMax }: LeafDependencies,
   hasLocal = true,
 ): Promise<Pass> {
-  const [selection, local] = await Promise.all([
-    reading.select(selector, sources, (bytes) => budget.expect(bytes)),
-    hasLocal ? localSeries(storage, selector, reading.ownUntilMs) : null,
-  ])
-  return { selector, sources, selection, local, omitted }
+  const select = (one: HistorySelector): Promise<Selection> => reading.select(one, sources, (bytes) => budget.expect(bytes))
+  const [selection, local] = await Promise.all([select(selector), hasLocal ? localSeries(storage, selector, reading.scope) : null])
+  const pass = { selector, sources, selection, local, omitted, isForCost: false }
+  if (rawSamplesMax <= 0 || !reading.hasFiner(selector, sources)) return pass
+  // The estimate comes from the coarse blocks, whose indexes are much smaller
+  if (finestSamples(selection.parts) > rawSamplesMax) return { ...pass, isForCost: true }
+  const finest = { ...selector, resolutionMaxMs: 0 }
+  return { ...pass, selector: finest, selection: await select(finest) }
 }
 
 /** Ranges [from, to) that contain all marked steps. Those whose windows overlap are one range. */
@@ -159,7 +174,7 @@ async function runPass(
   const order = await replicaOrder(selection, selector, {
     reading,
     sources: pass.sources,
-    local: local && ((ofUp) => localSeries(storage, ofUp, reading.ownUntilMs)),
+    local: local && ((ofUp) => localSeries(storage, ofUp, reading.scope)),
     expect: (bytes) => budget.expect(bytes),
     pause,
   })

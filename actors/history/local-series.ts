@@ -9,6 +9,7 @@ import { SampleColumns } from '../../src/model/samples.ts'
 import { mergeInto } from '../../src/tsdb/query/merged-source.ts'
 import type { SeriesColumns } from '../storage-shard/shared/operations.ts'
 import type { LocalStorage } from './protocol.ts'
+import type { ReadScope } from '../../src/history/reading.ts'
 
 /** The samples that one request should return. */
 const batchSamples = 500_000
@@ -24,14 +25,13 @@ export async function localLabels(storage: LocalStorage, matchers: readonly (rea
   return (await storage.series({ matchers, startMs, endMs })).flatMap(unpackLabels)
 }
 
-/** @param fromMs the time from which the storage has samples. */
 export async function localSeries(
   storage: LocalStorage,
   { matchers, startMs, endMs }: TimeRange & Readonly<{ matchers: readonly Matcher[] }>,
-  fromMs: number,
+  { ownUntilMs, localFromMs = ownUntilMs }: ReadScope,
 ): Promise<LocalSeries> {
   const labels = await localLabels(storage, [matchers], { startMs, endMs })
-  let samplesPerSeries = (endMs - Math.max(startMs, fromMs)) / intervalMsAssumed
+  let samplesPerSeries = (endMs - Math.max(startMs, localFromMs)) / intervalMsAssumed
   const [columns, more] = [new SampleColumns(), new SampleColumns()]
   return {
     labels,

@@ -3,7 +3,7 @@ import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { ErrorCode } from '../../src/base/errors.ts'
 import type { PoolSetup } from '../../src/base/query-memory/pool.ts'
 import type { HistoryOptions, HistoryStatus } from '../../src/history/history.ts'
-import type { HiveWindow } from '../../src/history/window.ts'
+import type { CollectedWindow } from '../../src/history/window.ts'
 import type { TimeRange } from '../../src/history/cover.ts'
 import type { LabelRequest, LabelResponse, MissingPart, ReadScope } from '../../src/history/reading.ts'
 import type { HistoryIdentity } from '../../src/history/sources.ts'
@@ -13,6 +13,8 @@ import type { Leaf } from '../../src/promql/engine.ts'
 import type { LeafOverlay, LeavesRequest } from '../query/query-protocol.ts'
 import type { RangeRequest, SeriesColumns } from '../storage-shard/shared/operations.ts'
 import type { Resolution } from './leaf-selector.ts'
+import type { Comparison } from '../../src/history/coverage.ts'
+import type { Deletion } from '../../src/history/deletions.ts'
 
 export type HistorySetup = Readonly<{
   options: HistoryOptions
@@ -20,6 +22,8 @@ export type HistorySetup = Readonly<{
   config: string
   configFile: string
   userAgent: string
+  /** As for the call `hide`. */
+  deletions?: readonly Deletion[]
   /** The memory of all queries. */
   queryPool: PoolSetup
 }>
@@ -34,9 +38,15 @@ export type HistoryLeaf = Readonly<{
 /** `reservation`: the request's slot in the pool of query memory. */
 export type QueryScope = ReadScope & Readonly<{ reservation: number }>
 export type HistoryLeavesRequest = QueryScope &
-  Readonly<{ leaves: readonly HistoryLeaf[]; resolution: Resolution; limits: LeavesRequest['request'] }>
-/** `tooCoarse`: times that are left out, because they exist only in a coarser resolution than the client allows. */
-export type LeafResponse = LeafOverlay & Readonly<{ missing: readonly MissingPart[]; tooCoarse: readonly TimeRange[] }>
+  Readonly<{ leaves: readonly HistoryLeaf[]; resolution: Resolution; rawSamplesMax: number; limits: LeavesRequest['request'] }>
+export type LeafResponse = LeafOverlay &
+  Readonly<{
+    missing: readonly MissingPart[]
+    /** Times that are left out, because they exist only in a coarser resolution than the client allows. */
+    tooCoarse: readonly TimeRange[]
+    /** Times for which downsampled points were read. `isForCost`: because the raw samples exceed `rawSamplesMax`. */
+    downsampled: readonly (TimeRange & Readonly<{ isForCost: boolean }>)[]
+  }>
 
 /** Selects the series that match any of the lists of matchers. */
 export type SeriesRequest = TimeRange & Readonly<{ matchers: readonly (readonly Matcher[])[] }>
@@ -58,8 +68,11 @@ export type HistoryCalls = Readonly<{
   identify: [HistoryIdentity, null]
   /** Uploads the blocks that are queued for upload. */
   upload: [null, null]
-  /** In a hive: merges the blocks of a window, and uploads the result. */
-  ship: [HiveWindow, null]
+  /** Uploads what the bucket lacks of a window. */
+  ship: [CollectedWindow, Comparison]
+  /** Sets the storage's deletions, which reads apply from then on. */
+  hide: [readonly Deletion[], null]
+  uploadDeletions: [null, null]
   /** In a hive: removes the queued blocks, because uploading is now assigned to another node. */
   drop: [null, null]
   /** Merges blocks in the bucket, if this is enabled. */

@@ -14,6 +14,7 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
     async leaves(stage, query, read) {
       // An estimate skips the bucket: it needs only a few series, but all matching ones would be fetched.
       if (query.form === 'cost') return inner.leaves(stage, query, read)
+      read.note({ warnings: history.warnings() })
       const bucket = await history.stage(stage.leaves, query)
       const local = await inner.leaves({ ...stage, leaves: bucket.localLeaves }, query, read)
       const gaps = gapsOf(stage.leaves, query)

@@ -6,9 +6,9 @@ import { Cancel, type Cancellation } from '../../src/base/cancel.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
 import { reservationOf } from '../../src/base/query-memory/reservation.ts'
-import { overlap, type TimeRange } from '../../src/history/cover.ts'
-import type { MissingPart, ReadScope } from '../../src/history/reading.ts'
-import { kindOf, type SourceExtent, type SourceKind } from '../../src/history/sources.ts'
+import type { TimeRange } from '../../src/history/cover.ts'
+import { timesRead, type MissingPart, type ReadScope } from '../../src/history/reading.ts'
+import { kindOf, type SourceExtent } from '../../src/history/sources.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import { unpackLabels } from '../../src/model/packed-labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -19,16 +19,22 @@ import type { BucketOptions, LeafOverlay, QueryRequest } from '../query/query-pr
 import type { HistoryClient } from './client.ts'
 import { stepsWithin, type Resolution } from './leaf-selector.ts'
 import type { HistoryCalls, HistoryLeaf, LocalStorage, QueryScope, SeriesRequest } from './protocol.ts'
+import { touches, union } from '../../src/history/ranges.ts'
+import type { HistoryStatus } from '../../src/history/history.ts'
 
 export type HistoryQueriesDependencies = Readonly<{
   client: Pick<HistoryClient, 'call' | 'status'>
   clock: Clock
-  /** The time from which this server's storage has all its samples. */
-  localStartMs: () => Promise<number>
+  /** For which times this server's blocks are read. */
+  scope: () => Promise<ReadScope>
+  /** Whether the storage may still have samples that are deleted in the bucket. */
+  lacksDeletions?: () => boolean
   /** --query.timeout, for requests of series and labels. */
   timeoutMs: number
   /** Whether queries with large steps use downsampled points, unless the client chooses a resolution. */
   downsampling: boolean
+  /** They do so only for selectors with more samples than this. */
+  rawSamplesMax: number
 }>
 
 /** A stage of a query that may need the bucket. */
@@ -46,18 +52,26 @@ export type FromHistory = Readonly<{
   /** Warnings that describe the missing samples, and other warnings. */
   lacks: readonly string[]
   warnings: readonly string[]
+  infos: readonly string[]
 }>
 type ListRequest = SeriesRequest & Readonly<{ bucket?: BucketOptions }>
 
 /** Nearly all targets are scraped at least this often. */
 const scrapedAgainMs = 60_000
 
-/** How long the start of the local samples is cached; retention changes it. Each listing of the bucket clears the cache. */
-const localStartKeptMs = 10_000
+/** The times that need the bucket, according to its last list. */
+type BucketTimes = Readonly<{
+  /** Those at which this server's series are evaluated in the history thread. */
+  own: readonly TimeRange[]
+  /** Those, and the times of other servers and of blocks that could not be listed. */
+  always: readonly TimeRange[]
+  /** Those at which a partner can fill gaps. */
+  fillable: readonly TimeRange[]
+}>
 
 export class HistoryQueries {
   readonly #deps: HistoryQueriesDependencies
-  #localStart: Readonly<{ ms: number; askedMs: number; listedMs: number | null }> | null = null
+  #kept: Readonly<{ scope: ReadScope; status: HistoryStatus; times: BucketTimes }> | null = null
 
   constructor(deps: HistoryQueriesDependencies) {
     this.#deps = deps
@@ -65,18 +79,14 @@ export class HistoryQueries {
 
   async stage(leaves: readonly Leaf[], query: QueryRequest): Promise<HistoryStage> {
     const scope = await this.#scope(query.bucket)
-    const { own = [], partner = [], other = [] } = this.#sources(scope, smallest(leaves.map(({ startMs }) => startMs)))
-    const isSkipped = leaves.map((leaf) => !stepsWithin(leaf, [...own, ...partner], scope.ownUntilMs).includes(0))
-    // Rules do not wait for the bucket while the storage covers their time
-    const fillable = query.form === 'vector' ? [] : partner
+    const { own, always, fillable } = this.#times(scope, query.form)
+    const isSkipped = leaves.map((leaf) => touches(own, leaf) && !stepsWithin(leaf, own).includes(0))
     const localLeaves = leaves.map((leaf, i): Leaf => {
       if (isSkipped[i]) return { ...leaf, startMs: Infinity }
-      return fillable.some((range) => overlap(range, leaf) !== null) ? { ...leaf, notesCoverage: true } : leaf
+      return touches(fillable, leaf) ? { ...leaf, notesCoverage: true } : leaf
     })
     const isNeeded = ({ leaf, incomplete }: HistoryLeaf): boolean =>
-      leaf.startMs < scope.ownUntilMs ||
-      other.some((range) => overlap(range, leaf) !== null) ||
-      (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
+      touches(always, leaf) || (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
     return {
       localLeaves,
       read: async (local, storage, signal) => {
@@ -94,9 +104,15 @@ export class HistoryQueries {
   /** The time from which a query's leaves read only the storage, according to the last listing of the bucket. */
   async unreadFromMs(query: QueryRequest): Promise<number> {
     const scope = await this.#scope(query.bucket)
-    const { partner = [], other = [] } = this.#sources(scope, -Infinity)
-    const read = query.form === 'vector' ? other : [...other, ...partner]
-    return Math.max(scope.ownUntilMs, largest(read.map(({ endMs }) => endMs + 1)))
+    const { always, fillable } = this.#times(scope, query.form)
+    return largest([...always, ...fillable].map(({ endMs }) => endMs + 1))
+  }
+
+  /** Those that apply to every response. */
+  warnings(): string[] {
+    return this.#deps.lacksDeletions?.() === true
+      ? ['deleted samples may be shown until the deletions in the bucket have been repeated here']
+      : []
   }
 
   /** The label sets of series that match at least one selector; they may repeat. */
@@ -127,17 +143,28 @@ export class HistoryQueries {
     const resolution: Resolution = bucket?.resolution ?? (downsampling ? 'auto' : 'finest')
     const limits = { samplesMax, seriesMax, samplesReadMax, timeoutMs }
     const reservation = reservationOf(signal)
-    const request = { ...scope, leaves, resolution, limits, reservation: reservation?.slot ?? 0 }
+    const rawSamplesMax = bucket?.resolution === undefined ? this.#deps.rawSamplesMax : 0
+    const request = { ...scope, leaves, resolution, rawSamplesMax, limits, reservation: reservation?.slot ?? 0 }
     const release = reservation?.retain()
     const responses = await client.call('leaves', request, signal, storage).finally(release)
     const tooCoarse = responses.flatMap((response) => response.tooCoarse)
+    const { costly, coarse } = Object.groupBy(
+      responses.flatMap(({ downsampled }) => downsampled),
+      ({ isForCost }) => (isForCost ? 'costly' : 'coarse'),
+    )
+    const about = (ranges: readonly TimeRange[] = [], what: string): string[] =>
+      ranges.length === 0 ? [] : [`samples ${timesText(ranges)} ${what}`]
     return {
       overlays: responses.map(({ steps, results }) => ({ steps, results })),
       hidden: responses.flatMap(({ missing }, i) =>
         missing.flatMap(({ uncovered }) => uncovered).map((range) => stepsOn(range, leaves[i]!.leaf, query)),
       ),
       lacks: lacksOf(responses.flatMap(({ missing }) => missing)),
-      warnings: tooCoarse.length === 0 ? [] : [`samples ${timesText(tooCoarse)} are left out: they are coarser than max_source_resolution`],
+      warnings: [
+        ...about(tooCoarse, 'are left out: they are coarser than max_source_resolution'),
+        ...about(costly, 'are downsampled, because they exceed --query.raw-samples-max: max_source_resolution=0s reads the raw ones'),
+      ],
+      infos: about(coarse, 'are downsampled'),
     }
   }
 
@@ -150,8 +177,7 @@ export class HistoryQueries {
   ): Promise<HistoryCalls[Name][1] | null> {
     const { client, clock, timeoutMs } = this.#deps
     const scope = await this.#scope(bucket)
-    const { other = [] } = this.#sources(scope, startMs)
-    if (startMs >= scope.ownUntilMs && other.length === 0) return null
+    if (!touches(this.#times(scope).always, { startMs, endMs })) return null
     const reservation = reservationOf(signal)
     const request = { ...scope, matchers, startMs, endMs, ...more, reservation: reservation?.slot ?? 0 }
     const release = reservation?.retain()
@@ -171,22 +197,25 @@ export class HistoryQueries {
   }
 
   async #scope(options: BucketOptions | undefined): Promise<ReadScope> {
-    const nowMs = this.#deps.clock.monotonicMs()
-    const listedMs = this.#deps.client.status?.listedMs ?? null
-    if (this.#localStart?.listedMs !== listedMs || nowMs - this.#localStart.askedMs > localStartKeptMs)
-      this.#localStart = { ms: await this.#deps.localStartMs(), askedMs: nowMs, listedMs }
-    return { ownUntilMs: this.#localStart.ms, ...(options?.replicaLabels !== undefined && { replicaLabels: options.replicaLabels }) }
+    const scope = await this.#deps.scope()
+    return options?.replicaLabels === undefined ? scope : { ...scope, replicaLabels: options.replicaLabels }
   }
 
-  /** The servers with blocks from this time on, according to the last listing of the bucket. */
-  #sources({ replicaLabels }: ReadScope, fromMs: number): Partial<Record<SourceKind, SourceExtent[]>> {
-    const { status } = this.#deps.client
-    if (status === null) return {}
-    const identity = { ...status.identity, ...(replicaLabels !== undefined && { replicaLabels }) }
-    return Object.groupBy(
-      status.sources.filter(({ endMs }) => endMs >= fromMs),
-      ({ labels }) => kindOf(labels, identity),
-    )
+  #times(scope: ReadScope, form?: QueryRequest['form']): BucketTimes {
+    const status = this.#deps.client.status!
+    if (this.#kept?.scope !== scope || this.#kept.status !== status) this.#kept = { scope, status, times: timesOf(status, scope) }
+    // Rules do not wait for the bucket while the storage covers their time
+    return form === 'vector' ? { ...this.#kept.times, fillable: [] } : this.#kept.times
+  }
+}
+
+function timesOf({ identity, sources, unlisted }: HistoryStatus, scope: ReadScope): BucketTimes {
+  const kind = ({ labels }: SourceExtent) => kindOf(labels, { ...identity, replicaLabels: scope.replicaLabels ?? identity.replicaLabels })
+  const read = (extents: readonly SourceExtent[]): TimeRange[] => union(extents.flatMap((extent) => timesRead(kind(extent), extent, scope)))
+  return {
+    own: read(sources.filter((source) => kind(source) !== 'other')),
+    always: read([...sources, ...unlisted]),
+    fillable: sources.filter((source) => kind(source) === 'partner'),
   }
 }
 
@@ -218,5 +247,5 @@ function timesText(ranges: readonly TimeRange[]): string {
 }
 
 function timeText(ms: number): string {
-  return Number.isFinite(ms) && Math.abs(ms) < 8.64e15 ? new Date(ms).toISOString() : 'the beginning'
+  return Number.isFinite(ms) && Math.abs(ms) < 8.64e15 ? new Date(ms).toISOString() : ms < 0 ? 'the beginning' : 'the end'
 }

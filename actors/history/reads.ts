@@ -3,7 +3,7 @@ import { appendAll } from '../../src/base/append-all.ts'
 import type { Cancellation } from '../../src/base/cancel.ts'
 import type { MemoryAccount, ThreadMemory } from '../../src/base/query-memory/account.ts'
 import type { History } from '../../src/history/history.ts'
-import { labelSelector, type Reading } from '../../src/history/reading.ts'
+import { labelSelector, type MissingPart, type Reading } from '../../src/history/reading.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import { packLabels } from '../../src/model/packed-labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -24,7 +24,7 @@ export function readLeaves(
   { storage, clock, memory }: Readonly<{ storage: LocalStorage; clock: Clock; memory: ThreadMemory }>,
   signal: Cancellation,
 ): Promise<LeafResponse[]> {
-  const { limits, resolution } = request
+  const { limits, resolution, rawSamplesMax } = request
   let resumedMs = clock.monotonicMs()
   const pause = async (): Promise<void> => {
     await clock.sleep(0)
@@ -34,7 +34,7 @@ export function readLeaves(
   const work = async (reading: Reading): Promise<LeafResponse[]> => {
     const isSliceOver = (): boolean => clock.monotonicMs() - resumedMs > sliceMs
     const budget = new Budget({ ...limits, memory: account, isCanceled: () => signal.aborted, pause: isSliceOver })
-    const deps = { reading, storage, budget, resolution, pause, kept: new LiveMemory() }
+    const deps = { reading, storage, budget, resolution, rawSamplesMax, pause, kept: new LiveMemory() }
     const responses: LeafResponse[] = []
     for (const leaf of request.leaves) responses.push(await runHistoryLeaf(leaf, deps))
     return responses
@@ -44,13 +44,14 @@ export function readLeaves(
 
 export async function readSeries(reading: Reading, request: SeriesRequest, memory: MemoryAccount): Promise<SeriesResponse> {
   const series: Labels[] = []
-  const missing = reading.unlisted(request)
+  const missing: MissingPart[] = []
   const sources = reading.listedSources(request)
   for (const matchers of request.matchers) {
     const selector = labelSelector(matchers, request)
     const selection = await reading.select(selector, sources, (bytes) => memory.expect(bytes))
     memory.reserve(selection.length * listedSeriesBytes)
     appendAll(series, selection.labels())
+    appendAll(missing, reading.unlisted(selector))
     appendAll(missing, reading.missing(selector, selection.parts, sources))
   }
   return { series: packLabels(series), missing }

@@ -35,9 +35,10 @@ export function startHistory(
   const logger = forwardingLogger(post)
   const bucket = new ConfiguredBucket(readConfig, configFile || '--objstore.config', { ...ports, userAgent, logger })
   const history = new History(options, { ...ports, bucket, logger, listed: (status) => post({ kind: 'status', status }) })
+  history.hide(setup.deletions ?? [])
   const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
   const handlers: Handlers = {
-    list: async () => (await history.list(), null),
+    list: async () => (await history.listAgain(), null),
     leaves: (request, cancel, storage) => readLeaves(history, request, { storage, clock: ports.clock, memory }, cancel),
     series: (request, cancel) => {
       const account = memory.open(request.reservation)
@@ -46,7 +47,9 @@ export function startHistory(
     labelTexts: (request, cancel) => history.read(request, cancel, (reading) => reading.labelTexts(request)),
     identify: (identity) => (history.identify(identity), null),
     upload: async () => (await history.upload(), null),
-    ship: async (window) => (await history.ship(window), null),
+    ship: (window) => history.ship(window),
+    hide: (deletions) => (history.hide(deletions), null),
+    uploadDeletions: async () => (await history.uploadDeletions(), null),
     drop: async () => (await history.drop(), null),
     compact: () => history.compact(),
     status: () => history.status(),

@@ -11,13 +11,15 @@ import { requestDeadlineMs, transferDeadlineMs } from '../membership/timers.ts'
 import type { ReplicaFetcher } from './replica-fetcher.ts'
 import type { PeerResponder } from './peer-responder.ts'
 import type { Peers } from './peers.ts'
+import { Cancel } from '../../src/base/cancel.ts'
+import { operations, type ResponseOf } from '../storage-shard/shared/operations.ts'
 
 export type WindowCollectorDependencies = Readonly<{
   membership: Pick<Membership, 'number' | 'table' | 'isAlive'>
   peers: Pick<Peers, 'request'>
   fetcher: Pick<ReplicaFetcher, 'fetchGiven'>
   /** Serves this node's own shards without HTTP. */
-  own: Pick<PeerResponder, 'window' | 'take'>
+  own: Pick<PeerResponder, 'window' | 'take' | 'respond'>
   disk: Disk
 }>
 
@@ -58,6 +60,31 @@ export async function collectWindow(
     appendAll(found, new Set(files.map(({ name }) => `${node}/${name.split('/')[0]}`)))
   }
   return found
+}
+
+export type BlockLists = ResponseOf<typeof operations.blocks>[]
+
+/** The blocks of the replicas from which windows are collected. Another replica may have a block earlier. Throws as `collectWindow`. */
+export async function collectedBlocks({
+  membership,
+  peers,
+  own,
+}: Pick<WindowCollectorDependencies, 'membership' | 'peers' | 'own'>): Promise<BlockLists> {
+  const about = { total: membership.table.rows.length, isLookedUp: true, isPatient: false }
+  const done = new Cancel()
+  const lists = Array.from(sharesOf(membership, Infinity), async ([node, shards]) => {
+    if (shards.length === 0) return []
+    const request = {
+      kind: 'ask',
+      operation: operations.blocks.name,
+      question: null,
+      shards,
+      offsets: shards.map(() => 0),
+      ...about,
+    } as const
+    return (await (node === membership.number ? own.respond(request, done) : peers.request(node, request, requestDeadlineMs))) as BlockLists
+  })
+  return (await Promise.all(lists).finally(() => done.cancel())).flat()
 }
 
 /**

@@ -1,5 +1,5 @@
 // Flags of `promhive serve` for long-term storage in a bucket. Only the first one is required.
-import { bool, choice, duration, onlyIn, size, text, texts } from './flag-table.ts'
+import { bool, choice, duration, int, onlyIn, size, text, texts } from './flag-table.ts'
 
 export const historyFlagTable = onlyIn('server', {
   'objstore.config-file': text(
@@ -13,7 +13,7 @@ export const historyFlagTable = onlyIn('server', {
     'Merge blocks in the bucket, up to two weeks each, and downsample them. auto: those of this server, unless another compactor does so. on: those of all servers.',
   ),
   'history.delete-other-servers': bool(
-    'With --history.compact=on, apply --retention.resolution-* and --compact.enable-vertical-compaction to the blocks of other servers too.',
+    'With --history.compact=on, apply deletions, --retention.resolution-* and --compact.enable-vertical-compaction to the blocks of other servers too.',
   ),
   'delete-delay': duration('48h', 'How long blocks that are marked for deletion stay in the bucket.'),
   'compact.enable-vertical-compaction': bool('Merge blocks in the bucket whose times overlap. This cannot be undone.'),
@@ -22,8 +22,15 @@ export const historyFlagTable = onlyIn('server', {
   'retention.resolution-1h': duration('0d', 'How long to keep points of 1 hour in the bucket. 0d: forever.'),
   'query.replica-label': texts(
     { placeholder: '<name>' },
-    'External label that distinguishes servers with the same targets: queries merge their series in the bucket. May be repeated.',
+    'Label that distinguishes servers with the same targets: queries merge their series in the bucket. May be repeated.',
   ),
   'query.external-labels': bool('Add the external labels to the samples of this server in answers, as Thanos’ querier does.'),
-  'query.auto-downsampling': bool('true', 'Read downsampled points of the bucket if the steps of a query are large.'),
+  'query.auto-downsampling': bool(
+    'true',
+    'Read downsampled points of the bucket if the steps of a query are large, and its samples exceed --query.raw-samples-max.',
+  ),
+  'query.raw-samples-max': int(
+    '50000000',
+    'Estimated number of samples in the bucket above which a selector may read downsampled points. 0: always, as in Thanos.',
+  ),
 })

@@ -1,14 +1,16 @@
 // Descriptions of blocks, kept over restarts: a bucket may have ten thousand, and each costs a request.
 // The file is only a cache of the bucket's own descriptions, so an unreadable one is ignored.
 //
-//   {"version":1}                     and a line for each block: its members, with `sources` as the bytes of their numbers in Base64
+//   {"version":2}                     and a line for each block: its members, with `sources` as the bytes of their numbers in Base64
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { replaceFile, type Disk } from '../ports/disk.ts'
 import { interned, type HistoryBlock } from './blocks/description.ts'
+import { integer, list, object, text } from '../base/shape.ts'
+import type { SourceExtent } from './sources.ts'
 
 export type KnownBlock = Readonly<{ block: HistoryBlock; metaBytes: number }>
 
-const head = JSON.stringify({ version: 1 })
+const head = JSON.stringify({ version: 2 })
 
 export function writeCatalog(disk: Disk, path: string, known: Iterable<KnownBlock>): void {
   const lines = [head]
@@ -31,5 +33,22 @@ export function readCatalog(disk: Disk, path: string): KnownBlock[] {
     })
   } catch {
     return []
+  }
+}
+
+const serversShape = object({ listedMs: integer, extents: list(object({ labels: list(text), startMs: integer, endMs: integer })) })
+/** The servers in the bucket. After a start at which it is down, they show which responses are incomplete. */
+export type KnownServers = Readonly<{ listedMs: number; extents: readonly SourceExtent[] }>
+
+export function writeServers(disk: Disk, path: string, servers: KnownServers): void {
+  replaceFile(disk, path, utf8Bytes(JSON.stringify(servers) + '\n'))
+}
+
+/** Null if there is no such file, or it is damaged. */
+export function readServers(disk: Disk, path: string): KnownServers | null {
+  try {
+    return serversShape(JSON.parse(utf8Text(disk.read(path))), '')
+  } catch {
+    return null
   }
 }

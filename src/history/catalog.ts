@@ -11,6 +11,7 @@ import type { Bucket } from './buckets/bucket.ts'
 import type { KnownBlock } from './catalog-file.ts'
 import { withoutDuplicates } from './duplicates.ts'
 import { inParallel } from './in-parallel.ts'
+import { decodeDeletion, deletionsPrefix, type Deletion } from './deletions.ts'
 
 /**
  * Blocks that are marked for deletion are read for another day: by then,
@@ -40,11 +41,13 @@ export type Catalog = Readonly<{
   halfRemoved: readonly string[]
   /** Blocks with missing or truncated files, unless they are marked for deletion. Queries report their time ranges. */
   damaged: readonly DamagedBlock[]
+  /** Those of all servers. */
+  deletions: readonly Deletion[]
   /** Why other blocks cannot be used, in sentences. */
   problems: readonly string[]
 }>
 
-export const emptyCatalog: Catalog = { entries: [], blocks: [], partial: [], halfRemoved: [], damaged: [], problems: [] }
+export const emptyCatalog: Catalog = { entries: [], blocks: [], partial: [], halfRemoved: [], damaged: [], deletions: [], problems: [] }
 
 export class CatalogReader {
   readonly #bucket: Bucket
@@ -55,6 +58,8 @@ export class CatalogReader {
   fetched = 0
   /** When blocks were marked. A mark is read once while it is listed. */
   readonly #marked = new Map<string, number>()
+  /** By key. */
+  #deletions = new Map<string, Deletion>()
 
   constructor(bucket: Bucket, clock: Pick<Clock, 'nowMs'>, deleteDelayMs = Infinity) {
     this.#readAfterMarkMs = Math.min(readAfterMarkMsMax, deleteDelayMs / 2)
@@ -77,8 +82,13 @@ export class CatalogReader {
    */
   async read(signal?: Cancellation): Promise<Catalog> {
     const found = new Map<string, Files>()
-    for await (const page of this.#bucket.list('', signal)) for (const { key, sizeBytes } of page) noteFile(found, key, sizeBytes)
-    const problems: string[] = []
+    const deletionKeys: string[] = []
+    for await (const page of this.#bucket.list('', signal))
+      for (const { key, sizeBytes } of page) {
+        if (key.startsWith(deletionsPrefix) && key.endsWith('.json')) deletionKeys.push(key)
+        else noteFile(found, key, sizeBytes)
+      }
+    const problems = await this.#readDeletions(deletionKeys, signal)
     const damaged: DamagedBlock[] = []
     const known = new Map<string, KnownBlock>()
     const partial = [...found].filter(([, { metaBytes }]) => metaBytes < 0).map(([ulid]) => ulid)
@@ -123,8 +133,28 @@ export class CatalogReader {
       partial,
       halfRemoved,
       damaged,
+      deletions: [...this.#deletions.values()],
       problems: problems.sort(),
     }
+  }
+
+  /** Reads those that are new. Returns the problems. */
+  async #readDeletions(keys: readonly string[], signal?: Cancellation): Promise<string[]> {
+    const problems: string[] = []
+    const found = new Map<string, Deletion>()
+    await inParallel(keys, descriptionsAtOnce, async (key) => {
+      try {
+        found.set(
+          key,
+          this.#deletions.get(key) ?? decodeDeletion(await this.#bucket.get(key, undefined, signal), `${this.#bucket.name}/${key}`),
+        )
+      } catch (thrown) {
+        if (!isCode(thrown, 'STORAGE_CORRUPT')) throw thrown
+        problems.push(messageOf(thrown))
+      }
+    })
+    this.#deletions = found
+    return problems
   }
 
   async #readMark(ulid: string, signal?: Cancellation): Promise<void> {
@@ -132,6 +162,11 @@ export class CatalogReader {
     const markedMs = await readDeletionMark(this.#bucket, ulid, signal)
     if (markedMs !== null) this.#marked.set(ulid, markedMs)
   }
+}
+
+/** The blocks that queries will read when those that are marked for deletion are gone. */
+export function stayingBlocks(entries: readonly CatalogEntry[]): HistoryBlock[] {
+  return withoutDuplicates(entries.filter(({ markedForDeletionMs }) => markedForDeletionMs === null).map(({ block }) => block))
 }
 
 /** When a block was marked for deletion; null if it is not. A mark that cannot be understood marks nothing, as in Thanos. */

@@ -2,11 +2,16 @@
 //
 // A block that cannot be merged stands alone, and the blocks before and behind it are merged without it, so that one bad block never holds
 // up a range. Such blocks are marked by people or by this compactor, or they overlap others: merging overlapping blocks cannot be undone,
-// so it happens only where the user has allowed it.
+// so it happens only where the user has allowed it. Patch blocks are made to be merged into the block that they overlap. Until then, or if
+// only downsampled points are left of that block, they are merged and downsampled among themselves.
 import { labelsKey, type Labels } from '../model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { marks, type Catalog, type CatalogEntry } from './catalog.ts'
 import { resolutionsMs, type Resolutions } from './downsampling/resolutions.ts'
+import { isPatch } from './blocks/patches.ts'
+import { haveSameExemptions } from './deletions.ts'
+import { hasAll } from './duplicates.ts'
+import { rangeOf, touches } from './ranges.ts'
 
 const hourMs = 3_600_000
 const rangesMs = [8 * hourMs, 48 * hourMs, 14 * 24 * hourMs]
@@ -14,7 +19,7 @@ const rangesMs = [8 * hourMs, 48 * hourMs, 14 * 24 * hourMs]
 const runsAfterBlockMs = 48 * hourMs
 
 /** Blocks of one resolution that become one block. If its resolution is coarser, there is a single old block. */
-export type CompactionJob = Readonly<{ parents: readonly CatalogEntry[]; resolutionMs: number }>
+export type CompactionJob = Readonly<{ parents: readonly CatalogEntry[]; resolutionMs: number; makesPatch?: boolean }>
 
 /** The blocks with one set of external labels, by start: `all` of them, and those that queries `read`. */
 export type BlockGroup = Readonly<{ labels: Labels; isOwn: boolean; all: readonly CatalogEntry[]; read: readonly CatalogEntry[] }>
@@ -40,10 +45,39 @@ export function blockGroups({ entries, blocks }: Catalog, own: Labels): BlockGro
 export function* dueJobs(own: readonly CatalogEntry[], resolutions: Resolutions, mergesOverlapping: boolean): Generator<CompactionJob> {
   for (const resolutionMs of Object.values(resolutionsMs)) {
     const group = own.filter(({ block }) => block.resolutionMs === resolutionMs)
-    for (const parents of dueMerges(group, mergesOverlapping && resolutionMs === resolutionsMs.raw, resolutions.endedMs))
-      yield { parents, resolutionMs }
+    const isRaw = resolutionMs === resolutionsMs.raw
+    const { patches = [], others = [] } = Object.groupBy(group, ({ block }) => (isPatch(block.ulid) ? 'patches' : 'others'))
+    const merges = [
+      ...(isRaw ? patched(others, patches) : []),
+      ...dueMerges(others, mergesOverlapping && isRaw, resolutions.endedMs),
+      ...dueMerges(patches, isRaw, Math.max(resolutions.endedMs, own.at(-1)?.block.minTime ?? -Infinity)),
+    ]
+    for (const parents of merges.filter(canMerge))
+      yield { parents, resolutionMs, makesPatch: parents.every(({ block }) => isPatch(block.ulid)) }
   }
-  for (const { entry, resolutionMs } of resolutions.due()) yield { parents: [entry], resolutionMs }
+  for (const { entry, resolutionMs } of resolutions.due()) {
+    const { block } = entry
+    // After late samples, the new points may overlap a longer block that they do not replace
+    const staying = own
+      .map((other) => other.block)
+      .filter((other) => other.resolutionMs === resolutionMs && !isPatch(other.ulid) && !hasAll(block.sources, other.sources))
+    yield { parents: [entry], resolutionMs, makesPatch: isPatch(block.ulid) || touches(staying.map(rangeOf), rangeOf(block)) }
+  }
+}
+
+/** Each block that has patches within its time, with them. */
+function* patched(blocks: readonly CatalogEntry[], patches: readonly CatalogEntry[]): Generator<CatalogEntry[]> {
+  for (const entry of blocks.filter(isFree)) {
+    const { minTime, maxTime } = entry.block
+    const within = patches.filter(
+      (patch) => isFree(patch) && patch.block.minTime >= minTime && patch.block.maxTime <= maxTime && canMerge([entry, patch]),
+    )
+    if (within.length > 0) yield [entry, ...within]
+  }
+}
+
+function canMerge(entries: readonly CatalogEntry[]): boolean {
+  return haveSameExemptions(entries.map(({ block }) => block))
 }
 
 /** @param group blocks of one resolution, by start. */

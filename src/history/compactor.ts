@@ -20,6 +20,8 @@ import { downsampleBlock, joinCoarseBlocks } from './downsampling/coarse-blocks.
 import type { CompactionJob } from './compaction-plan.ts'
 import { decodeParts, downsampledEncoding } from './downsampling/downsampled.ts'
 import { uploadBlock } from './blocks/upload.ts'
+import { patchUlid } from './blocks/patches.ts'
+import { printExemption } from './blocks/exemptions.ts'
 
 const copiedAtOnceBytes = 8 << 20
 const cacheBytes = 8 << 20
@@ -62,8 +64,7 @@ export async function compactHistory(job: CompactionJob, labels: Labels, deps: C
   disk.remove(directory)
   disk.makeDirectory(directory)
   try {
-    for (const { block } of parents)
-      for await (const page of bucket.list(`${block.ulid}/`)) for (const { key, sizeBytes } of page) await download(deps, key, sizeBytes)
+    for (const { block } of parents) await downloadBlock(block.ulid, deps)
     let meta: BlockMeta | null
     try {
       meta = await merged(job, deps)
@@ -73,12 +74,14 @@ export async function compactHistory(job: CompactionJob, labels: Labels, deps: C
     }
     if (meta === null) return { kind: 'empty' }
     // what two nodes make of the same blocks may differ in bytes
-    const ulid = node === undefined ? meta.ulid : ulidFrom(meta.maxTime, `${meta.ulid} ${node}`)
+    const name = node === undefined ? meta.ulid : ulidFrom(meta.maxTime, `${meta.ulid} ${node}`)
+    const ulid = job.makesPatch === true ? patchUlid(name) : name
+    const hints = new Set([...meta.compaction.hints, ...parents.flatMap(({ block }) => block.exemptions ?? []).map(printExemption)])
     await uploadBlock(
       bucket,
       disk,
       `${directory}/${meta.ulid}`,
-      { ...meta, ulid },
+      { ...meta, ulid, compaction: { ...meta.compaction, hints: [...hints] } },
       {
         labels,
         source: 'compactor',
@@ -117,7 +120,7 @@ async function merged(
   }
 }
 
-function openBlock(disk: Disk, directory: string, ulid: string): BlockReader {
+export function openBlock(disk: Disk, directory: string, ulid: string): BlockReader {
   return BlockReader.open(disk, new PageCache(cacheBytes), `${directory}/${ulid}`, downsampledEncoding)
 }
 
@@ -153,7 +156,13 @@ async function blamedFor({ parents }: CompactionJob, { disk, clock, directory }:
   return damaged.length > 0 ? damaged : all
 }
 
-async function download({ bucket, disk, directory }: CompactorDependencies, key: string, sizeBytes: number): Promise<void> {
+type Download = Pick<CompactorDependencies, 'bucket' | 'disk' | 'directory'>
+
+export async function downloadBlock(ulid: string, deps: Download): Promise<void> {
+  for await (const page of deps.bucket.list(`${ulid}/`)) for (const { key, sizeBytes } of page) await download(deps, key, sizeBytes)
+}
+
+async function download({ bucket, disk, directory }: Download, key: string, sizeBytes: number): Promise<void> {
   const path = `${directory}/${key}`
   disk.makeDirectory(path.slice(0, path.lastIndexOf('/')))
   const file = disk.open(path, 'create')

@@ -1,36 +1,50 @@
 // Which blocks are read for a range of time: for each moment, those with the coarsest resolution that is fine enough.
 // Finer blocks fill the gaps, and coarser blocks the rest, so that a graph that is zoomed in shows fewer points rather than none.
 // Source: thanos pkg/store/bucket.go, bucketBlockSet.getFor, which leaves the last gaps empty.
+//
+// Time alone does not show that one block can stand for another, because a block may have only late samples. Their sources must show it.
 import { appendAll } from '../base/append-all.ts'
 import type { HistoryBlock } from './blocks/description.ts'
+import { hasAll } from './duplicates.ts'
 
 /** A closed range, ms. */
 export type TimeRange = Readonly<{ startMs: number; endMs: number }>
 export type BlockPart = Readonly<{ block: HistoryBlock }> & TimeRange
 
-/** @param blocks of one source. @returns parts by start; parts of one resolution may overlap where blocks do. */
+/** @param blocks of one source. @returns parts by start; they overlap where blocks have different samples of one time. */
 export function coverRange(blocks: readonly HistoryBlock[], range: TimeRange, resolutionMaxMs: number): BlockPart[] {
-  const found: BlockPart[] = []
-  const resolutions = [...new Set(blocks.map(({ resolutionMs }) => resolutionMs))]
-  const fine = resolutions.filter((one) => one <= resolutionMaxMs).sort((a, b) => b - a)
-  const coarse = resolutions.filter((one) => one > resolutionMaxMs).sort((a, b) => a - b)
-  let gaps: TimeRange[] = [range]
-  for (const resolution of [...fine, ...coarse]) {
-    const candidates = blocks.filter(({ resolutionMs }) => resolutionMs === resolution)
-    gaps = gaps.flatMap((gap) => {
-      const parts = candidates
-        .map((block): BlockPart => ({
-          block,
-          startMs: Math.max(gap.startMs, block.minTime),
-          endMs: Math.min(gap.endMs, block.maxTime - 1),
-        }))
-        .filter(({ startMs, endMs }) => startMs <= endMs)
-        .sort((a, b) => a.startMs - b.startMs)
-      appendAll(found, parts)
-      return without(gap, parts)
+  const parts = blocks
+    .flatMap((block): BlockPart[] => {
+      const within = overlap(range, { startMs: block.minTime, endMs: block.maxTime - 1 })
+      return within === null ? [] : [{ block, ...within }]
     })
+    .sort((a, b) => a.startMs - b.startMs)
+  const byResolution = Map.groupBy(parts, ({ block }) => block.resolutionMs)
+  const rank = (resolutionMs: number): number => (resolutionMs <= resolutionMaxMs ? -resolutionMs : resolutionMs)
+  const found: BlockPart[] = []
+  const preferred: BlockPart[] = []
+  for (const [, candidates] of [...byResolution].sort(([a], [b]) => rank(a) - rank(b))) {
+    for (const part of candidates) {
+      const taken = preferred
+        .filter(({ block, startMs, endMs }) => startMs <= part.endMs && endMs >= part.startMs && standsFor(block, part.block))
+        .map((other) => overlap(other, part)!)
+      for (const left of without(
+        part,
+        taken.sort((a, b) => a.startMs - b.startMs),
+      ))
+        found.push({ block: part.block, ...left })
+    }
+    appendAll(preferred, candidates)
   }
   return found.sort((a, b) => a.startMs - b.startMs)
+}
+
+/**
+ * Whether a block has all samples that another one has in their common time: it was made from that one, or it is a finer block from which
+ * that one was made. A coarser block with fewer sources does not count, because late samples may have been merged into the finer one since.
+ */
+function standsFor(block: HistoryBlock, other: HistoryBlock): boolean {
+  return hasAll(block.sources, other.sources) || (block.resolutionMs < other.resolutionMs && hasAll(other.sources, block.sources))
 }
 
 /** The time that two ranges share; null if there is none. */
@@ -47,6 +61,6 @@ export function without(range: TimeRange, taken: readonly TimeRange[]): TimeRang
     if (startMs > from) left.push({ startMs: from, endMs: startMs - 1 })
     from = Math.max(from, endMs + 1)
   }
-  if (from <= range.endMs) left.push({ startMs: from, endMs: range.endMs })
+  if (from <= range.endMs && from < Infinity) left.push({ startMs: from, endMs: range.endMs })
   return left
 }

@@ -2,6 +2,7 @@
 // Compaction leaves them behind for some days.
 // Source: thanos pkg/block/fetcher.go, DefaultDeduplicateFilter.
 import type { HistoryBlock } from './blocks/description.ts'
+import { isPatch } from './blocks/patches.ts'
 
 /** The blocks that are not superseded, in their order. */
 export function withoutDuplicates(blocks: readonly HistoryBlock[]): HistoryBlock[] {
@@ -13,7 +14,7 @@ export function withoutDuplicates(blocks: readonly HistoryBlock[]): HistoryBlock
     const having = new Map<number, HistoryBlock[]>()
     for (const block of largestFirst) {
       const { sources } = block
-      if (sources.length > 0 && (having.get(sources[0]!) ?? []).some((larger) => hasAll(larger.sources, sources))) {
+      if (sources.length > 0 && (having.get(sources[0]!) ?? []).some((larger) => supersedes(larger, block))) {
         dropped.add(block)
         continue
       }
@@ -27,8 +28,13 @@ export function withoutDuplicates(blocks: readonly HistoryBlock[]): HistoryBlock
   return blocks.filter((block) => !dropped.has(block))
 }
 
+/** Thanos does not see patch blocks, so it would lose the samples of a block that one of them replaces. */
+function supersedes(larger: HistoryBlock, block: HistoryBlock): boolean {
+  return hasAll(larger.sources, block.sources) && (isPatch(block.ulid) || !isPatch(larger.ulid))
+}
+
 /** Whether `all` contains every number of `some`; both are ascending. */
-function hasAll(all: Float64Array, some: Float64Array): boolean {
+export function hasAll(all: Float64Array, some: Float64Array): boolean {
   let i = 0
   for (const one of some) {
     while (i < all.length && all[i]! < one) i++

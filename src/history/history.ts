@@ -1,28 +1,29 @@
 // The history of a server in its bucket: keeps the list of blocks up to date, and reads series for queries.
 import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { Cancellation } from '../base/cancel.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import { largest } from '../base/extremes.ts'
+import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import { labelsKey, printLabels } from '../model/labels.ts'
+import { labelsEqual } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import type { Bucket } from './buckets/bucket.ts'
-import { readCatalog, writeCatalog } from './catalog-file.ts'
+import { readCatalog, readServers, writeCatalog, writeServers, type KnownServers } from './catalog-file.ts'
 import { type Catalog, CatalogReader, emptyCatalog } from './catalog.ts'
-import type { TimeRange } from './cover.ts'
 import { FetchedFiles } from './fetched-files.ts'
 import { Fetcher } from './fetcher.ts'
 import { GuardedBucket, type Traffic } from './buckets/guarded.ts'
 import { Maintenance, type HaltedBlocks, type MaintenanceOptions } from './maintenance.ts'
 import { groupsOf, overlaps } from './overview.ts'
-import { uploadedRanges } from './uploaded-ranges.ts'
 import { Uploader } from './uploader.ts'
-import { mergeWindow, type HiveWindow } from './window.ts'
+import { prepareUpload, type CollectedWindow } from './window.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
-import { kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
+import type { HistoryIdentity, SourceExtent } from './sources.ts'
+import { withPatches } from './blocks/patches.ts'
+import type { BucketBlock, Comparison } from './coverage.ts'
+import { putDeletion, type Deletion } from './deletions.ts'
+import { unlistedBlocks } from './unlisted.ts'
 
 export type HistoryOptions = Readonly<{
   /** Directory for data read from the bucket, and for blocks that wait for their upload. */
@@ -33,8 +34,6 @@ export type HistoryOptions = Readonly<{
   /** How often the bucket is listed. */
   listEveryMs: number
   identity: HistoryIdentity
-  /** Length of the windows that this server uploads. Default: two hours. */
-  windowMs?: number
   /** In a hive: the name of this node, because several nodes may upload and merge the same samples. */
   node?: string
   /** What this server does to its blocks in the bucket. Default: nothing. */
@@ -62,8 +61,10 @@ export type HistoryStatus = Readonly<{
   problems: readonly string[]
   /** Time up to which this server itself has uploaded samples. */
   uploadedUntilMs: number
-  /** The times for which queries find samples of this server in the bucket. */
-  uploaded: readonly TimeRange[]
+  /** This server's blocks and deletions in the bucket. */
+  ownBlocks: readonly BucketBlock[]
+  deletions: readonly Deletion[]
+  unlisted: readonly Unlisted[]
   /** The servers with blocks in the bucket, and how this one is identified among them. */
   sources: readonly SourceExtent[]
   identity: HistoryIdentity
@@ -99,6 +100,9 @@ export class History {
   #identity: HistoryIdentity
   #catalog: Catalog = emptyCatalog
   #listedMs: number | null = null
+  #servers: KnownServers | null
+  /** The storage's deletions, which the last list may lack. */
+  #deletions: readonly Deletion[] = []
   /** How many of the descriptions read since the start are saved in the file. */
   #savedBlocks = 0
   readonly #maintenance: Maintenance
@@ -112,9 +116,10 @@ export class History {
     const { clock, disk } = deps
     this.#options = options
     this.#deps = deps
-    this.#bucket = new GuardedBucket(deps.bucket, clock)
+    this.#bucket = new GuardedBucket(withPatches(deps.bucket), clock)
     this.#catalogs = new CatalogReader(this.#bucket, clock, options.maintenance?.deleteDelayMs)
     this.#catalogs.remember(readCatalog(disk, this.#catalogFile))
+    this.#servers = readServers(disk, this.#serversFile)
     this.#files = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
     this.#identity = options.identity
     this.#maintenance = new Maintenance(options.maintenance ?? { compacts: 'off' }, {
@@ -129,9 +134,7 @@ export class History {
       bucket: this.#bucket,
       directory: waitingDirectory(options.directory),
       list: async () => {
-        // a list that has already begun may lack newer blocks
-        await this.#listing?.catch(() => {})
-        await this.list()
+        await this.listAgain()
         const raw = this.#ownBlocks().filter(({ resolutionMs }) => resolutionMs === 0)
         const names = this.#catalog.entries.map(({ block }) => block.ulid)
         return { names: new Set(names), sources: new Set(raw.flatMap(({ sources }) => [...sources])) }
@@ -150,12 +153,37 @@ export class History {
     }
   }
 
-  /** Merges the blocks of a window into one, and uploads it. */
-  async ship(window: HiveWindow): Promise<void> {
-    const { externalLabels: labels } = this.#identity
+  /** Uploads the samples of a window that the last list of the bucket lacks. Throws as the bucket and the disk do. */
+  async ship(window: CollectedWindow): Promise<Comparison> {
     const { directory, node = '' } = this.#options
-    await mergeWindow(window, waitingDirectory(directory), { labels, node }, this.#deps)
+    const comparison = await prepareUpload(window, waitingDirectory(directory), {
+      ...this.#deps,
+      catalog: this.#catalog,
+      open: (block) => this.#reader.open(block),
+      labels: this.#identity.externalLabels,
+      node,
+    })
     await this.upload()
+    return comparison
+  }
+
+  /** Applies the storage's deletions to all further reads. */
+  hide(deletions: readonly Deletion[]): void {
+    this.#deletions = deletions
+    this.#reader.deletions = [...this.#catalog.deletions, ...this.#unlistedDeletions()]
+  }
+
+  /** Writes those of the storage's deletions to the bucket that it lacks. Throws as the bucket does. */
+  async uploadDeletions(): Promise<void> {
+    for (const deletion of this.#unlistedDeletions()) {
+      await putDeletion(this.#bucket, deletion)
+      this.#catalog = { ...this.#catalog, deletions: [...this.#catalog.deletions, deletion] }
+    }
+  }
+
+  #unlistedDeletions(): Deletion[] {
+    const listed = new Set(this.#catalog.deletions.map(({ id }) => id))
+    return this.#deletions.filter(({ id }) => !listed.has(id))
   }
 
   /** Removes the blocks that wait: another node uploads now. */
@@ -185,11 +213,17 @@ export class History {
     return this.#listing
   }
 
+  /** Like `list`, but does not settle for a list that has already begun, which may lack the newest blocks. */
+  async listAgain(): Promise<void> {
+    await this.#listing?.catch(() => {})
+    await this.list()
+  }
+
   /** Runs a query's work on the blocks of the bucket. It may be run twice. */
   async read<T>(scope: ReadScope, signal: Cancellation, work: (reading: Reading) => Promise<T>): Promise<T> {
-    const why = await this.#firstList()
+    await this.#firstList()
     for (let isRetry = false; ; isRetry = true) {
-      const reading = this.#reader.begin(scope, signal, why === null ? this.#unlisted() : { fromMs: -Infinity, why })
+      const reading = this.#reader.begin(scope, signal, this.#unlisted())
       const result = await work(reading).finally(() => reading.close())
       if (isRetry || !reading.isOutdated) return result
       // a compactor may have removed blocks since the last list, and the blocks that replace them are in a new one
@@ -204,7 +238,7 @@ export class History {
    */
   async compact(): Promise<boolean> {
     if (this.#listedMs === null || !(await this.#maintenance.run(this.#catalog, this.#identity.externalLabels))) return false
-    await this.list()
+    await this.listAgain()
     return true
   }
 
@@ -219,7 +253,13 @@ export class History {
       partialBlocks: partial.length,
       problems,
       uploadedUntilMs: this.#uploadedUntilMs(),
-      uploaded: this.#uploadedRanges(),
+      ownBlocks: this.#ownBlocks([...this.#catalog.entries, ...this.#catalog.damaged]).map(({ minTime, maxTime, sources }) => ({
+        minTime,
+        maxTime,
+        sources,
+      })),
+      deletions: this.#catalog.deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels)),
+      unlisted: this.#unlisted(),
       sources: this.#reader.extents(),
       identity: this.#identity,
       cachedBytes: this.#files.bytes,
@@ -264,16 +304,8 @@ export class History {
     return this.#ownBlocks().reduce((end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)), -Infinity)
   }
 
-  #uploadedRanges(): TimeRange[] {
-    const { windowMs = 2 * 3_600_000 } = this.#options
-    const read = new Set(this.#catalog.blocks)
-    const blocks = this.#ownBlocks().filter((block) => read.has(block))
-    return uploadedRanges(blocks, windowMs, printLabels(this.#identity.externalLabels))
-  }
-
-  #ownBlocks(): HistoryBlock[] {
-    const own = labelsKey(this.#identity.externalLabels)
-    return this.#catalog.entries.flatMap(({ block }) => (labelsKey(block.labels) === own ? [block] : []))
+  #ownBlocks(entries: readonly Readonly<{ block: HistoryBlock }>[] = this.#catalog.entries): HistoryBlock[] {
+    return entries.flatMap(({ block }) => (labelsEqual(block.labels, this.#identity.externalLabels) ? [block] : []))
   }
 
   async close(): Promise<void> {
@@ -290,12 +322,18 @@ export class History {
     return ageMs > this.#options.listEveryMs + outdatedMs
   }
 
-  /** Other nodes may have uploaded blocks since this one could last list the bucket, and have removed them from their storage. */
-  #unlisted(): Unlisted | null {
-    if (this.#options.node === undefined || !this.#isOutdated) return null
-    const own = this.#reader.extents().filter(({ labels }) => kindOf(labels, this.#identity) !== 'other')
-    const why = this.#bucket.trouble ?? `${this.#bucket.name} has not been listed for some minutes`
-    return { fromMs: largest(own.map(({ endMs }) => endMs + 1)), why }
+  #unlisted(): Unlisted[] {
+    if (!this.#isOutdated) return []
+    const isListed = this.#listedMs !== null
+    const why =
+      this.#bucket.trouble ?? `${this.#bucket.name} ${isListed ? 'has not been listed for some minutes' : 'is still being listed'}`
+    const state = {
+      isListed,
+      isInHive: this.#options.node !== undefined,
+      own: this.#identity.externalLabels,
+      nowMs: this.#deps.clock.nowMs(),
+    }
+    return unlistedBlocks(this.#servers, state).map((extent) => ({ ...extent, why }))
   }
 
   async #list(): Promise<void> {
@@ -307,6 +345,7 @@ export class History {
         if (!this.#catalog.problems.includes(problem)) logger.error({ problem }, 'a block in the bucket is left out')
       this.#catalog = catalog
       this.#reader.use(catalog.blocks, catalog.damaged)
+      this.hide(this.#deletions)
       if (this.#listedMs === null || before !== null)
         logger.info({ bucket: this.#bucket.name, blocks: catalog.blocks.length }, 'the bucket is listed')
       this.#listedMs = clock.nowMs()
@@ -318,11 +357,14 @@ export class History {
     }
   }
 
-  /** Saves the descriptions of blocks once enough are new; after a restart, those that were not saved are read again. */
+  /** Saves the servers, and the descriptions of blocks once enough are new; after a restart, the others are read again. */
   #saveCatalog(): void {
     const { disk, logger } = this.#deps
-    if (this.#catalogs.fetched - this.#savedBlocks < newBlocksToSave) return
+    const saved = this.#servers
+    this.#servers = { listedMs: Math.round(this.#listedMs!), extents: this.#reader.extents() }
     try {
+      if (JSON.stringify(saved?.extents) !== JSON.stringify(this.#servers.extents)) writeServers(disk, this.#serversFile, this.#servers)
+      if (this.#catalogs.fetched - this.#savedBlocks < newBlocksToSave) return
       writeCatalog(disk, this.#catalogFile, this.#catalogs.known)
       this.#savedBlocks = this.#catalogs.fetched
     } catch (thrown) {
@@ -334,18 +376,13 @@ export class History {
     return `${this.#options.directory}/blocks.jsonl`
   }
 
-  /** Null if the bucket is listed in time, else the reason. */
-  async #firstList(): Promise<string | null> {
-    if (this.#listedMs !== null) return null
-    const late = new PromhiveError('UNAVAILABLE', `${this.#bucket.name} is still being listed`)
-    const { clock } = this.#deps
-    const trouble = this.#bucket.trouble
-    if (trouble !== null) return trouble
-    try {
-      await Promise.race([this.list(), clock.sleep(firstListMs).then(() => Promise.reject(late))])
-      return null
-    } catch (thrown) {
-      return messageOf(thrown)
-    }
+  get #serversFile(): string {
+    return `${this.#options.directory}/servers.json`
+  }
+
+  /** Waits a while for the first list, unless it has failed. */
+  async #firstList(): Promise<void> {
+    if (this.#listedMs === null && this.#bucket.trouble === null)
+      await Promise.race([this.list().catch(() => {}), this.#deps.clock.sleep(firstListMs)])
   }
 }

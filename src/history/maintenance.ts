@@ -20,6 +20,7 @@ import { compactHistory, hasRoomFor, type CompactorDependencies } from './compac
 import { overlaps } from './overview.ts'
 import { removeBlock } from './blocks/remove.ts'
 import { keepAll, Resolutions, type HistoryRetention } from './downsampling/resolutions.ts'
+import { isPatch } from './blocks/patches.ts'
 
 const restMs = 3_600_000
 const triesMax = 3
@@ -180,7 +181,7 @@ export class Maintenance {
     if (this.#options.compacts === 'off') return { overlapping: 0, marked: 0 }
     const own = this.#readEntries(catalog, labels)
     const groups = Map.groupBy(own, ({ block }) => `${block.resolutionMs} ${labelsKey(block.labels)}`)
-    const overlapping = [...groups.values()].flatMap((group) => overlappingRuns(group).flat())
+    const overlapping = [...groups.values()].flatMap((group) => overlappingRuns(group.filter(({ block }) => !isPatch(block.ulid))).flat())
     return { overlapping: overlapping.length, marked: own.filter(isMarked).length }
   }
 

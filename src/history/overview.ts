@@ -3,6 +3,7 @@ import type { HistoryGroup } from '../../protocols/http/history-responses.ts'
 import { labelsKey, labelsToObject, printLabels, type Labels } from '../model/labels.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import type { Catalog, CatalogEntry } from './catalog.ts'
+import { isPatch } from './blocks/patches.ts'
 
 /** Groups of the blocks that queries read: this server's first, then by labels and resolution. */
 export function groupsOf({ entries, blocks }: Pick<Catalog, 'entries' | 'blocks'>, ownLabels: Labels): HistoryGroup[] {
@@ -30,7 +31,8 @@ function groupOf(group: readonly CatalogEntry[], isOwn: boolean): HistoryGroup {
 
 /** Thanos' compactor stops where two blocks of one source and resolution have the same time. @param blocks by start. */
 export function overlaps(blocks: readonly HistoryBlock[]): string[] {
-  const groups = Map.groupBy(blocks, ({ labels, resolutionMs }) => `${resolutionMs} ${printLabels(labels)}`)
+  const visible = blocks.filter(({ ulid }) => !isPatch(ulid))
+  const groups = Map.groupBy(visible, ({ labels, resolutionMs }) => `${resolutionMs} ${printLabels(labels)}`)
   return [...groups.values()].flatMap((group) => {
     let last = group[0]!
     return group.slice(1).flatMap((block) => {

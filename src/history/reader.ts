@@ -5,13 +5,15 @@ import type { DamagedBlock, HistoryBlock } from './blocks/description.ts'
 import { RemoteBlock } from './blocks/reader.ts'
 import { unlessAborted, type Fetcher } from './fetcher.ts'
 import { Reading, type ReadScope, type Unlisted } from './reading.ts'
-import { blocksBySource, sourcesOf, type HistoryIdentity, type SourceBlocks, type SourceExtent } from './sources.ts'
+import { blocksBySource, type HistoryIdentity, type SourceBlocks, type SourceExtent } from './sources.ts'
+import type { Deletion } from './deletions.ts'
 
 const openBlocksMax = 64
 export const pageCacheBytesDefault = 32 << 20
 
 export class HistoryReader {
   identity: HistoryIdentity
+  deletions: readonly Deletion[] = []
   readonly #fetcher: Fetcher
   readonly #cache: PageCache
   /** Least recently used first. */
@@ -37,14 +39,17 @@ export class HistoryReader {
   }
 
   /** Begins a query. The caller closes the result. */
-  begin(scope: ReadScope, signal: Cancellation, unlisted: Unlisted | null = null): Reading {
-    const sources = sourcesOf(this.#sources, { ...this.identity, replicaLabels: scope.replicaLabels ?? this.identity.replicaLabels })
-    const open = async (description: HistoryBlock): Promise<RemoteBlock> => {
-      const block = await unlessAborted(this.#opened(description), signal)
-      block.use(1)
-      return block
-    }
-    return new Reading(sources, scope, unlisted, open, signal)
+  begin(scope: ReadScope, signal: Cancellation, unlisted: readonly Unlisted[] = []): Reading {
+    const identity = { ...this.identity, replicaLabels: scope.replicaLabels ?? this.identity.replicaLabels }
+    const open = (block: HistoryBlock): Promise<RemoteBlock> => this.open(block, signal)
+    return new Reading({ identity, blocks: this.#sources, deletions: this.deletions, unlisted, open }, scope, signal)
+  }
+
+  /** Returns a block that is marked as in use. */
+  async open(description: HistoryBlock, signal: Cancellation = new Cancel()): Promise<RemoteBlock> {
+    const block = await unlessAborted(this.#opened(description), signal)
+    block.use(1)
+    return block
   }
 
   close(): void {

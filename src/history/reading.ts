@@ -2,24 +2,56 @@
 // not be read.
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
-import { labelPairs, labelsEqual, labelValue } from '../model/labels.ts'
+import { labelPairs, labelsEqual, labelValue, withoutLabels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { compileMatchers } from '../model/matching.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
-import { coverRange, overlap, without, type TimeRange } from './cover.ts'
+import { coverRange, overlap, type TimeRange } from './cover.ts'
 import { inParallel } from './in-parallel.ts'
-import { noteFailure, Selection, type SelectedPart } from './selection.ts'
-import { matchersFor, partsAround, type Source } from './sources.ts'
+import { listPart, noteFailure, Selection, type SelectedPart } from './selection.ts'
+import {
+  matchersFor,
+  partsAround,
+  sourcesOf,
+  type HistoryIdentity,
+  type Source,
+  type SourceBlocks,
+  type SourceExtent,
+  type SourceKind,
+} from './sources.ts'
+import { deletedIn, type Deletion } from './deletions.ts'
+import { allTime, before, difference, intersection } from './ranges.ts'
 
 export type ReadScope = Readonly<{
-  /** This server's samples are read from the bucket before this time; later ones are in its own storage. */
+  /** The blocks of this server and of its partners are read before this time; later samples are in its storage. */
   ownUntilMs: number
+  /** Earlier times for which the storage is proven to have all samples of this server's blocks (coverage.ts). */
+  covered?: readonly TimeRange[]
+  /** The time of the storage's oldest sample. Default: `ownUntilMs`. */
+  localFromMs?: number
   /** Replaces the server's replica labels for this query; []: replicas are not merged. */
   replicaLabels?: readonly string[]
 }>
-/** Blocks from this time on may be missing from the list of the bucket. */
-export type Unlisted = Readonly<{ fromMs: number; why: string }>
+/** The times at which a server's blocks are read even if the storage shows no gap. */
+export function timesRead(kind: SourceKind, range: TimeRange, { ownUntilMs, covered = [] }: ReadScope): TimeRange[] {
+  if (kind === 'other') return [{ startMs: range.startMs, endMs: range.endMs }]
+  const older = intersection([range], before(ownUntilMs))
+  return kind === 'own' ? difference(older, covered) : older
+}
+
+/** Blocks that the list of the bucket may lack. `isLikely`: the steps that need them are left out; otherwise there is only a warning. */
+export type Unlisted = SourceExtent & Readonly<{ why: string; isLikely: boolean }>
+
+/** The bucket as one query sees it. */
+export type BucketView = Readonly<{
+  identity: HistoryIdentity
+  blocks: readonly SourceBlocks[]
+  deletions: readonly Deletion[]
+  unlisted: readonly Unlisted[]
+  /** Returns a block that is marked as in use. */
+  open: (block: HistoryBlock) => Promise<RemoteBlock>
+}>
 
 /** A selector with the closed range of time that it reads. */
 export type HistorySelector = TimeRange &
@@ -44,26 +76,17 @@ const partsAtOnce = 12
 
 export class Reading {
   readonly sources: readonly Source[]
-  readonly ownUntilMs: number
-  readonly #open: (block: HistoryBlock) => Promise<RemoteBlock>
-  readonly #unlisted: Unlisted | null
+  readonly scope: ReadScope
+  readonly #view: BucketView
   readonly #signal: Cancellation
   readonly #used: RemoteBlock[] = []
   #isClosed = false
   readonly #parts: (readonly SelectedPart[])[] = []
 
-  /** @param open returns a block that is marked as in use. */
-  constructor(
-    sources: readonly Source[],
-    { ownUntilMs }: ReadScope,
-    unlisted: Unlisted | null,
-    open: (block: HistoryBlock) => Promise<RemoteBlock>,
-    signal: Cancellation,
-  ) {
-    this.sources = sources
-    this.ownUntilMs = ownUntilMs
-    this.#unlisted = unlisted
-    this.#open = open
+  constructor(view: BucketView, scope: ReadScope, signal: Cancellation) {
+    this.sources = sourcesOf(view.blocks, view.identity)
+    this.scope = scope
+    this.#view = view
     this.#signal = signal
   }
 
@@ -87,39 +110,52 @@ export class Reading {
     const damaged = this.#matching(selector, sources).flatMap((source) =>
       source.damaged.map(({ block, why }) => ({ source, range: { startMs: block.minTime, endMs: block.maxTime - 1 }, why })),
     )
-    return [...failed, ...damaged].flatMap(({ source, range: whole, why }) => {
-      const range = overlap(whole, this.#rangeOf(source, selector))
-      if (range === null) return []
+    const needed = [...failed, ...damaged].flatMap((one) =>
+      intersection([one.range], this.#rangesOf(one.source, selector)).map((range) => ({ ...one, range })),
+    )
+    return needed.map(({ source, range, why }) => {
       const replicas = parts.filter(
         (part) => part.failure === null && part.source !== source && labelsEqual(part.source.group, source.group),
       )
-      const covering: TimeRange[] = source.kind === 'partner' ? [...replicas, { startMs: this.ownUntilMs, endMs: Infinity }] : replicas
-      const covered = covering.flatMap((one) => overlap(one, range) ?? []).sort((a, b) => a.startMs - b.startMs)
-      return [{ ...range, why, uncovered: without(range, covered) }]
+      const covering: TimeRange[] =
+        source.kind === 'partner' ? [...replicas, { startMs: this.scope.ownUntilMs, endMs: Infinity }] : replicas
+      return { ...range, why, uncovered: difference([range], covering) }
     })
   }
 
-  /** The time of a range for which this server may have blocks that are not known, because the bucket could not be listed. */
-  unlisted(whole: TimeRange): MissingPart[] {
-    const range = this.#unlisted === null ? null : overlap(whole, { startMs: this.#unlisted.fromMs, endMs: this.ownUntilMs - 1 })
-    return range === null ? [] : [{ ...range, why: this.#unlisted!.why, uncovered: [range] }]
+  /** The times for which a selector may need blocks that are not known, because the bucket could not be listed. */
+  unlisted(selector: HistorySelector): MissingPart[] {
+    return this.#view.unlisted.flatMap(({ why, isLikely, ...extent }) => {
+      const [source] = this.#matching(selector, sourcesOf([{ ...extent, blocks: [], damaged: [] }], this.#view.identity))
+      if (source === undefined) return []
+      const ranges = intersection(timesRead(source.kind, extent, this.scope), [selector])
+      return ranges.map((range) => ({ ...range, why, uncovered: isLikely && source.kind !== 'partner' ? [range] : [] }))
+    })
+  }
+
+  /** Whether a selector would read other blocks if it preferred raw samples. */
+  hasFiner(selector: HistorySelector, sources: readonly Source[]): boolean {
+    const names = (resolutionMaxMs: number): string =>
+      this.#partsOf({ ...selector, resolutionMaxMs }, sources)
+        .map(({ block }) => block.ulid)
+        .join()
+    return selector.resolutionMaxMs > 0 && names(selector.resolutionMaxMs) !== names(0)
   }
 
   /** The times of a selector's range that are left out, because they exist only in a resolution beyond its limit. */
   tooCoarse(selector: HistorySelector): TimeRange[] {
     if (selector.resolutionLimitMs === Infinity) return []
-    return this.#matching(selector, this.sources).flatMap((source) => {
-      const range = source.kind === 'other' ? selector : { ...selector, endMs: Math.min(selector.endMs, this.ownUntilMs - 1) }
-      return coverRange(source.blocks, range, selector.resolutionLimitMs).filter(
-        ({ block }) => block.resolutionMs > selector.resolutionLimitMs,
+    return this.#matching(selector, this.sources)
+      .flatMap(({ kind, blocks }) =>
+        timesRead(kind, selector, this.scope).flatMap((range) => coverRange(blocks, range, selector.resolutionLimitMs)),
       )
-    })
+      .filter(({ block }) => block.resolutionMs > selector.resolutionLimitMs)
   }
 
   /** Label names, or the values of one: in the range, of all series, or only of series that match any of the selectors. */
   async labelTexts({ name, matchers, startMs, endMs }: LabelRequest): Promise<LabelResponse> {
     const texts = new Set<string>()
-    const missing = this.unlisted({ startMs, endMs })
+    const missing: MissingPart[] = []
     const note = (labels: readonly string[]): void => {
       for (const [label, value] of labelPairs(labels)) {
         if (name === null) texts.add(label)
@@ -127,27 +163,28 @@ export class Reading {
       }
     }
     const readPart = async (part: SelectedPart): Promise<void> => {
-      const { added } = part.source
+      const { added, removed } = part.source
+      if (name !== null && removed.has(name)) return
       const block = await this.#opened(part.block)
       const isAdded = name !== null && labelValue(added, name) !== ''
       if (part.matchers.length > 0)
-        return block.select(part.matchers, part, this.#signal, (labels) => (note(added), isAdded || note(labels)))
+        return listPart(block, part, this.#signal, (labels) => (note(added), isAdded || note(withoutLabels(labels, removed))))
       note(added)
-      if (!isAdded) for (const text of await block.labelTexts(name, this.#signal)) texts.add(text)
+      if (!isAdded) for (const text of await block.labelTexts(name, this.#signal)) if (name !== null || !removed.has(text)) texts.add(text)
     }
     for (const one of matchers.length === 0 ? [[]] : matchers) {
       const selector = labelSelector(one, { startMs, endMs })
       const sources = this.listedSources(selector)
       const parts = this.#partsOf(selector, sources)
       await inParallel(parts, partsAtOnce, (part) => readPart(part).catch((thrown: unknown) => noteFailure(part, thrown)))
-      for (const part of this.missing(selector, parts, sources)) missing.push(part)
+      for (const part of [...this.unlisted(selector), ...this.missing(selector, parts, sources)]) missing.push(part)
     }
     return { texts: [...texts], missing }
   }
 
   /** The sources for lists of series and labels. Where this server's storage has them, its partners' blocks are not opened. */
   listedSources({ startMs }: TimeRange): readonly Source[] {
-    return startMs < this.ownUntilMs ? this.sources : this.sources.filter(({ kind }) => kind === 'other')
+    return startMs < this.scope.ownUntilMs ? this.sources : this.sources.filter(({ kind }) => kind === 'other')
   }
 
   close(): void {
@@ -156,7 +193,7 @@ export class Reading {
   }
 
   async #opened(description: HistoryBlock): Promise<RemoteBlock> {
-    const block = await this.#open(description)
+    const block = await this.#view.open(description)
     this.#used.push(block)
     // A query that has failed does not wait for the blocks that it has begun to open
     if (this.#isClosed) this.close()
@@ -168,8 +205,9 @@ export class Reading {
     return sources.filter((source) => matchersFor(source, compiled) !== null)
   }
 
-  #rangeOf({ kind }: Source, { startMs, endMs }: TimeRange): TimeRange {
-    return { startMs, endMs: kind === 'own' ? Math.min(endMs, this.ownUntilMs - 1) : endMs }
+  /** A partner's blocks may fill gaps at any time. */
+  #rangesOf({ kind }: Source, range: TimeRange): TimeRange[] {
+    return kind === 'own' ? timesRead(kind, range, this.scope) : [range]
   }
 
   #partsOf(selector: HistorySelector, sources: readonly Source[]): SelectedPart[] {
@@ -177,14 +215,19 @@ export class Reading {
     const compiled = compileMatchers(selector.matchers)
     const parts = sources.flatMap((source, rank) => {
       const matchers = matchersFor(source, compiled)
-      const range = this.#rangeOf(source, selector)
-      if (matchers === null || overlap(range, source) === null) return []
+      if (matchers === null || overlap(selector, source) === null) return []
       const blocks = source.blocks.filter(({ resolutionMs }) => resolutionMs <= resolutionLimitMs)
-      const isOwn = source.kind === 'own'
-      const found = readsAround
-        ? partsAround(blocks, range, isOwn ? this.ownUntilMs - 1 : Infinity, resolutionMaxMs)
-        : coverRange(blocks, range, resolutionMaxMs)
-      return found.map((part): SelectedPart => ({ ...part, source, replica: isOwn ? 0 : rank + 1, matchers, failure: null }))
+      const found = this.#rangesOf(source, allTime).flatMap((bounds) => {
+        const range = overlap(bounds, selector)
+        if (range === null) return []
+        return readsAround ? partsAround(blocks, range, bounds, resolutionMaxMs) : coverRange(blocks, range, resolutionMaxMs)
+      })
+      const replica = source.kind === 'own' ? 0 : rank + 1
+      const shownAs = source.kind === 'partner' ? this.#view.identity.externalLabels : source.labels
+      return found.map((part): SelectedPart => {
+        const deleted = deletedIn(part.block, this.#view.deletions, shownAs)
+        return { ...part, source, replica, matchers, deleted, series: 0, failure: null }
+      })
     })
     this.#parts.push(parts)
     return parts

@@ -5,15 +5,20 @@
 //                                                       the next batch is fetched meanwhile
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
-import { compareLabels, labelsKey, type Labels } from '../model/labels.ts'
+import { compareLabels, labelsKey, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
 import type { CompiledMatcher } from '../model/matching.ts'
 import type { SampleColumns, SeriesSet } from '../model/samples.ts'
 import type { FetchedChunks } from './blocks/chunks.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
-import type { BlockPart } from './cover.ts'
+import { coverRange, type BlockPart } from './cover.ts'
 import { inParallel } from './in-parallel.ts'
-import type { Piece, SeriesSamples } from './series-samples.ts'
+import type { SeriesSamples } from './series-samples.ts'
 import { withAdded, type Source } from './sources.ts'
+import { utf8Bytes } from '../base/bytes.ts'
+import { crc32c } from '../base/crc32c.ts'
+import type { DeletedTimes } from './deletions.ts'
+import { difference } from './ranges.ts'
+import type { Piece } from './piece.ts'
 
 /** What a selector reads of one block. */
 export type SelectedPart = BlockPart & {
@@ -21,6 +26,9 @@ export type SelectedPart = BlockPart & {
   /** The source's rank among replicas; 0 is this server. */
   readonly replica: number
   readonly matchers: readonly CompiledMatcher[]
+  readonly deleted: DeletedTimes | null
+  /** The number of series that were listed. */
+  series: number
   /** Why the part cannot be read; null so far. */
   failure: PromhiveError | null
 }
@@ -34,7 +42,7 @@ export interface LocalSeries {
   samples(series: readonly Labels[]): Promise<readonly (() => SampleColumns | null)[]>
 }
 
-/** `entries` has two numbers for each part with this series: the index of the part, and the series' reference in its block. */
+/** `entries` has three numbers for each occurrence: the index of the part, the series' reference in its block, and its replica. */
 type Series = { readonly labels: Labels; readonly entries: number[]; isLocal: boolean }
 
 const partsAtOnce = 32
@@ -45,7 +53,7 @@ const batchBytesMax = 32 << 20
 const batchSeriesMax = 4_096
 /** Memory for a series and for each of its entries, besides the texts of its labels, which series share. */
 const seriesBytes = 400
-const entryBytes = 24
+const entryBytes = 36
 
 export class Selection {
   readonly parts: readonly SelectedPart[]
@@ -53,6 +61,8 @@ export class Selection {
   readonly #series = new Map<string, Series>()
   readonly #blocks: RemoteBlock[] = []
   #entries = 0
+  /** Whether some series had replica labels of their own. */
+  hasReplicaSeries = false
 
   constructor(parts: readonly SelectedPart[], signal: Cancellation) {
     this.parts = parts
@@ -66,9 +76,16 @@ export class Selection {
   async list(open: (part: SelectedPart) => Promise<RemoteBlock>, expect: (bytes: number) => void): Promise<void> {
     await this.#forParts(async (part, index) => {
       const block = (this.#blocks[index] = await open(part))
-      const { added } = part.source
-      await block.select(part.matchers, part, this.#signal, (labels, ref) => {
-        this.#seriesOf(withAdded(labels, added)).entries.push(index, ref)
+      const { added, removed } = part.source
+      await listPart(block, part, this.#signal, (labels, ref) => {
+        const fraction = replicaFraction(labels, removed)
+        this.hasReplicaSeries ||= fraction > 0
+        this.#seriesOf(withAdded(fraction > 0 ? withoutLabels(labels, removed) : labels, added)).entries.push(
+          index,
+          ref,
+          part.replica + fraction,
+        )
+        part.series++
         this.#entries++
         expect(this.#listBytes)
       })
@@ -136,16 +153,19 @@ export class Selection {
     for (let i = from; i < all.length && bytes < this.#batchBytes && locals < localsMax && planned.length < batchSeriesMax; i++) {
       const { entries, isLocal } = all[i]!
       const pieces: Piece[] = []
-      for (let e = 0; e < entries.length; e += 2) {
+      for (let e = 0; e < entries.length; e += 3) {
         const index = entries[e]!
         const [part, chunks] = [this.parts[index]!, buffers[index]!]
         if (part.failure !== null) continue
         const { length: first, sizeBytes } = chunks
-        chunks.add(this.#blocks[index]!.entry(entries[e + 1]!), part)
+        const [block, ref] = [this.#blocks[index]!, entries[e + 1]!]
+        chunks.add(block.entry(ref), part)
         bytes += chunks.sizeBytes - sizeBytes
-        pieces.push(pieceOf(part, chunks, first, chunks.length))
+        const piece = pieceOf(part, entries[e + 2]!, chunks, first, chunks.length)
+        if (part.deleted === null) pieces.push(piece)
+        else for (const range of difference([part], part.deleted(block.labels(ref)))) pieces.push({ ...piece, range })
       }
-      planned.push(pieces.sort((a, b) => a.replica - b.replica || a.part.startMs - b.part.startMs))
+      planned.push(pieces.sort((a, b) => a.replica - b.replica || a.range.startMs - b.range.startMs))
       if (isLocal) locals++
     }
     return planned
@@ -178,13 +198,44 @@ export class Selection {
   }
 }
 
-function pieceOf(part: SelectedPart, chunks: FetchedChunks, from: number, to: number): Piece {
+/** Estimates the samples that the listed series of some parts have in the finest resolution, from the averages of its blocks. */
+export function finestSamples(parts: readonly SelectedPart[]): number {
+  let sum = 0
+  for (const part of parts)
+    for (const { block, startMs, endMs } of part.block.resolutionMs === 0 ? [part] : coverRange(part.source.blocks, part, 0)) {
+      const share = Math.min(1, part.series / Math.max(1, block.series))
+      sum += (block.samples * share * (endMs + 1 - startMs)) / (block.maxTime - block.minTime)
+    }
+  return sum
+}
+
+/** Hands the series of a part to `sink`, unless all their chunks in it are deleted. */
+export function listPart(
+  block: RemoteBlock,
+  part: SelectedPart,
+  signal: Cancellation,
+  sink: (labels: Labels, ref: number) => void,
+): Promise<void> {
+  return block.select(part.matchers, part, signal, (labels, ref) => {
+    if (part.deleted === null || block.hasChunkIn(ref, difference([part], part.deleted(labels)))) sink(labels, ref)
+  })
+}
+
+/** A number in (0, 1) for the values of a series' replica labels, so that all queries prefer the same replica; 0 if it has none. */
+function replicaFraction(labels: Labels, names: ReadonlySet<string>): number {
+  let values = ''
+  for (const name of names) values += `${labelValue(labels, name)},`
+  return values.length === names.size ? 0 : ((crc32c(utf8Bytes(values)) >>> 0) + 1) / 2 ** 33
+}
+
+function pieceOf(part: SelectedPart, replica: number, chunks: FetchedChunks, from: number, to: number): Piece {
   return {
-    part,
-    replica: part.replica,
-    decode(aggregate, into) {
+    range: part,
+    resolutionMs: part.block.resolutionMs,
+    replica,
+    decode(range, aggregate, into) {
       try {
-        if (part.failure === null) chunks.decode(from, to, part, aggregate, into)
+        if (part.failure === null) chunks.decode(from, to, range, aggregate, into)
       } catch (thrown) {
         const isDamage = thrown instanceof PromhiveError
         noteFailure(

@@ -9,13 +9,15 @@ import { moveSample, SampleColumns } from '../model/samples.ts'
 import { isStaleAt } from '../model/staleness.ts'
 import { copySample } from '../tsdb/chunks/encode.ts'
 import { mergeInto } from '../tsdb/query/merged-source.ts'
-import type { BlockPart, TimeRange } from './cover.ts'
+import type { TimeRange } from './cover.ts'
 import { alignToWindows, endAt, joinCounters } from './downsampling/counters.ts'
 import type { Aggregate } from './downsampling/downsampled.ts'
 import { Spreader, type LookedAt } from './downsampling/spread.ts'
 import { Points } from './points.ts'
 import { continueCounter } from './replica-counters.ts'
 import { chooseRuns, endAtChanges, isGapless, type Outage, type Run } from './replicas.ts'
+import { disjointPieces, hasCoarseOverlap } from './downsampling/overlaps.ts'
+import type { Piece } from './piece.ts'
 
 /** What a query does with the samples in a closed range. */
 export type SampleUse = TimeRange &
@@ -27,14 +29,6 @@ export type SampleUse = TimeRange &
     /** Whether a falling value means a counter reset. */
     isCounter: boolean
   }>
-
-/** The chunks of a series in one part of a block. */
-export type Piece = Readonly<{
-  part: BlockPart
-  /** Equal for the pieces of one server. This server is replica 0. */
-  replica: number
-  decode(aggregate: Aggregate | 'count', into: SampleColumns): void
-}>
 
 /** The replicas that scrape a series' target, each with the outages of the preferred ones in which it stands in; null if unknown. */
 export type ReplicaOrder = (labels: Labels, first: Piece) => ReadonlyMap<number, readonly Outage[] | null>
@@ -75,31 +69,35 @@ export class SeriesSamples {
   }
 
   #readReplica(pieces: readonly Piece[], local: SampleColumns | null, hasReplicas: boolean, into: Points): void {
+    if (hasCoarseOverlap(pieces, local)) this.#join(disjointPieces(pieces, local, this.#use), null, hasReplicas, into)
+    else this.#join(pieces, local, hasReplicas, into)
+  }
+
+  #join(pieces: readonly Piece[], local: SampleColumns | null, hasReplicas: boolean, into: Points): void {
     const { aggregate } = this.#use
     const { columns } = into
     into.clear()
-    const coarseEnd = pieces.findLastIndex(({ part }) => part.block.resolutionMs > 0) + 1
+    const coarseEnd = pieces.findLastIndex(({ resolutionMs }) => resolutionMs > 0) + 1
     if (aggregate === 'counter') this.#readCounter(pieces.slice(0, coarseEnd), columns)
     else for (const piece of pieces.slice(0, coarseEnd)) this.#append(piece, columns)
     const coarseUntilMs = columns.length > 0 ? columns.times[columns.length - 1]! : -Infinity
     for (const piece of pieces.slice(coarseEnd)) this.#append(piece, columns)
-    // Local samples that a downsampled point already stands for would count twice
-    if (local !== null) mergeInto(columns, coarseEnd === 0 ? local : this.#after(local, coarseUntilMs))
+    if (local !== null) mergeInto(columns, local)
     for (const piece of pieces.slice(0, coarseEnd)) {
-      const { startMs, endMs, block } = piece.part
-      if (block.resolutionMs === 0) continue
+      const { startMs, endMs } = piece.range
+      if (piece.resolutionMs === 0) continue
       const from = firstAtOrBeyond(columns.times, 0, columns.length, startMs)
       const to = firstAfter(columns.times, from, columns.length, Math.min(endMs, coarseUntilMs))
-      into.setResolution(from, to, block.resolutionMs)
+      into.setResolution(from, to, piece.resolutionMs)
       if (hasReplicas && aggregate !== 'average') this.#weigh(piece, from, to, columns)
     }
     if (aggregate === 'counter') alignToWindows(into)
   }
 
   #append(piece: Piece, into: SampleColumns): void {
-    if (into.length === 0 || piece.part.startMs > into.times[into.length - 1]!) return piece.decode(this.#use.aggregate, into)
+    if (into.length === 0 || piece.range.startMs > into.times[into.length - 1]!) return piece.decode(piece.range, this.#use.aggregate, into)
     this.#piece.clear()
-    piece.decode(this.#use.aggregate, this.#piece)
+    piece.decode(piece.range, this.#use.aggregate, this.#piece)
     mergeInto(into, this.#piece)
   }
 
@@ -107,7 +105,7 @@ export class SeriesSamples {
   #readCounter(pieces: readonly Piece[], into: SampleColumns): void {
     const all = this.#piece
     all.clear()
-    for (const piece of pieces) piece.decode('counter', all)
+    for (const piece of pieces) piece.decode(piece.range, 'counter', all)
     if (all.histograms === null) return endAt(into, joinCounters(all, into))
     for (let i = 0; i < all.length; i++) if (into.length === 0 || all.times[i]! > into.times[into.length - 1]!) copySample(all, i, into)
   }
@@ -116,18 +114,11 @@ export class SeriesSamples {
   #weigh(piece: Piece, from: number, to: number, columns: SampleColumns): void {
     const counts = this.#piece
     counts.clear()
-    piece.decode('count', counts)
+    piece.decode(piece.range, 'count', counts)
     for (let i = from, j = 0; i < to; i++) {
       while (j < counts.length && counts.times[j]! < columns.times[i]!) j++
       columns.weigh(i, j < counts.length && counts.times[j] === columns.times[i] ? counts.values[j]! : 0)
     }
-  }
-
-  #after(samples: SampleColumns, timeMs: number): SampleColumns {
-    const later = this.#piece
-    later.clear()
-    for (let i = firstAfter(samples.times, 0, samples.length, timeMs); i < samples.length; i++) copySample(samples, i, later)
-    return later
   }
 
   #fillGaps(outages: readonly Outage[] | null): void {

@@ -3,7 +3,7 @@
 import { largest, smallest } from '../base/extremes.ts'
 import { labelPairs, labelsFrom, labelsKey, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
 import type { CompiledMatcher } from '../model/matching.ts'
-import type { DamagedBlock, HistoryBlock } from './blocks/description.ts'
+import { interned, type DamagedBlock, type HistoryBlock } from './blocks/description.ts'
 import { coverRange, overlap, type BlockPart, type TimeRange } from './cover.ts'
 
 export type HistoryIdentity = Readonly<{
@@ -25,24 +25,29 @@ export type Source = SourceBlocks &
     added: Labels
     /** Its external labels without replica labels, which are equal for replicas of each other. */
     group: Labels
+    /** Replica labels that are removed from its series. Thanos Receive stores those of its senders there. */
+    removed: ReadonlySet<string>
   }>
+
+/** External labels by which Mimir and Cortex divide the blocks of one tenant. A series moves between their values. */
+const partitionLabels = new Set(['__compactor_shard_id__', '__ingester_id__', '__shard_id__', '__out_of_order__'])
 
 /** Groups blocks by server. A damaged block is left out if other blocks have all its samples, in whatever resolution. */
 export function blocksBySource(blocks: readonly HistoryBlock[], damaged: readonly DamagedBlock[]): SourceBlocks[] {
-  const good = Map.groupBy(blocks, ({ labels }) => labels)
-  const bad = Map.groupBy(damaged, ({ block }) => block.labels)
+  const serverOf = ({ labels }: HistoryBlock): Labels => interned(withoutLabels(labels, partitionLabels))
+  const good = Map.groupBy(blocks, serverOf)
+  const bad = Map.groupBy(damaged, ({ block }) => serverOf(block))
   return Array.from(new Set([...good.keys(), ...bad.keys()]), (labels) => {
     const readable = good.get(labels) ?? []
-    const lost = bad.has(labels) ? notReplaced(bad.get(labels)!, readable) : []
+    const lost = (bad.get(labels) ?? []).filter(({ block }) => !isReplaced(block, readable))
     const all = [...readable, ...lost.map(({ block }) => block)]
     const [startMs, endMs] = [smallest(all.map(({ minTime }) => minTime)), largest(all.map(({ maxTime }) => maxTime - 1))]
     return { labels, startMs, endMs, blocks: readable, damaged: lost }
   })
 }
 
-function notReplaced(damaged: readonly DamagedBlock[], readable: readonly HistoryBlock[]): DamagedBlock[] {
-  const present = new Set(readable.flatMap(({ sources }) => [...sources]))
-  return damaged.filter(({ block: { sources } }) => sources.length === 0 || !sources.every((source) => present.has(source)))
+function isReplaced({ labels, sources }: HistoryBlock, readable: readonly HistoryBlock[]): boolean {
+  return sources.every((source) => readable.some((block) => block.labels === labels && block.sources.includes(source)))
 }
 
 export function kindOf(labels: Labels, { externalLabels, replicaLabels }: HistoryIdentity): SourceKind {
@@ -57,7 +62,7 @@ export function sourcesOf(all: readonly SourceBlocks[], identity: HistoryIdentit
   const sources = all.map((source): Source => {
     const kind = kindOf(source.labels, identity)
     const shown = withoutLabels(source.labels, replicas)
-    return { ...source, kind, added: kind === 'other' ? shown : [], group: shown }
+    return { ...source, kind, added: kind === 'other' ? shown : [], group: shown, removed: kind === 'other' ? replicas : new Set() }
   })
   const rank = ({ kind, labels }: Source): string => (kind === 'own' ? '' : labelsKey(labels))
   return sources.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
@@ -84,11 +89,11 @@ export function withAdded(labels: Labels, added: Labels): Labels {
 
 /**
  * The parts of blocks that cover a range, and around it the downsampled points whose windows reach into the range.
- * @param untilMs nothing after this time is read.
+ * @param bounds nothing outside of them is read.
  */
-export function partsAround(blocks: readonly HistoryBlock[], range: TimeRange, untilMs: number, resolutionMaxMs: number): BlockPart[] {
+export function partsAround(blocks: readonly HistoryBlock[], range: TimeRange, bounds: TimeRange, resolutionMaxMs: number): BlockPart[] {
   const cover = (marginMs: number): BlockPart[] =>
-    coverRange(blocks, { startMs: range.startMs - marginMs, endMs: Math.min(range.endMs + marginMs, untilMs) }, resolutionMaxMs)
+    coverRange(blocks, overlap(bounds, { startMs: range.startMs - marginMs, endMs: range.endMs + marginMs })!, resolutionMaxMs)
   const parts = cover(0)
   const coarsestMs = largest(parts.map(({ block }) => block.resolutionMs))
   if (coarsestMs <= 0) return parts

@@ -10,8 +10,9 @@ import { Points } from './points.ts'
 import type { HistorySelector, Reading } from './reading.ts'
 import { chooseRuns, isGapless, type Outage } from './replicas.ts'
 import type { LocalSeries, SelectedPart, Selection } from './selection.ts'
-import { SeriesSamples, type Piece, type ReplicaOrder, type SampleUse } from './series-samples.ts'
+import { SeriesSamples, type ReplicaOrder, type SampleUse } from './series-samples.ts'
 import type { Source } from './sources.ts'
+import type { Piece } from './piece.ts'
 
 type Target = Readonly<{ labels: Labels; replicas: ReadonlyMap<number, readonly Outage[]> }>
 export type OutageDependencies = Readonly<{
@@ -36,7 +37,7 @@ export async function replicaOrder(
 ): Promise<ReplicaOrder | null> {
   const groups = Map.groupBy(selection.parts, ({ source }) => labelsKey(source.group))
   const isPair = (parts: readonly SelectedPart[]): boolean =>
-    parts.some(({ source }) => source.kind === 'partner' || source !== parts[0]!.source)
+    selection.hasReplicaSeries || parts.some(({ source }) => source.kind === 'partner' || source !== parts[0]!.source)
   const raw = [...groups.values()]
     .filter(isPair)
     .flat()
@@ -44,7 +45,7 @@ export async function replicaOrder(
   if (raw.length === 0 || selection.length === 0) return null
   const groupOf = new Map(groups.entries().flatMap(([group, parts]) => parts.map(({ replica }) => [replica, group] as const)))
   const keyOf = (labels: Labels, { replica }: Piece): string =>
-    JSON.stringify([groupOf.get(replica), ...targetNames.map((name) => labelValue(labels, name))])
+    JSON.stringify([groupOf.get(Math.floor(replica)), ...targetNames.map((name) => labelValue(labels, name))])
 
   const ofUp = upSelector(selection, selector, raw)
   const [ups, local] = await Promise.all([deps.reading.select(ofUp, deps.sources, deps.expect), deps.local?.(ofUp)])
@@ -79,7 +80,9 @@ function upSelector(selection: Selection, selector: HistorySelector, parts: read
     return values.length > valuesMax ? [] : [matcherOfValues(name, values)]
   })
   // A selector may choose replicas by their external labels
-  const ofSources = selector.matchers.filter(({ name }) => parts.some(({ source }) => labelValue(source.labels, name) !== ''))
+  const ofSources = selector.matchers.filter(({ name }) =>
+    parts.some(({ source }) => source.removed.has(name) || labelValue(source.labels, name) !== ''),
+  )
   return {
     matchers: [equals('__name__', 'up'), ...ofTargets, ...ofSources],
     startMs: smallest(parts.map(({ startMs }) => startMs)),

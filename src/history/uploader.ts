@@ -11,6 +11,7 @@ import { sourceNumber } from './blocks/description.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import { removeBlock } from './blocks/remove.ts'
 import { uploadBlock } from './blocks/upload.ts'
+import { PromhiveError } from '../base/errors.ts'
 
 /** The complete blocks in the bucket, and the sources of those with samples of this server. */
 export type Uploaded = Readonly<{ names: ReadonlySet<string>; sources: ReadonlySet<number> }>
@@ -91,8 +92,7 @@ export class Uploader {
           throw thrown
         }
         there = await list()
-        // the bucket does not list the block as complete, so the next run uploads it again
-        if (!there.names.has(ulid)) return
+        if (!there.names.has(ulid)) throw new PromhiveError('UNAVAILABLE', `${bucket.name} does not list block ${ulid} after its upload`)
         this.uploaded++
         logger.info({ ulid, bucket: bucket.name }, 'a block is uploaded')
       }

@@ -1,30 +1,131 @@
-// One window of a hive for the bucket: the blocks that its nodes have written of it become one.
-// Several nodes may do this for the same window, because none of them has to be the only one.
-// Their blocks have different names, since their bytes may differ, and one source, so that readers and compactors drop all but one.
-import type { Labels } from '../model/labels.ts'
-import { printLabels } from '../model/labels.ts'
+// Makes the block that brings the bucket up to date for one window: the samples of all shards, without those that the bucket has.
+// Usually it has none of that time, and the block is the whole window.
+//
+// Several nodes of a hive may do this at once. Their blocks have different names, since their bytes may differ. If they have the same
+// samples, they also have the same source, so that readers and compactors drop all but one.
+import { labelsEqual, printLabels, type Labels } from '../model/labels.ts'
 import type { Clock } from '../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
-import { segmentBytesDefault } from '../tsdb/block/chunk-segments.ts'
-import { sweepUnfinished } from '../tsdb/block/directory.ts'
-import { wholeUlid, writeWholeBlock } from '../tsdb/compact/whole-blocks.ts'
+import { newCompaction, writeMeta, type BlockMeta } from '../tsdb/block/meta.ts'
+import { PageCache } from '../tsdb/block/pages.ts'
+import { BlockReader } from '../tsdb/block/reader.ts'
+import { ulidFrom } from '../tsdb/block/ulid.ts'
+import { BlockWriter } from '../tsdb/block/writer.ts'
+import { inCommonEncodings } from '../tsdb/chunks/common-encodings.ts'
+import type { ChunkData } from '../tsdb/chunks/encode.ts'
+import { joinChunks } from '../tsdb/chunks/join.ts'
+import { withoutDeleted } from '../tsdb/compact/merge-chunks.ts'
+import { mergedSeries } from '../tsdb/compact/merge.ts'
+import { sourceNumber, type HistoryBlock } from './blocks/description.ts'
+import { patchUlid } from './blocks/patches.ts'
+import { stayingBlocks, type Catalog } from './catalog.ts'
+import { coverRange, overlap, type TimeRange } from './cover.ts'
+import type { Comparison } from './coverage.ts'
+import { seriesTest, type Deletion } from './deletions.ts'
+import { rangeOf, touches } from './ranges.ts'
+import { WindowDifference, type OpenBlock } from './window-difference.ts'
+import { printExemption } from './blocks/exemptions.ts'
 
-/** `parts`: paths of the blocks in the directory, which is removed afterwards. */
-export type HiveWindow = Readonly<{ directory: string; parts: readonly string[]; startMs: number; endMs: number }>
+/** The storage's samples in [startMs, endMs). */
+export type CollectedWindow = Readonly<{
+  startMs: number
+  endMs: number
+  /** It is removed afterwards. */
+  directory: string
+  /** Paths of the blocks in `from`, by default the directory. Of samples with the same time, that of the first block counts. */
+  parts: readonly string[]
+  from?: string
+  /** The source of the new block. By default, it follows from the content. */
+  source?: string
+  /** Those that the storage had applied before. Samples that match one were therefore written after it. */
+  deletions: readonly Deletion[]
+}>
+export type WindowDependencies = Readonly<{
+  disk: Disk
+  clock: Clock
+  catalog: Catalog
+  open: OpenBlock
+  /** The external labels of this server, and the name of this node. */
+  labels: Labels
+  node: string
+}>
 
-/** @param to the directory for the new block. @param as the external labels of the hive, and the name of this node. */
-export async function mergeWindow(
-  { directory, parts, startMs, endMs }: HiveWindow,
-  to: string,
-  as: Readonly<{ labels: Labels; node: string }>,
-  { disk, clock }: Readonly<{ disk: Disk; clock: Clock }>,
-): Promise<void> {
-  makeDurableDirectory(disk, to)
-  const owner = printLabels(as.labels)
-  const source = wholeUlid(startMs, endMs, owner)
-  const whole = { ulid: wholeUlid(startMs, endMs, `${owner} ${as.node}`), source, startMs, endMs, parts }
-  sweepUnfinished(disk, to)
-  const steps = writeWholeBlock(disk, directory, to, whole, segmentBytesDefault)
-  while (steps.next().done !== true) await clock.sleep(0) // lets queries run in between
-  disk.remove(directory)
+const cacheBytes = 8 << 20
+const seriesPerStep = 256
+
+/** Writes the block to the directory `to`, unless it would be empty. Throws as the bucket and the disk do. */
+export async function prepareUpload(window: CollectedWindow, to: string, deps: WindowDependencies): Promise<Comparison> {
+  const { disk, catalog, labels, node } = deps
+  const range = { startMs: window.startMs, endMs: window.endMs - 1 }
+  const isMeant = (block: HistoryBlock): boolean => labelsEqual(block.labels, labels) && overlap(rangeOf(block), range) !== null
+  const present = [...catalog.entries, ...catalog.damaged].map(({ block }) => block).filter(isMeant)
+  const staying = stayingBlocks(catalog.entries.filter(({ block }) => isMeant(block)))
+  const difference = new WindowDifference(coverRange(staying, range, 0), window.deletions, deps.open)
+  try {
+    const meta = await writeAdded(window, present, difference, deps)
+    const isCovered = (await difference.isCovered()) && !catalog.damaged.some(({ block }) => isMeant(block))
+    if (meta === null) return { isCovered, source: null }
+    const { minTime, maxTime, stats, compaction } = meta
+    const content = [printLabels(labels), minTime, stats.numSeries, stats.numSamples, compaction.hints, present.map(({ ulid }) => ulid)]
+    const source = window.source ?? ulidFrom(maxTime, JSON.stringify(content))
+    const name = node === '' && window.source === undefined ? source : ulidFrom(maxTime, JSON.stringify([source, content, node]))
+    const ulid = touches(present.map(rangeOf), rangeOf(meta)) ? patchUlid(name) : name
+    writeMeta(disk, `${window.directory}/${meta.ulid}`, { ...meta, ulid, compaction: newCompaction(source, compaction.hints) })
+    makeDurableDirectory(disk, to)
+    if (!disk.exists(`${to}/${ulid}`)) disk.rename(`${window.directory}/${meta.ulid}`, `${to}/${ulid}`)
+    disk.syncDirectory(to)
+    return { isCovered, source: sourceNumber(source) }
+  } finally {
+    await difference.close()
+    disk.remove(window.directory)
+  }
+}
+
+/** Writes a block to the window's directory, under a temporary name. @param present the bucket's blocks of that time. */
+async function writeAdded(
+  { directory, from = directory, parts, startMs, endMs, deletions }: CollectedWindow,
+  present: readonly HistoryBlock[],
+  difference: WindowDifference,
+  { disk, clock }: WindowDependencies,
+): Promise<BlockMeta | null> {
+  const bounds = present.length === 0 ? { startMs, endMs: endMs - 1 } : { startMs: Infinity, endMs: -Infinity }
+  const tests = deletions.flatMap((deletion) =>
+    overlap(deletion, { startMs, endMs }) ? [{ deletion, matches: seriesTest(deletion) }] : [],
+  )
+  // Only blocks with equal exemptions can be merged, so it claims those of the present blocks, and those that its samples need
+  const shared = present.flatMap(({ exemptions = [] }) => exemptions.filter((one) => overlap(one, { startMs, endMs: endMs - 1 }) !== null))
+  const exempt = new Set(deletions.flatMap(({ id }) => (shared.some((one) => one.id === id) ? [id] : [])))
+  const blocks: BlockReader[] = []
+  const writer = new BlockWriter(disk, directory, ulidFrom(endMs, 'added'))
+  try {
+    const cache = new PageCache(cacheBytes)
+    for (const part of parts) blocks.push(BlockReader.open(disk, cache, `${from}/${part}`))
+    let series = 0
+    for (const { labels, chunks } of mergedSeries(blocks, startMs, endMs)) {
+      if (++series % seriesPerStep === 0) await clock.sleep(0) // lets queries run in between
+      const added = await difference.added(labels, chunks)
+      if (added.length === 0) continue
+      writer.add(labels, joinChunks(inCommonEncodings(added)))
+      bounds.startMs = Math.min(bounds.startMs, added[0]!.minTime)
+      bounds.endMs = Math.max(bounds.endMs, added.at(-1)!.maxTime)
+      for (const { deletion, matches } of tests) if (matches(labels) && hasSampleIn(added, deletion)) exempt.add(deletion.id)
+    }
+    const compaction = newCompaction(
+      writer.ulid,
+      Array.from(exempt, (id) => printExemption({ id, ...bounds })),
+    )
+    const steps = writer.finishing(() => ({ minTime: bounds.startMs, maxTime: bounds.endMs + 1, compaction, shard: null }))
+    let step = steps.next()
+    for (; step.done !== true; step = steps.next()) await clock.sleep(0)
+    return step.value
+  } catch (thrown) {
+    writer.abort()
+    throw thrown
+  } finally {
+    for (const block of blocks) block.close()
+  }
+}
+
+function hasSampleIn(chunks: readonly ChunkData[], { startMs, endMs }: TimeRange): boolean {
+  return chunks.some((chunk) => withoutDeleted(chunk, [{ minTime: startMs, maxTime: endMs }])[0] !== chunk)
 }

@@ -1,7 +1,7 @@
 // Thanos reads the blocks that Promhive uploads, merges and downsamples, and gives the same answers.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { silentLogger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import type { Bucket } from '../../src/history/buckets/bucket.ts'
@@ -20,7 +20,9 @@ import { freePort, temporaryDirectory } from '../support/processes.ts'
 import { node, program, ServerHome, type Server } from '../support/server.ts'
 import { histogramOf } from '../support/buckets/queries.ts'
 import { runThanos, startThanos, thanosMissing, type Thanos } from '../support/buckets/thanos.ts'
-import type { Sample } from '../support/tsdb/blocks.ts'
+import { writeBlock, type Sample } from '../support/tsdb/blocks.ts'
+import { putDeletion } from '../../src/history/deletions.ts'
+import { equals } from '../../src/model/matcher.ts'
 
 const day = 24 * hour
 /** Two whole ranges of two weeks, and some days that are merged less far. */
@@ -145,6 +147,40 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     expect((await blocksIn(bucket)).filter((block) => block.startsWith('5m'))).toEqual(['5m 14-28'])
   }, 240_000)
 
+  it('is not halted by late samples, and reads uploaded, patched and purged blocks', async () => {
+    const { bucket, config } = newBucket('changed')
+    await fill(bucket)
+    const flag = `--objstore.config-file=${config}`
+    const ownTool = (...args: string[]) => execFileSync(node, [program, 'tool', 'bucket', ...args, flag], { encoding: 'utf8' })
+    const compactFlags = [flag, `--data-dir=${join(path, 'compact changed')}`, `--http-address=127.0.0.1:${await freePort()}`]
+    const old = join(path, 'old')
+    nodeDisk().makeDirectory(old)
+    writeBlock(nodeDisk(), old, [{ labels: { __name__: 'late' }, samples: [[startMs + 2.5 * day, 1]] }])
+    expect(ownTool('upload', old, '--label=cluster=eu')).toContain('1 of 1 blocks uploaded')
+    const range = { startMs: startMs + 3 * day, endMs: startMs + 3.5 * day - 1 }
+    await putDeletion(bucket, {
+      id: 'one',
+      owner: ['cluster', 'eu'],
+      ofAllServers: false,
+      matchers: [equals('instance', 'host-1')],
+      ...range,
+    })
+    await runThanos('compact', ...compactFlags, '--consistency-delay=0s')
+    await compact(bucket)
+    expect(ownTool('purge')).toMatch(/[1-9] blocks purged/)
+    ownTool('cleanup', '--delete-delay=0s')
+    await runThanos('compact', ...compactFlags, '--consistency-delay=0s')
+    ownTool('verify', '--chunks')
+    const reader = await startThanos(config, join(path, 'store changed'))
+    onTestFinished(() => reader.close())
+    for (const resolution of ['0s', '5m', '1h']) {
+      const days = async (query) => Object.values(await ask(reader.url, query, day, { max_source_resolution: resolution }))[0]
+      expect(await days('max_over_time(late[1d])')).toEqual([1])
+      const steps = (host) => days(`max_over_time(requests_total{instance="${host}"}[10h] offset 13h)`)
+      expect(await steps('host-1')).toHaveLength((await steps('host-0')).length - 1)
+    }
+  }, 240_000)
+
   type Answer = Readonly<{ data: { result: { metric: Record<string, string>; values: [number, string][] }[] } }>
   const ask = async (url: string, query: string, stepMs: number, more = {}): Promise<Record<string, number[]>> => {
     const range = {
@@ -184,7 +220,10 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     for (const query of queries) {
       const tolerance = increases.has(query) ? increaseTolerance : 1e-9
       const resolution = increases.has(query) ? { max_source_resolution: '0s' } : {}
-      const [theirs, mine] = [await ask(thanos.url, query, stepMs, resolution), await ask(server.url, query, stepMs)]
+      const [theirs, mine] = [
+        await ask(thanos.url, query, stepMs, resolution),
+        await ask(server.url, query, stepMs, { max_source_resolution: 'auto' }),
+      ]
       expect(Object.keys(mine).length, query).toBeGreaterThan(0)
       expect(Object.keys(mine).sort(), query).toEqual(Object.keys(theirs).sort())
       for (const [name, values] of Object.entries(theirs)) {

@@ -11,6 +11,7 @@ import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { taskItem } from '../../cluster/placement/work-owner.ts'
 import { clients, Workload } from '../../src/server/simulation/workload.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
+import { smallWorld } from '../../src/server/simulation/small-storage.ts'
 
 const seeds = Number(process.env['RUNS'] ?? 1)
 const first = Number(process.env['SEED'] ?? 1)
@@ -22,7 +23,9 @@ it('answers every sample once', { timeout: 120_000 * seeds }, async () => {
   for (let seed = first; seed < first + seeds; seed++) {
     const rng = seededRng(seed)
     const store = new HiveBucket()
-    const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: rangeMs, retentionMs: 2 * rangeMs, openHistory: store.open })
+    // Longer blocks would keep the first samples beyond the end of the test
+    const storage = { blocks: { ...smallWorld.blocks, maxBlockMs: 3 * rangeMs, retentionMs: 2 * rangeMs } }
+    const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: rangeMs, storage, openHistory: store.open })
     const { clock } = world
     calm(world)
     const workload = new Workload(world, rng.fork(), [])

@@ -4,13 +4,15 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
-import { History, waitingDirectory } from '../../src/history/history.ts'
+import { History } from '../../src/history/history.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { openSeries, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
+import { shippingOf } from '../support/buckets/history.ts'
+import { connectStorage } from '../../src/server/history/shipped-storage.ts'
 
 const startMs = 1_699_999_920_000
 const rangeMs = 240_000
@@ -34,13 +36,12 @@ async function open(options: Partial<WorldOptions> = {}) {
     { bucket, disk: world.disk, clock: world.clock, logger: silentLogger },
   )
   await history.list()
-  const uploadedUntilMs = (): number => history.status().uploadedUntilMs
-  storage.shipping = { directory: waitingDirectory('/history'), uploadedUntilMs, inBucketUntilMs: uploadedUntilMs, noticeMs: 60_000 }
-  return { world, storage, bucketDisk, bucket, history }
+  const shipping = shippingOf(history, world, rangeMs, (deps) => connectStorage({ ...deps, storage, hive: null }))
+  return { world, storage, bucketDisk, bucket, history, upload: () => history.upload().then(() => shipping.run()) }
 }
 
 it('retention removes nothing that is not in the bucket', async () => {
-  const { world, storage, bucketDisk, bucket, history } = await open()
+  const { world, storage, bucketDisk, bucket, history, upload } = await open()
   const isAway = (): boolean => world.clock.nowMs() > startMs + 3 * rangeMs && world.clock.nowMs() < startMs + 8 * rangeMs
   const put = bucket.put.bind(bucket)
   bucket.put = async (...args) => {
@@ -61,7 +62,7 @@ it('retention removes nothing that is not in the bucket', async () => {
     if (round % 4 !== 0) continue
     await world.run(storage.maintain())
     await world.clock.advance(1_000)
-    await world.run(history.upload().catch(() => {}))
+    await world.run(upload().catch(() => {}))
     const oldest = oldestOf(world.disk, '/data')
     // what is not here any more is there
     if (oldest < Infinity && oldest > startMs + rangeMs) expect(history.status().uploadedUntilMs).toBeGreaterThanOrEqual(oldest)
@@ -82,7 +83,7 @@ it('retention removes nothing that is not in the bucket', async () => {
 
 it.each([1, 3])('a shard whose series have ended does not hold up the others, with %i workers', async (workers) => {
   const shards = 8
-  const { world, storage, bucketDisk, history } = await open({ shards, workers, wholeBlocksDirectory: '/whole' })
+  const { world, storage, bucketDisk, history, upload } = await open({ shards, workers, wholeBlocksDirectory: '/whole' })
   const model = new StorageModel()
   const names = Array.from({ length: 60 }, (_, i) => `s${i}`)
   const all = [...openSeries(storage, names)]
@@ -99,7 +100,7 @@ it.each([1, 3])('a shard whose series have ended does not hold up the others, wi
       if (round % 4 !== 0) continue
       await world.run(storage.maintain())
       await world.clock.advance(1_000)
-      await world.run(history.upload())
+      await world.run(upload())
     }
   }
   const counts = (disk: typeof bucketDisk, directory: string) => {
@@ -130,7 +131,7 @@ it.each([1, 3])('a shard whose series have ended does not hold up the others, wi
 })
 
 /** Appends to ten series until `untilMs`, and uploads once a minute. */
-async function appendUntil({ world, storage, history }, model: StorageModel, untilMs: number, uploads = true) {
+async function appendUntil({ world, storage, upload }, model: StorageModel, untilMs: number, uploads = true) {
   const handles = openSeries(
     storage,
     Array.from({ length: 10 }, (_, i) => `s${i}`),
@@ -139,7 +140,7 @@ async function appendUntil({ world, storage, history }, model: StorageModel, unt
     if (uploads && round % 4 === 0) {
       await world.run(storage.maintain())
       await world.clock.advance(1_000)
-      await world.run(history.upload())
+      await world.run(upload())
     }
     await model.append(world, storage, handles, world.clock.nowMs())
     await world.clock.advance(15_000)

@@ -28,5 +28,6 @@ export const faultTests = [
   'test/{sim,peers}/*-{crash,crash-late,damage,faults}.test.ts',
   'test/e2e/{alertmanager-storage,bad-input,chaos,disk-full,hive-fencing,hostile-query,kill}.test.ts',
   'test/bench/neighbours.test.ts',
+  'test/sim/bucket-model.test.ts',
   'test/fuzz/*.test.ts',
 ]

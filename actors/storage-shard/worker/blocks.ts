@@ -328,9 +328,11 @@ export class WorkerBlocks {
     return out
   }
 
-  /** meta.json of every block, oldest first. */
-  metas(): Readonly<Record<string, unknown>>[] {
-    return this.ofShards().map(({ meta }) => JSON.parse(utf8Text(encodeMeta(meta))) as Record<string, unknown>)
+  /** meta.json of every block, oldest first. @param shards as for `parts`. */
+  metas(shards: Uint8Array | null): Readonly<Record<string, unknown>>[] {
+    return this.ofShards()
+      .filter(({ meta }) => shards === null || shards[shardOf(meta)] === 1)
+      .map(({ meta }) => JSON.parse(utf8Text(encodeMeta(meta))) as Record<string, unknown>)
   }
 
   metrics(): MetricFamily[] {

@@ -236,7 +236,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
         ([id, untilMs]) => untilMs > -Infinity && (context.shards === null || context.shards[id] === 1),
       ),
     }),
-    blocks: () => ({ body: blocks.metas() }),
+    blocks: (_, context) => ({ body: blocks.metas(context.shards) }),
     resizeExemplars: ({ capacity }) => (state.exemplars.resize(capacity), done),
     setBlockOptions: (options) => {
       cuts.setOptions(options)

@@ -14,8 +14,11 @@ import { labelsToObject, printLabels } from '../../model/labels.ts'
 import { PageCache } from '../../tsdb/block/pages.ts'
 import { exitCodes } from './check/io.ts'
 import { alignColumns, bytesText, durationText, timeText } from './tsdb/table.ts'
+import { withPatches } from '../../history/blocks/patches.ts'
 
 export type BucketFlags = Readonly<{ 'objstore.configFile'?: string; 'objstore.config'?: string }>
+/** `temporary`: a directory that a tool may create, and must remove. */
+export type OpenedBucket = Readonly<{ bucket: Bucket; catalog: Catalog; ports: BucketPorts & Readonly<{ temporary: string }> }>
 type Print = (line: string) => void
 
 export async function withBucket(
@@ -24,9 +27,11 @@ export async function withBucket(
   work: (bucket: Bucket, catalog: Catalog) => Promise<number>,
 ): Promise<number> {
   const file = flags['objstore.configFile'] ?? ''
-  const bucket = openBucket(
-    objstoreConfigOf(file === '' ? (flags['objstore.config'] ?? '') : decodeText(ports.disk.read(file)), file || '--objstore.config'),
-    ports,
+  const bucket = withPatches(
+    openBucket(
+      objstoreConfigOf(file === '' ? (flags['objstore.config'] ?? '') : decodeText(ports.disk.read(file)), file || '--objstore.config'),
+      ports,
+    ),
   )
   try {
     return await work(bucket, await new CatalogReader(bucket, ports.clock).read())

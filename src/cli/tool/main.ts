@@ -9,17 +9,27 @@ import { parseDuration, printDuration } from '../../model/duration.ts'
 import type { MatchKind } from '../../model/matcher.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import { promqlFeatures } from '../../promql/features.ts'
-import type { Bucket } from '../../history/buckets/bucket.ts'
-import type { Catalog } from '../../history/catalog.ts'
-import type { BucketPorts } from '../../history/buckets/requests.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { exitCodes } from './check/io.ts'
 import type * as BucketVerbs from './bucket.ts'
 import type { BucketFlags } from './bucket.ts'
 import type { CleanupFlags, MarkFlags } from './bucket-cleanup.ts'
+import type { PurgeFlags } from './bucket-purge.ts'
+import type { UploadFlags } from './bucket-upload.ts'
 import { clusterCommands } from './cluster.ts'
 import type { QueryFormat, QueryRequest } from './query.ts'
-import { bucketPorts, discoveryPorts, newUlid, progressOf, sleep, textFile, toolIo, toolPorts, type ToolIo } from './tool-io.ts'
+import {
+  bucketPorts,
+  discoveryPorts,
+  newUlid,
+  progressBar,
+  progressOf,
+  sleep,
+  textFile,
+  toolIo,
+  toolPorts,
+  type ToolIo,
+} from './tool-io.ts'
 
 const knownFeatures: ReadonlySet<string> = new Set([
   'promql-experimental-functions', 'promql-delayed-name-removal', 'promql-duration-expr', 'promql-extended-range-selectors',
@@ -82,12 +92,7 @@ async function run(make: (io: ToolIo, ended: (code: number) => void) => Command,
   }
 }
 
-type BucketTool = Readonly<{
-  of: typeof BucketVerbs
-  ports: BucketPorts & Readonly<{ temporary: string }>
-  bucket: Bucket
-  catalog: Catalog
-}>
+type BucketTool = BucketVerbs.OpenedBucket & Readonly<{ of: typeof BucketVerbs }>
 type Run = (...args: never[]) => Promise<number> | number
 
 const { clock, disk, http } = toolPorts
@@ -132,7 +137,7 @@ function commands(io: ToolIo, ended: (code: number) => void): Command {
   testCommands(group(program, 'test', 'Unit tests.'), verb, features, io)
   backtestCommand(program, verb, features, io)
   tsdbCommands(group(program, 'tsdb', 'Inspects and fills data directories.'), verb, group, features, io)
-  bucketCommands(group(program, 'bucket', 'Inspects and cleans a bucket with Thanos blocks.'), verb, io)
+  bucketCommands(group(program, 'bucket', 'Inspects, fills and cleans a bucket with Thanos blocks.'), verb, io)
   promqlCommands(group(program, 'promql', 'Formats and edits PromQL (needs --experimental).'), verb, group, features, program, io)
   return program
 }
@@ -341,11 +346,13 @@ type BacktestFlags = Record<'url' | 'end' | 'http.config.file' | 'alertmanager.c
   Record<'last' | 'maxNotifications' | 'timeout', number> & { format: 'text' | 'json'; header: Record<string, string> }
 
 function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
-  const bucketVerb = (name: string, about: string, run: (tool: BucketTool, flags: never) => Promise<number>): Command =>
-    verb(bucket, name, about, async (flags: BucketFlags) => {
+  const bucketVerb = (name: string, about: string, run: (tool: BucketTool, flags: never, args: string[]) => Promise<number>): Command =>
+    verb(bucket, name, about, async (...given: unknown[]) => {
+      const command = given.at(-1) as Command
+      const flags = command.opts<BucketFlags>()
       const of = await import('./bucket.ts')
       const ports = bucketPorts()
-      return of.withBucket(flags, ports, (opened, catalog) => run({ of, ports, bucket: opened, catalog }, flags as never))
+      return of.withBucket(flags, ports, (opened, catalog) => run({ of, ports, bucket: opened, catalog }, flags as never, command.args))
     })
       .option('--objstore.config-file <path>', 'file that configures the bucket, as for promhive serve')
       .option('--objstore.config <content>', 'the content of such a file')
@@ -374,6 +381,21 @@ function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
   ) // prettier-ignore
     .addOption(new Option('--delete-delay <duration>', 'how long marked blocks stay').argParser(readDuration).default(172_800_000, '48h'))
     .option('--dry-run', 'only print what would be removed', false)
+  bucketVerb(
+    'upload',
+    'Uploads the blocks of a data directory or a backup. Run it again to resume.',
+    async (tool, flags: UploadFlags, [from]) =>
+      (await import('./bucket-upload.ts')).uploadDirectory(tool, from!, flags, { print: io.print, progress: progressBar(io) }),
+  )
+    .argument('<directory>', 'the directory with the blocks')
+    .addOption(
+      new Option('--label <name=value>', 'external label of the server; may be repeated').argParser(gatherPairs).default({}, 'none'),
+    )
+  bucketVerb('purge', 'Writes blocks again without the samples that the admin API has deleted.', async (tool, flags: PurgeFlags) =>
+    (await import('./bucket-purge.ts')).purgeBucket(tool, flags, io.print),
+  )
+    .option('--dry-run', 'only print the blocks with deleted samples', false)
+    .option('--history.delete-other-servers', 'also purge what a server with this flag has deleted in the blocks of others', false)
 }
 
 function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: () => PromqlFeatures, io: ToolIo): void {

@@ -6,6 +6,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { count, fail, integer, list, object, text, textOf, withDefault, type Shape } from '../../base/shape.ts'
 import { labelsFromObject, type Labels } from '../../model/labels.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
+import { parseExemptions, type Exemption } from './exemptions.ts'
 
 export type HistoryBlock = Readonly<{
   ulid: string
@@ -19,6 +20,8 @@ export type HistoryBlock = Readonly<{
   level: number
   /** The blocks cut from a head that this block was merged from, as numbers, ascending. */
   sources: Float64Array
+  /** Missing in nearly all blocks. */
+  exemptions?: readonly Exemption[]
   series: number
   samples: number
   indexBytes: number
@@ -40,7 +43,7 @@ const metaShape = object({
   minTime: integer,
   maxTime: integer,
   stats: withDefault(object({ numSamples: withDefault(count, 0), numSeries: withDefault(count, 0) }), { numSamples: 0, numSeries: 0 }),
-  compaction: object({ level: integer, sources: withDefault(list(ulid), []) }),
+  compaction: object({ level: integer, sources: withDefault(list(ulid), []), hints: withDefault(list(text), []) }),
   thanos: withDefault<Readonly<{
     labels: Record<string, string>
     downsample: { resolution: number }
@@ -74,6 +77,8 @@ export function readDescription(
       const there = name === 'index' ? files.indexBytes : segment === undefined ? bytes : (files.segmentBytes[Number(segment) - 1] ?? 0)
       if (there !== bytes) damage ??= `block ${meta.ulid} is damaged: ${name} has ${there} bytes in the bucket, and ${bytes} were uploaded`
     }
+    const { sources, hints } = meta.compaction
+    const exemptions = parseExemptions(hints)
     const block = {
       ulid: meta.ulid,
       minTime: meta.minTime,
@@ -81,7 +86,8 @@ export function readDescription(
       labels: interned(labelsFromObject(meta.thanos.labels)),
       resolutionMs: meta.thanos.downsample.resolution,
       level: meta.compaction.level,
-      sources: Float64Array.from(meta.compaction.sources, sourceNumber).sort(),
+      sources: Float64Array.from(sources.length === 0 ? [meta.ulid] : sources, sourceNumber).sort(),
+      ...(exemptions.length > 0 && { exemptions }),
       series: meta.stats.numSeries,
       samples: meta.stats.numSamples,
       indexBytes: files.indexBytes,

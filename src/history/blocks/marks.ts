@@ -4,8 +4,7 @@ import { utf8Bytes } from '../../base/bytes.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { uploadOf, type Bucket } from '../buckets/bucket.ts'
-import { marks, readDeletionMark, type CatalogEntry } from '../catalog.ts'
-import { withoutDuplicates } from '../duplicates.ts'
+import { marks, readDeletionMark, stayingBlocks, type CatalogEntry } from '../catalog.ts'
 import { removeBlock } from './remove.ts'
 import type { Resolutions } from '../downsampling/resolutions.ts'
 
@@ -23,8 +22,7 @@ export async function cleanUp(
   { bucket, clock, logger }: MarkingDependencies,
 ): Promise<void> {
   // a block that is itself marked for deletion cannot replace others
-  const staying = entries.filter(({ markedForDeletionMs }) => markedForDeletionMs === null).map(({ block }) => block)
-  const needed = new Set(withoutDuplicates(staying))
+  const needed = new Set(stayingBlocks(entries))
   const nowMs = clock.nowMs()
   const isDue = (markedMs: number | null): boolean => markedMs !== null && nowMs - markedMs > deleteDelayMs
   for (const { block, markedForDeletionMs } of entries) {

@@ -92,6 +92,16 @@ export class RemoteBlock {
     return entry
   }
 
+  /** The labels of a series that `select` has found. */
+  labels(ref: number): Labels {
+    return this.#index.labels(this.entry(ref))
+  }
+
+  /** Whether a series that `select` has found has a chunk in any of the ranges. */
+  hasChunkIn(ref: number, ranges: readonly TimeRange[]): boolean {
+    return ranges.some((range) => hasChunkIn(this.entry(ref), range))
+  }
+
   /** An empty list of chunks to fetch from this block. */
   chunks(): FetchedChunks {
     return new FetchedChunks(this.block, this.#fetcher)

@@ -18,7 +18,7 @@ export type UploadedAs = Readonly<{
 
 /** A block that is already complete in the bucket is overwritten with the same bytes. Throws as the bucket and the disk do. */
 export async function uploadBlock(
-  bucket: Bucket,
+  bucket: Pick<Bucket, 'put'>,
   disk: Disk,
   directory: string,
   meta: BlockMeta,

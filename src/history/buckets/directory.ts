@@ -22,9 +22,7 @@ export class DirectoryBucket implements Bucket {
   }
 
   async *list(prefix: string): AsyncIterable<readonly BucketObject[]> {
-    // a disk that is not mounted must not look like an empty bucket
-    if (!this.#disk.exists(this.#directory))
-      throw new PromhiveError('UNAVAILABLE', `cannot list ${this.name}: there is no directory ${this.#directory}`)
+    this.#checkMounted('list')
     let page: BucketObject[] = []
     for (const object of this.#below('', prefix)) {
       page.push(object)
@@ -51,6 +49,7 @@ export class DirectoryBucket implements Bucket {
   }
 
   async put(key: string, source: UploadSource): Promise<void> {
+    this.#checkMounted('write to')
     const path = this.#path(key)
     const draft = path + draftSuffix
     const directory = path.slice(0, path.lastIndexOf('/'))
@@ -101,6 +100,12 @@ export class DirectoryBucket implements Bucket {
       if (isDirectory) yield* this.#below(object.key, prefix)
       else if (object.key.startsWith(prefix)) yield object
     }
+  }
+
+  /** A disk that is not mounted must not look like an empty bucket. */
+  #checkMounted(verb: string): void {
+    if (!this.#disk.exists(this.#directory))
+      throw new PromhiveError('UNAVAILABLE', `cannot ${verb} ${this.name}: there is no directory ${this.#directory}`)
   }
 
   #path(key: string): string {

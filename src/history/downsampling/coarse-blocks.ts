@@ -14,7 +14,7 @@ import { mergedDescription } from '../../tsdb/compact/plan.ts'
 import { downsampledEncoding, pointsIn } from './downsampled.ts'
 import { Downsampler } from './downsampler.ts'
 
-type Series = Readonly<{ labels: Labels; chunks: readonly ChunkData[] }>
+export type ChunkedSeries = Readonly<{ labels: Labels; chunks: readonly ChunkData[] }>
 
 /** Series written between two yields. */
 const seriesPerStep = 64
@@ -32,7 +32,7 @@ export function downsampleBlock(
 ): Steps<BlockMeta | null> {
   const { ulid, minTime, maxTime, compaction } = block.meta
   const name = ulidFrom(maxTime, `downsampled ${resolutionMs} ${ulid}`)
-  return write(disk, parent, name, { minTime, maxTime, compaction, shard: null }, downsampledSeries(block, from === 0, resolutionMs))
+  return writeSeries(disk, parent, name, { minTime, maxTime, compaction, shard: null }, downsampledSeries(block, from === 0, resolutionMs))
 }
 
 /** Joins several blocks of one resolution without changing their chunks. */
@@ -40,10 +40,10 @@ export function joinCoarseBlocks(disk: Disk, parent: string, blocks: readonly Bl
   const metas = blocks.map(({ meta }) => meta)
   const description = mergedDescription(metas)
   const name = compactedUlid(description.maxTime, metas.map(({ ulid }) => ulid)) // prettier-ignore
-  return write(disk, parent, name, description, mergedSeries(blocks, description.minTime, description.maxTime))
+  return writeSeries(disk, parent, name, description, mergedSeries(blocks, description.minTime, description.maxTime))
 }
 
-function* downsampledSeries(block: BlockReader, isRaw: boolean, resolutionMs: number): Generator<Series> {
+function* downsampledSeries(block: BlockReader, isRaw: boolean, resolutionMs: number): Generator<ChunkedSeries> {
   const downsampler = new Downsampler(resolutionMs)
   const samples = new SampleColumns()
   for (const ref of block.index.allPostings()) {
@@ -66,12 +66,13 @@ function* downsampledSeries(block: BlockReader, isRaw: boolean, resolutionMs: nu
   }
 }
 
-function* write(
+/** Writes a block whose chunks may be downsampled. Null if there are none. */
+export function* writeSeries(
   disk: Disk,
   parent: string,
   name: string,
   description: BlockDescriptionToWrite,
-  all: Iterable<Series>,
+  all: Iterable<ChunkedSeries>,
 ): Steps<BlockMeta | null> {
   const writer = new BlockWriter(disk, parent, name)
   let finished = false

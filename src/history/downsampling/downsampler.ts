@@ -238,7 +238,7 @@ function asFloat(histogram: Histogram, isGauge: boolean): Histogram {
 
 const out = new ByteWriter(4096)
 
-function encodeParts(parts: readonly (SampleColumns | null)[]): Uint8Array {
+export function encodeParts(parts: readonly (SampleColumns | null)[]): Uint8Array {
   out.length = 0
   for (const part of parts) {
     if (part === null) {

@@ -6,6 +6,7 @@
 // Unlike Thanos' compactor, this one removes no block before its coarser points have been made.
 import type { HistoryBlock } from '../blocks/description.ts'
 import { marks, type CatalogEntry } from '../catalog.ts'
+import { isPatch } from '../blocks/patches.ts'
 
 const hourMs = 3_600_000
 export const resolutionsMs = { raw: 0, fiveMinutes: 300_000, hour: hourMs } as const
@@ -48,15 +49,13 @@ export class Resolutions {
     for (const [from, rangeMs] of rangesMs) {
       const all = this.#entries.filter(({ block }) => block.resolutionMs === from)
       const newestMs = Math.max(this.endedMs, all.at(-1)?.block.minTime ?? -Infinity)
-      let endMs = -Infinity
-      for (const [i, entry] of all.entries()) {
-        const { minTime, maxTime } = entry.block
-        // overlapping blocks are left for people to resolve, as in compaction
-        const isAlone = minTime >= endMs && maxTime <= (all[i + 1]?.block.minTime ?? Infinity)
-        endMs = Math.max(endMs, maxTime)
+      // overlapping blocks are left for people to resolve, as in compaction
+      const overlapping = overlappingAmong(all.filter(({ block }) => !isPatch(block.ulid)))
+      for (const entry of all) {
+        const { minTime } = entry.block
         const resolutionMs = this.#missing(entry)
         const isOver = (Math.floor(minTime / rangeMs) + 1) * rangeMs <= newestMs
-        if (resolutionMs !== null && isAlone && isOver) yield { entry, resolutionMs }
+        if (resolutionMs !== null && !overlapping.has(entry) && isOver) yield { entry, resolutionMs }
       }
     }
   }
@@ -81,4 +80,16 @@ export class Resolutions {
     const keptMs = resolutionMs === resolutionsMs.raw ? raw : resolutionMs === resolutionsMs.fiveMinutes ? fiveMinutes : hour
     return keptMs > 0 && maxTime + keptMs < this.#nowMs
   }
+}
+
+/** @param entries by start. */
+function overlappingAmong(entries: readonly CatalogEntry[]): Set<CatalogEntry> {
+  const found = new Set<CatalogEntry>()
+  let endMs = -Infinity
+  for (const [i, entry] of entries.entries()) {
+    const { minTime, maxTime } = entry.block
+    if (minTime < endMs || maxTime > (entries[i + 1]?.block.minTime ?? Infinity)) found.add(entry)
+    endMs = Math.max(endMs, maxTime)
+  }
+  return found
 }

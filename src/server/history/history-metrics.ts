@@ -2,9 +2,7 @@ import type { MetricFamily } from '../../base/metrics.ts'
 import { operationNames } from '../../history/buckets/guarded.ts'
 import type { HistoryStatus } from '../../history/history.ts'
 
-/** @param status null before the bucket has been listed. */
-export function historyMetrics(status: HistoryStatus | null): MetricFamily[] {
-  if (status === null) return []
+export function historyMetrics(status: HistoryStatus): MetricFamily[] {
   const { traffic } = status
   const single = (name: string, kind: 'counter' | 'gauge', help: string, value: number): MetricFamily => ({
     name: `promhive_history_${name}`,
@@ -31,7 +29,12 @@ export function historyMetrics(status: HistoryStatus | null): MetricFamily[] {
       'This server has uploaded its samples up to here; 0: none.',
       Math.max(0, status.uploadedUntilMs / 1000),
     ),
-    single('uploads_waiting', 'gauge', 'Blocks that wait for their upload.', status.uploads.waiting),
+    single(
+      'uploads_waiting',
+      'gauge',
+      'Windows that wait for their upload, or for their comparison with the bucket.',
+      status.uploads.waiting,
+    ),
     single('uploads_total', 'counter', 'Blocks uploaded.', status.uploads.done),
     single('upload_failures_total', 'counter', 'Uploads of blocks that failed; they are tried again.', status.uploads.failed),
     single('compactions_total', 'counter', 'How often blocks in the bucket were merged or downsampled.', status.compactions.done),

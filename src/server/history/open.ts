@@ -3,12 +3,12 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes } from '../../base/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
-import { outdatedMs, waitingDirectory } from '../../history/history.ts'
+import type { HistoryStatus } from '../../history/history.ts'
 import type { HistoryRetention } from '../../history/downsampling/resolutions.ts'
 import { pageCacheBytesDefault } from '../../history/reader.ts'
 import type { HistoryIdentity } from '../../history/sources.ts'
 import { objstoreConfigOf } from '../../history/buckets/open.ts'
-import type { Labels } from '../../model/labels.ts'
+import { printLabels, type Labels } from '../../model/labels.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Compute, WorkerEntry } from '../../ports/compute.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
@@ -18,37 +18,47 @@ import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { taskItem } from '../../../cluster/placement/work-owner.ts'
 import { HistoryClient } from '../../../actors/history/client.ts'
 import { HiveShipping, type HiveShippingDependencies } from '../../../actors/history/hive-shipping.ts'
+import { Deleting } from '../../../actors/history/deleting.ts'
+import { Shipping } from '../../../actors/history/shipping.ts'
+import { HistoryState } from '../../../actors/history/state.ts'
+import { StateExchange } from '../../../actors/history/state-exchange.ts'
+import type { Bus } from '../../../cluster/ports.ts'
+import type { Random } from '../../ports/random.ts'
 import { HistoryQueries } from '../../../actors/history/querying.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import type { Settings } from '../prometheus/settings.ts'
-import { noticeMsMin } from '../storage/leaving-blocks.ts'
 import type { Storage } from '../storage/storage.ts'
 import { historyMetrics } from './history-metrics.ts'
 import { historyWorker } from './history-worker.ts'
-import { localStartMs, oldestSampleMs } from './local-start.ts'
 import { startUploadLoop } from './upload-loop.ts'
+import { readScopes } from './read-scope.ts'
+import { connectStorage, type HiveWindows } from './shipped-storage.ts'
 
 export type HistoryPorts = Readonly<{
   compute: Compute
   disk: Disk
   clock: Clock
+  random: Random
   logger: Logger
   metrics: MetricsRegistry
   /** How often the bucket is listed. Default: every five minutes. */
   listEveryMs?: number
+  /** How often new blocks are looked for. Default: twice a minute. */
+  uploadEveryMs?: number
   /** Replaces the program of the history's thread, for other ports than node's. */
   entry?: WorkerEntry
 }>
 
 /** What the history needs of a hive: one of its nodes uploads and compacts for all. */
 export type HistoryOfHive = Readonly<{
-  hive: Readonly<{ membership: Pick<Membership, 'number' | 'table' | 'work' | 'clocks'> }>
-  storage: Readonly<{ collectWindow: HiveShippingDependencies['collect'] }>
+  hive: Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table' | 'work' | 'clocks'> }>
+  storage: HiveWindows
 }>
 
 export type ServerHistory = Readonly<{
   queries: HistoryQueries
+  deleteSeries: Deleting['add']
   /** The data for the history page. @param works the work of all nodes, if this server is in a hive. */
   overview(works: readonly HistoryWork[]): Promise<HistoryOverview>
   /** This node's part of the status of a hive. */
@@ -60,6 +70,8 @@ export type ServerHistory = Readonly<{
 
 const hourMs = 3_600_000
 const listEveryMsUsual = 5 * 60_000
+/** How long a later start waits for the list of the bucket. */
+const startListMs = 2_000
 
 /** Checks the settings without a request to the bucket. @throws PromhiveError CONFIG_INVALID */
 export function checkHistory(settings: Settings, externalLabels: Labels, disk: Pick<Disk, 'read'>): void {
@@ -125,7 +137,6 @@ export async function openHistory(
         pageCacheBytes: cacheBytes(settings.memory, 'history', pageCacheBytesDefault),
         listEveryMs,
         identity: identityOf(externalLabels),
-        windowMs: storage.chunkRangeMs,
         maintenance: {
           compacts: flags['history.compact'] as 'auto' | 'on' | 'off',
           retention: retentionOf(settings),
@@ -141,57 +152,66 @@ export async function openHistory(
       userAgent: `Promhive/${buildInfo.version}`,
     },
   })
-  const used = `${directory}/used`
-  const listed = client.call('list', null)
-  if (disk.exists(used)) listed.catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'The history cannot be read now'))
-  else {
-    try {
-      await listed
-      replaceFile(disk, used, new Uint8Array(0))
-    } catch (thrown) {
-      await client.close()
-      throw thrown
-    }
+  await firstList(client, directory, ports).catch(async (thrown: unknown) => {
+    await client.close()
+    throw thrown
+  })
+  const status = (): HistoryStatus => client.status!
+  const state = new HistoryState({
+    ...ports,
+    directory,
+    hive: membership?.table.hive ?? '',
+    target: () => `${status().bucket} ${printLabels(status().identity.externalLabels)}`,
+    onDeletions: (all) => client.hide(all),
+  })
+  await client.hide(state.deletions)
+  const shared = { ...ports, state, status }
+  const shipping = new Shipping({
+    ...shared,
+    rangeMs: storage.chunkRangeMs,
+    directory: `${directory}/collected`,
+    storage: connectStorage({ ...shared, storage, hive: member?.storage ?? null, listEveryMs }),
+    list: () => client.call('list', null),
+    ship: (window) => client.call('ship', window),
+  })
+  const hive = member && {
+    membership: member.hive.membership,
+    turns: new HiveShipping({ ...shareOf(member.hive.membership), clock, shipping, uploadedUntilMs: () => status().uploadedUntilMs }),
+    exchange: new StateExchange({ bus: member.hive.bus, membership: member.hive.membership, state }),
   }
-  const uploadedUntilMs = (): number | null =>
-    client.status === null || client.status.listedMs === null ? null : client.status.uploadedUntilMs
-  storage.shipping = {
-    directory: member === null ? waitingDirectory(directory) : null,
-    uploadedUntilMs,
-    inBucketUntilMs: () => (member !== null && client.status?.isOutdated !== false ? Infinity : (uploadedUntilMs() ?? -Infinity)),
-    noticeMs: member === null ? noticeMsMin : noticeMsMin + listEveryMs + outdatedMs,
+  const deleting = new Deleting({
+    ...shared,
+    ofAllServers: flags['history.delete-other-servers'],
+    announce: async () => hive?.exchange.announce(),
+    upload: () => client.call('uploadDeletions', null),
+    deleteLocally: ({ matchers, startMs, endMs }) => storage.appender.deleteSeries(matchers, startMs, endMs),
+  })
+  try {
+    if (hive !== null) await hive.exchange.pull()
+    else if (status().listedMs !== null) await shipping.observe().then(() => deleting.repeatMissed())
+  } catch (thrown) {
+    logger.warn({ err: messageOf(thrown) }, 'The storage cannot be compared with the bucket now: it is tried again')
   }
-  const shipping =
-    member === null
-      ? null
-      : new HiveShipping({
-          ...shareOf(member.hive.membership),
-          clock,
-          rangeMs: storage.chunkRangeMs,
-          directory: `${directory}/collected`,
-          oldestMs: () => oldestSampleMs(storage),
-          list: () => client.call('list', null),
-          uploadedUntilMs: () => client.status?.uploadedUntilMs ?? -Infinity,
-          collect: (...window) => member.storage.collectWindow(...window),
-          ship: (window) => client.call('ship', window),
-        })
-  const uploads = startUploadLoop(client, shipping, membership, ports)
+  const uploads = startUploadLoop({ ...ports, client, shipping, deleting, hive })
+  const withTrouble = (problems: readonly string[]): string[] => [...new Set([uploads.trouble(), ...problems])].filter((one) => one !== '')
   ports.metrics.collect(async () => {
-    const status = await client.call('status', null).catch(() => client.status)
-    if (status === null || shipping === null) return historyMetrics(status)
-    return historyMetrics({ ...status, uploads: { ...status.uploads, waiting: shipping.waiting().length } })
+    const now = await client.call('status', null).catch(status)
+    return historyMetrics({ ...now, uploads: { ...now.uploads, waiting: shipping.waiting().length } })
   })
   return {
+    deleteSeries: (...deletion) => deleting.add(...deletion),
     queries: new HistoryQueries({
       client,
       clock,
-      localStartMs: () => localStartMs(storage, clock, client.status?.uploaded ?? []),
+      scope: readScopes({ ...shared, storage }),
+      lacksDeletions: () => deleting.missed().length > 0,
+      rawSamplesMax: flags['query.raw-samples-max'],
       timeoutMs: flags['query.timeout'],
       downsampling: flags['query.auto-downsampling'],
     }),
     async overview(works) {
       const found = await client.call('overview', null)
-      if (works.length === 0) return found
+      if (works.length === 0) return { ...found, waiting: shipping.waiting(), problems: withTrouble(found.problems) }
       // the node that has listed the bucket last knows of most uploads
       const waiting = works.map((work) => work.waiting).reduce((least, one) => (one.length < least.length ? one : least))
       const known = new Set(found.problems)
@@ -199,25 +219,35 @@ export async function openHistory(
       return { ...found, waiting, problems: [...problems, ...found.problems] }
     },
     async work() {
-      if (membership === null || shipping === null) return []
+      if (membership === null) return []
       const node = nodeOf(membership.table, membership.number)?.name ?? ''
       const { problems } = await client.call('overview', null)
-      return [{ node, waiting: shipping.waiting(), problems: [...new Set([uploads.trouble(), ...problems])].filter((one) => one !== '') }]
+      return [{ node, waiting: shipping.waiting(), problems: withTrouble(problems) }]
     },
     identify: (labels) => client.identify(identityOf(labels)),
     close() {
       uploads.stop()
+      hive?.exchange.close()
       return client.close()
     },
   }
 }
 
+/** Gives the client a status. Throws if the bucket has never been used from this directory, and cannot be listed. */
+async function firstList(client: HistoryClient, directory: string, { disk, clock, logger }: HistoryPorts): Promise<void> {
+  client.status = await client.call('status', null)
+  const used = `${directory}/used`
+  const listed = client.call('list', null)
+  if (!disk.exists(used)) return listed.then(() => replaceFile(disk, used, new Uint8Array(0)))
+  const ended = listed.catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'The history cannot be read now'))
+  await Promise.race([ended, clock.sleep(startListMs)])
+}
+
 /** This node's share in the work that one node does for the whole hive. */
-function shareOf(membership: HistoryOfHive['hive']['membership']): Pick<HiveShippingDependencies, 'isOwn' | 'rank' | 'isClockDoubted'> {
+function shareOf(membership: HistoryOfHive['hive']['membership']): Pick<HiveShippingDependencies, 'isOwn' | 'rank'> {
   const { number, work } = membership
   return {
     isOwn: () => work.isOwn(taskItem('history')),
-    isClockDoubted: () => membership.clocks.isDoubted,
     rank: () => membership.table.nodes.filter(({ state }) => state !== 'left').findIndex((node) => node.number === number),
   }
 }

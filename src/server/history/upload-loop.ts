@@ -6,10 +6,13 @@ import type { HistoryClient } from '../../../actors/history/client.ts'
 import type { HiveShipping } from '../../../actors/history/hive-shipping.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { ClockJump, trustAfterMs } from '../storage/clock-jump.ts'
+import type { Deleting } from '../../../actors/history/deleting.ts'
+import type { Shipping } from '../../../actors/history/shipping.ts'
+import type { StateExchange } from '../../../actors/history/state-exchange.ts'
 
 /** How often new blocks are looked for, to upload them. */
-const uploadEveryMs = 30_000
-/** The same after the start, and when this becomes the work of this node of a hive. */
+const uploadEveryMsUsual = 30_000
+/** The same after the start, during a backlog, and when this becomes the work of this node of a hive. */
 const firstUploadMs = 3_000
 /** The same after a failure in a hive: often a node has only just joined or left. */
 const againMs = 10_000
@@ -20,28 +23,48 @@ export type UploadLoop = Readonly<{
   stop(): void
 }>
 
-/** @param shipping null, like `membership`, if the server is not in a hive. */
-export function startUploadLoop(
-  client: HistoryClient,
-  shipping: HiveShipping | null,
-  membership: Pick<Membership, 'work' | 'clocks'> | null,
-  { clock, logger }: Readonly<{ clock: Clock; logger: Logger }>,
-): UploadLoop {
+export type UploadLoopDependencies = Readonly<{
+  client: HistoryClient
+  shipping: Shipping
+  deleting: Deleting
+  /** Null on a single server. */
+  hive: Readonly<{ membership: Pick<Membership, 'work' | 'clocks'>; turns: HiveShipping; exchange: StateExchange }> | null
+  clock: Clock
+  logger: Logger
+  uploadEveryMs?: number
+}>
+
+export function startUploadLoop({
+  client,
+  shipping,
+  deleting,
+  hive,
+  clock,
+  logger,
+  uploadEveryMs = uploadEveryMsUsual,
+}: UploadLoopDependencies): UploadLoop {
   /** Whether this node uploads and compacts now. */
-  let isAtWork = shipping === null
+  let isAtWork = hive === null
   let timer: Timer
   let trouble = ''
-  const isClockDoubted = (): boolean => membership?.clocks.isDoubted ?? false
-  const upload = async (): Promise<void> => {
+  const isClockDoubted = (): boolean => hive?.membership.clocks.isDoubted ?? false
+  /** Returns whether more windows are due at once. */
+  const upload = async (): Promise<boolean> => {
     try {
-      isAtWork = shipping === null || (await shipping.isAtWork())
+      await hive?.exchange.pull()
+      isAtWork = hive === null || (await hive.turns.isAtWork())
+      if (isAtWork) await deleting.repeatMissed()
+      await client.call('uploadDeletions', null)
       await client.call(isAtWork ? 'upload' : 'drop', null)
-      await shipping?.run()
+      const hasMore = isAtWork && (await shipping.run())
+      if (isAtWork) await hive?.exchange.announce()
       trouble = ''
+      return hasMore
     } catch (thrown) {
       const why = messageOf(thrown)
       if (why !== trouble && !closed) logger.warn({ err: why }, 'Blocks cannot be uploaded now: they stay here until they are')
       trouble = why
+      return false
     }
   }
   const compact = async (): Promise<void> => {
@@ -64,14 +87,14 @@ export function startUploadLoop(
   const [uploadJump, retentionJump] = [new ClockJump(clock, trustAfterMs.uploads), new ClockJump(clock, trustAfterMs.retention)]
   const run = async (): Promise<void> => {
     isRunning = true
-    if (!uploadJump.check() && !isClockDoubted()) await upload()
-    // compaction also applies the bucket's retention
-    if (!retentionJump.check()) await compact()
+    const hasMore = !uploadJump.check() && !isClockDoubted() && (await upload())
+    // Compaction also applies the bucket's retention. It waits for the end of a backfill, so that it rewrites each block only once.
+    if (!retentionJump.check() && !hasMore) await compact()
     isRunning = false
-    uploadAfter(shipping !== null && trouble !== '' ? againMs : uploadEveryMs)
+    uploadAfter(hasMore ? firstUploadMs : hive !== null && trouble !== '' ? againMs : uploadEveryMs)
   }
   uploadAfter(firstUploadMs)
-  const unwatch = membership?.work.onChange(() => {
+  const unwatch = hive?.membership.work.onChange(() => {
     if (isRunning || isAtWork || dueMs <= clock.monotonicMs() + firstUploadMs) return
     timer.cancel()
     uploadAfter(firstUploadMs)

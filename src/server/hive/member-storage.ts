@@ -65,7 +65,7 @@ import { Spool } from '../../../actors/hive/spool.ts'
 import { SpooledSeries } from '../../../actors/hive/spooled-series.ts'
 import { ShardReplicas } from '../../../actors/hive/shard-replicas.ts'
 import { trimLogs } from '../../../actors/hive/trimming.ts'
-import { collectWindow } from '../../../actors/hive/window-collector.ts'
+import { collectedBlocks, collectWindow, type BlockLists } from '../../../actors/hive/window-collector.ts'
 import type { FindOthers } from '../../../actors/membership/lost-table.ts'
 import type { Fence } from '../../../actors/membership/member-machine.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
@@ -473,6 +473,10 @@ export class MemberStorage implements HivePart {
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */
   collectWindow(window: Readonly<{ startMs: number; endMs: number }>, directory: string): Promise<string[]> {
     return collectWindow(window, directory, { ...this.#deps, peers: this.#peers, fetcher: this.#fetcher!, own: this.#responder! })
+  }
+
+  collectedBlocks(): Promise<BlockLists> {
+    return collectedBlocks({ ...this.#deps, peers: this.#peers, own: this.#responder! })
   }
 
   /** The path and handler for requests of other nodes. */

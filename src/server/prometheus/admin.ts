@@ -30,6 +30,8 @@ export type AdminDependencies = Readonly<{
   alertmanagerDirectory: string
   /** In a hive: resolves when this node's replicas have applied all acknowledged records. */
   catchUp?: (() => Promise<void>) | undefined
+  /** Null without a bucket. */
+  history: Pick<AdminBackend, 'deleteSeries'> | null
   /** Null on a node that is alone. */
   orderOthers: OrderOthers | null
 }>
@@ -50,6 +52,7 @@ export class Admin implements AdminBackend {
   async deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<void> {
     await this.#deps.appender.deleteSeries(matchers, startMs, endMs)
     this.#deps.onDeleted()
+    await this.#deps.history?.deleteSeries(matchers, startMs, endMs)
   }
 
   async cleanTombstones(): Promise<void> {

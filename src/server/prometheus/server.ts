@@ -250,7 +250,7 @@ export class Server {
     let history: ServerHistory | null = null
     if (hasHistory) {
       const { openHistory } = await import('../history/open.ts')
-      const ports = { compute, disk, clock, metrics, logger: logger.child({ component: 'history' }) }
+      const ports = { compute, disk, clock, random, metrics, logger: logger.child({ component: 'history' }) }
       history = await openHistory(this.#settings, loaded.config.global.externalLabels, storage, ports, member)
     }
     const roles = new Roles(this.#settings, storage, loaded, {
@@ -284,6 +284,7 @@ export class Server {
     const catchUp = member?.storage.catchUp.bind(member.storage)
     const alertmanagerDirectory = this.#settings.flags['alertmanager.storage.path']
     const admin = new Admin({
+      history,
       workers,
       appender,
       disk,

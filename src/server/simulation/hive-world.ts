@@ -60,10 +60,20 @@ export type HiveWorldOptions = Readonly<{
   /** Default: one that scrapes the simulated hosts, evaluates rules and sends alerts. */
   configuration?: NodeConfiguration | ((version: number) => NodeConfiguration)
   /** Replaces settings of the small storage. */
-  storage?: Partial<Pick<WorldOptions, 'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax'> & Pick<StorageOptions, 'memory'>>
+  storage?: Partial<
+    Pick<WorldOptions, 'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax' | 'blocks' | 'outOfOrderTimeWindowMs'> &
+      Pick<StorageOptions, 'memory'>
+  >
   /** Opens the history of a node, where the hive has a bucket. */
   openHistory?: (
-    node: Readonly<{ machine: Machine; logger: Logger; storage: Storage; member: MemberStorage; membership: NodeMembership }>,
+    node: Readonly<{
+      machine: Machine
+      logger: Logger
+      storage: Storage
+      member: MemberStorage
+      membership: NodeMembership
+      bus: Connection['bus']
+    }>,
   ) => Promise<HistoryQueries>
 }>
 
@@ -354,7 +364,7 @@ export class HiveWorld {
           lockFile: false,
           ...smallWorld,
           ...this.#options.storage,
-          blocks: { ...smallWorld.blocks, retentionMs },
+          blocks: { ...smallWorld.blocks, retentionMs, ...this.#options.storage?.blocks },
           chunkRangeMs,
           ...(snapshotEveryMs !== undefined && { snapshotEveryMs }),
           shards: member.firstShards,
@@ -371,7 +381,7 @@ export class HiveWorld {
       ),
       clock,
     )
-    const history = await openHistory?.({ machine, logger, storage, member, membership })
+    const history = await openHistory?.({ machine, logger, storage, member, membership, bus: wired.bus })
     const version = this.#versions.get(name) ?? this.newestVersion
     this.#versions.set(name, version)
     const { settings, loaded } = this.#configuration(version)

@@ -10,8 +10,9 @@ type Plan = Readonly<{ beyondTime: string[]; beyondSize: string[] }>
 
 export class LeavingBlocks {
   readonly #clock: Pick<Clock, 'monotonicMs'>
-  /** Announced ends of blocks, with the time from which on they may be removed. */
-  #announced: Readonly<{ untilMs: number; fromMs: number }>[] = []
+  /** When the sources of announced blocks may be removed. Unlike names, they survive a compaction. */
+  #announced = new Map<string, number>()
+  #untilMs = -Infinity
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock
@@ -19,24 +20,27 @@ export class LeavingBlocks {
 
   /** All blocks that end at this time or before may be removed soon; −∞: none. */
   get untilMs(): number {
-    return this.#announced.at(-1)?.untilMs ?? -Infinity
+    return this.#untilMs
   }
 
   /**
    * The part of a plan that may be carried out now. The rest is announced, if it is in the bucket.
-   * @param noticeMs between announcement and removal.
+   * @param uploaded the blocks of which the bucket has all samples. @param noticeMs between announcement and removal.
    */
-  allowed<P extends Plan>(plan: P, blocks: readonly Readonly<{ meta: BlockMeta }>[], uploadedUntilMs: number, noticeMs: number): P {
+  allowed<P extends Plan>(plan: P, uploaded: readonly BlockMeta[], noticeMs: number): P {
     const nowMs = this.#clock.monotonicMs()
     const wanted = new Set([...plan.beyondTime, ...plan.beyondSize])
-    const uploaded = blocks.filter(({ meta }) => wanted.has(meta.ulid) && meta.maxTime <= uploadedUntilMs)
-    const untilMs = uploaded.reduce((end, { meta }) => Math.max(end, meta.maxTime), -Infinity)
-    if (untilMs > this.untilMs) this.#announced.push({ untilMs, fromMs: nowMs + noticeMs })
-    const due = this.#announced.findLastIndex(({ fromMs }) => fromMs <= nowMs)
-    if (due > 0) this.#announced.splice(0, due)
-    const removedUntilMs = due < 0 ? -Infinity : this.#announced[0]!.untilMs
-    const names = new Set(uploaded.flatMap(({ meta }) => (meta.maxTime <= removedUntilMs ? [meta.ulid] : [])))
+    const leaving = uploaded.filter(({ ulid }) => wanted.has(ulid))
+    this.#untilMs = leaving.reduce((end, { maxTime }) => Math.max(end, maxTime), this.#untilMs)
+    // Each block waits for itself, because other nodes must also learn of the upload of an old one that came late
+    this.#announced = new Map(leaving.flatMap(sourcesOf).map((source) => [source, this.#announced.get(source) ?? nowMs + noticeMs]))
+    const due = leaving.filter((meta) => sourcesOf(meta).every((source) => this.#announced.get(source)! <= nowMs))
+    const names = new Set(due.map(({ ulid }) => ulid))
     const only = (some: readonly string[]): string[] => some.filter((name) => names.has(name))
     return { ...plan, beyondTime: only(plan.beyondTime), beyondSize: only(plan.beyondSize) }
   }
+}
+
+function sourcesOf({ ulid, compaction: { sources } }: BlockMeta): readonly string[] {
+  return sources.length === 0 ? [ulid] : sources
 }

@@ -4,7 +4,6 @@ import type { Logger } from '../../base/logger.ts'
 import { largest } from '../../base/extremes.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
-import { planShipping } from '../../history/shipping-plan.ts'
 import { planRetention, retentionBytes } from '../../tsdb/compact/plan.ts'
 import { planWholeBlocks, wholeBlockNames, type WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
 import type { LogFiles } from '../../../cluster/embedded/log.ts'
@@ -17,16 +16,15 @@ import { EndedHeads } from './ended-heads.ts'
 import type { HivePart } from './hive-part.ts'
 import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
+import type { BlockMeta } from '../../tsdb/block/meta.ts'
 
 /** Uploads of blocks to a bucket, which retention must wait for. */
 export interface Shipping {
-  /**
-   * The directory for copies of whole windows, from which they are uploaded. Null in a hive, where one node collects the windows of all.
-   */
-  readonly directory: string | null
-  /** The end of the uploaded samples; null if it is currently unknown: then no blocks are removed. */
-  uploadedUntilMs(): number | null
-  /** The same for queries; Infinity if this node can't determine what the hive's other nodes have uploaded. */
+  /** Gets the time up to which all shards have completed their windows. Null in a hive, where no node sees all shards. */
+  readonly onCut: ((untilMs: number) => void) | null
+  /** Those of the storage's blocks whose samples are all in the bucket. */
+  uploaded(blocks: readonly BlockMeta[]): BlockMeta[]
+  /** The end of the uploaded samples; Infinity if this node can't determine what the hive's other nodes have uploaded. */
   inBucketUntilMs(): number
   /** How long before their removal blocks are announced. After this time, every node knows that the bucket contains them. */
   readonly noticeMs: number
@@ -92,22 +90,16 @@ export class Maintenance {
   async run(settings: StorageSettings): Promise<void> {
     const { workers, options } = this.#deps
     const responses = await workers.requestAll(operations.maintain, null)
-    const uploadedUntilMs = this.shipping?.uploadedUntilMs() ?? null
-    const removed = await this.#retain(settings, responses, uploadedUntilMs)
+    const removed = await this.#retain(settings, responses)
     // after a jump ahead, the current window has been cut; it gets more samples if the clock is set back
     const hasJumped = this.#jumps.uploads.check()
-    if (!hasJumped && !this.#isClockDoubted && (this.shipping?.directory || options.wholeBlocksDirectory))
-      await this.#copy(settings, responses, removed, uploadedUntilMs)
+    if (!hasJumped && !this.#isClockDoubted && (this.shipping?.onCut || options.wholeBlocksDirectory))
+      await this.#copy(settings, responses, removed)
     await this.#cutStaleSeries(settings, responses)
   }
 
-  /** Begins to write the copies of windows that are missing, for the bucket and for other programs. */
-  async #copy(
-    { owner = '' }: StorageSettings,
-    responses: readonly MaintainResponse[],
-    removed: ReadonlySet<string>,
-    uploadedUntilMs: number | null,
-  ): Promise<void> {
+  /** Finds the complete windows, for the bucket, and begins to write their missing copies for other programs. */
+  async #copy({ owner = '' }: StorageSettings, responses: readonly MaintainResponse[], removed: ReadonlySet<string>): Promise<void> {
     const { workers, disk, options } = this.#deps
     const heads = responses.flatMap((response) => response.heads)
     const written = await this.#ended.write(heads)
@@ -119,11 +111,7 @@ export class Maintenance {
     const newestMs = Math.max(largest(blocks.map(({ maxTime }) => maxTime)), largest(heads.map((head) => head.newestMs)))
     const headFromMs = Math.min(written.headFromMs, newestMs - options.chunkRangeMs / 2)
     const windows = { rangeMs: options.chunkRangeMs, headFromMs, owner }
-    const directory = this.shipping?.directory
-    if (directory && uploadedUntilMs !== null) {
-      const waiting = wholeBlockNames(disk, directory)
-      await this.#copyWindows(directory, { missing: planShipping(blocks, { ...windows, uploadedUntilMs, waiting }), obsolete: [] })
-    }
+    this.shipping?.onCut?.(headFromMs)
     const { wholeBlocksDirectory = '' } = options
     if (wholeBlocksDirectory !== '') {
       const present = wholeBlockNames(disk, wholeBlocksDirectory)
@@ -133,11 +121,7 @@ export class Maintenance {
   }
 
   /** Removes blocks according to the retention. @returns their names. */
-  async #retain(
-    settings: StorageSettings,
-    responses: readonly MaintainResponse[],
-    uploadedUntilMs: number | null,
-  ): Promise<ReadonlySet<string>> {
+  async #retain(settings: StorageSettings, responses: readonly MaintainResponse[]): Promise<ReadonlySet<string>> {
     const { clock, logger, workers, logFiles, hive } = this.#deps
     const { retentionMs, retentionBytes: bytes, retentionPercentage } = settings.blocks
     const maxBytes = this.#bytesMax(settings)
@@ -164,7 +148,8 @@ export class Maintenance {
       roomFromMs,
     })
     const { shipping } = this
-    const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, blocks, uploadedUntilMs ?? -Infinity, shipping.noticeMs)
+    const plan =
+      shipping === null ? wanted : this.#leaving.allowed(wanted, shipping.uploaded(blocks.map(({ meta }) => meta)), shipping.noticeMs)
     hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)
     if (plan.beyondTime.length > 0 || plan.beyondSize.length > 0) await workers.requestAll(operations.dropBlocks, plan)
     return new Set([...plan.beyondTime, ...plan.beyondSize])

@@ -18,6 +18,9 @@ import type { SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { writeBlock } from '../tsdb/blocks.ts'
+import { Shipping } from '../../../actors/history/shipping.ts'
+import { HistoryState } from '../../../actors/history/state.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
 
 export const hour = 3_600_000
 type Row = Parameters<typeof writeBlock>[2][number]
@@ -48,6 +51,7 @@ export class HistoryWorld {
     const catalog = await new CatalogReader(this.bucket, { nowMs: () => nowMs }).read()
     const reader = new HistoryReader(new Fetcher(this.bucket, new FetchedFiles(this.disk, '/fetched', 1 << 30)), identity)
     reader.use(catalog.blocks, catalog.damaged)
+    reader.deletions = catalog.deletions
     return reader
   }
 }
@@ -83,4 +87,11 @@ export async function readText(reader: HistoryReader, selector, scope = {}) {
   const { series, missing } = await readSamples(reading, selector).finally(() => reading.close())
   const text = ({ length, times, values }: SampleColumns) => Array.from({ length }, (_, i) => `${times[i]}:${values[i]}`).join(' ')
   return { series: Object.fromEntries(Object.entries(series).map(([name, columns]) => [name, text(columns)])), missing }
+}
+
+/** The uploads of a storage to a history in /history, without a thread in between. */
+export function shippingOf(history, { disk, clock }, rangeMs: number, storageOf): Shipping {
+  const state = new HistoryState({ disk, logger: silentLogger, directory: '/history', hive: '', target: () => 'bucket' })
+  const deps = { disk, clock, state, rangeMs, directory: '/history/collected', status: () => history.status() }
+  return new Shipping({ ...deps, storage: storageOf(deps), list: () => history.listAgain(), ship: (window) => history.ship(window) })
 }

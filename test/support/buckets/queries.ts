@@ -148,7 +148,7 @@ export class QueryWorld extends HistoryWorld {
   async query(
     query: string,
     range: Range,
-    { features, queryBytes = Infinity, ...options } = {},
+    { features, queryBytes = Infinity, rawSamplesMax = 0, ...options } = {},
   ): Promise<{ answer: Answer; warnings: string[] }> {
     const { history } = this
     const memory = new ThreadMemory(new MemoryPool(newPoolSetup({ queryBytes, headBytes: 0 }, 1)))
@@ -157,7 +157,13 @@ export class QueryWorld extends HistoryWorld {
       status: history.status(),
       call: (_, request, signal, storage) => (this.calls++, readLeaves(history, request, { storage, clock: nodeClock(), memory }, signal)),
     }
-    const queries = new HistoryQueries({ client, clock: nodeClock(), localStartMs: async () => this.localStartMs, downsampling: true })
+    const queries = new HistoryQueries({
+      client,
+      clock: nodeClock(),
+      scope: async () => ({ ownUntilMs: this.localStartMs }),
+      downsampling: true,
+      rawSamplesMax,
+    })
     const request = { query, ...range, form: 'json', samplesMax: 1e9, ...options }
     const planned = planOf(query, range, features)
     const budget = new Budget({ samplesMax: request.samplesMax })

@@ -10,6 +10,7 @@ import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { openHistory } from '../../../src/server/history/open.ts'
 import { settingsOf } from '../../../src/server/prometheus/settings.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
+import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 
 const place = '/bucket'
 const argv = [`--objstore.config=type: FILESYSTEM\nconfig: { directory: ${place} }`, '--history.compact=on', '--storage.tsdb.path=/data']
@@ -23,7 +24,12 @@ export class HiveBucket {
   /** Called before a file is written, with the name of the node. */
   onWrite = () => {}
 
-  constructor(flags = []) {
+  /** By storage. */
+  histories = new WeakMap()
+  #random = simulatedRandom(1)
+
+  constructor(flags = [], everyMs = 30_000) {
+    this.everyMs = everyMs
     this.settings = settingsOf(parseServeFlags([...argv, ...flags], { program: 'promhive', version: 'simulated' }))
     this.disk.makeDirectory(place)
   }
@@ -32,9 +38,9 @@ export class HiveBucket {
     return new DirectoryBucket(this.disk, place)
   }
 
-  /** For HiveWorldOptions. */
-  open = async ({ machine, logger, storage, member, membership }) => {
-    const disk = this.#seenBy(machine, String(membership.number))
+  /** For HiveWorldOptions. A single server has only the first three members. */
+  open = async ({ machine, logger, storage, member, membership, bus }) => {
+    const disk = this.#seenBy(machine, String(membership?.number))
     const { clock } = machine
     const ports = { clock, disk, http: { client: unused }, keys: {}, environment: {} }
     const inline = (port, setup) => startHistory(port, setup, ports)
@@ -49,10 +55,13 @@ export class HiveBucket {
         logger,
         metrics: new MetricsRegistry(),
         entry: { inline },
-        listEveryMs: 30_000,
+        listEveryMs: this.everyMs,
+        uploadEveryMs: this.everyMs,
+        random: this.#random,
       },
-      { hive: { membership }, storage: member },
+      member === undefined ? null : { hive: { membership, bus }, storage: member },
     )
+    this.histories.set(storage, history)
     return history.queries
   }
 

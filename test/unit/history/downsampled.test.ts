@@ -78,7 +78,7 @@ it.each<[Aggregate, Points, readonly number[] | null]>([
 
 it('the coarsest blocks that are fine enough are read, then finer ones, then what there is', () => {
   const block = (minTime: number, maxTime: number, resolutionMs: number): HistoryBlock =>
-    ({ minTime, maxTime, resolutionMs }) as HistoryBlock
+    ({ minTime, maxTime, resolutionMs, sources: Float64Array.of(1) }) as HistoryBlock
   const blocks = [block(0, 100, 60), block(0, 200, 5), block(150, 300, 0)]
   const text = (resolutionMaxMs: number): string[] =>
     coverRange(blocks, { startMs: 10, endMs: 299 }, resolutionMaxMs).map(

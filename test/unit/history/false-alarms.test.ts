@@ -26,7 +26,13 @@ it.each([
   const { ulid } = writeBlock(disk, '/data', [{ labels: { __name__: 'x' }, samples: [[1, 1]] }])
   disk.remove(`/data/${ulid}${removed}`)
   const jobs = { start: (_, steps) => finishSteps(steps) }
-  const compaction = new BlockCompaction({ disk, jobs, log: logger, setup: { dataDirectory: '/data', blockSegmentBytesMax: 1e6 } })
+  const compaction = new BlockCompaction({
+    disk,
+    jobs,
+    damage: { note: () => {} },
+    log: logger,
+    setup: { dataDirectory: '/data', blockSegmentBytesMax: 1e6 },
+  })
   compaction.startWholeBlocks('/copies', { missing: [{ ulid: wholeUlid(0, 10, ''), startMs: 0, endMs: 10, parts: [ulid] }], obsolete: [] })
   expect(faults).toHaveLength(count)
 })
@@ -44,7 +50,7 @@ it.each([
     if (isStopping) loop.stop()
     throw new Error('the thread has ended')
   }
-  const loop = startUploadLoop({ call }, null, null, { clock, logger })
+  const loop = startUploadLoop({ client: { call }, shipping: { run: call }, deleting: { repeatMissed: call }, hive: null, clock, logger })
   await clock.advance(5_000)
   loop.stop()
   expect(faults).toHaveLength(count)

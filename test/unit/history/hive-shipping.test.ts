@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { HiveShipping } from '../../../actors/history/hive-shipping.ts'
+import { HiveShipping, restPart } from '../../../actors/history/hive-shipping.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'
@@ -9,7 +9,7 @@ import { makeDurableDirectory } from '../../../src/ports/disk.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { HistoryWorld, hour, readText } from '../../support/buckets/history.ts'
+import { HistoryWorld, hour, readText, shippingOf } from '../../support/buckets/history.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 
 const identity = { externalLabels: ['cluster', 'eu'], replicaLabels: [] }
@@ -35,15 +35,9 @@ class Hive {
     const { bucket, clock } = this
     const options = { directory: '/history', cacheBytes: 1e9, listEveryMs: 1e12, identity, maintenance: { compacts: 'on' }, node }
     const history = new History(options, { bucket, disk, clock, logger: silentLogger })
-    const shipping = new HiveShipping({
-      clock,
-      rangeMs,
-      directory: '/history/collected',
-      isOwn: () => this.owner === null || this.owner === node,
-      rank: () => Number(node),
-      oldestMs: async () => windows[0] * rangeMs + 5,
-      list: () => history.list(),
-      uploadedUntilMs: () => history.status().uploadedUntilMs,
+    const uploads = shippingOf(history, { disk, clock }, rangeMs, () => ({
+      dueUntilMs: () => clock.nowMs() - rangeMs * restPart,
+      survey: async () => ({ local: [], heads: { startMs: windows[0] * rangeMs + 5, endMs: clock.nowMs() }, leavingUntilMs: -Infinity }),
       collect: async ({ startMs, endMs }, directory) => {
         this.collected.push(`${node}:${startMs / rangeMs}`)
         if (!windows.includes(startMs / rangeMs)) return []
@@ -61,14 +55,25 @@ class Hive {
           return `${name}/${ulid}`
         })
       },
-      ship: (window) => history.ship(window),
+    }))
+    const shipping = new HiveShipping({
+      clock,
+      shipping: uploads,
+      isOwn: () => this.owner === null || this.owner === node,
+      rank: () => Number(node),
+      uploadedUntilMs: () => history.status().uploadedUntilMs,
     })
+    const run = async () => {
+      await history.list()
+      await history.upload()
+      if (await shipping.isAtWork()) await uploads.run()
+    }
     return {
       history,
       disk,
       shipping,
-      run: () => this.finish(history.upload().then(() => shipping.run())),
-      waiting: () => shipping.waiting(),
+      run: () => this.finish(run()),
+      waiting: () => uploads.waiting(),
     }
   }
 
@@ -103,9 +108,10 @@ it('uploads every window that is over as one block, oldest first', async () => {
   expect(waiting()).toEqual([])
   hive.clock.jumpWall(rangeMs * 0.6)
   expect(waiting()).toEqual([{ startMs: 7 * rangeMs, endMs: 8 * rangeMs }])
-  // another node goes on there
+  // another node goes on there, and then compares the earlier windows, because it has no record of them
   await hive.node('2').run()
-  expect(hive.collected.at(-1)).toBe('2:7')
+  expect(hive.collected.slice(6)).toEqual(['2:7', '2:6', '2:5', '2:4', '2:3', '2:2', '2:1'])
+  expect((await hive.catalog()).entries).toEqual(entries)
 })
 
 it('two nodes that do the same at once do no harm', async () => {
@@ -173,7 +179,7 @@ it('a node stands in for one that does not upload, until that one does', async (
   windows.push(8)
   await owner.run()
   windows.pop()
-  expect(hive.collected.at(-1)).toBe('1:8')
+  expect(hive.collected).toContain('1:8')
   await hive.finish(second.history.list())
   expect([await second.shipping.isAtWork(), await owner.shipping.isAtWork()]).toEqual([false, true])
 })

@@ -4,7 +4,6 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { History, waitingDirectory } from '../../../src/history/history.ts'
-import { planShipping } from '../../../src/history/shipping-plan.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 import { makeDurableDirectory } from '../../../src/ports/disk.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -88,16 +87,4 @@ it('a crash at any step of an upload loses no block', async () => {
     await again.history.upload()
     expect(again.history.status()).toMatchObject({ blocks: 2, partialBlocks: 0, problems: [], uploads: { waiting: 0 } })
   }
-})
-
-it('plans windows behind what the bucket has, oldest first, a few at a time', () => {
-  const block = (minTime: number, maxTime: number, name: string): BlockMeta => ({ minTime, maxTime, ulid: name }) as BlockMeta
-  const blocks = [block(0, 60, 'a'), block(20, 40, 'b'), block(60, 70, 'c')]
-  const state = { rangeMs: 10, headFromMs: 70, uploadedUntilMs: -Infinity, waiting: new Set<string>(), owner: 'x' }
-  const windows = (more: Partial<typeof state>): string[] =>
-    planShipping(blocks, { ...state, ...more }).map(({ startMs, endMs, parts }) => `${startMs}-${endMs} ${parts.join('')}`)
-  expect(windows({})).toEqual(['0-10 a', '10-20 a', '20-30 ab', '30-40 ab', '40-50 a', '50-60 a', '60-70 c'])
-  expect(windows({ uploadedUntilMs: 45 })).toEqual(['45-50 a', '50-60 a', '60-70 c'])
-  expect(windows({ headFromMs: 60, uploadedUntilMs: 40 })).toEqual(['40-50 a', '50-60 a'])
-  expect(windows({ waiting: new Set([ulidFrom(60, 'x')]) })).toEqual(['60-70 c'])
 })

@@ -68,11 +68,9 @@ it('a copy has the samples that a shard has cut after its blocks were listed', a
     },
     request: async (_worker, _operation, { plan }) => void plans.push(...plan.missing.map(({ parts }) => parts.join())),
   }
-  const options = { dataDirectory: '/data', chunkRangeMs: 120 * minute }
+  const options = { dataDirectory: '/data', chunkRangeMs: 120 * minute, wholeBlocksDirectory: '/waiting' }
   const clock = { nowMs: () => 1000 * minute, monotonicMs: () => 0 }
   const maintenance = new Maintenance({ options, disk, clock, workers, logFiles: { size: () => ({ bytes: 0 }) } })
-  const uploadedUntilMs = () => -Infinity
-  maintenance.shipping = { directory: '/waiting', uploadedUntilMs, inBucketUntilMs: uploadedUntilMs, noticeMs: 1 }
   const settings = { blocks: { retentionMs: 0, retentionBytes: 0, retentionPercentage: 0 }, staleSeriesCompactionThreshold: 0 }
   await maintenance.run(settings)
   await maintenance.run(settings)

@@ -7,9 +7,15 @@ const noticeMs = 100
 it('removes only what is in the bucket, some time after queries have begun to read it there', () => {
   let nowMs = 0
   const leaving = new LeavingBlocks({ monotonicMs: () => nowMs })
-  const blocks = [10, 20, 30, 40].map((maxTime) => ({ meta: { ulid: `b${maxTime}`, maxTime } as BlockMeta }))
+  const blocks = [10, 20, 30, 40].map((maxTime) => ({ ulid: `b${maxTime}`, maxTime, compaction: { sources: [] } }) as BlockMeta)
   const allowed = (beyondTime: string[], beyondSize: string[], uploadedUntilMs: number): string =>
-    Object.values(leaving.allowed({ beyondTime, beyondSize }, blocks, uploadedUntilMs, noticeMs)).join(' ')
+    Object.values(
+      leaving.allowed(
+        { beyondTime, beyondSize },
+        blocks.filter(({ maxTime }) => maxTime <= uploadedUntilMs),
+        noticeMs,
+      ),
+    ).join(' ')
   expect(allowed(['b10'], ['b10', 'b20'], -Infinity)).toBe(' ')
   expect(leaving.untilMs).toBe(-Infinity)
   expect(allowed(['b10'], ['b10', 'b20'], 10)).toBe(' ')

@@ -1,0 +1,139 @@
+// Brings the bucket up to date, one window after the other, and records the result (src/history/coverage.ts). New windows, late samples
+// and backfilled blocks all take this route, on a single server and in a hive.
+//
+//   observe both sides ─▶ a pending window ─▶ blocks of all shards ─▶ what the bucket lacks of them ─▶ bucket ─▶ record
+import type { TimeRange } from '../../src/history/cover.ts'
+import { compared, neverMs, observed, type Comparison, type Coverage, type Observation } from '../../src/history/coverage.ts'
+import type { HistoryStatus } from '../../src/history/history.ts'
+import { before, difference, intersection } from '../../src/history/ranges.ts'
+import type { CollectedWindow } from '../../src/history/window.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { HistoryState } from './state.ts'
+
+/** The time [startMs, endMs). */
+export type Window = Readonly<{ startMs: number; endMs: number }>
+
+/** The samples of a server or a hive. Both methods throw UNAVAILABLE if some cannot be read at present. */
+export interface ShippedStorage {
+  /** Windows that end by this time are complete, except for late samples; −∞ if that is unknown. */
+  dueUntilMs(): number
+  /** Describes the replicas from which `collect` reads. */
+  survey(): Promise<Pick<Observation, 'local' | 'heads' | 'leavingUntilMs'>>
+  /** Replaces the directory's content by blocks with all samples of a window, and returns their relative paths. */
+  collect(window: Window, directory: string): Promise<readonly string[]>
+}
+
+export type ShippingDependencies = Readonly<{
+  clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
+  /** The length of a window. */
+  rangeMs: number
+  /** For the blocks of a window. */
+  directory: string
+  state: HistoryState
+  storage: ShippedStorage
+  status: () => HistoryStatus
+  /** Lists the bucket. */
+  list: () => Promise<unknown>
+  ship: (window: CollectedWindow) => Promise<Comparison>
+}>
+
+/** A run begins no further window after this time, so that a long backfill does not hold up new windows. */
+const runMs = 60_000
+/** How long an earlier window is skipped after it has failed. */
+const restMs = 5 * 60_000
+const listedWindowsMax = 10_000
+
+export class Shipping {
+  readonly #deps: ShippingDependencies
+  #resting: (TimeRange & Readonly<{ untilMs: number }>)[] = []
+  /** The end of the bucket's samples after this node's last upload. */
+  shippedUntilMs = -Infinity
+
+  constructor(deps: ShippingDependencies) {
+    this.#deps = deps
+  }
+
+  /** Records the changes of the storage and of the bucket's last list. */
+  async observe(): Promise<Coverage> {
+    const { state } = this.#deps
+    const { target } = state
+    const coverage = await this.#observed()
+    state.record(target, coverage)
+    return coverage
+  }
+
+  /** Returns whether more windows are due at once. Throws if the bucket or the storage fails; the next call resumes. */
+  async run(): Promise<boolean> {
+    const { clock, directory, state, storage, status, list, ship } = this.#deps
+    const startedMs = clock.monotonicMs()
+    this.#resting = this.#resting.filter(({ untilMs }) => untilMs > startedMs)
+    if (status().listedMs === null) await list()
+    if (this.#next(await this.observe()) === null) return false
+    // Another node may have uploaded since the bucket was listed
+    await list()
+    // Restored samples must not be uploaded before their deletions have been repeated
+    if (state.unapplied(status().deletions).length > 0) return true
+    const { target } = state
+    let coverage = await this.observe()
+    for (let range = this.#next(coverage); range !== null; range = this.#next(coverage)) {
+      const window = { startMs: range.startMs, endMs: range.endMs + 1 }
+      const { deletions } = state
+      try {
+        const comparison = await ship({ ...window, directory, deletions, parts: await storage.collect(window, directory) })
+        if (comparison.source !== null) this.shippedUntilMs = status().uploadedUntilMs
+        state.record(target, (coverage = compared(coverage, range, comparison)))
+      } catch (thrown) {
+        if (status().trouble === null) this.#resting.push({ ...range, untilMs: clock.monotonicMs() + restMs })
+        throw thrown
+      }
+      if (clock.monotonicMs() - startedMs > runMs) return true
+    }
+    return false
+  }
+
+  /** Whether a window after the bucket's newest block has samples, and has been due for this long. Records nothing. */
+  async isOverdue(byMs: number): Promise<boolean> {
+    const { storage, status, rangeMs } = this.#deps
+    const overdue = { startMs: status().uploadedUntilMs, endMs: Math.floor((storage.dueUntilMs() - byMs) / rangeMs) * rangeMs - 1 }
+    if (status().listedMs === null || overdue.startMs > overdue.endMs) return false
+    return intersection((await this.#observed()).pending, [overdue]).length > 0
+  }
+
+  /** The windows that are due and may have samples that the bucket lacks, oldest first. */
+  waiting(): Window[] {
+    const { state, status, rangeMs } = this.#deps
+    const { pending, headsUntilMs } = state.coverage
+    const unobservedMs = Math.max(headsUntilMs, status().uploadedUntilMs)
+    const unobserved = unobservedMs === neverMs ? [] : [{ startMs: unobservedMs, endMs: Infinity }]
+    const starts = new Set<number>()
+    for (const { startMs, endMs } of this.#due([...pending, ...unobserved]))
+      for (let at = this.#windowAt(startMs).startMs; at <= endMs && starts.size < listedWindowsMax; at += rangeMs) starts.add(at)
+    return Array.from(starts, (startMs) => ({ startMs, endMs: startMs + rangeMs }))
+  }
+
+  async #observed(): Promise<Coverage> {
+    const { clock, state, storage, status } = this.#deps
+    const times = { nowMs: clock.nowMs(), dueUntilMs: this.#windowAt(storage.dueUntilMs()).startMs }
+    const survey = await storage.survey()
+    return observed(state.coverage, { ...survey, ...times, bucket: status().ownBlocks })
+  }
+
+  /** New windows come first, and in order, so that they leave no gaps. Of earlier ones, the newest matters most to queries. */
+  #next({ pending }: Coverage): TimeRange | null {
+    const due = this.#due(pending)
+    const fresh = difference(due, before(this.#deps.status().uploadedUntilMs))
+    const timeMs = fresh[0]?.startMs ?? difference(due, this.#resting).at(-1)?.endMs
+    return timeMs === undefined ? null : this.#windowAt(timeMs)
+  }
+
+  #due(ranges: readonly TimeRange[]): TimeRange[] {
+    const { storage, status } = this.#deps
+    return intersection(ranges, before(this.#windowAt(Math.max(storage.dueUntilMs(), status().uploadedUntilMs)).startMs))
+  }
+
+  #windowAt(timeMs: number): TimeRange {
+    const { rangeMs } = this.#deps
+    const startMs = Math.floor(timeMs / rangeMs) * rangeMs
+    return { startMs, endMs: startMs + rangeMs - 1 }
+  }
+}

@@ -1,0 +1,89 @@
+// What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), and the deletions that it has applied.
+// Both are statements about this storage's samples, so they are kept in its data directory, and are not part of a backup.
+import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
+import { crc32c } from '../../src/base/crc32c.ts'
+import { messageOf } from '../../src/base/errors.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import { noCoverage, type Coverage } from '../../src/history/coverage.ts'
+import type { Deletion } from '../../src/history/deletions.ts'
+import { replaceFile, type Disk } from '../../src/ports/disk.ts'
+
+export type HistoryStateDependencies = Readonly<{
+  disk: Disk
+  logger: Logger
+  directory: string
+  /** The hive's identity; '' for a single server. A node that joins a hive has another storage from then on. */
+  hive: string
+  /** Names the bucket and the external labels, either of which may change. */
+  target: () => string
+  /** Resolves when reads of the bucket apply these deletions. */
+  onDeletions: (all: readonly Deletion[]) => Promise<unknown>
+}>
+
+export class HistoryState {
+  readonly #deps: HistoryStateDependencies
+  #recorded: Readonly<{ target: string; coverage: Coverage }> | null
+  #deletions: readonly Deletion[]
+
+  constructor(deps: HistoryStateDependencies) {
+    this.#deps = deps
+    this.#recorded = this.#read('coverage.json')
+    this.#deletions = this.#read<Deletion[]>('deletions.json') ?? []
+  }
+
+  get target(): string {
+    return this.#deps.target()
+  }
+
+  get coverage(): Coverage {
+    return this.#recorded?.target === this.target ? this.#recorded.coverage : noCoverage
+  }
+
+  get deletions(): readonly Deletion[] {
+    return this.#deletions
+  }
+
+  /** Ignores a record that is not newer, or was made for another target. */
+  record(target: string, coverage: Coverage): void {
+    if (target !== this.target || coverage.revision <= this.coverage.revision) return
+    this.#recorded = { target, coverage }
+    this.#write('coverage.json', this.#recorded)
+  }
+
+  /** Those of the deletions that the storage has not applied. */
+  unapplied(deletions: readonly Deletion[]): Deletion[] {
+    const applied = new Set(this.#deletions.map(({ id }) => id))
+    return deletions.filter(({ id }) => !applied.has(id))
+  }
+
+  async noteApplied(deletions: readonly Deletion[]): Promise<void> {
+    const added = this.unapplied(deletions)
+    if (added.length === 0) return
+    this.#deletions = [...this.#deletions, ...added]
+    await this.#deps.onDeletions(this.#deletions)
+    this.#write('deletions.json', this.#deletions)
+  }
+
+  #write(name: string, value: unknown): void {
+    const { disk, directory, hive } = this.#deps
+    replaceFile(disk, `${directory}/${name}`, utf8Bytes(JSON.stringify({ version: 1, hive, check: checkOf(value), value }) + '\n'))
+  }
+
+  #read<T>(name: string): T | null {
+    const { disk, directory, logger } = this.#deps
+    const path = `${directory}/${name}`
+    if (!disk.exists(path)) return null
+    try {
+      const { version, hive, check, value } = JSON.parse(utf8Text(disk.read(path))) as Readonly<Record<string, unknown>>
+      if (check !== checkOf(value)) throw new Error('checksum does not match')
+      return version === 1 && hive === this.#deps.hive ? (value as T) : null
+    } catch (thrown) {
+      logger.warn({ path, err: messageOf(thrown) }, 'the file is damaged: it is made again from the bucket')
+      return null
+    }
+  }
+}
+
+export function checkOf(value: unknown): number {
+  return crc32c(utf8Bytes(JSON.stringify(value)))
+}

@@ -1,0 +1,53 @@
+// `bucket purge`: writes the blocks of a bucket again without the samples that the admin API has deleted.
+import { Cancel } from '../../base/cancel.ts'
+import { messageOf } from '../../base/errors.ts'
+import { RemoteBlock } from '../../history/blocks/reader.ts'
+import { deletedIn } from '../../history/deletions.ts'
+import { FetchedFiles } from '../../history/fetched-files.ts'
+import { Fetcher } from '../../history/fetcher.ts'
+import { findDeleted, purgeBlock } from '../../history/purge.ts'
+import { printLabels } from '../../model/labels.ts'
+import { PageCache } from '../../tsdb/block/pages.ts'
+import type { OpenedBucket } from './bucket.ts'
+import { exitCodes } from './check/io.ts'
+
+export type PurgeFlags = Readonly<{ dryRun: boolean; 'history.deleteOtherServers': boolean }>
+
+/** A block that fails does not hold up the others, but makes the exit code 1. */
+export async function purgeBucket(
+  { bucket, catalog, ports }: OpenedBucket,
+  flags: PurgeFlags,
+  print: (line: string) => void,
+): Promise<number> {
+  const { disk, temporary } = ports
+  const deletions = catalog.deletions.map((one) => ({ ...one, ofAllServers: one.ofAllServers && flags['history.deleteOtherServers'] }))
+  const files = new FetchedFiles(disk, `${temporary}/indexes`, Infinity)
+  const problems = [...catalog.problems]
+  let count = 0
+  for (const { block, markedForDeletionMs } of catalog.entries) {
+    if (markedForDeletionMs !== null || deletedIn(block, deletions) === null) continue
+    try {
+      const open = await RemoteBlock.open(block, new Fetcher(bucket, files), new PageCache(8 << 20), new Cancel())
+      const { found, series } = await findDeleted(open, deletions).finally(() => open.close())
+      if (series === 0) continue
+      const about = `${block.ulid} ${printLabels(block.labels)}: deleted samples in ${series} of ${block.series} series`
+      if (flags.dryRun) print(about)
+      else {
+        const ulid = await purgeBlock(block, found, { ...ports, bucket, directory: `${temporary}/blocks` })
+        print(`${about}, ${ulid === null ? 'nothing is left' : `replaced by ${ulid}`}`)
+      }
+      count++
+    } catch (thrown) {
+      problems.push(`cannot purge ${block.ulid}: ${messageOf(thrown)}`)
+    } finally {
+      files.forget(() => true)
+    }
+  }
+  files.close()
+  disk.remove(temporary)
+  for (const problem of problems) print(problem)
+  if (catalog.deletions.some(({ ofAllServers }) => ofAllServers) && !flags['history.deleteOtherServers'])
+    print('some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers')
+  print(`${count} ${count === 1 ? 'block' : 'blocks'} ${flags.dryRun ? 'would be purged' : 'purged and marked for deletion'}`)
+  return problems.length === 0 ? exitCodes.success : exitCodes.failure
+}

@@ -1,0 +1,114 @@
+// `bucket upload`: brings the blocks of a data directory or a backup into a bucket. The directory is only read.
+//
+// A bucket can take neither tombstones nor overlapping blocks, such as those of shards. So the blocks of one time are written as one,
+// in the same way as a server's window. Its source follows from theirs, by which a later run sees that it is done.
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { sourceNumber } from '../../history/blocks/description.ts'
+import { uploadBlock } from '../../history/blocks/upload.ts'
+import type { Bucket } from '../../history/buckets/bucket.ts'
+import { stayingBlocks } from '../../history/catalog.ts'
+import { overlap } from '../../history/cover.ts'
+import { FetchedFiles } from '../../history/fetched-files.ts'
+import { Fetcher } from '../../history/fetcher.ts'
+import { rangeOf } from '../../history/ranges.ts'
+import { HistoryReader } from '../../history/reader.ts'
+import { prepareUpload } from '../../history/window.ts'
+import { labelsEqual, labelsFrom, printLabels, type Labels } from '../../model/labels.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { blockNames, openBlocks } from '../../tsdb/block/directory.ts'
+import { byPrecedence, readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
+import { PageCache } from '../../tsdb/block/pages.ts'
+import { ulidFrom } from '../../tsdb/block/ulid.ts'
+import type { OpenedBucket } from './bucket.ts'
+import { exitCodes } from './check/io.ts'
+import type { ProgressBar } from './tool-io.ts'
+
+export type UploadFlags = Readonly<{ label: Readonly<Record<string, string>> }>
+/** Blocks of which each overlaps an earlier one. */
+type Group = { readonly metas: BlockMeta[]; readonly minTime: number; maxTime: number; bytes: number }
+
+export async function uploadDirectory(
+  { bucket, catalog, ports }: OpenedBucket,
+  from: string,
+  flags: UploadFlags,
+  { print, progress }: Readonly<{ print: (line: string) => void; progress: ProgressBar }>,
+): Promise<number> {
+  const { disk, clock, temporary } = ports
+  const labels = externalLabels(flags)
+  const groups = groupsIn(disk, from)
+  const present = new Set(stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])))
+  const files = new FetchedFiles(disk, `${temporary}/fetched`, Infinity)
+  const reader = new HistoryReader(new Fetcher(bucket, files), { externalLabels: labels, replicaLabels: [] })
+  const totalBytes = groups.reduce((sum, { bytes }) => sum + bytes, 0)
+  let [doneBytes, uploaded, skipped] = [0, 0, 0]
+  try {
+    for (const { metas, minTime, maxTime, bytes } of groups) {
+      const source = ulidFrom(maxTime, JSON.stringify([labels, metas.map(({ ulid, stats }) => [ulid, stats])]))
+      const parts = metas.sort(byPrecedence).map(({ ulid }) => ulid)
+      const window = { startMs: minTime, endMs: maxTime, directory: `${temporary}/merged`, from, parts, source, deletions: [] }
+      const ready = `${temporary}/ready`
+      if (!present.has(sourceNumber(source)))
+        await prepareUpload(window, ready, { disk, clock, catalog, labels, node: '', open: (block) => reader.open(block) })
+      const [ulid] = disk.exists(ready) ? blockNames(disk, ready) : []
+      if (ulid === undefined) skipped += metas.length
+      else {
+        const counting = countingBytes(bucket, (sent) => progress(doneBytes + Math.min(sent, bytes - 1), totalBytes))
+        const as = { labels, source: 'sidecar', resolutionMs: 0, nowMs: clock.nowMs() } as const
+        await uploadBlock(counting, disk, `${ready}/${ulid}`, readMeta(disk, `${ready}/${ulid}`), as)
+        uploaded += metas.length
+      }
+      disk.remove(ready)
+      // Frees what was fetched of the bucket's earlier blocks
+      reader.use(catalog.blocks.filter((block) => block.maxTime > maxTime))
+      progress((doneBytes += bytes), totalBytes)
+    }
+  } finally {
+    reader.close()
+    files.close()
+    disk.remove(temporary)
+  }
+  print(
+    `${uploaded} of ${uploaded + skipped} blocks uploaded as ${printLabels(labels)}${skipped > 0 ? '; the bucket had the samples of the others' : ''}`,
+  )
+  return exitCodes.success
+}
+
+/** Thanos' tools want the values in quotes, so these are accepted too. */
+function externalLabels({ label }: UploadFlags): Labels {
+  const pairs = Object.entries(label).map(([name, value]): [string, string] => [name, value.replace(/^"(.*)"$/s, '$1')])
+  if (pairs.length === 0 || pairs.some(([, value]) => value === ''))
+    throw new PromhiveError('CONFIG_INVALID', 'cannot upload without --label=NAME=VALUE for each external label of the server')
+  return labelsFrom(pairs)
+}
+
+/** Oldest first. Throws if there are no blocks, or one cannot be opened. */
+function groupsIn(disk: Disk, directory: string): Group[] {
+  const { blocks, broken } = openBlocks(disk, new PageCache(0), directory)
+  const groups: Group[] = []
+  for (const block of blocks) {
+    const { meta, sizeBytes } = block
+    block.close()
+    if (groups.length === 0 || overlap(rangeOf(groups.at(-1)!), rangeOf(meta)) === null)
+      groups.push({ metas: [], minTime: meta.minTime, maxTime: meta.maxTime, bytes: 0 })
+    const group = groups.at(-1)!
+    group.metas.push(meta)
+    group.maxTime = Math.max(group.maxTime, meta.maxTime)
+    group.bytes += sizeBytes
+  }
+  if (broken.length > 0)
+    throw new PromhiveError('STORAGE_CORRUPT', `cannot upload block ${broken[0]!.ulid}: ${messageOf(broken[0]!.error)}`)
+  if (groups.length === 0)
+    throw new PromhiveError('NOT_FOUND', `cannot upload ${directory}: it has no blocks. Name the parent directory of the blocks`)
+  return groups
+}
+
+/** @param onSent gets the bytes that the bucket has read so far. */
+function countingBytes(bucket: Bucket, onSent: (bytes: number) => void): Pick<Bucket, 'put'> {
+  let sent = 0
+  return {
+    async put(key, { sizeBytes, read }) {
+      await bucket.put(key, { sizeBytes, read: (offset, length) => (onSent(sent + offset), read(offset, length)) })
+      sent += sizeBytes
+    },
+  }
+}

@@ -1,0 +1,168 @@
+// The record of which samples the storage and the bucket have of each other. Queries skip the bucket, and retention removes local blocks,
+// only as far as it allows.
+//
+// Times of blocks prove nothing: a block may have one backfilled series, or the first minutes of a window. The only proof is a comparison
+// of a window's samples (window.ts), which also uploads what the bucket lacks. It holds until either side changes, and that shows in the
+// sources of the blocks, which compaction preserves:
+//
+//   change                                                           its time becomes
+//   a local source appears       cut, late samples, backfill         pending
+//   a local source disappears    retention, damage, an old backup    uncovered, and pending
+//   a bucket's source appears    another program, a crash            uncovered, and pending
+//
+// The record lies beside the blocks and not in the bucket, so that it is lost or restored with them. Shards name blocks by their window, so
+// a new disk has sources of the same names with fewer samples. Without a record all sources are new, which costs time but no samples.
+import { largest } from '../base/extremes.ts'
+import { isLateUlid } from '../tsdb/block/ulid.ts'
+import type { TimeRange } from './cover.ts'
+import { before, difference, intersection, rangeOf, touches, union } from './ranges.ts'
+
+type Times = Readonly<{ minTime: number; maxTime: number }>
+/** As in a block's meta.json, which omits empty lists. */
+export type LocalBlock = Times &
+  Readonly<{
+    ulid: string
+    compaction: Readonly<{ sources?: readonly string[]; parents?: readonly (Times & Readonly<{ ulid: string }>)[] }>
+  }>
+export type BucketBlock = Times & Readonly<{ sources: Float64Array }>
+type LocalSource = readonly [name: string, startMs: number, endMs: number]
+
+/** Plain JSON, so all times are finite. */
+export type Coverage = Readonly<{
+  /** Grows with each change. The nodes of a hive adopt the highest. */
+  revision: number
+  /** The wall time at which the local sources were listed. */
+  observedMs: number
+  localSources: readonly LocalSource[]
+  bucketSources: readonly number[]
+  /** The end of the bucket's blocks, and of the windows for which the heads were looked at. */
+  uploadedUntilMs: number
+  headsUntilMs: number
+  /** Times at which the bucket may have samples that the storage lacks. */
+  uncovered: readonly TimeRange[]
+  /** Times at which the storage may have samples that the bucket lacks. */
+  pending: readonly TimeRange[]
+}>
+
+export const neverMs = Number.MIN_SAFE_INTEGER
+export const noCoverage: Coverage = {
+  revision: 0,
+  observedMs: 0,
+  localSources: [],
+  bucketSources: [],
+  uploadedUntilMs: neverMs,
+  headsUntilMs: neverMs,
+  uncovered: [],
+  pending: [],
+}
+
+export type Observation = Readonly<{
+  nowMs: number
+  local: readonly LocalBlock[]
+  /** This server's blocks. */
+  bucket: readonly BucketBlock[]
+  /** The time of the samples that are not in blocks. A shard whose series have ended keeps them there. */
+  heads: TimeRange
+  /** Windows that end by this time are complete; −∞ if that is unknown. */
+  dueUntilMs: number
+  /** Retention is removing the blocks before this time, so their loss is not worth a comparison. */
+  leavingUntilMs: number
+}>
+
+/** The times that queries must read from the bucket, given the present blocks. */
+export function uncoveredBy(coverage: Coverage, local: readonly LocalBlock[], bucket: readonly BucketBlock[]): TimeRange[] {
+  const untilMs = Math.max(coverage.uploadedUntilMs, largest(bucket.map(({ maxTime }) => maxTime)))
+  const { lost } = splitSources(coverage, local)
+  return intersection([...coverage.uncovered, ...lost.map(timeOf), ...unknownIn(bucket, coverage)], before(untilMs))
+}
+
+/** Notes all changes of both sides. Returns the same record if there are none. */
+export function observed(coverage: Coverage, { nowMs, local, bucket, heads, dueUntilMs, leavingUntilMs }: Observation): Coverage {
+  const { kept, lost } = splitSources(coverage, local)
+  const known = new Set(kept.map(([name]) => name))
+  const added = local.flatMap(sourcesOf).filter(([name]) => !known.has(name))
+  const uploadedUntilMs = Math.max(neverMs, largest(bucket.map(({ maxTime }) => maxTime)))
+  const headsUntilMs = dueUntilMs === -Infinity ? coverage.headsUntilMs : dueUntilMs
+  const pending = [
+    ...coverage.pending,
+    ...added.map(timeOf),
+    ...difference([...lost.map(timeOf), ...unknownIn(bucket, coverage)], before(leavingUntilMs)),
+    ...intersection([heads], [{ startMs: coverage.headsUntilMs, endMs: headsUntilMs - 1 }]),
+    // The bucket has lost its newest blocks. Older ones that leave it were removed on purpose.
+    { startMs: uploadedUntilMs, endMs: coverage.uploadedUntilMs - 1 },
+  ]
+  const next: Coverage = {
+    ...coverage,
+    localSources: [...kept, ...added],
+    bucketSources: [...new Set(bucket.flatMap(({ sources }) => [...sources]))].sort((a, b) => a - b),
+    uploadedUntilMs,
+    headsUntilMs,
+    uncovered: intersection(uncoveredBy(coverage, local, bucket), bucket.map(rangeOf)),
+    pending: intersection(pending, [heads, ...local.map(rangeOf)]),
+  }
+  const isSame = coverage.revision > 0 && JSON.stringify(next) === JSON.stringify(coverage)
+  return isSame ? coverage : { ...next, revision: coverage.revision + 1, observedMs: Math.round(nowMs) }
+}
+
+/** `isCovered`: the storage has all samples of the bucket. `source`: that of the block with the rest of its own; null if there are none. */
+export type Comparison = Readonly<{ isCovered: boolean; source: number | null }>
+
+/** Notes that a window was compared and uploaded. It must have been collected after the record's last observation. */
+export function compared(coverage: Coverage, window: TimeRange, { isCovered, source }: Comparison): Coverage {
+  return {
+    ...coverage,
+    revision: coverage.revision + 1,
+    ...(source !== null && {
+      bucketSources: [...coverage.bucketSources, source],
+      uploadedUntilMs: Math.max(coverage.uploadedUntilMs, window.endMs + 1),
+    }),
+    uncovered: isCovered ? difference(coverage.uncovered, [window]) : union([...coverage.uncovered, window]),
+    pending: difference(coverage.pending, [window]),
+  }
+}
+
+/** Withdraws the proof for some times, because the storage is about to lose samples there while its sources stay. */
+export function doubted(coverage: Coverage, ranges: readonly TimeRange[]): Coverage {
+  const { revision, uncovered, pending } = coverage
+  return { ...coverage, revision: revision + 1, uncovered: union([...uncovered, ...ranges]), pending: union([...pending, ...ranges]) }
+}
+
+/**
+ * Returns a test of whether the bucket has all samples of a local block.
+ * Its `sinceMs` serves replicas whose sources have other names than the observed ones: the time from which all replicas had the samples.
+ */
+export function uploadTest({ localSources, pending, observedMs }: Coverage): (block: LocalBlock, sinceMs: number) => boolean {
+  const known = new Set(localSources.map(([name]) => name))
+  return (block, sinceMs) =>
+    !touches(pending, rangeOf(block)) && (sinceMs < observedMs || sourcesOf(block).every(([name]) => known.has(name)))
+}
+
+function sourcesOf(block: LocalBlock): LocalSource[] {
+  const { sources = [], parents = [] } = block.compaction
+  return (sources.length === 0 ? [block.ulid] : sources).map((name) => {
+    // Late samples are merged into a long block at once, but only their own window has changed
+    const { minTime, maxTime } = parents.find(({ ulid }) => ulid === name) ?? block
+    return [name, minTime, maxTime - 1]
+  })
+}
+
+/** Divides the recorded sources into those that the storage still has, and the rest. */
+function splitSources({ localSources }: Coverage, local: readonly LocalBlock[]): Record<'kept' | 'lost', LocalSource[]> {
+  const present = Map.groupBy(local.flatMap(sourcesOf), ([name]) => replicatedName(name))
+  const isKept = (source: LocalSource): boolean => touches(present.get(replicatedName(source[0]))?.map(timeOf) ?? [], timeOf(source))
+  return { kept: [], lost: [], ...Object.groupBy(localSources, (source) => (isKept(source) ? 'kept' : 'lost')) }
+}
+
+/** Replicas cut the same late samples at different offsets of the log, which are part of the names. */
+function replicatedName(source: string): string {
+  return isLateUlid(source) ? source.slice(0, 10) + source.slice(20) : source
+}
+
+function unknownIn(bucket: readonly BucketBlock[], { bucketSources }: Coverage): TimeRange[] {
+  const known = new Set(bucketSources)
+  return bucket.filter(({ sources }) => sources.some((source) => !known.has(source))).map(rangeOf)
+}
+
+function timeOf([, startMs, endMs]: LocalSource): TimeRange {
+  return { startMs, endMs }
+}

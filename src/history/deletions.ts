@@ -1,0 +1,89 @@
+// Deletions in a bucket. Its blocks never change, so each request of the admin API is an object of its own, which every reader applies:
+//
+//   promhive/deletions/‹id›.json     { "id", "owner": [name, value, …], "ofAllServers", "matchers", "startMs", "endMs" }
+//
+// People delete wrong samples in order to write correct ones. A block with samples that were written after a deletion is exempt from it.
+// It says so in a hint of its meta.json, with a time range, so that the hint stays true when the block is merged with its neighbours.
+import { utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import { flag, integer, list, object, text, textOf, type Shape } from '../base/shape.ts'
+import { labelsEqual, labelValue, type Labels } from '../model/labels.ts'
+import type { Matcher } from '../model/matcher.ts'
+import { compileMatchers } from '../model/matching.ts'
+import type { HistoryBlock } from './blocks/description.ts'
+import { uploadOf, type Bucket } from './buckets/bucket.ts'
+import { overlap, type TimeRange } from './cover.ts'
+import { beforeWindow } from './points.ts'
+import { difference, rangeOf } from './ranges.ts'
+import type { Exemption } from './blocks/exemptions.ts'
+
+/** `owner`: the external labels of the server that got the request. */
+export type Deletion = TimeRange & Readonly<{ id: string; owner: Labels; ofAllServers: boolean; matchers: readonly Matcher[] }>
+/** Returns the deleted times of a series. */
+export type DeletedTimes = (labels: Labels) => readonly TimeRange[]
+
+export const deletionsPrefix = 'promhive/deletions/'
+
+const matcherShape = object({ name: text, kind: textOf((kind) => ['=', '!=', '=~', '!~'].includes(kind), 'an operator'), value: text })
+export const deletionShape: Shape<Deletion> = object({
+  id: text,
+  owner: list(text),
+  ofAllServers: flag,
+  matchers: list(matcherShape as Shape<Matcher>),
+  startMs: integer,
+  endMs: integer,
+})
+
+export function putDeletion(bucket: Bucket, deletion: Deletion): Promise<void> {
+  return bucket.put(`${deletionsPrefix}${deletion.id}.json`, uploadOf(utf8Bytes(JSON.stringify(deletion) + '\n')))
+}
+
+/** @throws PromhiveError STORAGE_CORRUPT that names the file. */
+export function decodeDeletion(bytes: Uint8Array, path: string): Deletion {
+  try {
+    const deletion = deletionShape(JSON.parse(utf8Text(bytes)), '')
+    if (compileMatchers(deletion.matchers).length === 0) throw new Error('it has no matchers')
+    return deletion
+  } catch (thrown) {
+    throw new PromhiveError('STORAGE_CORRUPT', `${path} is damaged: ${messageOf(thrown)}`, { path }, thrown)
+  }
+}
+
+/** @param external labels that count as those of each series. */
+export function seriesTest({ matchers }: Deletion, external: Labels = []): (labels: Labels) => boolean {
+  const compiled = compileMatchers(matchers)
+  return (labels) => compiled.every((matcher) => matcher.matches(labelValue(external, matcher.name) || labelValue(labels, matcher.name)))
+}
+
+/**
+ * What is deleted in a block; null if nothing can be. A downsampled point is deleted if any time of its window is.
+ * @param shownAs the labels of the server as whose own the block's series are shown.
+ */
+export function deletedIn(block: HistoryBlock, deletions: readonly Deletion[], shownAs = block.labels): DeletedTimes | null {
+  const { resolutionMs } = block
+  const widened = ({ startMs, endMs }: TimeRange): TimeRange => ({
+    startMs: beforeWindow(startMs, resolutionMs) + 1,
+    endMs: beforeWindow(endMs, resolutionMs) + resolutionMs,
+  })
+  const applying = deletions.flatMap((deletion) => {
+    const range = overlap(deletion, rangeOf(block))
+    const isOwn = labelsEqual(deletion.owner, block.labels) || labelsEqual(deletion.owner, shownAs)
+    if (range === null || !(isOwn || deletion.ofAllServers)) return []
+    const ranges = difference([range], exemptionsFrom(deletion.id, block))
+    return [{ matches: seriesTest(deletion, isOwn ? [] : block.labels), ranges: resolutionMs === 0 ? ranges : ranges.map(widened) }]
+  })
+  return applying.length === 0 ? null : (labels) => applying.flatMap(({ matches, ranges }) => (matches(labels) ? ranges : []))
+}
+
+/** Whether blocks may be merged. Where only one of them is exempt from a deletion, their samples could no longer be told apart. */
+export function haveSameExemptions(blocks: readonly HistoryBlock[]): boolean {
+  const isShared = (exemption: Exemption, block: HistoryBlock): boolean => {
+    const common = overlap(exemption, rangeOf(block))
+    return common === null || difference([common], exemptionsFrom(exemption.id, block)).length === 0
+  }
+  return blocks.every(({ exemptions = [] }) => exemptions.every((exemption) => blocks.every((block) => isShared(exemption, block))))
+}
+
+function exemptionsFrom(id: string, { exemptions = [] }: HistoryBlock): Exemption[] {
+  return exemptions.filter((exemption) => exemption.id === id)
+}

@@ -1,0 +1,100 @@
+// A series may have both downsampled points and finer samples for one time: in the storage, or in a patch block. They cannot be merged,
+// because a point does not tell which samples it stands for. So each window is taken from the side that has more samples of it.
+import { firstAtOrBeyond } from '../../kernels/counter.ts'
+import { firstAfter } from '../../kernels/window.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import { copySample } from '../../tsdb/chunks/encode.ts'
+import { mergeInto } from '../../tsdb/query/merged-source.ts'
+import type { TimeRange } from '../cover.ts'
+import { beforeWindow } from '../points.ts'
+import { allTime, difference, intersection } from '../ranges.ts'
+import type { Piece } from '../piece.ts'
+
+/** The time that a point stands for. A window has two points if a chunk ends within it. */
+export function spanOf({ times }: SampleColumns, index: number, resolutionMs: number): TimeRange {
+  const endMs = times[index]!
+  return { startMs: Math.max(beforeWindow(endMs, resolutionMs), index > 0 ? times[index - 1]! : -Infinity) + 1, endMs }
+}
+
+/** The samples [from, to) that lie in a range. */
+export function indexesIn({ times, length }: SampleColumns, { startMs, endMs }: TimeRange): [from: number, to: number] {
+  return [firstAtOrBeyond(times, 0, length, startMs), firstAfter(times, 0, length, endMs)]
+}
+
+/** Whether any samples share time before the end of the downsampled points. @param pieces by start. */
+export function hasCoarseOverlap(pieces: readonly Piece[], local: SampleColumns | null): boolean {
+  const last = pieces.findLastIndex(({ resolutionMs }) => resolutionMs > 0)
+  if (last < 0) return false
+  if (local !== null && local.length > 0 && local.times[0]! <= pieces[last]!.range.endMs) return true
+  return pieces.some(({ range }, i) => i > 0 && i <= last + 1 && range.startMs <= pieces[i - 1]!.range.endMs)
+}
+
+/** Returns pieces that do not overlap, by start. They include the local samples. @param read the time of which raw samples were read. */
+export function disjointPieces(pieces: readonly Piece[], local: SampleColumns | null, read: TimeRange): Piece[] {
+  const { raw = [], coarse = [] } = Object.groupBy(pieces, ({ resolutionMs }) => (resolutionMs === 0 ? 'raw' : 'coarse'))
+  const samples = decoded(raw, 'average')
+  if (local !== null) mergeInto(samples, local)
+  let chosen = [rawPiece(samples, pieces[0]!.replica)]
+  for (const piece of coarse.sort((a, b) => a.resolutionMs - b.resolutionMs)) {
+    const rivals = chosen.flatMap((one) => within(one, intersection([one.range], [piece.range])))
+    const won = intersection(wonSpans(piece, decoded(rivals, 'count'), read), [piece.range])
+    chosen = [...chosen.flatMap((one) => within(one, difference([one.range], won))), ...within(piece, won)]
+  }
+  return chosen.sort((a, b) => a.range.startMs - b.range.startMs)
+}
+
+/** The times for which a piece's points have more samples than their rivals. @param rivals numbers of samples. */
+function wonSpans(piece: Piece, rivals: SampleColumns, read: TimeRange): TimeRange[] {
+  if (rivals.length === 0) return [piece.range]
+  const counts = decoded([piece], 'count')
+  const won: { startMs: number; endMs: number }[] = []
+  let lastTo = -1
+  for (let i = 0; i < counts.length; i++) {
+    const span = spanOf(counts, i, piece.resolutionMs)
+    const [from, to] = indexesIn(rivals, span)
+    let rivalCount = 0
+    for (let k = from; k < to; k++) rivalCount += rivals.values[k]!
+    // At the edges of the range, the rivals have more samples than were read
+    const isCut = span.startMs < read.startMs || span.endMs > read.endMs
+    if (rivalCount >= counts.values[i]! || (isCut && rivalCount > 0)) continue
+    if (from === lastTo) won.at(-1)!.endMs = span.endMs
+    else won.push({ ...span })
+    lastTo = to
+  }
+  // Points around the range serve only to continue those within it
+  return won.filter((span) => {
+    const [from, to] = indexesIn(counts, span)
+    for (let i = from; i < to; i++)
+      if (spanOf(counts, i, piece.resolutionMs).startMs >= read.startMs && counts.times[i]! <= read.endMs) return true
+    return false
+  })
+}
+
+function decoded(pieces: readonly Piece[], aggregate: 'average' | 'count'): SampleColumns {
+  const [all, one] = [new SampleColumns(), new SampleColumns()]
+  for (const { range, decode } of pieces) {
+    one.clear()
+    decode(range, aggregate, one)
+    mergeInto(all, one)
+  }
+  return all
+}
+
+function within(piece: Piece, ranges: readonly TimeRange[]): Piece[] {
+  return ranges.map((range) => ({ ...piece, range }))
+}
+
+function rawPiece(samples: SampleColumns, replica: number): Piece {
+  return {
+    range: allTime,
+    resolutionMs: 0,
+    replica,
+    decode(range, aggregate, into) {
+      const [from, to] = indexesIn(samples, range)
+      for (let i = from; i < to; i++) {
+        if (aggregate !== 'count') copySample(samples, i, into)
+        else into.push(samples.times[i]!, Number.isNaN(samples.values[i]) ? 0 : 1)
+      }
+    },
+  }
+}

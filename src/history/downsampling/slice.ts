@@ -1,0 +1,32 @@
+// Cuts a chunk of downsampled points (downsampled.ts) to a range of time.
+import { SampleColumns } from '../../model/samples.ts'
+import { copySample, type ChunkData } from '../../tsdb/chunks/encode.ts'
+import type { TimeRange } from '../cover.ts'
+import { decodeParts, type DownsampledParts } from './downsampled.ts'
+import { encodeParts } from './downsampler.ts'
+import { indexesIn } from './overlaps.ts'
+
+/** Returns one chunk, or none if the range has no point. Throws PromhiveError DECODE. */
+export function pointsWithin(chunk: ChunkData, range: TimeRange): ChunkData[] {
+  const all = decodeParts(chunk.bytes)
+  const { count, sum, min, max, counter } = all
+  const [from, to] = indexesIn(count, range)
+  if (from === to) return []
+  const slice = (part: SampleColumns): SampleColumns => {
+    const kept = new SampleColumns()
+    for (let i = from; i < to; i++) copySample(part, i, kept)
+    return kept
+  }
+  const rest = sum.histograms === null ? [slice(min), slice(max), counterSlice(all, from, to)] : [null, null, slice(counter)]
+  return [{ ...chunk, minTime: count.times[from]!, maxTime: count.times[to - 1]!, bytes: encodeParts([slice(count), slice(sum), ...rest]) }]
+}
+
+/** A float counter begins and ends with true values. Where it is cut, the maximum of the window stands for them, as in queries. */
+function counterSlice({ count, max, counter }: DownsampledParts, from: number, to: number): SampleColumns {
+  const kept = new SampleColumns()
+  const shift = from === 0 ? 0 : max.values[from]! - counter.values[from + 1]!
+  copySample(from === 0 ? counter : max, from, kept)
+  for (let i = from; i < to; i++) kept.push(count.times[i]!, counter.values[i + 1]! + shift)
+  kept.push(count.times[to - 1]!, to === count.length ? counter.values[to + 1]! : max.values[to - 1]!)
+  return kept
+}

@@ -1,0 +1,99 @@
+// Removes deleted samples (deletions.ts) from a bucket for good, by writing their blocks again.
+//
+// The new block lists the deletions among its sources. It thus has more sources than the old one, so that every reader and compactor,
+// also those of Thanos, prefers it. An interrupted purge leaves both, which is harmless.
+import { Cancel } from '../base/cancel.ts'
+import { finishSteps } from '../base/steps.ts'
+import { labelsEqual, labelValue } from '../model/labels.ts'
+import { compileMatchers } from '../model/matching.ts'
+import type { BlockReader } from '../tsdb/block/reader.ts'
+import { ulidFrom } from '../tsdb/block/ulid.ts'
+import type { ChunkData } from '../tsdb/chunks/encode.ts'
+import { withoutDeleted } from '../tsdb/compact/merge-chunks.ts'
+import type { HistoryBlock } from './blocks/description.ts'
+import { markForDeletion } from './blocks/marks.ts'
+import { isPatch, patchUlid } from './blocks/patches.ts'
+import type { RemoteBlock } from './blocks/reader.ts'
+import { uploadBlock } from './blocks/upload.ts'
+import { downloadBlock, openBlock, type CompactorDependencies } from './compactor.ts'
+import type { TimeRange } from './cover.ts'
+import { deletedIn, type DeletedTimes, type Deletion } from './deletions.ts'
+import { writeSeries, type ChunkedSeries } from './downsampling/coarse-blocks.ts'
+import { downsampledEncoding } from './downsampling/downsampled.ts'
+import { pointsWithin } from './downsampling/slice.ts'
+import { difference, rangeOf, touches } from './ranges.ts'
+import { printExemption } from './blocks/exemptions.ts'
+
+/** The deletions that a block still has samples of, and the number of their series. It reads only the index. */
+export async function findDeleted(
+  open: RemoteBlock,
+  deletions: readonly Deletion[],
+): Promise<Readonly<{ found: Deletion[]; series: number }>> {
+  const { block } = open
+  const [found, refs] = [new Set<Deletion>(), new Set<number>()]
+  for (const deletion of deletions) {
+    const deleted = deletedIn(block, [deletion])
+    if (deleted === null) continue
+    const stored = deletion.matchers.filter(
+      ({ name }) => labelsEqual(deletion.owner, block.labels) || labelValue(block.labels, name) === '',
+    )
+    await open.select(compileMatchers(stored), { startMs: -Infinity, endMs: Infinity }, new Cancel(), (labels, ref) => {
+      if (!open.hasChunkIn(ref, deleted(labels))) return
+      found.add(deletion)
+      refs.add(ref)
+    })
+  }
+  return { found: [...found], series: refs.size }
+}
+
+/** Uploads the block without its deleted samples, and marks the old one. Returns the new name; null if nothing is left. */
+export async function purgeBlock(
+  block: HistoryBlock,
+  deletions: readonly Deletion[],
+  deps: Omit<CompactorDependencies, 'logger'>,
+): Promise<string | null> {
+  const { bucket, disk, clock, directory } = deps
+  let reader: BlockReader | null = null
+  try {
+    await downloadBlock(block.ulid, deps)
+    reader = openBlock(disk, directory, block.ulid)
+    const { minTime, maxTime, compaction } = reader.meta
+    const name = ulidFrom(maxTime, `purged ${block.ulid} ${deletions.map(({ id }) => id).join()}`)
+    // A block has these sources already if a purged one was merged into it
+    const added = deletions.map(({ id }) => ulidFrom(0, id)).filter((source) => !compaction.sources.includes(source))
+    const sources = [...compaction.sources, ...(added.length > 0 ? added : [name])].sort()
+    // Nothing is left to hide, so the block can be merged with samples that were written after the deletions
+    const hints = [...compaction.hints, ...deletions.map(({ id }) => printExemption({ id, ...rangeOf(block) }))]
+    const description = { minTime, maxTime, compaction: { ...compaction, sources, hints }, shard: null }
+    const ulid = isPatch(block.ulid) ? patchUlid(name) : name
+    const meta = finishSteps(writeSeries(disk, directory, ulid, description, remaining(reader, deletedIn(block, deletions)!)))
+    const as = { labels: block.labels, source: 'compactor', resolutionMs: block.resolutionMs, nowMs: clock.nowMs() } as const
+    if (meta !== null) await uploadBlock(bucket, disk, `${directory}/${ulid}`, meta, as)
+    await markForDeletion(bucket, block.ulid, 'it has deleted samples', clock.nowMs())
+    return meta && ulid
+  } finally {
+    reader?.close()
+    disk.remove(directory)
+  }
+}
+
+/** A chunk is split around a deleted range, so that the index shows that nothing is left there. */
+function* remaining(block: BlockReader, deletedTimes: DeletedTimes): Generator<ChunkedSeries> {
+  for (const ref of block.index.allPostings()) {
+    const labels = block.labelsOf(ref)
+    const deleted = deletedTimes(labels)
+    const chunks = block.chunksOf(ref, -Infinity, Infinity).flatMap((chunk) => {
+      const range = { startMs: chunk.minTime, endMs: chunk.maxTime }
+      return touches(deleted, range) ? difference([range], deleted).flatMap((kept) => within(chunk, kept)) : [chunk]
+    })
+    yield { labels, chunks }
+  }
+}
+
+function within(chunk: ChunkData, range: TimeRange): readonly ChunkData[] {
+  if (chunk.encoding === downsampledEncoding) return pointsWithin(chunk, range)
+  return withoutDeleted(chunk, [
+    { minTime: -Infinity, maxTime: range.startMs - 1 },
+    { minTime: range.endMs + 1, maxTime: Infinity },
+  ])
+}

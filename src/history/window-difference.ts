@@ -1,0 +1,134 @@
+// Compares the series of a local window with this server's blocks in the bucket. Both are sorted by labels, so it holds one series of the
+// window and one batch of chunks for each block.
+import { Cancel } from '../base/cancel.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { forgetResets } from '../model/histogram-reset.ts'
+import { compareLabels, type Labels } from '../model/labels.ts'
+import { SampleColumns } from '../model/samples.ts'
+import { decodeChunk } from '../tsdb/chunks/decode.ts'
+import { copySample, encodeChunks, type ChunkData } from '../tsdb/chunks/encode.ts'
+import type { HistoryBlock } from './blocks/description.ts'
+import type { RemoteBlock } from './blocks/reader.ts'
+import type { BlockPart } from './cover.ts'
+import { deletedIn, type Deletion } from './deletions.ts'
+import { indexesIn, spanOf } from './downsampling/overlaps.ts'
+import { difference } from './ranges.ts'
+
+/** `samples`: for downsampled points, their numbers of samples. Valid until the next series is read. */
+type BucketSeries = Readonly<{ labels: Labels; resolutionMs: number; samples: SampleColumns }>
+/** `current` is undefined before the first series, and null after the last. */
+type Cursor = { readonly series: AsyncGenerator<BucketSeries, void>; current?: BucketSeries | null }
+/** Returns a block that is marked as in use. */
+export type OpenBlock = (block: HistoryBlock) => Promise<RemoteBlock>
+
+const batchBytes = 4 << 20
+
+export class WindowDifference {
+  readonly #cursors: Cursor[]
+  readonly #local = new SampleColumns()
+  readonly #added = new SampleColumns()
+  #isCovered = true
+
+  constructor(parts: readonly BlockPart[], deletions: readonly Deletion[], open: OpenBlock) {
+    this.#cursors = parts.map((part) => ({ series: seriesOf(part, deletions, open) }))
+  }
+
+  /** Returns the samples of the next local series that the bucket lacks. Throws as the bucket does. */
+  async added(labels: Labels, chunks: readonly ChunkData[]): Promise<readonly ChunkData[]> {
+    const [local, added] = [this.#local, this.#added]
+    let isKnown: Uint8Array | null = null
+    for (const cursor of this.#cursors) {
+      if (cursor.current === undefined) await this.#advance(cursor)
+      for (; cursor.current && compareLabels(cursor.current.labels, labels) < 0; await this.#advance(cursor)) this.#isCovered = false
+      if (!cursor.current || compareLabels(cursor.current.labels, labels) > 0) continue
+      if (isKnown === null) {
+        local.clear()
+        for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, -Infinity, Infinity, local)
+        isKnown = new Uint8Array(local.length)
+      }
+      const mark = cursor.current.resolutionMs === 0 ? markSamples : markPoints
+      if (!mark(cursor.current, local, isKnown)) this.#isCovered = false
+      await this.#advance(cursor)
+    }
+    if (isKnown === null) return chunks
+    added.clear()
+    for (let i = 0; i < local.length; i++) if (isKnown[i] === 0) copySample(local, i, added)
+    forgetResets(added, 0)
+    return added.length === 0 ? [] : encodeChunks(added)
+  }
+
+  /** After the last local series: whether the window had all samples of the bucket. */
+  async isCovered(): Promise<boolean> {
+    for (const cursor of this.#cursors) if (cursor.current === undefined) await this.#advance(cursor)
+    return this.#isCovered && this.#cursors.every(({ current }) => current === null)
+  }
+
+  async close(): Promise<void> {
+    for (const { series } of this.#cursors) await series.return()
+  }
+
+  async #advance(cursor: Cursor): Promise<void> {
+    try {
+      cursor.current = (await cursor.series.next()).value ?? null
+    } catch (thrown) {
+      // A block that is damaged, or too large for the cache, would hold up retention for good. The window is uploaded beside it instead.
+      if (!(thrown instanceof PromhiveError) || !['STORAGE_CORRUPT', 'DECODE', 'STORAGE_FULL'].includes(thrown.code)) throw thrown
+      cursor.current = null
+      this.#isCovered = false
+    }
+  }
+}
+
+/** Marks the local samples that the bucket has. Returns false if it has others as well. */
+function markSamples({ samples }: BucketSeries, local: SampleColumns, isKnown: Uint8Array): boolean {
+  let found = 0
+  for (let i = 0, k = 0; i < samples.length; i++) {
+    while (k < local.length && local.times[k]! < samples.times[i]!) k++
+    if (k === local.length || local.times[k] !== samples.times[i]) continue
+    isKnown[k] = 1
+    found++
+  }
+  return found === samples.length
+}
+
+/** The same if the bucket has only downsampled points, so that only numbers of samples can be compared. Points leave out NaN. */
+function markPoints({ samples: counts, resolutionMs }: BucketSeries, local: SampleColumns, isKnown: Uint8Array): boolean {
+  let isCovered = true
+  for (let i = 0; i < counts.length; i++) {
+    const [from, to] = indexesIn(local, spanOf(counts, i, resolutionMs))
+    let count = 0
+    for (let k = from; k < to; k++) if (!Number.isNaN(local.values[k])) count++
+    if (count <= counts.values[i]!) isKnown.fill(1, from, to)
+    if (count < counts.values[i]!) isCovered = false
+  }
+  for (let k = 0; k < local.length; k++) if (Number.isNaN(local.values[k])) isKnown[k] = 1
+  return isCovered
+}
+
+/** The series that have samples in a part of a block, without deleted ones. */
+async function* seriesOf(part: BlockPart, deletions: readonly Deletion[], open: OpenBlock): AsyncGenerator<BucketSeries, void> {
+  const { resolutionMs } = part.block
+  const deleted = deletedIn(part.block, deletions)
+  const [signal, samples] = [new Cancel(), new SampleColumns()]
+  const block = await open(part.block)
+  try {
+    const refs: number[] = []
+    await block.select([], part, signal, (_, ref) => refs.push(ref))
+    const chunks = block.chunks()
+    for (let next = 0; next < refs.length; chunks.clear()) {
+      const first = next
+      const bounds = [0]
+      for (; next < refs.length && chunks.sizeBytes < batchBytes; bounds.push(chunks.length)) chunks.add(block.entry(refs[next++]!), part)
+      await chunks.load(signal)
+      for (let i = 0; first + i < next; i++) {
+        const labels = block.labels(refs[first + i]!)
+        samples.clear()
+        for (const range of difference([part], deleted?.(labels) ?? []))
+          chunks.decode(bounds[i]!, bounds[i + 1]!, range, resolutionMs === 0 ? 'average' : 'count', samples)
+        if (samples.length > 0) yield { labels, resolutionMs, samples }
+      }
+    }
+  } finally {
+    block.use(-1)
+  }
+}

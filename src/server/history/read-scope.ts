@@ -1,0 +1,55 @@
+// Works out for which times queries need this server's blocks in the bucket, by checking the recorded coverage against the present blocks.
+import type { HistoryState } from '../../../actors/history/state.ts'
+import { Gaps } from '../../../actors/storage-shard/shared/gaps.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { largest, smallest } from '../../base/extremes.ts'
+import { uncoveredBy, type Coverage, type LocalBlock } from '../../history/coverage.ts'
+import type { HistoryStatus } from '../../history/history.ts'
+import { before, difference } from '../../history/ranges.ts'
+import type { ReadScope } from '../../history/reading.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { blockHints } from '../../tsdb/block/meta.ts'
+import type { Storage } from '../storage/storage.ts'
+
+export type ReadScopeDependencies = Readonly<{
+  storage: Pick<Storage, 'holders' | 'leavingUntilMs'>
+  clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
+  state: Pick<HistoryState, 'coverage'>
+  status: () => HistoryStatus
+}>
+/** `promhive` is missing in blocks of other programs. */
+type ListedBlock = LocalBlock & Readonly<{ promhive?: unknown; compaction: Readonly<{ hints?: readonly string[] }> }>
+
+/** Retention announces a removal for longer than this. */
+const keptMs = 10_000
+
+/** Returns a function that caches the scope for some seconds, unless the record or the bucket's list changes. */
+export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope> {
+  let kept: Readonly<{ scope: ReadScope; sinceMs: number; coverage: Coverage; status: HistoryStatus }> | null = null
+  return async () => {
+    const [sinceMs, { coverage }, status] = [deps.clock.monotonicMs(), deps.state, deps.status()]
+    if (kept?.coverage !== coverage || kept.status !== status || sinceMs - kept.sinceMs > keptMs)
+      kept = { scope: await scopeOf(coverage, status, deps), sinceMs, coverage, status }
+    return kept.scope
+  }
+}
+
+async function scopeOf(coverage: Coverage, status: HistoryStatus, { storage, clock }: ReadScopeDependencies): Promise<ReadScope> {
+  const leavingMs = storage.leavingUntilMs()
+  // Shards that cannot be read list no blocks, so the bucket stands in for them
+  const gaps = (): Gaps => new Gaps({ startMs: -Infinity })
+  const [metas, heads] = await Promise.all([
+    storage.holders.requestAll(operations.blocks, null, undefined, gaps()),
+    storage.holders.requestAll(operations.status, null, undefined, gaps()),
+  ])
+  const blocks = metas.flat() as ListedBlock[]
+  const startOf = (some: readonly ListedBlock[]): number =>
+    Math.min(clock.nowMs(), smallest([...some, ...heads].map(({ minTime }) => minTime)))
+  const localFromMs = startOf(blocks)
+  if (coverage.revision === 0 && status.listedMs === null) return { ownUntilMs: Math.max(leavingMs, localFromMs), localFromMs }
+  const uncovered = [...before(leavingMs), ...uncoveredBy(coverage, blocks, status.ownBlocks)]
+  // A partner may have any series of the time before this server's first scrape, whatever was backfilled there
+  const scraped = blocks.filter(({ promhive, compaction }) => promhive !== undefined && !compaction.hints?.includes(blockHints.outOfOrder))
+  const ownUntilMs = Math.max(startOf(scraped), largest(uncovered.map(({ endMs }) => endMs + 1)))
+  return { ownUntilMs, localFromMs, covered: difference(before(ownUntilMs), uncovered) }
+}

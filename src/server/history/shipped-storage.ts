@@ -1,0 +1,65 @@
+// Connects the storage of a server or of a hive to the uploads: they read its windows, and its retention waits for them.
+import { restPart } from '../../../actors/history/hive-shipping.ts'
+import type { ShippedStorage } from '../../../actors/history/shipping.ts'
+import type { HistoryState } from '../../../actors/history/state.ts'
+import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { largest, smallest } from '../../base/extremes.ts'
+import { uploadTest, type LocalBlock } from '../../history/coverage.ts'
+import { outdatedMs, type HistoryStatus } from '../../history/history.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import type { MemberStorage } from '../hive/member-storage.ts'
+import { noticeMsMin } from '../storage/leaving-blocks.ts'
+import type { Storage } from '../storage/storage.ts'
+
+export type HiveWindows = Pick<MemberStorage, 'collectWindow' | 'collectedBlocks' | 'isClockDoubted'>
+export type ShippedStorageDependencies = Readonly<{
+  storage: Storage
+  /** Null on a single server. */
+  hive: HiveWindows | null
+  disk: Disk
+  clock: Clock
+  state: HistoryState
+  status: () => HistoryStatus
+  listEveryMs: number
+}>
+
+export function connectStorage({ storage, hive, disk, clock, state, status, listEveryMs }: ShippedStorageDependencies): ShippedStorage {
+  const { workers, holders, chunkRangeMs } = storage
+  const noticeMs = hive === null ? noticeMsMin : noticeMsMin + listEveryMs + outdatedMs
+  let cutUntilMs = -Infinity
+  /** By block: when the other replicas of its shard surely had its samples too. */
+  let replicatedMs = new Map<string, number>()
+  storage.shipping = {
+    noticeMs,
+    onCut: hive === null ? (untilMs) => (cutUntilMs = untilMs) : null,
+    inBucketUntilMs: () => (hive !== null && status().isOutdated ? Infinity : status().uploadedUntilMs),
+    uploaded(blocks) {
+      const replicated = hive === null ? [] : blocks.filter(({ shard }) => shard !== null)
+      replicatedMs = new Map(replicated.map(({ ulid }) => [ulid, replicatedMs.get(ulid) ?? clock.nowMs() + noticeMs]))
+      const isUploaded = uploadTest(state.coverage)
+      return blocks.filter(
+        (block) => block.maxTime <= status().uploadedUntilMs && isUploaded(block, replicatedMs.get(block.ulid) ?? Infinity),
+      )
+    },
+  }
+  return {
+    dueUntilMs: () => (hive === null ? cutUntilMs : hive.isClockDoubted ? -Infinity : clock.nowMs() - chunkRangeMs * restPart),
+    async survey() {
+      // First the heads: samples that are cut meanwhile are then in both instead of neither
+      const heads = await holders.requestAll(operations.status, null)
+      const blocks = await (hive?.collectedBlocks() ?? workers.requestAll(operations.blocks, null))
+      return {
+        local: blocks.flat() as LocalBlock[],
+        heads: { startMs: smallest(heads.map(({ minTime }) => minTime)), endMs: largest(heads.map(({ maxTime }) => maxTime)) },
+        leavingUntilMs: storage.leavingUntilMs(),
+      }
+    },
+    async collect(window, directory) {
+      if (hive !== null) return hive.collectWindow(window, directory)
+      disk.remove(directory)
+      makeDurableDirectory(disk, directory)
+      return (await workers.requestAll(operations.writeWindow, { ...window, directory })).filter((name) => name !== null)
+    },
+  }
+}

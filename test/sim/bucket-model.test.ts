@@ -1,0 +1,230 @@
+// Random lives of a server and of a hive with a bucket, against a Map of their samples. Each response is exact, or says what it lacks.
+// In the end, the bucket alone has every sample. RUNS=50 runs more seeds, and SEED=7 begins with another one.
+import { expect, it } from 'vitest'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { Cancel } from '../../src/base/cancel.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { withPatches } from '../../src/history/blocks/patches.ts'
+import { CatalogReader } from '../../src/history/catalog.ts'
+import { overlaps } from '../../src/history/overview.ts'
+import { equals } from '../../src/model/matcher.ts'
+import { smallWorld } from '../../src/server/simulation/small-storage.ts'
+import { newCompaction } from '../../src/tsdb/block/meta.ts'
+import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
+import { HistoryWorld, hour, readText } from '../support/buckets/history.ts'
+import { BucketHive, BucketServer } from '../support/buckets/servers.ts'
+import { HiveBucket } from '../support/hive/bucket.ts'
+import { openSeries } from '../support/storage/model.ts'
+import { writeBlock } from '../support/tsdb/blocks.ts'
+
+const seeds = (runs) => Array.from({ length: Number(process.env['RUNS'] ?? runs) }, (_, i) => Number(process.env['SEED'] ?? 1) + i)
+const scraped = Array.from({ length: 12 }, (_, i) => `m${i}`)
+const changed = ['m0', 'm1', 'm2', 'mrule']
+const selector = { name: '__name__', kind: '=~', value: 'm[0-9]+|mrule' }
+
+class Life {
+  /** Values by `series time`. Each value is used once. */
+  samples = new Map<string, number>()
+  /** Samples that may have been lost with a disk, because they were not yet in the bucket. */
+  optional = new Set<number>()
+  /** Deleted samples, to be written again. */
+  deleted = []
+  written = 0
+  story = []
+  exact = 0
+  handles = new WeakMap()
+  backup = null
+
+  constructor(system, store, rng, rangeMs) {
+    Object.assign(this, { system, store, rng, rangeMs, startMs: system.world.clock.nowMs() })
+  }
+
+  get nowMs() {
+    return Math.floor(this.system.world.clock.nowMs())
+  }
+  pick = (list) => list[this.rng.below(list.length)]
+  run = (work) => this.system.world.run(work)
+  ago = (windows) => this.nowMs - 1 - this.rng.below(Math.floor(windows * this.rangeMs))
+  anyTime = () => this.ago((this.nowMs - this.startMs) / this.rangeMs + 2)
+
+  async write(names, timeMs) {
+    const { storage } = this.pick(this.system.nodes)
+    if (!this.handles.has(storage)) this.handles.set(storage, openSeries(storage, [...scraped, 'mrule']))
+    const fresh = names.filter((name) => !this.samples.has(`${name} ${timeMs}`))
+    if (fresh.length === 0) return
+    const handles = Uint32Array.from(fresh, (name) => this.handles.get(storage).get(name))
+    const values = Float64Array.from(fresh, (name) => this.add(name, timeMs))
+    const result = await this.run(storage.appender.append({ length: fresh.length, handles, values, times: null, timeMs }))
+    expect(result.appended).toBe(fresh.length)
+  }
+
+  add(name, timeMs) {
+    this.samples.set(`${name} ${timeMs}`, ++this.written)
+    return this.written
+  }
+
+  async scrape() {
+    await this.system.world.clock.advance(this.rangeMs / 3)
+    await this.write(scraped, this.nowMs)
+  }
+
+  async inBucket() {
+    const reader = await new HistoryWorld(undefined, withPatches(this.store.bucket)).reader(
+      { externalLabels: ['cluster', 'eu'], replicaLabels: [] },
+      this.nowMs,
+    )
+    const { series } = await readText(reader, { matchers: [selector] })
+    const entry = (name, [time, value]) => [`${name.split('{')[0]} ${time}`, Number(value)]
+    return new Map(Object.entries(series).flatMap(([name, text]) => text.split(' ').map((one) => entry(name, one.split(':')))))
+  }
+
+  /** Loses all disks. Of the samples in the backup, those are safe that no earlier deletion matches. */
+  async loseDisks({ safe, restore }) {
+    this.store.isAway = false
+    const uploaded = await this.inBucket()
+    for (const [key, value] of this.samples) if (!uploaded.has(key) && !safe.has(value)) this.optional.add(value)
+    await restore()
+  }
+
+  deletions = []
+  events = {
+    late: () => this.write([this.pick(changed)], this.rng.chance(0.5) ? this.ago(3) : this.anyTime()),
+    rewrite: async () => {
+      for (const [name, time] of this.deleted.splice(-3)) await this.write([name], Number(time))
+    },
+    backfill: async () => {
+      const [name, endMs] = [this.pick(changed), this.anyTime() - 2 * this.rangeMs]
+      const times = [3, 2, 1, 0].map((i) => endMs - (i * this.rangeMs) / 2).filter((time) => !this.samples.has(`${name} ${time}`))
+      const rows = [{ labels: { __name__: name, job: 'test' }, samples: times.map((time) => [time, this.add(name, time)]) }]
+      const ulid = ulidFrom(this.nowMs, 'backfill')
+      for (const { disk } of this.system.nodes) writeBlock(disk, '/data', rows, { ulid, compaction: newCompaction(ulid) })
+      for (const { storage } of this.system.nodes) await this.run(storage.maintain())
+    },
+    delete: async () => {
+      const names = this.rng.chance(0.2) ? [...scraped, 'mrule'] : [this.pick(changed)]
+      const startMs = this.anyTime()
+      const endMs = this.rng.chance(0.2) ? Number.MAX_SAFE_INTEGER : startMs + this.rng.below(3 * this.rangeMs)
+      const { storage, history } = this.pick(this.system.nodes)
+      const request = [[names.length > 1 ? selector : equals('__name__', names[0])], startMs, endMs]
+      await this.run(storage.appender.deleteSeries(...request))
+      await this.run(history.deleteSeries(...request)).catch(async (thrown) => {
+        expect(thrown.message).toContain('the bucket learns of it only when it is back')
+        this.store.isAway = false
+        await this.system.world.clock.advance(2 * this.store.everyMs)
+      })
+      const untilMs = Math.min(endMs, this.nowMs + 1)
+      const matches = ([name, time]) => names.includes(name) && time >= startMs && time <= untilMs
+      this.deletions.push(matches)
+      for (const key of this.samples.keys()) if (matches(key.split(' ')) && this.samples.delete(key)) this.deleted.push(key.split(' '))
+    },
+    clean: async () => {
+      for (const { storage } of this.system.nodes) await this.run(storage.workers.requestAll(operations.cleanTombstones, null))
+    },
+    outage: () => (this.store.isAway = true),
+    crash: () => this.system.crash(),
+    backup: async () => {
+      const { system, rng } = this
+      const safe = new Set(
+        [...this.samples].flatMap(([key, value]) => (this.deletions.some((matches) => matches(key.split(' '))) ? [] : [value])),
+      )
+      const disk = system.rollBack && rng.chance(0.5) ? system.world.disk.copy(rng.fork()) : null
+      const files = await system.snapshot()
+      this.backup = { safe, restore: () => (disk === null ? system.restore(files) : system.rollBack(disk.copy(rng.fork()))) }
+    },
+    restore: () => this.backup && this.loseDisks(this.backup),
+    loss: () => this.rng.chance(0.3) && this.loseDisks({ safe: new Set(), restore: () => this.system.restore([]) }),
+  }
+
+  async query(query, range) {
+    const { queries } = this.pick(this.system.nodes)
+    const input = {
+      query,
+      timeoutMs: null,
+      limit: 0,
+      lookbackMs: null,
+      stats: 'none',
+      useStartTimestamps: null,
+      cost: null,
+      origin: {},
+      ...range,
+    }
+    const { data, warnings } = await this.run(queries['timeMs' in range ? 'instant' : 'range'](input, new Cancel()))
+    return { result: JSON.parse(Buffer.concat(data).toString()).result, warnings }
+  }
+
+  compare(found, startMs, endMs, mayLack) {
+    const isDue = ([key, value]) => key.split(' ')[1] > startMs && key.split(' ')[1] <= endMs && !this.optional.has(value)
+    const missing = mayLack ? [] : [...this.samples].filter((sample) => isDue(sample) && !found.has(sample[0]))
+    const wrong = [...found].filter(([key, value]) => this.samples.get(key) !== value)
+    expect(
+      { missing: missing.slice(0, 6).map(String), wrong: wrong.slice(0, 6).map(String) },
+      [...this.story, `${this.nowMs} now`, ...this.system.log.slice(-8)].join('\n'),
+    ).toEqual({ missing: [], wrong: [] })
+  }
+
+  /** Reads raw samples, and then sums at steps, of which storage and bucket evaluate some each. Returns the warnings. */
+  async check(startMs) {
+    const { nowMs } = this
+    const { result, warnings } = await this.query(`{__name__=~"${selector.value}"}[${nowMs - startMs}ms]`, { timeMs: nowMs })
+    const points = ({ values }) => values.map(([seconds, value]) => [Math.round(seconds * 1000), Number(value)])
+    const found = new Map(result.flatMap((series) => points(series).map(([time, value]) => [`${series.metric.__name__} ${time}`, value])))
+    this.compare(found, startMs, nowMs, warnings.length > 0)
+    const [name, stepMs] = [this.pick(changed), this.rangeMs / 2]
+    if (warnings.length > 0 || startMs + stepMs > nowMs) return warnings
+    const sums = new Map()
+    for (const [time, value] of result.filter(({ metric }) => metric.__name__ === name).flatMap(points)) {
+      const step = startMs + Math.ceil((time - startMs) / stepMs) * stepMs
+      if (step <= nowMs) sums.set(step, (sums.get(step) ?? 0) + value)
+    }
+    const graph = await this.query(`sum(sum_over_time(${name}[${stepMs}ms]))`, { startMs: startMs + stepMs, endMs: nowMs, stepMs })
+    if (graph.warnings.length === 0) expect(graph.result.flatMap(points), this.story.join('\n')).toEqual([...sums])
+    this.exact++
+    return graph.warnings
+  }
+
+  async live(rounds) {
+    const { rng, store } = this
+    for (let round = 0; round < rounds; round++) {
+      await this.scrape()
+      if (rng.chance(0.2)) store.isAway = false
+      if (rng.chance(0.5)) {
+        const event = this.pick(['late', 'delete', ...Object.keys(this.events)])
+        this.story.push(`${this.nowMs} ${event}, after value ${this.written}`)
+        await this.events[event]()
+      }
+      await this.check(rng.chance(0.7) ? this.startMs - 7 * this.rangeMs : this.anyTime())
+    }
+    store.isAway = false
+    const endMs = this.nowMs
+    for (let round = 0; round < 18; round++) await this.scrape()
+    expect(await this.check(this.startMs - 7 * this.rangeMs)).toEqual([])
+    this.compare(await this.inBucket(), 0, endMs, false)
+    expect(this.exact).toBeGreaterThan(rounds / 3)
+    // Thanos' compactor would halt
+    expect(overlaps((await new CatalogReader(store.bucket, this.system.world.clock).read()).blocks)).toEqual([])
+    // Uploaded windows that the storage covers are not read from the bucket
+    for (const { history } of this.system.nodes)
+      expect(await this.run(history.queries.unreadFromMs({}))).toBeLessThan(this.nowMs - 3 * this.rangeMs)
+    this.system.end()
+  }
+}
+
+const lateMs = 1_000 * hour
+
+it.each(seeds(3))('a server, seed %i', { timeout: 300_000 }, async (seed) => {
+  const [rng, store, rangeMs] = [seededRng(seed), new HiveBucket(['--delete-delay=4h'], hour / 3), 2 * hour]
+  const blocks = { ...smallWorld.blocks, maxBlockMs: 3 * rangeMs, retentionMs: [4, 12][seed % 2] * rangeMs }
+  const options = { shards: 4, workers: 1 + (seed % 3), chunkRangeMs: rangeMs, blocks, outOfOrderTimeWindowMs: lateMs }
+  const server = new BucketServer(store, 1_700_000_000_000, options)
+  await server.start()
+  await new Life(server, store, rng, rangeMs).live(80)
+})
+
+it.each(seeds(1))('a hive, seed %i', { timeout: 300_000 }, async (seed) => {
+  const [rng, store, rangeMs] = [seededRng(seed), new HiveBucket(), 42_000]
+  const blocks = { ...smallWorld.blocks, maxBlockMs: 3 * rangeMs, retentionMs: 7 * rangeMs }
+  const options = { shards: 4, chunkRangeMs: rangeMs, storage: { blocks, outOfOrderTimeWindowMs: lateMs } }
+  const hive = new BucketHive(store, rng.fork(), options)
+  await hive.start()
+  await new Life(hive, store, rng, rangeMs).live(60)
+})

@@ -1,0 +1,163 @@
+// A single server and a hive with a bucket, in virtual time, behind one interface.
+import { withBucket } from '../../../actors/history/queryable.ts'
+import { QueryService } from '../../../actors/query/query-service.ts'
+import { shardsQueryable } from '../../../actors/query/shards-queryable.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { makeDurableDirectory, replaceFile } from '../../../src/ports/disk.ts'
+import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { stableFeatures } from '../../../src/promql/parse/parse.ts'
+import { calm } from '../../../src/server/simulation/faults.ts'
+import { HiveWorld } from '../../../src/server/simulation/hive-world.ts'
+import { makeForeign } from '../../../src/tsdb/block/directory.ts'
+import { smallWorld, StorageWorld } from '../storage/world.ts'
+
+/** The files of a snapshot, by their paths in the data directory. */
+async function snapshotOf(world, { disk, storage }, isOfHive) {
+  makeDurableDirectory(disk, '/snapshot')
+  await world.run(storage.workers.snapshotTo('/snapshot', false))
+  if (isOfHive) makeForeign(disk, '/snapshot')
+  const below = (path) =>
+    disk.stat(path).isDirectory
+      ? disk.list(path).flatMap((name) => below(`${path}/${name}`))
+      : [[path.replace('/snapshot', '/data'), disk.read(path)]]
+  const files = below('/snapshot')
+  disk.remove('/snapshot')
+  return files
+}
+
+function restore(disk, files) {
+  for (const [path, bytes] of files) {
+    makeDurableDirectory(disk, path.slice(0, path.lastIndexOf('/')))
+    replaceFile(disk, path, bytes)
+  }
+  return disk
+}
+
+export class BucketServer {
+  nodes = []
+  log = []
+  #machine
+
+  constructor(store, startMs, options) {
+    this.store = store
+    this.world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, { ...smallWorld, ...options })
+  }
+
+  async start() {
+    const { world, store } = this
+    const clock = (world.clock = simulatedClock(world.clock.nowMs(), promisesOnly()))
+    const { disk } = world
+    const storage = await world.open()
+    const say = (fields, message) => this.log.push(`${message} ${JSON.stringify(fields)}`)
+    this.#machine = { disk, clock, isDead: false }
+    await world.run(store.open({ machine: this.#machine, storage, logger: { ...silentLogger, info: say, warn: say, error: say } }))
+    const history = store.histories.get(storage)
+    const queries = new QueryService({
+      workers: storage.workers, queryable: withBucket(shardsQueryable(storage), history.queries, storage.holders),
+      clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: stableFeatures,
+      log: { isOn: false }, active: { insert: () => 0, remove: () => {} }, timeoutMs: 60_000, concurrencyMax: 1,
+      samplesMax: 5e7, lookbackMs: 300_000, evaluationIntervalMs: () => 60_000, costLimits: () => null,
+    }) // prettier-ignore
+    const maintain = () => clock.after(storage.chunkRangeMs / 4, () => void storage.maintain().then(maintain))
+    maintain()
+    this.nodes = [{ disk, storage, history, queries }]
+  }
+
+  async crash() {
+    this.end()
+    await this.start()
+  }
+
+  snapshot() {
+    return snapshotOf(this.world, this.nodes[0], false)
+  }
+
+  /** Continues on a new disk that has only these files. */
+  restore(files) {
+    return this.rollBack(restore(simulatedDisk(seededRng(2)), files))
+  }
+
+  /** Continues on an earlier copy of the whole disk. */
+  async rollBack(disk) {
+    this.end()
+    this.world = new StorageWorld(disk, this.world.clock.nowMs(), this.world.options)
+    await this.start()
+  }
+
+  end() {
+    this.#machine.isDead = true
+    this.world.crash()
+  }
+}
+
+const names = ['a', 'b', 'c']
+
+export class BucketHive {
+  world = null
+
+  constructor(store, rng, options) {
+    Object.assign(this, { store, rng, options })
+  }
+
+  get log() {
+    return this.world.log
+  }
+
+  get nodes() {
+    return this.world.nodes.map(({ name, storage, roles: { queries } }) => ({
+      disk: this.world.disk(name),
+      storage,
+      queries,
+      history: this.store.histories.get(storage),
+    }))
+  }
+
+  async start(files = []) {
+    const world = new HiveWorld(this.rng.fork(), { ...this.options, openHistory: this.store.open })
+    if (this.world !== null) world.clock.jumpWall(this.world.clock.nowMs() - world.clock.nowMs())
+    this.world = world
+    calm(world)
+    for (const name of names) {
+      world.startNode(name)
+      if (name === names[0]) restore(world.disk(name), files)
+      await world.clock.advance(2_000)
+    }
+    await world.clock.advance(30_000)
+  }
+
+  /** One node, which sometimes loses its disk. */
+  async crash() {
+    const { world, rng } = this
+    const name = names[rng.below(names.length)]
+    if (!this.store.isAway && rng.chance(0.3)) await world.run(world.restartNode(name, () => {}, true))
+    else {
+      world.crash(name)
+      await world.clock.advance(rng.below(15_000))
+      world.startNode(name)
+    }
+    await world.clock.advance(40_000)
+  }
+
+  async snapshot() {
+    const files = []
+    for (const node of this.nodes) {
+      const blockOf = ([path]) => path.split('/')[2]
+      const known = new Set(files.map(blockOf))
+      files.push(...(await snapshotOf(this.world, node, true)).filter((file) => !known.has(blockOf(file))))
+    }
+    return files
+  }
+
+  /** Continues as a new hive that has only these files. */
+  async restore(files) {
+    this.end()
+    await this.start(files)
+  }
+
+  end() {
+    this.world.end()
+  }
+}
