@@ -1,13 +1,17 @@
 // The symbol table of an index. Strings stay in the file. Memory holds the position of every 32nd string, and recently used strings.
+// Others are read without the page cache: series refer to them in random order, so in a large table each would cost a whole page.
 import type { Cursor } from '../block/cursor.ts'
 import { textOf } from '../block/cursor.ts'
 import { corrupt } from '../block/corrupt.ts'
 import type { PagedFile } from '../block/pages.ts'
+import { ReadBuffer } from '../block/read-buffers.ts'
 import { SectionStream } from '../block/section-stream.ts'
 
 const stride = 32
-/** Number of bytes that are read at once to find a symbol behind a known position. */
+/** Enough for most symbols of version 1, whose end is not known. */
 const lookAheadBytes = 2048
+/** Shared by all tables. */
+const buffer = new ReadBuffer()
 
 export class Symbols {
   readonly count: number
@@ -15,7 +19,7 @@ export class Symbols {
   readonly #version: number
   readonly #start: number
   readonly #end: number
-  /** File offsets of symbols 0, 32, 64, … relative to #start. */
+  /** File offsets of symbols 0, 32, 64, … and of the end, relative to #start. */
   readonly #places: Uint32Array
   readonly #remembered = new Map<number, string>()
 
@@ -30,7 +34,7 @@ export class Symbols {
     this.#start = offset + 4
     this.#end = offset + 4 + length
     if (this.count > length) throw corrupt(file.path, offset, `${this.count} symbols in ${length} bytes`)
-    this.#places = new Uint32Array(Math.ceil(this.count / stride))
+    this.#places = new Uint32Array(Math.ceil(this.count / stride) + 1).fill(length)
     const stream = new SectionStream(file, this.#start, this.#end)
     stream.ensure(4).skip(4)
     for (let i = 0; i < this.count; i++) {
@@ -63,16 +67,20 @@ export class Symbols {
   #read(reference: number): string {
     if (this.#version === 1) {
       if (reference < this.#start + 4 || reference >= this.#end) throw corrupt(this.#file.path, reference, 'no symbol lies there')
-      return this.#at(reference, 0)
+      return this.#at(reference, 0, lookAheadBytes)
     }
     if (reference >= this.count) throw corrupt(this.#file.path, this.#start, `symbol ${reference} of ${this.count} does not exist`)
-    return this.#at(this.#start + this.#places[Math.floor(reference / stride)]!, reference % stride)
+    const group = Math.floor(reference / stride)
+    const start = this.#places[group]!
+    return this.#at(this.#start + start, reference % stride, this.#places[group + 1]! - start)
   }
 
   /** The symbol that is `skip` entries behind the one at a file offset. */
-  #at(offset: number, skip: number): string {
-    for (let size = lookAheadBytes; ; size *= 8) {
-      const bytes = this.#file.read(offset, Math.min(size, this.#end - offset))
+  #at(offset: number, skip: number, expectedBytes: number): string {
+    for (let size = expectedBytes; ; size *= 8) {
+      const length = Math.min(size, this.#end - offset)
+      if (!buffer.has(this.#file, offset, length)) buffer.fill(this.#file, offset, length)
+      const bytes = buffer.bytes.subarray(offset - buffer.start, offset - buffer.start + length)
       const text = this.#scan(bytes, skip, offset)
       if (text !== null) return text
       if (offset + bytes.length >= this.#end) throw corrupt(this.#file.path, offset, 'the symbol table ends within a symbol')
@@ -84,13 +92,13 @@ export class Symbols {
     let at = 0
     for (let left = skip; ; left--) {
       let length = 0
-      let shift = 0
+      let scale = 1
       let byte: number
       do {
         if (at >= bytes.length) return null
         byte = bytes[at++]!
-        length += (byte & 0x7f) * 2 ** shift
-        shift += 7
+        length += (byte & 0x7f) * scale
+        scale *= 128
       } while (byte >= 0x80)
       if (at + length > bytes.length) return null
       if (left === 0) return this.#text(bytes.subarray(at, at + length), offset + at)
