@@ -4,13 +4,39 @@ import { limits } from '../base/limits.ts'
 import { quote } from '../model/labels.ts'
 import { byMemory, byTotal, type SeriesLimits } from '../model/series-limits.ts'
 import type { ConfigProblem } from '../schema/problem.ts'
-import { bool, field, list, map, optional, Reader, struct, text, uint } from '../schema/schema.ts'
+import { bool, field, list, map, optional, Reader, struct, text, uint, type Schema } from '../schema/schema.ts'
+import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
 import { directoryOf, readText, type ConfigFiles } from './config-files.ts'
 
+const advice = 'write a whole number without separators or leading zeros, such as 200000'
+
+/** Stricter than YAML, which reads `200.000` as 200, `0200` as 128, and `0.5` as 0, which means no limit. */
+const seriesCount: Schema<number> = {
+  ...uint(),
+  read(node, reader, path) {
+    const written = node.kind === 'scalar' ? node.text : ''
+    const isAmbiguous = /^\d{1,3}([.,'\s]\d{3})+$|^0\d+$/.test(written) || Number(written) % 1 > 0
+    return isAmbiguous ? reader.problem(node.at, path, `${quote(written)} is ambiguous: ${advice}`) : uint().read(node, reader, path)
+  },
+}
+
+const countsByValue = map(seriesCount, 'map[string]uint')
+
+/** In braces, YAML reads `shop: 200,000` as `shop: 200` and a second key `000`, and `shop:200` as one key. */
+const exceptions: typeof countsByValue = {
+  ...countsByValue,
+  read(node, reader, path) {
+    // The value of a key without a colon has no position of its own
+    const lone = node.kind === 'map' ? node.pairs.find(({ key, value }) => value.at === key.at)?.key : undefined
+    if (lone === undefined) return countsByValue.read(node, reader, path)
+    return reader.problem(lone.at, path, `${quote(lone.text)} has no limit: after a colon and a space, ${advice}`)
+  },
+}
+
 const labelLimit = struct(
   'LabelLimit',
-  { by: field(text()), max_series: field(optional(uint())), except: field(map(uint(), 'map[string]uint')), enforce: field(bool(), true) },
+  { by: field(text()), max_series: field(optional(seriesCount)), except: field(exceptions), enforce: field(bool(), true) },
   {
     check({ by, max_series, except }, report) {
       if (by === '') report(null, 'missing "by", the name of a label')
@@ -22,7 +48,7 @@ const labelLimit = struct(
 
 const limitsFile = struct(
   'SeriesLimits',
-  { max_series: field(uint()), limits: field(list(labelLimit, '[]LabelLimit', 'empty limit')) },
+  { max_series: field(seriesCount), limits: field(list(labelLimit, '[]LabelLimit', 'empty limit')) },
   {
     check(file, report) {
       file.limits.forEach(({ by }, i) => {
@@ -35,7 +61,12 @@ const limitsFile = struct(
 )
 
 /** Returns null after adding at least one problem. */
-export function loadSeriesLimits(path: string, files: Pick<ConfigFiles, 'readFile'>, problems: ConfigProblem[]): SeriesLimits | null {
+export function loadSeriesLimits(
+  path: string,
+  files: Pick<ConfigFiles, 'readFile'>,
+  problems: ConfigProblem[],
+  warnings: string[] = [],
+): SeriesLimits | null {
   const source = readText(path, files, problems)
   if (source === null) return null
   const tree = parseYaml(source, path)
@@ -43,6 +74,8 @@ export function loadSeriesLimits(path: string, files: Pick<ConfigFiles, 'readFil
   const file = tree.problems.length > 0 ? undefined : limitsFile.read(tree.root, reader, '')
   for (const problem of [...tree.problems, ...reader.problems]) problems.push(problem)
   if (file === undefined || reader.problems.length > 0) return null
+  if (tree.documents > 1) warnings.push(`${path} has several YAML documents, and only the first one applies`)
+  else if (isNull(tree.root)) warnings.push(`${path} is empty, so it limits no series. If this is intended, write "limits: []"`)
   return {
     seriesMax: file.max_series,
     labels: file.limits.map(({ by, max_series, except, enforce }) => {
