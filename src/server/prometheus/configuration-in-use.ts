@@ -10,7 +10,7 @@ import { notices, type Notifications } from '../../api/prometheus/notifications.
 import type { Clock } from '../../ports/clock.ts'
 import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
 import { reloadProblems } from '../reload-problems.ts'
-import { checksumOf, type Loaded } from './configuration.ts'
+import { haveFilesChanged, type Loaded } from './configuration.ts'
 import type { FollowedMonitors } from './monitors.ts'
 
 /** `effective`: the configuration of the files, with what Kubernetes adds to it. */
@@ -109,16 +109,14 @@ export class ConfigurationInUse {
   }
 
   /**
-   * Returns a function that reloads if one of the files has changed since the last call.
-   * A failure is logged; the next change is tried again.
+   * Returns a function that reloads if the files differ from the configuration in use.
+   * A failure is logged and retried at each call, as in Prometheus: its cause may be in a file that this configuration does not list.
    */
   reloaderOfChanges(): () => Promise<void> {
-    let known = checksumOf(this.#now.files)
     return async () => {
-      if (checksumOf(this.#now.files) === known) return
+      if (this.isReloaded && !haveFilesChanged(this.#now.files)) return
       this.#deps.logger.info({}, 'Configuration file change detected, reloading the configuration.')
       await this.reload().catch(() => {})
-      known = checksumOf(this.#now.files)
     }
   }
 

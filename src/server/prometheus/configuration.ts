@@ -1,6 +1,5 @@
 // Loads everything that a configuration consists of: prometheus.yml, scrape config files, rule files.
 // If any part is invalid, nothing is applied.
-import { existsSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { crc32c } from '../../base/crc32c.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
@@ -23,10 +22,11 @@ export type Loaded = Readonly<{
   groups: readonly RuleGroup[]
   ruleFiles: KnownRuleFiles
   seriesLimits: SeriesLimits
-  /** '' for none. */
-  limitsFile: string
   warnings: readonly string[]
-  files: readonly string[]
+  /** The checksum of each file as it was read. The files may have changed since, even before the configuration is applied. */
+  checksums: ReadonlyMap<string, number>
+  /** See `sharedChecksumOf`. */
+  sharedChecksum: number
 }>
 
 export type LoadSettings = Readonly<{
@@ -44,7 +44,8 @@ export type LoadSettings = Readonly<{
 }>
 
 /** @throws PromhiveError CONFIG_INVALID with each problem on its own line. */
-export function loadConfiguration(settings: LoadSettings, files: ConfigFiles = nodeConfigFiles): Loaded {
+export function loadConfiguration(settings: LoadSettings, source: ConfigFiles = nodeConfigFiles): Loaded {
+  const files = readingOnce(source)
   const config = readConfig(settings, files)
   return withRules(settings, config, files, new Map())
 }
@@ -58,8 +59,9 @@ export async function reloadConfiguration(
   settings: LoadSettings,
   before: Loaded,
   parse: ParseRuleFiles,
-  files: ConfigFiles = nodeConfigFiles,
+  source: ConfigFiles = nodeConfigFiles,
 ): Promise<Loaded> {
+  const files = readingOnce(source)
   const config = readConfig(settings, files)
   const changed = await parse(config.ruleFiles, { ...files, nameValidation: config.global.metricNameValidationScheme }, before.ruleFiles)
   return withRules(settings, config, files, changed)
@@ -71,6 +73,18 @@ export type ParseRuleFiles = (
   files: ConfigFiles & Pick<RuleChecks, 'nameValidation'>,
   before: KnownRuleFiles,
 ) => Promise<KnownRuleFiles>
+
+/** Caches contents for one load, so that parsing and checksums see the same version of each file. */
+function readingOnce(source: ConfigFiles): ConfigFiles {
+  const contents = new Map<string, Uint8Array>()
+  return {
+    ...source,
+    readFile(path) {
+      if (!contents.has(path)) contents.set(path, source.readFile(path))
+      return contents.get(path)!
+    },
+  }
+}
 
 function readConfig(settings: LoadSettings, given: ConfigFiles): PrometheusConfig {
   const files: ConfigFiles = {
@@ -99,16 +113,20 @@ function withRules(settings: LoadSettings, config: PrometheusConfig, files: Conf
   if (rules.problems.length > 0) throw invalid(settings.configFile, rules.problems.map(printProblem))
   const { limitsFile = '' } = settings
   const problems: ConfigProblem[] = []
-  const seriesLimits = limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems)
+  const warnings = [...config.warnings, ...rules.warnings]
+  const seriesLimits = limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems, warnings)
   if (seriesLimits === null) throw invalid(limitsFile, problems.map(printProblem))
+  // Nodes with different series limits can still share their work
+  const shared = [...config.files, ...rules.files]
+  const all = limitsFile === '' ? shared : [...shared, limitsFile]
   return {
     config,
     seriesLimits,
-    limitsFile,
     groups: rules.groups,
     ruleFiles: rules.known,
-    warnings: [...config.warnings, ...rules.warnings],
-    files: [...config.files, ...rules.files],
+    warnings,
+    checksums: new Map(all.map((path) => [path, crc32c(files.readFile(path))])),
+    sharedChecksum: combinedChecksum(shared, settings.configFile, files),
   }
 }
 
@@ -131,31 +149,31 @@ function invalid(path: string, lines: readonly string[]): PromhiveError {
   )
 }
 
-/**
- * Changes when a file of the configuration changes, or the set of files that its globs match.
- * @param nameOf the name that stands for a path.
- * @param withLimits false: the file of series limits is left out, because nodes with different ones can still share their work.
- */
-export function checksumOf(loaded: Loaded, nameOf: (path: string) => string = (path) => path, withLimits = true): number {
-  const limitsFiles = withLimits && loaded.limitsFile !== '' ? [loaded.limitsFile] : []
-  const globs = [...loaded.config.ruleFiles, ...loaded.config.scrapeConfigFiles].flatMap((pattern) => nodeConfigFiles.glob(pattern))
+/** Whether a file differs from what was loaded, cannot be read any more, or newly matches a glob. */
+export function haveFilesChanged({ config, checksums }: Loaded): boolean {
+  const { glob, readFile } = nodeConfigFiles
+  try {
+    const matched = [...config.ruleFiles, ...config.scrapeConfigFiles].flatMap((pattern) => glob(pattern))
+    return matched.some((path) => !checksums.has(path)) || [...checksums].some(([path, crc]) => crc32c(readFile(path)) !== crc)
+  } catch {
+    // The reload reports the error, if it still needs the file
+    return true
+  }
+}
+
+/** Covers contents and relative paths. Nodes of different releases compare the result, so the calculation must not change. */
+function combinedChecksum(paths: readonly string[], configFile: string, files: ConfigFiles): number {
+  const folder = dirname(resolve(configFile))
   let crc = 0
-  for (const path of new Set([...loaded.files, ...globs, ...limitsFiles])) {
-    let bytes: Uint8Array
-    try {
-      bytes = existsSync(path) ? nodeConfigFiles.readFile(path) : utf8Bytes('\0missing')
-    } catch (thrown) {
-      bytes = utf8Bytes(`\0${String(thrown)}`)
-    }
-    for (const part of [utf8Bytes(`${nameOf(path)}\0`), bytes, utf8Bytes('\0')]) crc = crc32c(part, 0, part.length, crc)
+  for (const path of new Set(paths)) {
+    const name = path === configFile ? '' : relative(folder, resolve(path))
+    for (const part of [utf8Bytes(`${name}\0`), files.readFile(path), utf8Bytes('\0')]) crc = crc32c(part, 0, part.length, crc)
   }
   return crc
 }
 
 /** A checksum that is the same on all nodes of a hive with this configuration, whatever directory it is in. */
-export function sharedChecksumOf(loaded: Loaded, { configFile, example }: Pick<LoadSettings, 'configFile' | 'example'>): string {
-  const folder = dirname(resolve(configFile))
-  const checksum = checksumOf(loaded, (path) => (path === configFile ? '' : relative(folder, resolve(path))), false)
+export function sharedChecksumOf({ sharedChecksum }: Loaded, { example }: Pick<LoadSettings, 'example'>): string {
   // With the example, each node scrapes itself, and no other node can do this for it
-  return `${checksum.toString(16)}${example?.address ?? ''}`
+  return `${sharedChecksum.toString(16)}${example?.address ?? ''}`
 }
