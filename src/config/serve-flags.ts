@@ -345,20 +345,25 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
  * of the flags' values: retention, block duration and route prefix.
  */
 export function flagsForApi(flags: ServeFlags, effective: Partial<ServeFlags> = {}): Record<string, string> {
-  const all: ServeFlags = { ...flags, ...effective, 'cluster.nats': redactNats(flags['cluster.nats']) }
+  const all: ServeFlags = { ...flags, ...effective }
   const namesOf = ({ name, alias }: FlagSpec): string[] => (alias === undefined ? [name] : [name, alias])
-  return Object.fromEntries(serveFlagTable.flatMap((spec) => namesOf(spec).map((name) => [name, printFlag(spec, all[spec.name])])))
+  return Object.fromEntries(
+    serveFlagTable.flatMap((spec) => namesOf(spec).map((name) => [name, redact(`--${name}`, printFlag(spec, all[spec.name]))])),
+  )
 }
 
-/** A NATS address may have a password, or a token in place of the user. */
-const redactNats = (addresses: string): string => addresses.replace(/[^,/]*@/g, 'xxxxx@')
+/** Hides the credentials in the value of a flag. */
+function redact(flag: string, value: string): string {
+  // A NATS address may have a password, or a token in place of the user
+  if (flag === '--cluster.nats') return value.replace(/[^,/]*@/g, 'xxxxx@')
+  return flag === '--objstore.config' && value !== '' ? '<secret>' : value
+}
 
-/** The arguments for /debug/pprof/cmdline, without the credentials in --cluster.nats. */
+/** The arguments for /debug/pprof/cmdline, without credentials. */
 export function commandLineForApi(argv: readonly string[]): string[] {
-  const prefix = '--cluster.nats='
   return argv.map((argument, i) => {
-    if (argument.startsWith(prefix)) return prefix + redactNats(argument.slice(prefix.length))
-    return argv[i - 1] === '--cluster.nats' ? redactNats(argument) : argument
+    const [, flag, value = ''] = /^(--\w[\w.-]*)=(.*)$/s.exec(argument) ?? []
+    return flag === undefined ? redact(argv[i - 1] ?? '', argument) : `${flag}=${redact(flag, value)}`
   })
 }
 

@@ -149,3 +149,15 @@ it.each([
   const argvOf = (addresses) => ['--config.file=a@b', `--cluster.nats=${addresses}`, '--cluster.nats', addresses]
   expect(commandLineForApi(argvOf(given))).toEqual(argvOf(shown))
 })
+
+it('hides the keys of a bucket from the API', () => {
+  const bucket = 'type: S3\nconfig: { secret_key: hunter2 }'
+  expect(flagsForApi(good(`--objstore.config=${bucket}`).flags)['objstore.config']).toBe('<secret>')
+  expect(flagsForApi(good().flags)['objstore.config']).toBe('')
+  expect(commandLineForApi([`--objstore.config=${bucket}`, '--objstore.config', bucket, '--objstore.config-file=a'])).toEqual([
+    '--objstore.config=<secret>',
+    '--objstore.config',
+    '<secret>',
+    '--objstore.config-file=a',
+  ])
+})
