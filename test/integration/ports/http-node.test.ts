@@ -57,6 +57,7 @@ describe('TLS', () => {
     ['another name', { ca: caCertificate, serverName: 'other.test' }, /tls: failed to verify certificate: x509: .*other\.test/],
     ['too old a version', { ca: caCertificate, maxVersion: 'TLS12' }, /tls/],
     ['a CA that is none', { ca: 'nonsense' }, /unable to use specified CA cert inline/],
+    ['an empty CA file', { caFile: '/dev/null' }, /unable to use specified CA cert file/],
     [
       'a CA file that is missing',
       { caFile: '/no/such/ca.pem' },

@@ -86,7 +86,8 @@ export class TlsSource {
     const context: SecureContextOptions = { ciphers: ciphersAsInGo(DEFAULT_CIPHERS, o.minVersion) }
     if (o.minVersion !== '') context.minVersion = versions[o.minVersion]
     if (o.maxVersion !== '') context.maxVersion = versions[o.maxVersion]
-    if (ca !== '') {
+    // An empty file, such as one that is being replaced, must not make the system's authorities trusted
+    if (ca !== '' || (o.caFile !== '' && !o.insecureSkipVerify)) {
       if (!ca.includes('-----BEGIN ')) throw invalid(`unable to use specified CA cert ${where(o.caFile)}`)
       context.ca = ca
       // As in Go, any certificate in the file is trusted, including that of an intermediate authority or of the server itself
