@@ -159,7 +159,7 @@ function expandVariables(value: string, options: { env: (name: string) => string
     return found
   }
   return value.replace(
-    /\$(?:\{([^}]*)\}|([*#$@!?\-0-9])|([A-Za-z_][A-Za-z0-9_]*)|(\{[^}]*$))/g,
+    /\$(?:\{([^}]*)\}|([*#$@!?\-0-9])|([A-Za-z_][A-Za-z0-9_]*)|\{)/g,
     (_, braced?: string, sign?: string, word?: string) => {
       const name = braced ?? sign ?? word
       return name === undefined || name === '' ? '' : lookUp(name)

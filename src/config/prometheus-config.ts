@@ -21,7 +21,7 @@ import type { ConfigProblem } from '../schema/problem.ts'
 import { checkUniqueNames, checkWriteModes, finishRemoteRead, finishRemoteWrite } from './remote-config.ts'
 import type { RemoteReadOptions, RemoteWriteOptions } from './remote-config.ts'
 import { Reader, field, struct } from '../schema/schema.ts'
-import { finishScrapeConfig, globalEscapingProblem, scrapeConfigList } from './scrape-config.ts'
+import { finishScrapeConfig, globalEscapingProblem, scrapeConfig, scrapeConfigList } from './scrape-config.ts'
 import type { ScrapeJob, ScrapeValue } from './scrape-config.ts'
 import { finishOtlp, finishStorage, finishTracing, translationProblem } from './storage-config.ts'
 import type { OtlpOptions, RetentionDefault, StorageOptions, TracingOptions } from './storage-config.ts'
@@ -61,6 +61,8 @@ export type PrometheusConfig = Readonly<{
   otlp: OtlpOptions
   /** The configuration with defaults, and with secrets as `<secret>`, for /api/v1/status/config. */
   yaml: string
+  /** The same for each job of scrape_config_files, which `yaml` does not contain, by name. */
+  includedJobYaml: ReadonlyMap<string, string>
   /** All files that were read, for the checksum of --config.auto-reload. */
   files: readonly string[]
   /** Warnings for the log, about environment variables that are not set. */
@@ -166,7 +168,7 @@ export function parseConfig(source: string, path: string, options: LoadOptions):
     logLevel: value.runtime.log_level as PrometheusConfig['logLevel'],
     ruleFiles: value.rule_files,
     scrapeConfigFiles: value.scrape_config_files,
-    scrapeJobs: Object.freeze([...own.map(({ job }) => job), ...included.jobs]),
+    scrapeJobs: Object.freeze([...own, ...included.jobs].map(({ job }) => job)),
     alerting: alerting.alerting,
     alertmanagers: alerting.discovery,
     remoteWrite: Object.freeze(remoteWrite),
@@ -175,6 +177,7 @@ export function parseConfig(source: string, path: string, options: LoadOptions):
     tracing: finishTracing(value.tracing),
     otlp: finishOtlp(value.otlp),
     yaml: printYaml(prometheusConfig.print(printed)),
+    includedJobYaml: new Map(included.jobs.map(({ value: job }) => [job.job_name, printYaml(scrapeConfig.print(job))])),
     files: Object.freeze([path, ...included.files]),
     warnings: Object.freeze(warnings),
   })
@@ -193,8 +196,8 @@ function includeScrapeConfigs(
   global: GlobalDefaults,
   jobNames: Map<string, string>,
   options: LoadOptions,
-): { jobs: ScrapeJob[]; files: string[]; problems: ConfigProblem[] } {
-  const jobs: ScrapeJob[] = []
+): { jobs: ReturnType<typeof finishScrapeConfig>[]; files: string[]; problems: ConfigProblem[] } {
+  const jobs: ReturnType<typeof finishScrapeConfig>[] = []
   const files: string[] = []
   const problems: ConfigProblem[] = []
   for (const pattern of globs) {
@@ -207,7 +210,7 @@ function includeScrapeConfigs(
       const reader = new Reader(tree, { file, directory: directoryOf(file), ignoreUnknown: options.ignoreUnknownFields ?? false })
       const value = tree.problems.length > 0 ? undefined : scrapeConfigFile.read(tree.root, reader, '')
       for (const written of value?.scrape_configs ?? []) {
-        jobs.push(finishScrapeConfig(written, global, reader).job)
+        jobs.push(finishScrapeConfig(written, global, reader))
         checkJobName(written, file, jobNames, reader)
       }
       appendAll(problems, reader.problems)

@@ -50,8 +50,8 @@ export function relabelConfigs(nullItem: string): Schema<readonly RelabelValue[]
   return list(relabelConfig, '[]*relabel.Config', nullItem)
 }
 
-/** @see prometheus model/relabel relabelTargetLegacy */
-const legacyTemplate = /^(?:(?:[a-zA-Z_]|\$(?:\{\w+\}|\w+))+\w*)+$/
+/** Accepts the same texts as relabelTargetLegacy of prometheus model/relabel, whose nested repetitions take exponential time in V8. */
+const legacyTemplate = /^(?!\d)(?:\$?\w|\$\{\w+\})+$/
 
 /**
  * Converts rules to those of src/relabel. Combinations of keys are checked here and not during reading, because the checks depend on the

@@ -18,7 +18,7 @@ const emptyTargetRule = 'empty or null target relabeling rule in scrape config'
 const emptyMetricRule = 'empty or null metric relabeling rule in scrape config'
 const emptyScrapeConfig = 'empty or null scrape config section'
 
-const scrapeConfig = struct(
+export const scrapeConfig = struct(
   'config.ScrapeConfig',
   {
     job_name: always(text()),

@@ -73,8 +73,10 @@ export function checkAzure(value: ValueOf<typeof azureConfig>, report: Report): 
     report('storage_account_key', 'storage_account_key and storage_connection_string cannot both be set')
   if (machine !== '' && (!key.isEmpty || !connection.isEmpty || value.client_id !== ''))
     report('user_assigned_id', 'user_assigned_id cannot be set together with storage_account_key, storage_connection_string or client_id')
-  if (!connection.isEmpty && connected(connection) === null)
+  const place = connected(connection)
+  if (!connection.isEmpty && place === null)
     report('storage_connection_string', 'needs AccountName and AccountKey, or BlobEndpoint and SharedAccessSignature')
+  else if (place?.account === '') report('storage_connection_string', 'BlobEndpoint must be a URL that begins with https:// or http://')
 }
 
 export function azureOptions(value: ValueOf<typeof azureConfig>) {
@@ -148,7 +150,7 @@ function connected(connection: Secret): Connected | null {
   const service =
     named || `${member('DefaultEndpointsProtocol') || 'https'}://${account}.blob.${member('EndpointSuffix') || 'core.windows.net'}`
   return {
-    account: account || new URL(service).hostname.split('.')[0]!,
+    account: account || (URL.parse(service)?.hostname.split('.')[0] ?? ''),
     service: service.replace(/\/+$/, ''),
     accountKey: new Secret(key),
     signedQuery: new Secret(key === '' ? signed.replace(/^\?/, '') : ''),

@@ -44,6 +44,8 @@ export function targetsBackend({ request, loaded, clock, allCountTargets }: Cont
     scrapePools: () => request(channels.scrapePools, null),
     discoveryTroubles: () => request(channels.discoveryTroubles, null),
     scrapePoolConfig(pool) {
+      const included = loaded().config.includedJobYaml.get(pool)
+      if (included !== undefined) return included
       const { scrape_configs: jobs } = parse(loaded().config.yaml) as { scrape_configs?: readonly { job_name: string }[] }
       const job = jobs?.find(({ job_name: name }) => name === pool)
       if (job === undefined) throw new PromhiveError('NOT_FOUND', `unable to find a scrape config with the name ${JSON.stringify(pool)}`)

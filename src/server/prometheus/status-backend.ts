@@ -2,6 +2,7 @@
 import { hostname } from 'node:os'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import { printDuration } from '../../model/duration.ts'
+import { printSize } from '../../schema/quantity.ts'
 import type { StatusBackend } from '../../api/prometheus/status-routes.ts'
 import { flagsForApi, serveFlagDefaults } from '../../config/serve-flags.ts'
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
@@ -98,20 +99,10 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
   }
 }
 
-function retentionText({ retentionTimeMs, retentionSizeBytes }: Loaded['config']['storage']): string {
+function retentionText({ retentionTimeMs, retentionSizeBytes, retentionPercentage }: Loaded['config']['storage']): string {
   const words: string[] = []
   if (retentionTimeMs > 0) words.push(printDuration(retentionTimeMs))
-  if (retentionSizeBytes > 0) words.push(sizeText(retentionSizeBytes))
+  if (retentionSizeBytes > 0) words.push(printSize(retentionSizeBytes))
+  if (retentionPercentage > 0) words.push(`${retentionPercentage}%`)
   return words.join(' or ')
-}
-
-function sizeText(bytes: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB']
-  let unit = 0
-  let value = bytes
-  while (value >= 1024 && value % 1024 === 0 && unit < units.length - 1) {
-    value /= 1024
-    unit++
-  }
-  return `${value}${units[unit]}`
 }

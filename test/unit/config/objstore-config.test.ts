@@ -11,6 +11,7 @@ it.each([
   ['AZURE', 'storage_account: a', 'config.container: no container specified'],
   ['AZURE', 'storage_account: a, container: b, client_id: c', 'config.client_id: az_tenant_id, client_id, and client_secret must be set together'],
   ['AZURE', "container: b, storage_connection_string: 'AccountName=a'", 'config.storage_connection_string: needs AccountName and AccountKey, or BlobEndpoint and SharedAccessSignature'],
+  ['AZURE', "container: b, storage_connection_string: 'BlobEndpoint=a.example;SharedAccessSignature=x'", expect.stringContaining('BlobEndpoint must be a URL')],
   ['OCI', 'bucket: a, provider: oke-workload-identity', 'config.provider: this version of Promhive cannot use the identity of a workload in OKE'],
   ['OCI', 'bucket: a, provider: raw, tenancy_ocid: t, user_ocid: u, fingerprint: f, region: r', 'config.privatekey: missing: the provider raw needs it'],
   ['COS', 'secret_id: a, secret_key: b, bucket: c, region: d', 'config.app_id: needs app_id, or the whole endpoint'],

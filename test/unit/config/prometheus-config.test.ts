@@ -3,6 +3,8 @@ import { expect, it } from 'vitest'
 import { loadConfig, parseConfig } from '../../../src/config/prometheus-config.ts'
 import type { LoadResult, PrometheusConfig } from '../../../src/config/prometheus-config.ts'
 import { protoFirstScrapeProtocols } from '../../../src/scrape/options.ts'
+import { targetsBackend } from '../../../src/server/prometheus/control-backend.ts'
+import { statusBackend } from '../../../src/server/prometheus/status-backend.ts'
 import { memoryFiles } from '../../support/config-files.ts'
 import { defaultScrapeOptions } from '../../support/default-options.ts'
 
@@ -133,4 +135,41 @@ it('everything is frozen', () => {
     for (const [key, inner] of Object.entries(value)) walk(inner, `${path}.${key}`)
   }
   walk(config, '')
+})
+
+it('shows the settings of a job from scrape_config_files, without secrets', () => {
+  const files = memoryFiles({ '/etc/jobs.yml': 'scrape_configs: [{ job_name: b, bearer_token: hunter2 }]' })
+  const config = good(parseConfig('scrape_config_files: [jobs.yml]', '/etc/p.yml', files))
+  expect(targetsBackend({ loaded: () => ({ config }) }).scrapePoolConfig('b')).toMatch(
+    /^job_name: b\n.*scrape_interval: 1m.*credentials: <secret>/s,
+  )
+})
+
+it('shows all kinds of retention', () => {
+  const config = parse('storage: { tsdb: { retention: { time: 1d, size: 1536MB, percentage: 80 } } }')
+  const backend = statusBackend({
+    loaded: () => ({ config }),
+    settings: { memory: {} },
+    clock: { nowMs: () => 0 },
+    reloadSucceeded: () => true,
+    lastConfigMs: () => 0,
+    storage: () => ({ logFiles: { damage: [] }, workers: {} }),
+  })
+  expect(backend.runtimeInfo().storageRetention).toBe('1d or 1GiB512MiB or 80%')
+})
+
+it('keeps the text after an unclosed ${ in an external label, like Go', () => {
+  expect(parse("global: { external_labels: { a: 'x${y$Z' } }", { Z: 'z' }).global.externalLabels).toEqual(['a', 'xyz'])
+})
+
+it.each([
+  ['a_$1_${b}2', 0],
+  ['$1', 0],
+  ['1$a', 1],
+  ['a$', 1],
+  ['${}', 1],
+  [`${'a'.repeat(50)}-$1`, 1],
+])('checks the legacy name template %s', (template, problems) => {
+  const job = `{ job_name: a, metric_name_validation_scheme: legacy, relabel_configs: [{ action: labelmap, replacement: '${template}' }] }`
+  expect(parseConfig(`scrape_configs: [${job}]`, 'p.yml', memoryFiles({})).problems).toHaveLength(problems)
 })
