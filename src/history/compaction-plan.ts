@@ -14,6 +14,7 @@ import { hasAll } from './duplicates.ts'
 import { rangeOf, touches } from './ranges.ts'
 
 const hourMs = 3_600_000
+const windowMs = 2 * hourMs
 const rangesMs = [8 * hourMs, 48 * hourMs, 14 * 24 * hourMs]
 /** How long the newest block of another compactor says that this compactor still runs: it makes at least three a day. */
 const runsAfterBlockMs = 48 * hourMs
@@ -65,15 +66,15 @@ export function* dueJobs(own: readonly CatalogEntry[], resolutions: Resolutions,
   }
 }
 
-/** Each block that has patches within its time, with them. */
+/** Each block with the patches that overlap only it. They may fill up its first and last window, which a sidecar's blocks leave short. */
 function* patched(blocks: readonly CatalogEntry[], patches: readonly CatalogEntry[]): Generator<CatalogEntry[]> {
-  for (const entry of blocks.filter(isFree)) {
-    const { minTime, maxTime } = entry.block
-    const within = patches.filter(
-      (patch) => isFree(patch) && patch.block.minTime >= minTime && patch.block.maxTime <= maxTime && canMerge([entry, patch]),
-    )
-    if (within.length > 0) yield [entry, ...within]
+  const targetOf = (patch: CatalogEntry): CatalogEntry | null => {
+    const [target, ...others] = blocks.filter(({ block }) => touches([rangeOf(block)], rangeOf(patch.block)))
+    if (target === undefined || others.length > 0 || !isFree(target) || !canMerge([target, patch])) return null
+    const [first, last] = [Math.floor(target.block.minTime / windowMs), Math.ceil(target.block.maxTime / windowMs)]
+    return patch.block.minTime >= first * windowMs && patch.block.maxTime <= last * windowMs ? target : null
   }
+  for (const [target, its] of Map.groupBy(patches.filter(isFree), targetOf)) if (target !== null) yield [target, ...its]
 }
 
 function canMerge(entries: readonly CatalogEntry[]): boolean {

@@ -161,12 +161,16 @@ it('reads a window from the bucket if the storage has only late samples of it', 
   expect(await server.value('count_over_time(x[1d])', twoDaysAgo + 13 * hour)).toBe(4 + 3)
 })
 
-it('reads the windows from the bucket that were uploaded after the backup that it was restored from', async () => {
+it('reads the windows that were uploaded after the backup that it was restored from, and deletes in both', async () => {
   const { start, keep } = await withUploadedWindows(twoDaysAgo)
   keep(0)
-  const server = await start()
+  const server = await start('--web.enable-admin-api')
   expect(await server.value('count_over_time(x[1d])', twoDaysAgo + 12 * hour)).toBe(4)
   expect(await server.api('series', { 'match[]': 'x', start: String((twoDaysAgo + 4 * hour) / 1000) })).toEqual([{ __name__: 'x' }])
+  const end = String((twoDaysAgo + 4 * hour) / 1000)
+  expect((await fetch(`${server.url}/api/v1/admin/tsdb/delete_series?match[]=x&end=${end}`, { method: 'POST' })).status).toBe(204)
+  expect(await server.value('count_over_time(x[1d])', twoDaysAgo + 12 * hour)).toBe(2)
+  expect(await server.api('series', { 'match[]': 'x', end })).toEqual([])
 })
 
 it.skipIf(natsMissing)('a hive that was restored from a backup reads the later windows from the bucket', async () => {

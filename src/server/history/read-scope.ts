@@ -12,7 +12,7 @@ import { blockHints } from '../../tsdb/block/meta.ts'
 import type { Storage } from '../storage/storage.ts'
 
 export type ReadScopeDependencies = Readonly<{
-  storage: Pick<Storage, 'holders' | 'leavingUntilMs'>
+  storage: Pick<Storage, 'workers' | 'holders' | 'leavingUntilMs'>
   clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
   state: Pick<HistoryState, 'coverage'>
   status: () => HistoryStatus
@@ -23,13 +23,14 @@ type ListedBlock = LocalBlock & Readonly<{ promhive?: unknown; compaction: Reado
 /** Retention announces a removal for longer than this. */
 const keptMs = 10_000
 
-/** Returns a function that caches the scope for some seconds, unless the record or the bucket's list changes. */
+/** Returns a function that caches the scope for some seconds, unless the record, the bucket's list or the known damage changes. */
 export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope> {
-  let kept: Readonly<{ scope: ReadScope; sinceMs: number; coverage: Coverage; status: HistoryStatus }> | null = null
+  let kept: Readonly<{ scope: ReadScope; sinceMs: number; inputs: readonly unknown[] }> | null = null
   return async () => {
     const [sinceMs, { coverage }, status] = [deps.clock.monotonicMs(), deps.state, deps.status()]
-    if (kept?.coverage !== coverage || kept.status !== status || sinceMs - kept.sinceMs > keptMs)
-      kept = { scope: await scopeOf(coverage, status, deps), sinceMs, coverage, status }
+    const inputs = [coverage, status, deps.storage.workers.losses.all]
+    if (kept === null || sinceMs - kept.sinceMs > keptMs || kept.inputs.some((input, i) => input !== inputs[i]))
+      kept = { scope: await scopeOf(coverage, status, deps), sinceMs, inputs }
     return kept.scope
   }
 }

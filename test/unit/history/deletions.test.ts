@@ -135,6 +135,17 @@ it.each([
   await world.expectSame([kept, gone, late])
 })
 
+it.each([
+  [3.5, ['0m']],
+  [1.5, ['0m', '0m patch']],
+])('a patch is merged into a block of %d hours only if it stays within its windows', async (length, blocks) => {
+  const world = new World()
+  await world.upload('eu a', [kept], minute, length * hour)
+  await world.ship([kept, late])
+  expect(await world.compact()).toEqual(blocks)
+  await world.expectSame([kept, late])
+})
+
 it('local samples win over the points that were made of them', async () => {
   const world = new World()
   await world.upload('eu a', [kept], 0, 4 * hour, 5 * minute)
