@@ -10,6 +10,7 @@ import { decodeText, parseJsonText } from '../../base/text-file.ts'
 import { address, always, bool, duration, field, list, map, secret, text } from '../../schema/schema.ts'
 import { type Labels, labelsFrom } from '../../model/labels.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
+import type { Timer } from '../../ports/clock.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { listOf } from '../../cloud/api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
@@ -79,6 +80,8 @@ type Entry = Readonly<{
 const waitSeconds = 120
 const marginMs = 15_000
 const retryMs = 15_000
+/** How long a slow service may delay the first targets of the others. */
+const holdMsMax = 5_000
 const prefix = '__meta_consul_'
 
 function open(options: ConsulDiscovery, _config: string, ports: DiscoveryPorts): Mechanism {
@@ -209,26 +212,33 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
 async function watchServices(
   { follow, findDatacenter }: ConsulApi,
   options: ConsulDiscovery,
-  { trouble }: DiscoveryPorts,
+  { clock, trouble }: DiscoveryPorts,
   emit: (groups: readonly TargetGroup[]) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const datacenter = await findDatacenter(signal)
   const watched = new Map<string, AbortController>()
-  /** Services of the first catalog that have not answered yet, and the groups of the others: all first groups are emitted together. */
-  const silent = new Set<string>()
+  /** Services without a first response. The first groups are emitted together, so that a reload removes no targets in between. */
+  const pending = new Set<string>()
   let held: TargetGroup[] | null = []
-  const say = (groups: readonly TargetGroup[]): void => (held === null ? emit(groups) : appendAll(held, groups))
-  const answered = (name: string): void => {
-    if (!silent.delete(name) || silent.size > 0 || held === null) return
-    const first = held
+  let deadline: Timer | null = null
+  const publish = (groups: readonly TargetGroup[]): void => (held === null ? emit(groups) : appendAll(held, groups))
+  const release = (): void => {
+    deadline?.cancel()
+    const first = held ?? []
     held = null
     if (first.length > 0) emit(first)
+  }
+  const settled = (name: string): void => {
+    if (pending.delete(name) && pending.size === 0) release()
   }
   const watch = (name: string): void => {
     const stopped = new AbortController()
     watched.set(name, stopped)
-    if (held !== null) silent.add(name)
+    if (held !== null) {
+      pending.add(name)
+      deadline ??= clock.after(holdMsMax, release)
+    }
     const labels = labelsFrom([
       [`${prefix}service`, name],
       [`${prefix}dc`, datacenter],
@@ -239,16 +249,17 @@ async function watchServices(
       `health/service/${encodeURIComponent(name)}`,
       parameters,
       stopped.signal,
-      (entries) => say([{ source: name, labels, targets: listOf(entries).map((entry) => targetOf(entry, options.tagSeparator)) }]),
-      () => answered(name),
+      (entries) => publish([{ source: name, labels, targets: listOf(entries).map((entry) => targetOf(entry, options.tagSeparator)) }]),
+      () => settled(name),
     )
   }
   signal.addEventListener('abort', () => {
+    deadline?.cancel()
     for (const stopped of watched.values()) stopped.abort()
   })
   if (signal.aborted) return
   const { services, tags, filter } = options
-  if (services.length > 0 && tags.length === 0 && filter === '') return services.forEach(watch)
+  if (services.length > 0 && tags.length === 0 && filter === '') return new Set(services).forEach(watch)
   const wanted = (name: string, has: readonly string[]): boolean =>
     (services.length === 0 || services.includes(name)) && tags.every((tag) => has.includes(tag))
   await follow<Readonly<Record<string, readonly string[] | null>>>(
@@ -263,10 +274,10 @@ async function watchServices(
         watched.get(name)!.abort()
         watched.delete(name)
         trouble(`health/service/${encodeURIComponent(name)}`, '')
-        answered(name)
+        settled(name)
       }
       if (watched.size === 0) held = null
-      if (gone.length > 0 || watched.size === 0) say(gone.map((source) => ({ source, targets: [], labels: [] })))
+      if (gone.length > 0 || watched.size === 0) publish(gone.map((source) => ({ source, targets: [], labels: [] })))
     },
   )
 }

@@ -57,6 +57,7 @@ function consul(options, environment: Record<string, string> = {}) {
   }
   bench.network.serve('consul:8500', async ({ url, ...rest }) => {
     requests.push({ url, ...rest })
+    if (url.pathname.endsWith('/hanging')) await new Promise(() => {})
     if (!down && Number(url.searchParams.get('index') ?? 0) === index) await new Promise<void>((resolve) => waiting.push(resolve))
     return answer(url)
   })
@@ -73,10 +74,10 @@ function consul(options, environment: Record<string, string> = {}) {
     updates,
     mechanism,
     found: () => targetsOf([...groups.values()]),
-    async change(now: Readonly<Record<string, unknown[]>>, isDown = false) {
+    async change(now: Readonly<Record<string, unknown[]>>, isDown = false, nextIndex = index + 1) {
       services.clear()
       for (const name in now) services.set(name, now[name]!)
-      index++
+      index = nextIndex
       down = isDown
       for (const wake of waiting) wake()
       waiting = []
@@ -145,4 +146,34 @@ it("takes what the section leaves out from the variables that Consul's own tools
   expect(await asked({ token: new Secret('') })).toEqual(['of-file', 'team', 'west'])
   expect(await asked({ namespace: 'own', partition: 'east' })).toEqual(['t', 'own', 'east'])
   rmSync(directory, { recursive: true })
+})
+
+it.each([[[]], [['hanging', 'web']]])('a hanging service delays the others by five seconds: services %j', async (services) => {
+  const { bench, found, change, mechanism } = consul({ services })
+  await change({ hanging: [], web: [entry('web', '192.0.2.1', 80)] })
+  expect(found()).toEqual([])
+  await bench.clock.advance(3_000)
+  expect(found()).toHaveLength(1)
+  await change({ hanging: [], web: [] })
+  expect(found()).toEqual([])
+  mechanism.stop()
+})
+
+it('stops following a service that is listed twice', async () => {
+  const { bench, change, mechanism, requests } = consul({ services: ['web', 'web'] })
+  await change({})
+  mechanism.stop()
+  const sent = requests.length
+  await bench.clock.advance(300_000)
+  expect([requests.length, bench.logged]).toEqual([sent, []])
+})
+
+it('starts without an index after the index has decreased', async () => {
+  const { found, change, mechanism, requests } = consul({ services: ['web'] })
+  await change({})
+  requests.length = 0
+  await change({ web: [entry('web', '192.0.2.1', 80)] }, false, 3)
+  expect(found()).toHaveLength(1)
+  expect(requests.map(({ url }) => url.searchParams.get('index'))).toEqual([null, '3'])
+  mechanism.stop()
 })
