@@ -104,7 +104,13 @@ export class AwsAccount {
   async credentials(api: Api): Promise<AwsCredentials> {
     if (this.#session !== null && this.#ports.clock.nowMs() < this.#session.untilMs - earlyMs) return this.#session.credentials
     this.#login ??= this.#logIn(api).finally(() => (this.#login = null))
-    this.#session = await this.#login
+    try {
+      this.#session = await this.#login
+    } catch (thrown) {
+      // renewal begins early, so the old credentials may outlast a short outage
+      const isValid = this.#ports.clock.nowMs() < (this.#session?.untilMs ?? 0)
+      if (this.#session === null || !isValid) throw thrown
+    }
     return this.#session.credentials
   }
 
@@ -131,15 +137,18 @@ export class AwsAccount {
     const key = (field: string): string => keys.get(field) ?? ''
     const shown = name || this.#env('AWS_PROFILE') || 'default'
     if (keys.size === 0) throw new PromhiveError('DISCOVERY', `failed to get shared config profile, ${shown}`)
+    const own =
+      key('aws_access_key_id') === '' ? null : lasting(key('aws_access_key_id'), key('aws_secret_access_key'), key('aws_session_token'))
     if (key('role_arn') !== '') {
       if (key('web_identity_token_file') !== '') return this.#webIdentity(api, key('role_arn'), key('web_identity_token_file'))
       const source = key('source_profile')
+      if (source === shown && own !== null) return this.#assume(api, key('role_arn'), key('external_id'), own.credentials)
       if (source !== '' && source !== shown && depth < 5) {
         const { credentials } = await this.#ofProfile(api, source, depth + 1)
         return this.#assume(api, key('role_arn'), key('external_id'), credentials)
       }
     }
-    if (key('aws_access_key_id') !== '') return lasting(key('aws_access_key_id'), key('aws_secret_access_key'), key('aws_session_token'))
+    if (own !== null) return own
     throw new PromhiveError(
       'DISCOVERY',
       `profile ${shown} has no keys and no role with a source_profile: other ways to log in are not supported`,
@@ -226,7 +235,7 @@ export class AwsAccount {
         const header = /^\s*\[\s*(.*?)\s*\]/.exec(line)
         if (header !== null) inside = header[1]!.replace(/\s+/g, ' ') === section
         const pair = /^([^#;=\s][^=]*?)\s*=\s*(.*?)\s*$/.exec(line)
-        if (inside && header === null && pair !== null) keys.set(pair[1]!.toLowerCase(), pair[2]!)
+        if (inside && header === null && pair !== null) keys.set(pair[1]!.toLowerCase(), profileValue(pair[2]!))
       }
     }
     return keys
@@ -242,6 +251,14 @@ export class AwsAccount {
 }
 
 export const formHeaders = { 'Content-Type': 'application/x-www-form-urlencoded; charset=utf-8' }
+
+/** A value in a profile, without a trailing comment and surrounding quotes. */
+function profileValue(text: string): string {
+  return text
+    .replace(/[ \t][#;].*/, '')
+    .trim()
+    .replace(/^(["'])(.*)\1$/, '$2')
+}
 
 function lasting(accessKey: string, secretKey: string, sessionToken = ''): Session {
   return { credentials: { accessKey, secretKey, sessionToken }, untilMs: Infinity }

@@ -15,7 +15,10 @@ afterAll(() => rmSync(home, { recursive: true }))
 const config = join(home, 'config')
 writeFileSync(
   config,
-  '[default]\nregion = eu-west-1\n\n[profile base]\naws_access_key_id = BASE\r\naws_secret_access_key = s\n[profile  role]\n# a role\nrole_arn=arn:x\nsource_profile=base\n',
+  '[default]\nregion = eu-west-1\n\n[profile base]\naws_access_key_id = BASE\r\naws_secret_access_key = s\n[profile  role]\n# a role\nrole_arn=arn:x\nsource_profile=base\n' +
+    '[profile self]\nrole_arn=arn:x\nsource_profile=self\naws_access_key_id=SELF\naws_secret_access_key=s\n' +
+    '[profile commented]\naws_access_key_id = A#1 # rotated in May\naws_secret_access_key = s\n' +
+    '[profile quoted]\naws_access_key_id = "QUOTED"\t; old\naws_secret_access_key = s\n',
 )
 writeFileSync(join(home, 'token'), 'web-token\n')
 
@@ -34,6 +37,9 @@ const rows: [what: string, access: Partial<typeof section>, environment: Record<
   ['environment', {}, { AWS_ACCESS_KEY_ID: 'ENV', AWS_SECRET_ACCESS_KEY: 's' }, 'ENV'],
   ['profile', { profile: 'base' }, { AWS_ACCESS_KEY_ID: 'ENV', AWS_SECRET_ACCESS_KEY: 's' }, 'BASE'],
   ['role of a profile', { profile: 'role' }, {}, 'AssumeRole'],
+  ['role of a profile that is its own source', { profile: 'self' }, {}, 'AssumeRole'],
+  ['a value before a comment', { profile: 'commented' }, {}, 'A#1'],
+  ['a value in quotes', { profile: 'quoted' }, {}, 'QUOTED'],
   ['role of the section', { profile: 'base', roleArn: 'arn:y' }, {}, 'AssumeRole'],
   ['web identity', {}, { AWS_ROLE_ARN: 'arn:z', AWS_WEB_IDENTITY_TOKEN_FILE: join(home, 'token') }, 'AssumeRoleWithWebIdentity'],
   ['container', {}, { AWS_CONTAINER_CREDENTIALS_FULL_URI: 'http://agent:8080/v1/credentials' }, 'CONTAINER'],
@@ -135,4 +141,55 @@ it.each([
   const asked = account.call(api, { service: 'rds', endpoint: '', headers: {}, body: '' })
   await clock.advance(1_000)
   expect(new TextDecoder().decode(await asked)).toBe('here')
+})
+
+/** An account whose role expires after an hour. `call` gives 'ok' or the error's message. */
+function assumedRole() {
+  const { network, ports, clock } = discoveryBench()
+  const state = { logins: 0, calls: 0, stsStatus: 200, response: { status: 200 } }
+  network.serve('sts.eu-west-1.amazonaws.com', () => {
+    state.logins++
+    return { status: state.stsStatus, body: new TextEncoder().encode(sts('AssumeRole')) }
+  })
+  network.serve('service:8080', () => (state.calls++, state.response))
+  const account = new AwsAccount({ ...section, profile: 'role' }, { ...ports, environment: { AWS_CONFIG_FILE: config, HOME: home } })
+  const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
+  const call = async () => {
+    const outcome = account.call(api, { service: 'ec2', endpoint: 'http://service:8080', headers: {} }).then(() => 'ok', String)
+    await clock.advance(30_000)
+    return outcome
+  }
+  return { clock, state, call }
+}
+
+it('uses credentials until they expire if their renewal fails', async () => {
+  const { clock, state, call } = assumedRole()
+  await call()
+  state.stsStatus = 500
+  await clock.advance(3_400_000)
+  expect([await call(), state.logins]).toEqual(['ok', 2])
+  await clock.advance(200_000)
+  expect(await call()).toContain('answered 500')
+})
+
+it.each([
+  [401, 2],
+  [403, 2],
+  [404, 1],
+])('two calls with status %i take %i logins', async (status, logins) => {
+  const { state, call } = assumedRole()
+  state.response = { status }
+  await call()
+  await call()
+  expect(state.logins).toBe(logins)
+})
+
+it.each([
+  ['5', 5],
+  ['6', 1],
+])('with a timeout of 5 s, Retry-After: %s gives %i attempts', async (seconds, calls) => {
+  const { state, call } = assumedRole()
+  state.response = { status: 429, headers: { 'retry-after': seconds } }
+  expect(await call()).toContain('answered 429')
+  expect(state.calls).toBe(calls)
 })
