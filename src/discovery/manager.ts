@@ -110,11 +110,11 @@ export class DiscoveryManager {
     metrics.failedConfigs.labels(this.#name).set(this.#unopened.length)
     this.#providers = next
     const gone = before.filter((provider) => !next.includes(provider))
-    for (const provider of gone) this.#close(provider)
     for (const [provider, before] of served) for (const set of before) if (!provider.sets.has(set)) changed.add(set)
     for (const set of sets.keys()) if (!this.#sets.has(set)) changed.add(set)
     for (const set of this.#sets) {
       if (sets.has(set)) continue
+      this.#dirty.delete(set)
       metrics.discoveredTargets.remove(this.#name, set)
       metrics.lastUpdate.remove(this.#name, set)
     }
@@ -122,13 +122,16 @@ export class DiscoveryManager {
     if (all) this.#dirty.clear()
     for (const set of sets.keys()) if (all || changed.has(set)) this.#dirty.add(set)
     this.#applying = true
+    const replaceable = [...gone]
     for (const provider of fresh) {
-      const at = gone.findIndex(
+      const at = replaceable.findIndex(
         (old) => old.config.kind === provider.config.kind && [...served.get(old)!].some((set) => provider.sets.has(set)),
       )
-      if (at !== -1) this.#inherit(provider, gone.splice(at, 1)[0]!)
+      if (at !== -1) this.#inherit(provider, replaceable.splice(at, 1)[0]!)
       provider.mechanism.start((groups) => this.#receive(provider, groups))
     }
+    // only now, so that Kubernetes watches which a new provider shares stay open
+    for (const provider of gone) this.#close(provider)
     this.#applying = false
     this.#waitMs = firstWaitMs
     this.#send()

@@ -3,7 +3,7 @@
 //
 //   list ──all pages──▶ watch ──stream ends, connection breaks──▶ watch from the last known version
 //    ▲                    │
-//    └──410: the server no longer has that version───────────────┘       errors: retry, with increasing waits
+//    └──the server rejects the watch or its version──────────────┘       errors: retry, with increasing waits
 //
 // Objects are kept until a new list lacks them, so a lost connection removes no targets.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -61,6 +61,10 @@ const pageObjects = 500
 const listTimeoutMs = 60_000
 /** For how long the server should keep a watch open. Then it ends the stream, and the next watch continues. */
 const watchSeconds = 300
+/** After a failure. A watch without events proves the recovery only by its regular end. */
+const recoveryWatchSeconds = 10
+/** Statuses of a server that is overloaded or down. They say nothing about the version, and a new list would add load. */
+const unavailable: ReadonlySet<unknown> = new Set([429, 502, 503])
 const retryMsMin = 800
 const retryMsMax = 30_000
 /** After a watch of at least this duration, the next one starts without a wait. */
@@ -110,13 +114,14 @@ export class Collection<T> {
     let retryMs = retryMsMin
     let listed = false
     while (!signal.aborted) {
-      const started = clock.monotonicMs()
+      let started = clock.monotonicMs()
       try {
         if (this.#version === '') {
           await this.#list()
           if (signal.aborted) return
           if (!listed) synced()
           listed = true
+          started = clock.monotonicMs()
         }
         await this.#watch()
       } catch (thrown) {
@@ -126,6 +131,7 @@ export class Collection<T> {
           retryMs = retryMsMin // the server is available and needs a new list
         } else if (this.#options.maybeUnknown === true && statusOf(thrown) === 404) {
           this.#keepOnly(new Set())
+          this.#recover()
           if (!listed) synced()
           listed = true
           this.#version = ''
@@ -203,7 +209,7 @@ export class Collection<T> {
           watch: 'true',
           allowWatchBookmarks: 'true',
           resourceVersion: this.#version,
-          timeoutSeconds: String(watchSeconds),
+          timeoutSeconds: String(this.#failing ? recoveryWatchSeconds : watchSeconds),
         }),
         headers: this.#headers('PartialObjectMetadata'),
         timeoutMs: (watchSeconds + 30) * 1000,
@@ -214,11 +220,14 @@ export class Collection<T> {
       })
       if (wrong === null && response.status !== 200) wrong = refusal(response.status, lines.rest())
     } catch (thrown) {
-      wrong ??= thrown
+      if (wrong === null) throw thrown
     } finally {
       signal.removeEventListener('abort', stop)
     }
-    if (wrong !== null) throw wrong
+    if (wrong === null) return this.#recover()
+    // a watch from the same version would fail in the same way
+    if (!unavailable.has(statusOf(wrong))) this.#version = ''
+    throw wrong
   }
 
   #event({ type, object, ...answer }: RawEvent): void {

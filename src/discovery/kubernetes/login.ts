@@ -78,6 +78,8 @@ export class LoginClient implements HttpClient {
   }
 
   async #logIn(): Promise<Credentials> {
+    // concurrent requests must share this login, because a refresh token may be valid only once
+    this.#expiresMs = Infinity
     const login = this.#login
     const found = login.kind === 'exec' ? await runPlugin(login, this.#ports) : await this.#askProvider(login)
     this.#expiresMs = found.expiresMs

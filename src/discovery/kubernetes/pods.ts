@@ -46,7 +46,6 @@ export function readPod(raw: RawObject): Pod {
   const controller = controllerOf(raw)
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status ?? 'Unknown'
   const own: Record<string, string | undefined> = {
-    namespace,
     pod_ip: status?.podIP,
     pod_ready: ready.toLowerCase(),
     pod_phase: status?.phase,

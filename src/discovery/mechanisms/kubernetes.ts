@@ -78,6 +78,7 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
     const namespace = key.slice(0, Math.max(0, key.indexOf('/')))
     return !unread.get('') && !unread.get(namespace)
   }
+  let hasEmitted = false
   let timer: Timer | null = null
   let emit: (groups: readonly TargetGroup[]) => void = () => {}
 
@@ -106,7 +107,11 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
     timer = null
     const groups: TargetGroup[] = []
     changed.work(isKnown, (key) => groups.push({ source: `${role}/${key}`, ...groupOf(options, key, get) }))
-    if (groups.length > 0) emit(groups)
+    // without a first result, even an empty one, the job's discovery counts as failing
+    const isFirstResult = !hasEmitted && unread.values().every((lists) => lists === 0)
+    if (groups.length === 0 && !isFirstResult) return
+    hasEmitted = true
+    emit(groups)
   }
 
   const watch = (kind: Kind, namespace: string): void => {
@@ -227,7 +232,8 @@ function groupOf(options: KubernetesDiscovery, key: string, get: Get): Group {
   const node = pod !== undefined && options.attachMetadata.node ? get('node', pod.node) : null
   // a selector for nodes excludes pods on other nodes
   if (pod === undefined || node === undefined) return noGroup
-  return { labels: merged(podLabels(pod, options, get), node?.labels ?? [], namespace), targets: podTargets(pod) }
+  const ownNamespace = labelsFrom([[`${prefix}namespace`, pod.namespace]])
+  return { labels: merged(podLabels(pod, options, get), ownNamespace, node?.labels ?? [], namespace), targets: podTargets(pod) }
 }
 
 /** The pod's labels, and the names of the deployment or job that created it. */

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { kubernetesAccess } from '../../../src/discovery/kubernetes/access.ts'
 import { SharedWatches } from '../../../src/discovery/kubernetes/shared.ts'
+import { DiscoveryManager } from '../../../src/discovery/manager.ts'
 import { kubernetesDiscovery } from '../../../src/discovery/mechanisms/kubernetes.ts'
 import type { KubernetesDiscovery } from '../../../src/discovery/kubernetes/section.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
@@ -312,8 +313,9 @@ it('credentials that end are asked for anew, once for all requests', async () =>
   const client = clientFor(exec)
   expect([await ask(client), await ask(client), await ask(client)]).toEqual([401, 200, 200])
   await bench.clock.advance(60_000)
-  await ask(client)
-  expect(seen).toEqual(['Bearer revoked', 'Bearer second', 'Bearer second', 'Bearer third'])
+  const concurrent = client.request({ method: 'GET', url: 'http://api.example.org:6443/', timeoutMs: 1000, bodyBytesMax: 0 })
+  await Promise.all([concurrent, ask(client)])
+  expect(seen).toEqual(['Bearer revoked', 'Bearer second', 'Bearer second', 'Bearer third', 'Bearer third'])
   expect(calls[0]).toMatchObject({ command: `${directory}/./login`, args: ['a'], environment: { X: '1' } })
   expect(JSON.parse(calls[0]!.environment['KUBERNETES_EXEC_INFO']!)).toMatchObject({
     spec: { interactive: false, cluster: { server: expect.any(String) } },
@@ -373,5 +375,79 @@ it.each([
   )
   const label = (name: string): string | undefined => new RegExp(`_service_${name}=([^_}]*?),?(?:__|})`).exec(targets()[0]!)?.[1]
   expect([label('loadbalancer_ip'), label('loadbalancer_ips')]).toEqual(expected)
+  mechanism.stop()
+})
+
+/** A manager with one job. `intercept` may respond instead of the API server. */
+function managed(intercept = (_parameters) => undefined) {
+  const bench = discoveryBench()
+  const api = new KubernetesApi()
+  bench.network.serve('api:8001', (request) => intercept(request.url.searchParams) ?? api.handler(request))
+  let found = []
+  const manager = new DiscoveryManager('scrape', bench.ports, 5_000, (_, groups) => (found = groups))
+  const apply = (options = {}) => manager.apply(new Map([['job', [{ ...base, ...options }]]]))
+  const lists = () => api.requests.filter(({ url }) => url.searchParams.has('limit')).length
+  apply()
+  return { clock: bench.clock, api, manager, apply, lists, addresses: () => addressesOf(found) }
+}
+
+it('an empty list is a result, and a failed one is not', async () => {
+  const { clock, api, manager } = managed()
+  api.refusal = status(503, 'starting')
+  await clock.advance(1_000)
+  expect(manager.unseen()).toEqual(['job'])
+  api.refusal = null
+  await clock.advance(5_000)
+  expect(manager.unseen()).toEqual([])
+  manager.stop()
+})
+
+it.each([
+  ['a version from before a restore', status(504, 'Too large resource version')],
+  ['no right to watch', status(403, 'cannot watch resource "pods"')],
+  ['an unreadable event', { status: 200, body: new TextEncoder().encode('{"type":\n') }],
+])('lists again, with increasing waits, if a watch cannot continue: %s', async (_, response) => {
+  const { clock, api, manager, addresses, lists } = managed((parameters) => (parameters.has('watch') ? response : undefined))
+  await clock.advance(1_000)
+  api.put('pods', pod('a', '10.0.0.1'))
+  await clock.advance(60_000)
+  expect(addresses()).toEqual(['10.0.0.1:80'])
+  expect(lists()).toBeLessThan(10)
+  expect(manager.troubles()).toHaveLength(1)
+  manager.stop()
+})
+
+it('a failure ends even if the next watch has no events', async () => {
+  let watches = 0
+  const { clock, manager } = managed((parameters) => {
+    if (!parameters.has('watch')) return undefined
+    if (watches++ === 0) return status(503, 'restarting')
+    return clock.sleep(Number(parameters.get('timeoutSeconds')) * 1000).then(() => ({ status: 200 }))
+  })
+  await clock.advance(500)
+  expect(manager.troubles()).toHaveLength(1)
+  await clock.advance(60_000)
+  expect([manager.troubles(), watches]).toEqual([[], 3])
+  manager.stop()
+})
+
+it('a changed section keeps its watches, and so its targets while the server is overloaded', async () => {
+  const { clock, api, manager, apply, addresses } = managed()
+  api.put('pods', pod('a', '10.0.0.1'))
+  await clock.advance(1_000)
+  api.refusal = status(429, 'too many requests')
+  apply({ attachMetadata: { ...nothingAttached, job: true } })
+  await clock.advance(10_000)
+  expect(addresses()).toEqual(['10.0.0.1:80'])
+  manager.stop()
+})
+
+it('an endpoint keeps its namespace if its pod is in another one', async () => {
+  const { targets, mechanism } = await world({ role: 'endpoints' }, (fill) => {
+    fill.put('pods', pod('a', '10.0.0.1', { namespace: 'bank' }))
+    const addresses = [{ ip: '10.0.0.1', targetRef: { kind: 'Pod', namespace: 'bank', name: 'a' } }]
+    fill.put('endpoints', { metadata: { name: 'web', namespace: 'shop' }, subsets: [{ addresses, ports: [{ port: 80 }] }] })
+  })
+  expect(targets()).toEqual([expect.stringMatching(/_namespace=shop,.*_pod_name=a,/)])
   mechanism.stop()
 })

@@ -279,3 +279,23 @@ it('stopped, it asks and tells nothing more', async () => {
   expect(times).toHaveLength(told)
   expect(bench.clock.pending).toBe(0)
 })
+
+it('drops the pending update of a removed set', async () => {
+  const { apply, manager, bench, updates } = start()
+  bench.network.serve('sd:1', () => answer('x:1'))
+  apply({ a: [web('sd:1')] })
+  await bench.clock.advance(90)
+  manager.apply(new Map(), false)
+  expect(updates('a')).toHaveLength(1)
+  expect(await bench.metric('prometheus_sd_discovered_targets', 'scrape', 'a')).toBeUndefined()
+})
+
+it('keeps the targets of a section that changes twice before it has a result', async () => {
+  const { apply, bench, targets } = start()
+  bench.network.serve('sd:1', () => answer('x:1'))
+  apply({ a: [web('sd:1')] })
+  await bench.clock.advance(1_000)
+  apply({ a: [web('sd:2')] })
+  apply({ a: [web('sd:3')] })
+  expect(targets('a')).toEqual(['x:1'])
+})
