@@ -60,6 +60,7 @@ export class AlertmanagerConfigs {
   /** Namespaces whose list has not been read yet, and whether a request for it has failed. */
   readonly #unread = new Map<string, 'pending' | 'failed'>()
   #timer: Timer | null = null
+  /** The sections of the last notification as JSON; '' if they have changed since. */
   #reported = ''
 
   constructor(
@@ -131,6 +132,7 @@ export class AlertmanagerConfigs {
   /** Checks all resources again, because the configuration file has changed. */
   refresh(): void {
     for (const [, entry] of [...this.#entries].sort(([a], [b]) => compareText(a, b))) this.#derive(entry)
+    if (JSON.stringify(this.sections()) !== this.#reported) this.#reported = ''
     this.#assets.keep(new Set(Array.from(this.#entries.values(), ({ assets }) => [...assets]).flat()))
     for (const state of ['used', 'rejected', 'waiting'] as const)
       this.#gauge.labels(kind, state).set([...this.#entries.values()].filter((entry) => entry.state === state).length)
@@ -148,9 +150,10 @@ export class AlertmanagerConfigs {
     this.#timer ??= this.#ports.clock.after(settleMs, () => {
       this.#timer = null
       this.refresh()
-      const now = JSON.stringify(this.sections())
-      if (now !== this.#reported) this.#changed()
-      this.#reported = now
+      if (this.#reported === '') {
+        this.#reported = JSON.stringify(this.sections())
+        this.#changed()
+      }
       if (this.#unread.size === 0 && ![...this.#entries.values()].some(({ state }) => state === 'waiting')) this.#first.resolve()
     })
   }

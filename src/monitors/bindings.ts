@@ -4,6 +4,7 @@
 import { crc32c } from '../base/crc32c.ts'
 import { utf8Bytes } from '../base/bytes.ts'
 import { messageOf } from '../base/errors.ts'
+import { pause } from '../ports/pause.ts'
 import type { EventPorts } from './events.ts'
 import { resourcePaths } from './kinds.ts'
 import type { Binding, Resource } from './resource.ts'
@@ -13,6 +14,7 @@ export type Workload = Readonly<{ namespace: string; name: string }>
 type Wanted = Readonly<{ resource: Resource; binding: Binding | null }>
 
 const timeoutMs = 10_000
+const retryMs = 30_000
 /** Longest wait of a node before it writes, so that the nodes do not write at the same time. */
 const turnsMs = 5_000
 const messageCharactersMax = 1000
@@ -24,7 +26,7 @@ export class Bindings {
   readonly #wanted = new Map<string, Wanted>()
   readonly #reported = new Set<string>()
   #writing = false
-  #stopped = false
+  readonly #stopped = new AbortController()
 
   constructor(workload: Workload, ports: EventPorts) {
     this.#workload = workload
@@ -47,27 +49,31 @@ export class Bindings {
   }
 
   stop(): void {
-    this.#stopped = true
+    this.#stopped.abort()
   }
 
   async #write(): Promise<void> {
     const { clock, reporter } = this.#ports
     this.#writing = true
-    await clock.sleep(crc32c(utf8Bytes(reporter)) % turnsMs)
-    for (const [id, wanted] of this.#wanted) {
-      if (this.#stopped) return
-      this.#wanted.delete(id)
-      await this.#patch(wanted)
+    const { signal } = this.#stopped
+    while (this.#wanted.size > 0 && !signal.aborted) {
+      await pause(clock, crc32c(utf8Bytes(reporter)) % turnsMs, signal)
+      for (const [id, wanted] of this.#wanted) {
+        if (signal.aborted) return
+        if ((await this.#patch(wanted)) === 'retry') await pause(clock, retryMs, signal)
+        else if (this.#wanted.get(id) === wanted) this.#wanted.delete(id)
+      }
     }
     this.#writing = false
   }
 
   /** Uses server-side apply, which replaces earlier bindings of this field manager and leaves those of others unchanged. */
-  async #patch({ resource, binding }: Wanted): Promise<void> {
+  async #patch({ resource, binding }: Wanted): Promise<'done' | 'retry'> {
     const { client, server, userAgent, log } = this.#ports
     const { kind, namespace, name } = resource
     const { version, plural } = resourcePaths[kind]
     const status = { bindings: binding === null ? [] : [this.#bindingOf(binding)] }
+    let outcome: 'done' | 'retry' = 'retry'
     try {
       const response = await client.request({
         method: 'PATCH',
@@ -77,15 +83,17 @@ export class Bindings {
         timeoutMs,
         bodyBytesMax: 0,
       })
+      if (response.status < 500 && response.status !== 429) outcome = 'done'
       // 404: the resource is gone, or its definition has no such status yet
       if (response.status >= 300 && response.status !== 404)
         throw new Error(`server answered ${response.status}: ${new TextDecoder().decode(response.body).slice(0, 200)}`)
     } catch (thrown) {
       // logged once for each kind, because usually a right is missing for the whole kind
-      if (this.#reported.has(kind)) return
+      if (this.#reported.has(kind)) return outcome
       this.#reported.add(kind)
       log.warn({ kind, namespace, name, err: messageOf(thrown) }, 'Cannot write the status of resources of prometheus-operator')
     }
+    return outcome
   }
 
   #bindingOf({ isAccepted, message, generation }: Binding): object {

@@ -92,17 +92,19 @@ export class DashboardMaps {
 
   read(path: string): string | null {
     const [, key = '', name = ''] = /^ConfigMap ([^/]+\/[^/]+)\/(.+)$/.exec(path) ?? []
-    for (const collection of this.#collections) {
-      const files = collection.get(key)?.files
-      if (files !== undefined && Object.hasOwn(files, name)) return files[name]!
-    }
-    return null
+    const files = this.#get(key)?.files ?? {}
+    return Object.hasOwn(files, name) ? files[name]! : null
+  }
+
+  #get(key: string): DashboardMap | undefined {
+    return this.#collections.map((collection) => collection.get(key)).find((map) => map !== undefined)
   }
 
   #read({ metadata, data = {} }: RawConfigMap): DashboardMap {
     const files = Object.fromEntries(Object.entries(data).filter(([name]) => /\.json$/i.test(name)))
     const bytes = Object.values(files).reduce((sum, text) => sum + text.length, 0)
-    const isKept = this.#bytes + bytes <= this.#bytesMax
+    const replaced = this.#get(`${metadata?.namespace}/${metadata?.name}`)
+    const isKept = this.#bytes - (replaced?.bytes ?? 0) + bytes <= this.#bytesMax
     return {
       folder: metadata?.annotations?.['grafana_folder'] ?? '',
       version: ++this.#versions,

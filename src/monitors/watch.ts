@@ -345,6 +345,8 @@ export class Monitors {
       let sliceEndMs = clock.monotonicMs() + sliceMs
       // Resources that change during the loop wait for the next round, or a steady stream of changes would hold back all results
       for (const id of Array.from(this.#dirty)) {
+        // New settings need the labels of namespaces; reading that list schedules the next round
+        if (this.#waitingFor > 0) break
         this.#dirty.delete(id)
         if (this.#refresh(id)) this.#unsent = true
         if (clock.monotonicMs() < sliceEndMs) continue
@@ -354,7 +356,7 @@ export class Monitors {
       }
       this.#assets.keep(new Set(Array.from(this.#entries.values(), ({ assets }) => [...assets]).flat()))
       this.#count()
-      if (this.#unsent) {
+      if (this.#unsent && this.#waitingFor === 0) {
         this.#unsent = false
         await this.#changed(this.#result())
       }

@@ -41,10 +41,14 @@ function busy(clock) {
 }
 const fileAccess = { namespaces: [], flag: 'kubernetes.monitors.file-namespaces' }
 
-async function world(fill: (api: KubernetesApi) => void, given: Partial<MonitorOptions> = {}, { isBusy = false } = {}) {
+async function world(
+  fill: (api: KubernetesApi) => void,
+  given: Partial<MonitorOptions> = {},
+  { isBusy = false, intercept = (_request) => undefined } = {},
+) {
   const bench = discoveryBench()
   const api = new KubernetesApi()
-  bench.network.serve('api:8001', api.handler)
+  bench.network.serve('api:8001', (request) => intercept(request) ?? api.handler(request))
   fill(api)
   const handed: MonitorWork[] = []
   const everything = { kubeconfigFile, namespaces: [], namespaceSelector: {}, selector: {}, prometheus: '', fileAccess }
@@ -305,3 +309,45 @@ it('labels, parameters and empty fields are not files', async () => {
 it.each(['a in (b', 'a==b=c', 'a b', ',', 'a,'])('"%s" is no selector', (text) =>
   expect(() => parseSelector(text)).toThrow('is no label selector'),
 )
+
+it.each([
+  [503, 2],
+  [429, 2],
+  [403, 1],
+])('a status write that fails once with %i is sent %i times', async (code, expected) => {
+  let patches = 0
+  const intercept = ({ method }) => (method === 'PATCH' && patches++ === 0 ? status(code, 'no') : undefined)
+  const { bench } = await world((fill) => fill.put('servicemonitors', monitor('web', {})), {}, { intercept })
+  await bench.clock.advance(120_000)
+  expect(patches).toBe(expected)
+})
+
+it('the problem of a kind that is not installed ends with the outage', async () => {
+  const { bench, api, monitors } = await world((fill) => fill.unknown.add('probes'))
+  api.refusal = status(503, 'restarting')
+  await bench.clock.advance(40_000)
+  expect(monitors.status().problems).toMatchObject([{ kind: 'Probe' }])
+  api.refusal = null
+  await bench.clock.advance(40_000)
+  expect(monitors.status().problems).toEqual([])
+})
+
+it('keeps its jobs while the namespaces for a new selector are being listed', async () => {
+  const prometheus = (serviceMonitorNamespaceSelector) => ({
+    metadata: { name: 'main', namespace: 'shop' },
+    spec: { serviceMonitorSelector: {}, serviceMonitorNamespaceSelector },
+  })
+  const fill = (api) => {
+    api.put('namespaces', { metadata: { name: 'shop', labels: { team: 'a' } } })
+    api.put('prometheuses', prometheus({}))
+    api.put('servicemonitors', monitor('web', {}))
+  }
+  const intercept = (request) =>
+    request.url.pathname.endsWith('/namespaces') ? bench.clock.sleep(2_000).then(() => api.handler(request)) : undefined
+  const { bench, api, handed } = await world(fill, { prometheus: 'shop/main' }, { intercept })
+  api.put('servicemonitors', monitor('db', {}))
+  await bench.clock.advance(50)
+  api.put('prometheuses', prometheus({ matchLabels: { team: 'a' } }))
+  await bench.clock.advance(5_000)
+  expect(handed.map(({ jobs }) => jobs.length)).toEqual([1, 2])
+})

@@ -125,3 +125,35 @@ it.each([['LF', file], ['CR', file.replaceAll('\n', '\r')], ['a second document'
   expect(JSON.stringify({ ...config.route, routes: config.route.routes.slice(1) })).toBe(JSON.stringify(alone.config.route))
   expect(config.route.routes[0].receiver).toBe('shop/a/r')
 }) // prettier-ignore
+
+it('reports a Secret that may not be read', async () => {
+  const { notes } = await follow((api) => {
+    api.put('alertmanagerconfigs', config('a', { name: 'slack', key: 'url' }))
+    api.refusals.set('secrets', status(403, 'forbidden'))
+  })
+  expect(notes).toEqual([expect.stringContaining('cannot read Secret shop/slack: server answered 403')])
+})
+
+it('notifies of the deletion of a resource that a reload of the file had made valid', async () => {
+  const bench = discoveryBench()
+  const api = new KubernetesApi()
+  bench.network.serve('api:8001', api.handler)
+  api.put('alertmanagerconfigs', withReceiver('shop', {}))
+  let problem = 'no global SMTP smarthost set'
+  let applied = []
+  const reload = () => {
+    configs.refresh()
+    applied = configs.sections()
+  }
+  const options = { kubeconfigFile, namespaces: [], selector: '', isEnforced: true, fileAccess }
+  const configs = new AlertmanagerConfigs(options, { ...bench.ports, registry: new MetricsRegistry() }, () => problem, reload)
+  configs.start()
+  await bench.clock.advance(2_000)
+  problem = null
+  reload()
+  expect(applied).toHaveLength(1)
+  api.remove('alertmanagerconfigs', 'shop/a')
+  await bench.clock.advance(2_000)
+  expect(applied).toEqual([])
+  configs.stop()
+})

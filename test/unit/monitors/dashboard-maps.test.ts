@@ -68,3 +68,16 @@ it('says why there are none', async () => {
   expect(problems[0].problem).toContain('403')
   maps.stop()
 })
+
+it('does not count replaced and deleted versions towards the limit', async () => {
+  const api = new KubernetesApi()
+  const { maps, list } = start(api, 300)
+  for (const letter of 'xyz') {
+    api.put('configmaps', configMap('a', letter.repeat(200)))
+    expect((await list()).dashboards).toMatchObject([{ title: letter.repeat(200) }])
+  }
+  api.remove('configmaps', 'shop/a')
+  api.put('configmaps', configMap('b', 'x'.repeat(200)))
+  expect((await list()).dashboards).toMatchObject([{ uid: 'b' }])
+  maps.stop()
+})
