@@ -14,7 +14,7 @@ type More = Partial<Pick<HttpRequest, 'method' | 'headers' | 'body' | 'unixSocke
 
 /** The limits for repeating rate-limited requests: their number, and the wait that a server may ask for. */
 const retriesMax = 4
-const askedWaitMsMax = 60_000
+const retryWaitMsMax = 60_000
 
 /** The client of one API for one refresh. If the API limits the rate, it waits for the requested time and repeats the request. */
 export class Api {
@@ -38,7 +38,7 @@ export class Api {
       const response = await this.#send(url, more)
       const { status } = response
       if (status >= 200 && status <= 299) return response
-      const waitMs = retries === retriesMax ? null : askedWaitMs(response, retries, this.#clock.nowMs())
+      const waitMs = retries === retriesMax ? null : retryWaitMs(response, retries, this.#clock.nowMs())
       // a longer wait would last beyond the next refresh
       if (waitMs === null || waitMs > this.#timeoutMs) {
         const said = new TextDecoder().decode(response.body.subarray(0, 500)).trim()
@@ -60,7 +60,7 @@ export class Api {
     })
   }
 
-  /** Returns the answer as JSON without checking that it is a T: the caller must handle missing fields. */
+  /** Returns the response as JSON without checking that it is a T: the caller must handle missing fields. */
   async json<T>(url: string, more: More = {}): Promise<T> {
     const response = await this.request(url, { ...more, headers: { accept: 'application/json', ...more.headers } })
     return parseJson<T>(response.body, shownUrl(url))
@@ -68,16 +68,16 @@ export class Api {
 }
 
 /** The wait before the request is repeated; null if it must not be repeated. Some services of Azure give the wait in milliseconds. */
-function askedWaitMs({ status, headers }: HttpResponse, retries: number, nowMs: number): number | null {
+function retryWaitMs({ status, headers }: HttpResponse, retries: number, nowMs: number): number | null {
   if (status !== 429 && status !== 503) return null
   const waitMs =
     Number(headers['retry-after-ms'] ?? headers['x-ms-retry-after-ms'] ?? 0) || retryAfterMs(headers['retry-after'] ?? '', nowMs)
-  if (waitMs > askedWaitMsMax) return null
+  if (waitMs > retryWaitMsMax) return null
   if (waitMs > 0) return waitMs
   return status === 429 ? firstWaitMs * 2 ** retries : null
 }
 
-/** Parses an answer as JSON without checking that it is a T. Throws DISCOVERY, with `whose` in the message. */
+/** Parses a response as JSON without checking that it is a T. Throws DISCOVERY, with `whose` in the message. */
 export function parseJson<T>(body: Uint8Array, whose: string): T {
   try {
     return parseJsonText(new TextDecoder().decode(body)) as T
@@ -90,7 +90,7 @@ const triesMax = 3
 const firstWaitMs = 500
 
 /** Retries with increasing waits if a server fails, or limits the rate with a status of its own. */
-export async function patiently<T>(clock: Clock, attempt: () => Promise<T>): Promise<T> {
+export async function withRetries<T>(clock: Clock, attempt: () => Promise<T>): Promise<T> {
   for (let tries = 1; ; tries++) {
     try {
       return await attempt()
@@ -120,7 +120,7 @@ export async function allPages<T>(
   }
 }
 
-/** Returns the list with this name. Throws DISCOVERY if the answer lacks it, because the answer may come from another program. */
+/** Returns the list with this name. Throws DISCOVERY if the response lacks it, because the response may come from another program. */
 export function listIn<T>(response: unknown, name: string): readonly T[] {
   const list = (response as Readonly<Record<string, readonly T[] | null>> | null)?.[name]
   if (list === undefined)
@@ -128,7 +128,7 @@ export function listIn<T>(response: unknown, name: string): readonly T[] {
   return listOf(list)
 }
 
-/** Returns a list from an answer; null and undefined are empty lists, as in Go. Throws DISCOVERY for other values. */
+/** Returns a list from a response; null and undefined are empty lists, as in Go. Throws DISCOVERY for other values. */
 export function listOf<T>(value: readonly T[] | null | undefined): readonly T[] {
   if (value === null || value === undefined) return []
   if (!Array.isArray(value)) throw new PromhiveError('DISCOVERY', `expected a list, found ${JSON.stringify(value).slice(0, 100)}`)

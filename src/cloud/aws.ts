@@ -6,7 +6,7 @@ import { PromhiveError } from '../base/errors.ts'
 import { signRequest, type AwsCredentials, type AwsRequest } from '../base/sigv4.ts'
 import { decodeText } from '../base/text-file.ts'
 import type { SigV4Options } from '../model/http-options.ts'
-import { patiently, type Api } from './api.ts'
+import { withRetries, type Api } from './api.ts'
 import type { LoginPorts } from './login-ports.ts'
 import { readXml, type Xml } from './xml.ts'
 
@@ -66,7 +66,7 @@ export class AwsAccount {
     await this.region(api)
     const credentials = await this.credentials(api)
     try {
-      return await patiently(this.#ports.clock, () => this.#send(api, call, credentials))
+      return await withRetries(this.#ports.clock, () => this.#send(api, call, credentials))
     } catch (thrown) {
       if (thrown instanceof PromhiveError && [401, 403].includes(Number(thrown.detail['status']))) this.#session = null
       throw thrown
@@ -128,7 +128,7 @@ export class AwsAccount {
     if (key !== '' && secret !== '') return lasting(key, secret, this.#env('AWS_SESSION_TOKEN'))
     const [tokenFile, role] = [this.#env('AWS_WEB_IDENTITY_TOKEN_FILE'), this.#env('AWS_ROLE_ARN')]
     if (tokenFile !== '' && role !== '') return this.#webIdentity(api, role, tokenFile)
-    if (this.#profile('').size > 0 && !onlyRegion(this.#profile(''))) return this.#ofProfile(api, '')
+    if (this.#profile('').size > 0 && !lacksCredentials(this.#profile(''))) return this.#ofProfile(api, '')
     return (await this.#container(api)) ?? (await this.#ofInstance(api))
   }
 
@@ -281,6 +281,6 @@ function given({ AccessKeyId = '', SecretAccessKey = '', Token = '', Expiration 
 }
 
 /** Whether a profile has no credentials. */
-function onlyRegion(keys: ReadonlyMap<string, string>): boolean {
+function lacksCredentials(keys: ReadonlyMap<string, string>): boolean {
   return !['aws_access_key_id', 'role_arn', 'sso_session', 'sso_start_url', 'credential_process'].some((key) => keys.has(key))
 }

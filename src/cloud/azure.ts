@@ -171,7 +171,7 @@ export function azureTokens(
 }
 
 /**
- * The time of expiry; the current time if the answer gives none, so that the token is not reused.
+ * The time of expiry; the current time if the response gives none, so that the token is not reused.
  * Source: microsoft-authentication-library-for-go, TokenResponse.
  */
 function endOf({ expires_in, expires_on = '' }: Token, nowMs: number): number {

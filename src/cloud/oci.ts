@@ -5,7 +5,7 @@
 import { PromhiveError } from '../base/errors.ts'
 import { sha256 } from '../base/digests.ts'
 import { decodeText, parseJsonText } from '../base/text-file.ts'
-import { patiently, type Api } from './api.ts'
+import { withRetries, type Api } from './api.ts'
 import type { Secret } from '../base/secret.ts'
 import type { LoginPorts } from './login-ports.ts'
 import { ociUrl } from './oci-regions.ts'
@@ -66,7 +66,7 @@ export class OciLogin {
   async get<T>(api: Api, url: string): Promise<Readonly<{ value: T; next: string }>> {
     try {
       const signed = await this.headers(api, 'GET', url)
-      const response = await patiently(this.#ports.clock, () => api.request(url, { headers: { accept: 'application/json', ...signed } }))
+      const response = await withRetries(this.#ports.clock, () => api.request(url, { headers: { accept: 'application/json', ...signed } }))
       return { value: parseJsonText(new TextDecoder().decode(response.body)) as T, next: response.headers['opc-next-page'] ?? '' }
     } catch (thrown) {
       if (thrown instanceof PromhiveError && thrown.detail['status'] === 401) this.forget()

@@ -1,7 +1,7 @@
 import { parseXml, XmlElement } from '@rgrove/parse-xml'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 
-/** An element of an answer. Missing elements are empty. */
+/** An element of a response. Missing elements are empty. */
 export class Xml {
   readonly #element: XmlElement | null
   readonly #document: string

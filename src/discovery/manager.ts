@@ -20,10 +20,10 @@ type Provider = {
    */
   readonly groups: Map<string, TargetGroup>
   /** Whether the provider has reported any result yet. */
-  hasAnswered: boolean
+  hasResult: boolean
   /** Groups of the provider that this one replaces. They are used until this one has found groups itself. */
   inherited: readonly TargetGroup[] | null
-  heirUntil: Timer | null
+  inheritanceTimer: Timer | null
   sets: Set<string>
   readonly number: number
   /** By the part of the section that they concern. */
@@ -148,8 +148,8 @@ export class DiscoveryManager {
   /** Sets that may lack targets: one of their sections has not reported yet, or has been failing for a minute. */
   unseen(): string[] {
     const beforeMs = this.#ports.clock.nowMs() - troubleMsMax
-    const isUnseen = ({ hasAnswered, inherited, troubles }: Provider): boolean =>
-      (!hasAnswered && inherited === null) || Array.from(troubles.values()).some(({ sinceMs }) => sinceMs < beforeMs)
+    const isUnseen = ({ hasResult, inherited, troubles }: Provider): boolean =>
+      (!hasResult && inherited === null) || Array.from(troubles.values()).some(({ sinceMs }) => sinceMs < beforeMs)
     return [...new Set(this.#providers.filter(isUnseen).flatMap(({ sets }) => [...sets]))].sort()
   }
 
@@ -182,9 +182,9 @@ export class DiscoveryManager {
         mechanism,
         firstSet: set,
         groups: new Map(),
-        hasAnswered: false,
+        hasResult: false,
         inherited: null,
-        heirUntil: null,
+        inheritanceTimer: null,
         sets: new Set(),
         number: this.#numbers++,
         troubles,
@@ -198,7 +198,7 @@ export class DiscoveryManager {
 
   #close(provider: Provider): void {
     provider.mechanism.stop()
-    provider.heirUntil?.cancel()
+    provider.inheritanceTimer?.cancel()
     const kind = mechanismOf(provider.config)
     const hasSame = (other: Provider): boolean => mechanismOf(other.config) === kind && other.firstSet === provider.firstSet
     if (this.#providers.some((other) => other !== provider && hasSame(other))) return
@@ -208,7 +208,7 @@ export class DiscoveryManager {
 
   #inherit(provider: Provider, from: Provider): void {
     provider.inherited = from.inherited ?? [...from.groups.values()]
-    provider.heirUntil = this.#ports.clock.after(this.#updateIntervalMs, () => {
+    provider.inheritanceTimer = this.#ports.clock.after(this.#updateIntervalMs, () => {
       provider.inherited = null
       this.#changed(provider)
     })
@@ -217,9 +217,9 @@ export class DiscoveryManager {
   #receive(provider: Provider, groups: readonly TargetGroup[]): void {
     if (!this.#providers.includes(provider)) return // a late result of a stopped provider
     this.#ports.metrics.receivedUpdates.labels(this.#name).inc()
-    provider.heirUntil?.cancel()
+    provider.inheritanceTimer?.cancel()
     provider.inherited = null
-    provider.hasAnswered = true
+    provider.hasResult = true
     for (const group of groups) {
       const source = `${provider.config.kind}/${provider.number}/${group.source}`
       const known = provider.groups.get(group.source)

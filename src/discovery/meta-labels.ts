@@ -50,7 +50,7 @@ export function readNames(names: string): readonly Field[] {
 }
 
 /**
- * Labels for fields of an answer, such as `vmState image.id:image_id memory=0`: the label `vm_state` has the value of the field `vmState`.
+ * Labels for fields of a response, such as `vmState image.id:image_id memory=0`: the label `vm_state` has the value of the field `vmState`.
  * A dot leads into a nested object, a colon precedes a label name that can't be derived, and an equals sign the value for a missing field.
  */
 export function fieldsOf(response: object, names: string, start = ''): Meta {

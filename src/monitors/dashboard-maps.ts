@@ -73,7 +73,7 @@ export class DashboardMaps {
 
   /**
    * One file for each key: `ConfigMap shop/dashboards/orders.json`.
-   * Throws if no ConfigMaps are known because the API server does not answer.
+   * Throws if no ConfigMaps are known because the API server does not respond.
    */
   list(): readonly Listed[] {
     const [problem] = this.#problems.values()

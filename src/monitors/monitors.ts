@@ -2,6 +2,7 @@
 // divide targets between shards. Source:
 // prometheus-operator pkg/prometheus/promcfg.go.
 import { PromhiveError } from '../base/errors.ts'
+import { sanitized } from '../discovery/meta-labels.ts'
 import type { Assets, Resource, Section } from './resource.ts'
 import {
   copy,
@@ -20,7 +21,7 @@ import {
   type JobSpec,
   type NamespaceSelector,
 } from './scrape-job.ts'
-import { labelNameOf, selectorRules, type LabelSelector } from './selector.ts'
+import { selectorRules, type LabelSelector } from './selector.ts'
 import type { MonitorSettings } from './settings.ts'
 
 type MonitorSpec = JobSpec &
@@ -37,8 +38,8 @@ export type ServiceMonitorSpec = MonitorSpec &
   Readonly<{ targetLabels?: readonly string[]; serviceDiscoveryRole?: string; endpoints?: readonly (EndpointSpec & Port)[] }>
 export type PodMonitorSpec = MonitorSpec & Readonly<{ podMetricsEndpoints?: readonly (EndpointSpec & Port)[] }>
 
-const podLabel = (key: string): string => `__meta_kubernetes_pod_label_${labelNameOf(key)}`
-const serviceLabel = (key: string): string => `__meta_kubernetes_service_label_${labelNameOf(key)}`
+const podLabel = (key: string): string => `__meta_kubernetes_pod_label_${sanitized(key)}`
+const serviceLabel = (key: string): string => `__meta_kubernetes_service_label_${sanitized(key)}`
 
 export function serviceMonitorJobs(resource: Resource<ServiceMonitorSpec>, settings: MonitorSettings, assets: Assets): JobSection[] {
   const { spec, namespace, name } = resource
@@ -68,7 +69,7 @@ export function serviceMonitorJobs(resource: Resource<ServiceMonitorSpec>, setti
         copy('__meta_kubernetes_pod_name', 'pod'),
         copy('__meta_kubernetes_pod_container_name', 'container'),
         ...(endpoint.filterRunning === false ? [] : [dropFinished]),
-        ...(spec.targetLabels ?? []).map((key) => copyGiven(serviceLabel(key), labelNameOf(key))),
+        ...(spec.targetLabels ?? []).map((key) => copyGiven(serviceLabel(key), sanitized(key))),
         ...podTargetLabels(spec, settings),
         { ...copy('__meta_kubernetes_service_name', 'job'), replacement: '${1}' },
         ...(spec.jobLabel ? [copyGiven(serviceLabel(spec.jobLabel), 'job')] : []),
@@ -154,7 +155,7 @@ function endpointLabel({ port = '', targetPort = '' }: Port): Section[] {
 }
 
 function podTargetLabels({ podTargetLabels: own = [] }: MonitorSpec, { prometheus }: MonitorSettings): Section[] {
-  return [...own, ...(prometheus.podTargetLabels ?? [])].map((key) => copyGiven(podLabel(key), labelNameOf(key)))
+  return [...own, ...(prometheus.podTargetLabels ?? [])].map((key) => copyGiven(podLabel(key), sanitized(key)))
 }
 
 function attached(

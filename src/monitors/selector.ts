@@ -1,6 +1,7 @@
 // Label selectors of Kubernetes: matches them against labels, and converts them to text for the API server and to relabelling rules.
 // Source: apimachinery meta/v1.LabelSelector.
 import { PromhiveError } from '../base/errors.ts'
+import { sanitized } from '../discovery/meta-labels.ts'
 import { compareText } from '../model/labels.ts'
 import type { Section } from './resource.ts'
 
@@ -51,17 +52,13 @@ export function selectorText(selector: LabelSelector): string {
     .join(',')
 }
 
-export function labelNameOf(key: string): string {
-  return key.replace(/[^a-zA-Z0-9_]/g, '_')
-}
-
 /**
  * Rules that keep the targets of selected services, pods or ingresses.
  * As in prometheus-operator, the values are used as regular expressions.
  */
 export function selectorRules(resource: 'service' | 'pod' | 'ingress', selector: LabelSelector): Section[] {
   return requirements(selector).map(({ key, operator, values }) => {
-    const name = labelNameOf(key)
+    const name = sanitized(key)
     const present = `__meta_kubernetes_${resource}_labelpresent_${name}`
     const action = operator === 'In' || operator === 'Exists' ? 'keep' : 'drop'
     return values.length === 0

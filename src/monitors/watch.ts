@@ -324,8 +324,8 @@ export class Monitors {
     this.#touch(() => true)
   }
 
-  #touch(bears: (entry: Entry) => boolean): void {
-    for (const [id, entry] of this.#entries) if (bears(entry)) this.#dirty.add(id)
+  #touch(isAffected: (entry: Entry) => boolean): void {
+    for (const [id, entry] of this.#entries) if (isAffected(entry)) this.#dirty.add(id)
     this.#schedule(settleMs)
   }
 

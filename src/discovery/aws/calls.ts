@@ -1,4 +1,4 @@
-// The two kinds of requests to AWS' services: forms with XML answers, and JSON.
+// The two kinds of requests to AWS' services: forms with XML responses, and JSON.
 import { keyed, type Meta } from '../meta-labels.ts'
 import { parseJson, type Api } from '../../cloud/api.ts'
 import { readXml, type Xml } from '../../cloud/xml.ts'
@@ -7,10 +7,10 @@ import { formHeaders, type AwsAccount } from '../../cloud/aws.ts'
 type Service = Readonly<{ service: string; endpoint: string }>
 
 /**
- * Omits parameters without a value. Returns the element `<action>Result` of the answer,
- * or the whole answer if the service has no such element.
+ * Omits parameters without a value. Returns the element `<action>Result` of the response,
+ * or the whole response if the service has no such element.
  */
-export async function askForXml(
+export async function requestXml(
   api: Api,
   account: AwsAccount,
   { version, ...service }: Service & Readonly<{ version: string }>,
@@ -25,7 +25,7 @@ export async function askForXml(
 }
 
 /** @param target service and operation: `Lightsail_20161128.GetInstances`. */
-export async function askForJson<T>(api: Api, account: AwsAccount, service: Service, target: string, question: object): Promise<T> {
+export async function requestJson<T>(api: Api, account: AwsAccount, service: Service, target: string, question: object): Promise<T> {
   const headers = { 'Content-Type': 'application/x-amz-json-1.1', 'X-Amz-Target': target }
   return parseJson<T>(await account.call(api, { ...service, headers, body: JSON.stringify(question) }), service.service)
 }

@@ -1,4 +1,4 @@
-// Converts elements of an answer to labels. The labels' names are derived from those in the API: `DBName` is `db_name`.
+// Converts elements of a response to labels. The labels' names are derived from those in the API: `DBName` is `db_name`.
 import { readNames, type Meta } from '../meta-labels.ts'
 import type { Xml } from '../../cloud/xml.ts'
 

@@ -29,7 +29,7 @@ export type RawObject = Readonly<{
   }>
 }>
 type RawList = Readonly<{ metadata?: Readonly<{ resourceVersion?: string; continue?: string }>; items?: readonly RawObject[] | null }>
-/** An unsuccessful answer, or the object of an ERROR event. */
+/** An unsuccessful response, or the object of an ERROR event. */
 type RawStatus = Readonly<{ kind?: string; code?: number; message?: string; reason?: string }>
 type RawEvent = Readonly<{ type?: string; object?: RawObject & RawStatus }> & RawStatus
 
@@ -51,7 +51,7 @@ export type CollectionOptions<T> = Readonly<{
   /** Called when the first list is complete. */
   synced: () => void
   failed: (why: string) => void
-  /** Called for the first successful answer after a failure. */
+  /** Called for the first successful response after a failure. */
   recovered?: () => void
   /** If the server doesn't know the kind, treats it as having no objects, and asks again later. */
   maybeUnknown?: boolean
@@ -286,13 +286,13 @@ function keyOf({ metadata = {} }: RawObject): string {
   return namespace === '' ? name : `${namespace}/${name}`
 }
 
-/** The server's message, such as `pods is forbidden: …`, or the beginning of another answer. */
+/** The server's message, such as `pods is forbidden: …`, or the beginning of another response. */
 function refusal(status: number, text: string): PromhiveError {
   let parsed: RawStatus = {}
   try {
     parsed = JSON.parse(text) as RawStatus
   } catch {
-    // the answer may be HTML of a proxy
+    // the response may be HTML of a proxy
   }
   const why = parsed.message ?? text.slice(0, 200).trim()
   return new PromhiveError('DISCOVERY', `server answered ${status}${why === '' ? '' : `: ${why}`}`, { status })

@@ -81,7 +81,7 @@ export class LoginClient implements HttpClient {
     // concurrent requests must share this login, because a refresh token may be valid only once
     this.#expiresMs = Infinity
     const login = this.#login
-    const found = login.kind === 'exec' ? await runPlugin(login, this.#ports) : await this.#askProvider(login)
+    const found = login.kind === 'exec' ? await runPlugin(login, this.#ports) : await this.#oidcCredentials(login)
     this.#expiresMs = found.expiresMs
     return found
   }
@@ -96,7 +96,7 @@ export class LoginClient implements HttpClient {
   }
 
   /** Uses the token of the file while it is valid, then requests tokens with the refresh token. */
-  async #askProvider({ issuer, clientId, clientSecret, idToken, tls }: OidcLogin): Promise<Credentials> {
+  async #oidcCredentials({ issuer, clientId, clientSecret, idToken, tls }: OidcLogin): Promise<Credentials> {
     const { clock, http } = this.#ports
     const good = (token: string): Credentials => ({ token, cert: '', key: '', expiresMs: expiryOf(token) })
     if (expiryOf(idToken) - marginMs > clock.nowMs()) return good(idToken)

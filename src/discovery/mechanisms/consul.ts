@@ -1,4 +1,4 @@
-// Services of a Consul catalog. The server delays answers until something changes, so changes are known immediately.
+// Services of a Consul catalog. The server delays responses until something changes, so changes are known immediately.
 // Source: prometheus discovery/consul.
 //
 //   catalog/services ──new service──▶ health/service/NAME, requested repeatedly ──▶ the group of the service
@@ -116,7 +116,7 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
     ['partition', options.partition || env('CONSUL_PARTITION')],
   ]
 
-  /** Sends a request. With the parameter `index`, the server waits until the answer differs from the one with that index. */
+  /** Sends a request. With the parameter `index`, the server waits until the response differs from the one with that index. */
   const ask = async <T>(
     path: string,
     parameters: readonly [string, string][],
@@ -139,7 +139,7 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
     return { value: parseJsonText(text) as T, index: Number(response.headers['x-consul-index'] ?? 0) }
   }
 
-  /** Repeats a request until stopped, at most once per refresh interval, and calls `changed` for new answers. */
+  /** Repeats a request until stopped, at most once per refresh interval, and calls `changed` for new responses. */
   const follow = async <T>(
     call: 'services' | 'service',
     path: string,

@@ -3,7 +3,7 @@ import { metaOf } from '../aws/fields.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
-import { askForXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
+import { requestXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
 import { filters, machineFields } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { allPages } from '../../cloud/api.ts'
@@ -37,7 +37,7 @@ function open(options: Ec2Discovery, config: string, ports: DiscoveryPorts): Mec
     const region = await account.region(api)
     try {
       zones ??= new Map(
-        (await askForXml(api, account, service, 'DescribeAvailabilityZones', {}))
+        (await requestXml(api, account, service, 'DescribeAvailabilityZones', {}))
           .get('availabilityZoneInfo')
           .all('item')
           .map((zone) => [zone.get('zoneName').text, zone.get('zoneId').text]),
@@ -46,7 +46,7 @@ function open(options: Ec2Discovery, config: string, ports: DiscoveryPorts): Mec
       ports.log.debug({ discovery: 'ec2', err: messageOf(thrown) }, 'Unable to describe availability zones')
     }
     const reservations = await allPages(async (token) => {
-      const page = await askForXml(api, account, service, 'DescribeInstances', { ...filters, MaxResults: '1000', NextToken: token })
+      const page = await requestXml(api, account, service, 'DescribeInstances', { ...filters, MaxResults: '1000', NextToken: token })
       return { items: page.get('reservationSet').all('item'), next: page.get('nextToken').text }
     })
     return reservations.flatMap((reservation) => {
@@ -63,10 +63,10 @@ const ofInstances = `
   imageId:ami architecture placement.availabilityZone:availability_zone instanceId instanceLifecycle instanceState.name:instance_state instanceType platform
   privateDnsName privateIpAddress:private_ip ipAddress:public_ip vpcId`
 
-type Around = Readonly<{ owner: string; region: string; zones: ReadonlyMap<string, string> | null; port: number }>
+type TargetContext = Readonly<{ owner: string; region: string; zones: ReadonlyMap<string, string> | null; port: number }>
 
 /** Empty if the instance has no private address. */
-function targetOf(instance: Xml, { owner, region, zones, port }: Around): Labels[] {
+function targetOf(instance: Xml, { owner, region, zones, port }: TargetContext): Labels[] {
   const text = (...path: string[]): string => instance.get(...path).text
   const inVpc = text('vpcId') !== ''
   const interfaces = inVpc

@@ -5,7 +5,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import { turns } from '../../base/turns.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
-import { askForJson, askForXml, numbered, tagged, xmlTags } from '../aws/calls.ts'
+import { requestJson, requestXml, numbered, tagged, xmlTags } from '../aws/calls.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { allPages, type Api, listOf } from '../../cloud/api.ts'
@@ -36,7 +36,7 @@ type Task = Readonly<{
 type Instance = Readonly<{ containerInstanceArn?: string; ec2InstanceId?: string }>
 type Machine = Readonly<{ id: string; privateIp: string; publicIp: string; subnet: string; type: string; tags: Tags }>
 /** The resources that the tasks of a cluster refer to. */
-type Around = Readonly<{
+type TargetContext = Readonly<{
   cluster: Cluster
   services: ReadonlyMap<string, Service>
   /** By the container instance's ARN. */
@@ -70,7 +70,7 @@ function open(options: EcsDiscovery, config: string, ports: DiscoveryPorts): Mec
       const tasks = await describe<Task>('DescribeTasks', 'tasks', taskArns, 100, { ...asked, ...withTags })
       const instanceArns = [...new Set(tasks.flatMap(({ containerInstanceArn }) => containerInstanceArn ?? []))]
       const instances = await describe<Instance>('DescribeContainerInstances', 'containerInstances', instanceArns, 100, asked)
-      const around: Around = {
+      const around: TargetContext = {
         cluster,
         services: new Map(services.map((service) => [service.serviceName ?? '', service])),
         machines: await machinesOf(api, account, instances),
@@ -87,14 +87,14 @@ type Page = Readonly<Record<string, unknown>>
 function ecsApi(api: Api, account: AwsAccount, { endpoint, requestConcurrency }: EcsDiscovery) {
   const turn = turns(requestConcurrency)
   const ask = (operation: string, question: object): Promise<Page> =>
-    turn(() => askForJson<Page>(api, account, { service: 'ecs', endpoint }, `AmazonEC2ContainerServiceV20141113.${operation}`, question))
+    turn(() => requestJson<Page>(api, account, { service: 'ecs', endpoint }, `AmazonEC2ContainerServiceV20141113.${operation}`, question))
   return {
     list: (operation: string, name: string, question: object): Promise<string[]> =>
       allPages(async (nextToken) => {
         const page = await ask(operation, { ...question, maxResults: 100, ...(nextToken !== '' && { nextToken }) })
         return { items: page[name] as readonly string[] | undefined, next: page['nextToken'] as string | undefined }
       }),
-    /** `name` is the name of the list in the request and the answer. A request may contain up to `max` ARNs. */
+    /** `name` is the name of the list in the request and the response. A request may contain up to `max` ARNs. */
     async describe<T>(operation: string, name: string, arns: readonly string[], max: number, question: object): Promise<T[]> {
       const pages = await Promise.all(chunks(arns, max).map((batch) => ask(operation, { ...question, [name]: batch })))
       return pages.flatMap((page) => listOf(page[name] as readonly T[] | undefined))
@@ -103,15 +103,15 @@ function ecsApi(api: Api, account: AwsAccount, { endpoint, requestConcurrency }:
 }
 
 /** Sends a request to EC2, which has machines and interfaces, and an endpoint of its own. */
-function askEc2(api: Api, account: AwsAccount, action: string, ids: Readonly<Record<string, string>>): Promise<Xml> {
-  return askForXml(api, account, { service: 'ec2', endpoint: '', version: ec2Version }, action, ids)
+function requestEc2(api: Api, account: AwsAccount, action: string, ids: Readonly<Record<string, string>>): Promise<Xml> {
+  return requestXml(api, account, { service: 'ec2', endpoint: '', version: ec2Version }, action, ids)
 }
 
 /** By the container instance's ARN. */
 async function machinesOf(api: Api, account: AwsAccount, instances: readonly Instance[]): Promise<Map<string, Machine>> {
   const machines = new Map<string, Machine>()
   for (const batch of chunks([...new Set(instances.flatMap(({ ec2InstanceId }) => ec2InstanceId ?? []))], 100)) {
-    const response = await askEc2(api, account, 'DescribeInstances', numbered('InstanceId', batch))
+    const response = await requestEc2(api, account, 'DescribeInstances', numbered('InstanceId', batch))
     const reservations = response.get('reservationSet').all('item')
     for (const machine of reservations.flatMap((one) => one.get('instancesSet').all('item'))) {
       const text = (name: string): string => machine.get(name).text
@@ -133,7 +133,7 @@ async function publicIpsOf(api: Api, account: AwsAccount, tasks: readonly Task[]
   const ids = tasks.map((task) => interfaceOf(task)?.get('networkInterfaceId') ?? '').filter((id) => id !== '')
   const found = new Map<string, string>()
   for (const batch of chunks(ids, 100)) {
-    const response = await askEc2(api, account, 'DescribeNetworkInterfaces', numbered('NetworkInterfaceId', batch))
+    const response = await requestEc2(api, account, 'DescribeNetworkInterfaces', numbered('NetworkInterfaceId', batch))
     for (const one of response.get('networkInterfaceSet').all('item'))
       found.set(one.get('networkInterfaceId').text, one.get('association', 'publicIp').text)
   }
@@ -147,7 +147,7 @@ function interfaceOf({ attachments }: Task): Map<string, string> | null {
 }
 
 /** Empty if the task has no address yet. */
-function targetOf(task: Task, { cluster, services, machines, publicIps }: Around, region: string, port: number): Labels[] {
+function targetOf(task: Task, { cluster, services, machines, publicIps }: TargetContext, region: string, port: number): Labels[] {
   const own = interfaceOf(task)
   const machine = task.containerInstanceArn === undefined ? undefined : machines.get(task.containerInstanceArn)
   const place: Meta =

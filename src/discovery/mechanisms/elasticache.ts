@@ -3,7 +3,7 @@
 import { turns } from '../../base/turns.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
-import { askForXml, tagged, xmlTags } from '../aws/calls.ts'
+import { requestXml, tagged, xmlTags } from '../aws/calls.ts'
 import { metaOf } from '../aws/fields.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
@@ -52,7 +52,7 @@ function open(options: ElasticacheDiscovery, config: string, ports: DiscoveryPor
   return pollingApi(options, config, ports, async (api) => {
     const turn = turns(options.requestConcurrency)
     const ask = (action: string, parameters: Readonly<Record<string, string>>): Promise<Xml> =>
-      turn(() => askForXml(api, account, service, action, parameters))
+      turn(() => requestXml(api, account, service, action, parameters))
     /** Requests the configured caches, or all if none are configured. */
     const each = async (kind: string, find: (name: string) => Promise<Xml[]>): Promise<Xml[]> =>
       (await Promise.all((chosen[kind]!.length > 0 ? chosen[kind]! : ['']).map(find))).flat()

@@ -39,7 +39,7 @@ function open(options: IonosDiscovery, config: string, ports: DiscoveryPorts): M
     const targets: Labels[] = []
     for (let offset = 0; ; offset += pageServers) {
       const response = await api.json<ApiResponse>(`${url}?depth=3&limit=${pageServers}&offset=${offset}`)
-      // for a data center without servers, the answer has an id but no items
+      // for a data center without servers, the response has an id but no items
       const items = response.id === undefined ? listIn<Server>(response, 'items') : listOf(response.items)
       for (const server of items) appendAll(targets, targetOf(server, response.id, options.port))
       if (items.length < pageServers) return targets

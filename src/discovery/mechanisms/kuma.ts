@@ -1,5 +1,5 @@
 // Data planes of Kuma's meshes, as the control plane assigns them for monitoring.
-// The server answers when something has changed, or after `fetch_timeout`.
+// The server responds when something has changed, or after `fetch_timeout`.
 // Source: prometheus discovery/xds, envoyproxy.io "REST-JSON polling subscriptions".
 import { PromhiveError } from '../../base/errors.ts'
 import { address, duration, field, text } from '../../schema/schema.ts'

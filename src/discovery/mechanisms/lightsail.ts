@@ -1,6 +1,6 @@
 // Instances of Lightsail. Source: prometheus discovery/aws/lightsail.go; API version 2016-11-28.
 import { AwsAccount } from '../../cloud/aws.ts'
-import { askForJson, tagged } from '../aws/calls.ts'
+import { requestJson, tagged } from '../aws/calls.ts'
 import { machineFields } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { allPages } from '../../cloud/api.ts'
@@ -35,7 +35,7 @@ function open(options: LightsailDiscovery, config: string, ports: DiscoveryPorts
     const region = await account.region(api)
     const instances = await allPages(async (pageToken) => {
       const question = pageToken === '' ? {} : { pageToken }
-      const page = await askForJson<Page>(api, account, service, 'Lightsail_20161128.GetInstances', question)
+      const page = await requestJson<Page>(api, account, service, 'Lightsail_20161128.GetInstances', question)
       return { items: page.instances, next: page.nextPageToken }
     })
     return instances.flatMap((instance) => {

@@ -4,7 +4,7 @@ import { decodeText } from '../../base/text-file.ts'
 import { address, always, duration, field, filePath, int, secret, text } from '../../schema/schema.ts'
 import { tagged } from '../aws/calls.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
-import { allPages, listIn, patiently } from '../../cloud/api.ts'
+import { allPages, listIn, withRetries } from '../../cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { hostPort, targetLabels } from '../meta-labels.ts'
@@ -57,7 +57,7 @@ function open(options: OutscaleDiscovery, config: string, ports: DiscoveryPorts)
     const vms = await allPages(async (NextPageToken) => {
       const body = JSON.stringify(NextPageToken === '' ? {} : { NextPageToken })
       const request = { method: 'POST', url, headers: { 'Content-Type': 'application/json' }, body }
-      const page = await patiently(ports.clock, () => {
+      const page = await withRetries(ports.clock, () => {
         const headers = signRequest(request, { region, service: 'oapi' }, credentials, ports.clock.nowMs())
         return api.json<Readonly<{ NextPageToken?: string }>>(url, { method: 'POST', headers, body: new TextEncoder().encode(body) })
       })

@@ -1,4 +1,4 @@
-// The resources in the answer to a PuppetDB query, each as a target. Source: prometheus discovery/puppetdb.
+// The resources in the response to a PuppetDB query, each as a target. Source: prometheus discovery/puppetdb.
 import { PromhiveError } from '../../base/errors.ts'
 import { parseJsonText } from '../../base/text-file.ts'
 import { address, always, bool, duration, field, int, text } from '../../schema/schema.ts'

@@ -2,7 +2,7 @@
 import { turns } from '../../base/turns.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
-import { askForXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
+import { requestXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
 import { metaOf } from '../aws/fields.ts'
 import { checkConcurrency, clusterFields, concurrency, filters } from '../aws/section.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
@@ -49,7 +49,7 @@ function open(options: RdsDiscovery, config: string, ports: DiscoveryPorts): Mec
     /** For `DescribeDBClusters`, returns the elements `DBCluster` in `DBClusters`. */
     const describe = (what: string, parameters: Readonly<Record<string, string>>): Promise<Xml[]> =>
       allPages(async (Marker) => {
-        const page = await turn(() => askForXml(api, account, service, `Describe${what}s`, { ...parameters, MaxRecords: '100', Marker }))
+        const page = await turn(() => requestXml(api, account, service, `Describe${what}s`, { ...parameters, MaxRecords: '100', Marker }))
         return { items: page.get(`${what}s`).all(what), next: page.get('Marker').text }
       })
     const named = options.clusters.map((DBClusterIdentifier) => describe('DBCluster', { DBClusterIdentifier }))

@@ -110,7 +110,7 @@ function zookeeperDiscovery(
   }
 
   /** Throws when the connection fails, returns when stopped. */
-  const follow = async (server: string, emit: Emit, wellAgain: () => void): Promise<void> => {
+  const follow = async (server: string, emit: Emit, recovered: () => void): Promise<void> => {
     const [{ ZookeeperConnection }, { ZookeeperTree, serverAddress }] = await Promise.all([
       import('../zookeeper/connection.ts'),
       import('../zookeeper/tree.ts'),
@@ -129,7 +129,7 @@ function zookeeperDiscovery(
       const first = new Map(await tree.read(paths))
       // nodes that were removed while there was no connection
       for (const path of members) if (!first.has(path)) first.set(path, null)
-      wellAgain()
+      recovered()
       for (let found: Found = first; ;) {
         watching(tree.size)
         const groups = groupsOf(found)
@@ -155,12 +155,12 @@ function zookeeperDiscovery(
   const run = async (emit: Emit): Promise<void> => {
     let waitMs = retryMs
     for (let turn = 0; !stopped.signal.aborted; turn++) {
-      const wellAgain = (): void => {
+      const recovered = (): void => {
         waitMs = retryMs
         trouble('', '')
       }
       try {
-        await follow(servers[turn % servers.length]!, emit, wellAgain)
+        await follow(servers[turn % servers.length]!, emit, recovered)
       } catch (thrown) {
         if (stopped.signal.aborted) return
         failed('', messageOf(thrown), 'Error following ZooKeeper')

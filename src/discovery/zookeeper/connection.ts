@@ -1,7 +1,7 @@
 // A read-only session with one ZooKeeper server: reads nodes, and is notified of changes.
 // Source: zookeeper.jute, the same since version 3.4. Big-endian:
 //
-//   frame: length <4b> | request: number <4b>, operation <4b>, …    answer: number <4b>, transaction <8b>, error <4b>, …
+//   frame: length <4b> | request: number <4b>, operation <4b>, …    response: number <4b>, transaction <8b>, error <4b>, …
 //
 // Answers arrive in the order of the requests. Two numbers are special: −1 is a notification about a watched node, −2 the answer to a ping.
 import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../base/bytes.ts'
@@ -18,7 +18,7 @@ const errors: Readonly<Record<number, string>> = {
   [-115]: 'authentication failed',
 }
 const noNode = -101
-const newsNumber = 0xffffffff
+const notificationNumber = 0xffffffff
 const pingNumber = 0xfffffffe
 const dialMs = 5_000
 
@@ -29,8 +29,8 @@ export class ZookeeperConnection {
   readonly #clock: Clock
   readonly #onChange: (path: string) => void
   readonly #server: string
-  #silenceMs = 0
-  #heardMs = 0
+  #sessionTimeoutMs = 0
+  #lastReceivedMs = 0
   #heartbeat: Timer | null = null
   #numbers = 0
   #waiting: Waiting[] = []
@@ -85,8 +85,8 @@ export class ZookeeperConnection {
     response.u32be()
     const grantedMs = response.u32be()
     if (grantedMs === 0) throw new PromhiveError('UNAVAILABLE', 'no session was granted')
-    this.#silenceMs = grantedMs
-    this.#heardMs = this.#clock.monotonicMs()
+    this.#sessionTimeoutMs = grantedMs
+    this.#lastReceivedMs = this.#clock.monotonicMs()
     this.#schedulePing()
     void this.#listen()
   }
@@ -110,10 +110,10 @@ export class ZookeeperConnection {
   /** Ends the session explicitly, so that the server need not wait for its timeout. */
   close(): void {
     if (this.#failure !== null) return
-    const farewell = new ByteWriter()
-    farewell.u32be(this.#nextNumber())
-    farewell.u32be(operations.closeSession)
-    this.#stream.write(framed(farewell)).catch(() => {}) // the connection is closed anyway
+    const request = new ByteWriter()
+    request.u32be(this.#nextNumber())
+    request.u32be(operations.closeSession)
+    this.#stream.write(framed(request)).catch(() => {}) // the connection is closed anyway
     this.#fail(new PromhiveError('UNAVAILABLE', 'closed'))
   }
 
@@ -153,7 +153,7 @@ export class ZookeeperConnection {
     frame.raw(8)
     const error = frame.u32be() | 0
     if (number === pingNumber) return
-    if (number === newsNumber) {
+    if (number === notificationNumber) {
       const kind = frame.u32be()
       frame.u32be() // the state of the session, which is known because the connection is open
       if (kind >= 1 && kind <= 4) this.#onChange(utf8Text(bytesOf(frame)))
@@ -180,15 +180,15 @@ export class ZookeeperConnection {
       }
       const part = await this.#stream.read()
       if (part === null) return null
-      this.#heardMs = this.#clock.monotonicMs()
+      this.#lastReceivedMs = this.#clock.monotonicMs()
       this.#parts.push(part)
     }
   }
 
   /** Sends three pings per session timeout, and ends the connection if the server is unresponsive for that long. */
   #schedulePing(): void {
-    this.#heartbeat = this.#clock.after(this.#silenceMs / 3, () => {
-      if (this.#clock.monotonicMs() - this.#heardMs >= this.#silenceMs)
+    this.#heartbeat = this.#clock.after(this.#sessionTimeoutMs / 3, () => {
+      if (this.#clock.monotonicMs() - this.#lastReceivedMs >= this.#sessionTimeoutMs)
         return this.#fail(this.#failed(new PromhiveError('UNAVAILABLE', 'no answer')))
       const ping = new ByteWriter()
       ping.u32be(pingNumber)
