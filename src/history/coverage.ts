@@ -7,6 +7,7 @@
 //
 //   change                                                           its time becomes
 //   a local source appears       cut, late samples, backfill         pending
+//   an idle head changes         late samples that are never cut     pending
 //   a local source disappears    retention, damage, an old backup    uncovered, and pending
 //   a bucket's source appears    another program, a crash            uncovered, and pending
 //
@@ -35,6 +36,8 @@ export type Coverage = Readonly<{
   observedMs: number
   localSources: readonly LocalSource[]
   bucketSources: readonly number[]
+  /** The keys of `Observation.uncut`. */
+  uncut: readonly string[]
   /** The end of the bucket's blocks, and of the windows for which the heads were looked at. */
   uploadedUntilMs: number
   headsUntilMs: number
@@ -50,6 +53,7 @@ export const noCoverage: Coverage = {
   observedMs: 0,
   localSources: [],
   bucketSources: [],
+  uncut: [],
   uploadedUntilMs: neverMs,
   headsUntilMs: neverMs,
   uncovered: [],
@@ -63,6 +67,8 @@ export type Observation = Readonly<{
   bucket: readonly BucketBlock[]
   /** The time of the samples that are not in blocks. A shard whose series have ended keeps them there. */
   heads: TimeRange
+  /** The samples of such shards, including late ones. `isSettled`: no more have come for a while. */
+  uncut: readonly (TimeRange & Readonly<{ key: string; isSettled: boolean }>)[]
   /** Windows that end by this time are complete; −∞ if that is unknown. */
   dueUntilMs: number
   /** Retention is removing the blocks before this time, so their loss is not worth a comparison. */
@@ -77,13 +83,16 @@ export function uncoveredBy(coverage: Coverage, local: readonly LocalBlock[], bu
 }
 
 /** Notes all changes of both sides. Returns the same record if there are none. */
-export function observed(coverage: Coverage, { nowMs, local, bucket, heads, dueUntilMs, leavingUntilMs }: Observation): Coverage {
+export function observed(coverage: Coverage, { nowMs, local, bucket, heads, uncut, dueUntilMs, leavingUntilMs }: Observation): Coverage {
   const { kept, lost } = splitSources(coverage, local)
   const known = new Set(kept.map(([name]) => name))
   const added = local.flatMap(sourcesOf).filter(([name]) => !known.has(name))
   const uploadedUntilMs = Math.max(neverMs, largest(bucket.map(({ maxTime }) => maxTime)))
   const headsUntilMs = dueUntilMs === -Infinity ? coverage.headsUntilMs : dueUntilMs
+  const noted = new Set(coverage.uncut)
+  const settled = uncut.filter(({ key, isSettled }) => isSettled || noted.has(key))
   const pending = [
+    ...settled.filter(({ key }) => !noted.has(key)),
     ...coverage.pending,
     ...added.map(timeOf),
     ...difference([...lost.map(timeOf), ...unknownIn(bucket, coverage)], before(leavingUntilMs)),
@@ -94,11 +103,12 @@ export function observed(coverage: Coverage, { nowMs, local, bucket, heads, dueU
   const next: Coverage = {
     ...coverage,
     localSources: [...kept, ...added],
+    uncut: settled.map(({ key }) => key).sort(),
     bucketSources: [...new Set(bucket.flatMap(({ sources }) => [...sources]))].sort((a, b) => a - b),
     uploadedUntilMs,
     headsUntilMs,
     uncovered: intersection(uncoveredBy(coverage, local, bucket), bucket.map(rangeOf)),
-    pending: intersection(pending, [heads, ...local.map(rangeOf)]),
+    pending: intersection(pending, [heads, ...uncut, ...local.map(rangeOf)]),
   }
   const isSame = coverage.revision > 0 && JSON.stringify(next) === JSON.stringify(coverage)
   return isSame ? coverage : { ...next, revision: coverage.revision + 1, observedMs: Math.round(nowMs) }

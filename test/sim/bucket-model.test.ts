@@ -34,6 +34,7 @@ class Life {
   exact = 0
   handles = new WeakMap()
   backup = null
+  scraped = scraped
 
   constructor(system, store, rng, rangeMs) {
     Object.assign(this, { system, store, rng, rangeMs, startMs: system.world.clock.nowMs() })
@@ -65,7 +66,7 @@ class Life {
 
   async scrape() {
     await this.system.world.clock.advance(this.rangeMs / 3)
-    await this.write(scraped, this.nowMs)
+    await this.write(this.scraped, this.nowMs)
   }
 
   async inBucket() {
@@ -120,6 +121,8 @@ class Life {
     clean: async () => {
       for (const { storage } of this.system.nodes) await this.run(storage.workers.requestAll(operations.cleanTombstones, null))
     },
+    // Shards whose series have ended cut no blocks
+    churn: () => (this.scraped = this.rng.chance(0.6) ? scraped.slice(-1) : scraped),
     outage: () => (this.store.isAway = true),
     crash: () => this.system.crash(),
     backup: async () => {

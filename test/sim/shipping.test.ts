@@ -13,6 +13,8 @@ import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/
 import { writeBlock } from '../support/tsdb/blocks.ts'
 import { shippingOf } from '../support/buckets/history.ts'
 import { connectStorage } from '../../src/server/history/shipped-storage.ts'
+import { withPatches } from '../../src/history/blocks/patches.ts'
+import { CatalogReader } from '../../src/history/catalog.ts'
 
 const startMs = 1_699_999_920_000
 const rangeMs = 240_000
@@ -173,4 +175,16 @@ it('late samples that arrive before their window is uploaded are in the bucket',
   await appendUntil(opened, model, startMs + 4 * rangeMs)
   const [uploaded, sent] = firstWindow(opened, model)
   expect(uploaded).toBe(sent)
+})
+
+it('late samples reach the bucket even if their shard never cuts a block', async () => {
+  const opened = await open({ shards: 32, outOfOrderTimeWindowMs: 9 * rangeMs })
+  const { world, storage, bucket } = opened
+  const model = new StorageModel()
+  const used = new Set((await appendUntil(opened, model, startMs + 4 * rangeMs)).values().map((handle) => handle % 32))
+  const idle = [...openSeries(storage, [...'abcdefgh'])].find(([, handle]) => !used.has(handle % 32))
+  for (const timeMs of [startMs + 2 * rangeMs, startMs + 7]) await model.appendLate(world, storage, idle, timeMs)
+  await appendUntil(opened, model, startMs + 5 * rangeMs)
+  const { blocks } = await new CatalogReader(withPatches(bucket), world.clock).read()
+  expect(blocks.filter(({ samples }) => samples === 1).map(({ minTime }) => minTime - startMs)).toEqual([7, 2 * rangeMs])
 })

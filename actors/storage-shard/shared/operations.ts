@@ -120,7 +120,8 @@ export const operations = {
   samples: operation<SamplesRequest, readonly SeriesColumns[]>('samples'),
   chunks: operation<ChunksRequest, readonly SeriesChunks[]>('chunks'),
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
-  status: operation<null, WorkerStatus>('status'),
+  /** A shard is idle if its newest sample is before `idleBeforeMs`. */
+  status: operation<Readonly<{ idleBeforeMs: number }> | null, WorkerStatus>('status'),
   cardinality: operation<CardinalityRequest, HeadCardinality>('cardinality'),
   /** Like `cardinality`, with a scope. It has its own name so that older versions fail the request instead of ignoring the scope. */
   scopedCardinality: operation<CardinalityRequest, HeadCardinality>('scopedCardinality'),

@@ -169,6 +169,8 @@ export type WorkerStatus = Readonly<{
   exemplarCapacity: number
   /** Time of the oldest exemplar; Infinity if there is none. */
   exemplarsFromMs: number
+  /** On request, for the idle shards. Earlier releases do not send it. */
+  uncut?: readonly UncutSamples[]
   applied: readonly Readonly<{ shard: number; applied: number }>[]
   /** The number of damaged files without a metric of their own. */
   filesDamaged: number
@@ -176,3 +178,6 @@ export type WorkerStatus = Readonly<{
 }>
 
 export const cancelSlots = 1024
+
+/** A closed range of time in which a head has samples. `key` changes with them. */
+export type UncutSamples = Readonly<{ key: string; startMs: number; endMs: number }>

@@ -49,6 +49,7 @@ import { repairRequests, type RepairHandlers } from './repair/requests.ts'
 import { affecting, refuseLosses } from '../shared/losses.ts'
 import { writeManifest } from '../shared/manifest-file.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
+import { uncutSamples } from './window-block.ts'
 
 export function workerRequests(state: WorkerState): Handlers & RepairHandlers {
   return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state), ...repairRequests(state) }
@@ -224,7 +225,12 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     return { body: cardinality(head, request, context.shards) }
   }
   return {
-    status: (_, context) => ({ body: { ...status(state), ...(context.shards !== null && sizeOf(head, context.shards)) } }),
+    status(request, { shards: asked }) {
+      const isIdle = ({ id, maxTime }: Shard): boolean =>
+        maxTime < (request?.idleBeforeMs ?? -Infinity) && (asked === null || asked[id] === 1)
+      const uncut = [...shards.values()].filter(isIdle).flatMap(uncutSamples)
+      return { body: { ...status(state), ...(asked !== null && sizeOf(head, asked)), uncut } }
+    },
     cardinality: count,
     scopedCardinality: count,
     queriedMetrics: (metrics) => ({ body: state.queried.lastReads(head, metrics) }),

@@ -1,5 +1,5 @@
-// Writes the samples that some shards have in one time window as a single block. The node that uploads for a hive collects these blocks
-// from all nodes, and merges them.
+// Writes the samples that some shards have in one time window as a single block. For an upload, these blocks are collected from all
+// workers and nodes, and merged.
 //
 //   samples that are still in the head ─▶ a block ─┐
 //   the blocks of these shards ─────────── links ──┴─▶ ‹directory›/parts-‹worker›/ ─▶ merged ─▶ ‹directory›/‹ULID›/
@@ -11,6 +11,10 @@ import { blockUlid } from '../../../src/tsdb/block/ulid.ts'
 import { writeWholeBlock } from '../../../src/tsdb/compact/whole-blocks.ts'
 import { byRank, isForeign, shardOf } from './block-owners.ts'
 import type { Shard } from './shard.ts'
+import { SampleColumns } from '../../../src/model/samples.ts'
+import { outcome } from '../../../src/tsdb/head/head.ts'
+import { readSeries } from '../../../src/tsdb/head/read.ts'
+import type { UncutSamples } from '../shared/worker-protocol.ts'
 
 export type Window = Readonly<{ directory: string; startMs: number; endMs: number }>
 export type WindowDependencies = Readonly<{
@@ -27,6 +31,33 @@ export type WindowDependencies = Readonly<{
 /** Whether the head still has samples before `endMs`. That is rare: it happens if a shard's series have all ended, or only just begun. */
 function isInHead({ id, minTime, head }: Shard, endMs: number): boolean {
   return minTime < endMs || head.outOfOrder.oldestTime(id) < endMs
+}
+
+const described = new WeakMap<Shard, Readonly<{ applied: number; uncut: readonly UncutSamples[] }>>()
+
+/** Describes the head of a shard that gets no new samples. It cuts no blocks, so nothing else shows that it has received late ones. */
+export function uncutSamples(shard: Shard): readonly UncutSamples[] {
+  const { id, applied, head, minTime, maxTime, totals } = shard
+  if (described.get(shard)?.applied === applied) return described.get(shard)!.uncut
+  const { chunkRangeMs } = head.options
+  const [counts, columns] = [new Map<number, number>(), new SampleColumns()]
+  for (const series of shard.members()) {
+    if (!head.outOfOrder.has(series)) continue
+    columns.clear()
+    readSeries(head, series, -Infinity, Infinity, columns)
+    for (let i = 0; i < columns.length; i++) {
+      const startMs = Math.floor(columns.times[i]! / chunkRangeMs) * chunkRangeMs
+      counts.set(startMs, (counts.get(startMs) ?? 0) + 1)
+    }
+  }
+  const uncut = Array.from(counts, ([startMs, count]) => ({
+    key: `${id} ${startMs} ${count} ${shard.deletions}`,
+    startMs,
+    endMs: startMs + chunkRangeMs - 1,
+  }))
+  if (minTime <= maxTime) uncut.push({ key: `${id} ${totals[outcome.appended]}`, startMs: minTime, endMs: maxTime })
+  described.set(shard, { applied, uncut })
+  return uncut
 }
 
 /** @returns the name of the block; null: there are no samples. */

@@ -24,6 +24,9 @@ export type ShippedStorageDependencies = Readonly<{
   listEveryMs: number
 }>
 
+/** How long an idle head must be unchanged before its upload, as a share of a window. A backlog then makes one block, and not many. */
+const settlingPart = 1 / 12
+
 export function connectStorage({ storage, hive, disk, clock, state, status, listEveryMs }: ShippedStorageDependencies): ShippedStorage {
   const { workers, holders, chunkRangeMs } = storage
   const noticeMs = hive === null ? noticeMsMin : noticeMsMin + listEveryMs + outdatedMs
@@ -43,15 +46,21 @@ export function connectStorage({ storage, hive, disk, clock, state, status, list
       )
     },
   }
+  const dueUntilMs = (): number => (hive === null ? cutUntilMs : hive.isClockDoubted ? -Infinity : clock.nowMs() - chunkRangeMs * restPart)
+  /** When the samples of idle heads were first seen, by their keys. */
+  let uncutSinceMs = new Map<string, number>()
   return {
-    dueUntilMs: () => (hive === null ? cutUntilMs : hive.isClockDoubted ? -Infinity : clock.nowMs() - chunkRangeMs * restPart),
+    dueUntilMs,
     async survey() {
       // First the heads: samples that are cut meanwhile are then in both instead of neither
-      const heads = await holders.requestAll(operations.status, null)
+      const heads = await holders.requestAll(operations.status, { idleBeforeMs: Math.max(dueUntilMs(), status().uploadedUntilMs) })
+      const [uncut, nowMs] = [heads.flatMap((head) => head.uncut ?? []), clock.monotonicMs()]
+      uncutSinceMs = new Map(uncut.map(({ key }) => [key, uncutSinceMs.get(key) ?? nowMs]))
       const blocks = await (hive?.collectedBlocks() ?? workers.requestAll(operations.blocks, null))
       return {
         local: blocks.flat() as LocalBlock[],
         heads: { startMs: smallest(heads.map(({ minTime }) => minTime)), endMs: largest(heads.map(({ maxTime }) => maxTime)) },
+        uncut: uncut.map((one) => ({ ...one, isSettled: nowMs - uncutSinceMs.get(one.key)! >= chunkRangeMs * settlingPart })),
         leavingUntilMs: storage.leavingUntilMs(),
       }
     },

@@ -37,7 +37,12 @@ class Hive {
     const history = new History(options, { bucket, disk, clock, logger: silentLogger })
     const uploads = shippingOf(history, { disk, clock }, rangeMs, () => ({
       dueUntilMs: () => clock.nowMs() - rangeMs * restPart,
-      survey: async () => ({ local: [], heads: { startMs: windows[0] * rangeMs + 5, endMs: clock.nowMs() }, leavingUntilMs: -Infinity }),
+      survey: async () => ({
+        local: [],
+        uncut: [],
+        heads: { startMs: windows[0] * rangeMs + 5, endMs: clock.nowMs() },
+        leavingUntilMs: -Infinity,
+      }),
       collect: async ({ startMs, endMs }, directory) => {
         this.collected.push(`${node}:${startMs / rangeMs}`)
         if (!windows.includes(startMs / rangeMs)) return []
