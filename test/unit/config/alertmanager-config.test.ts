@@ -169,3 +169,8 @@ it('the configuration of the documentation can be used as it stands', () => {
   const { receivers, warnings } = parse(/```yaml\n(global:[^]*?)```/.exec(page)![1]!)
   expect([receivers.map(({ name }) => name), warnings]).toEqual([['team', 'on-call'], []])
 })
+
+it('refuses an empty range of times', () => {
+  const intervals = "time_intervals: [{ name: n, time_intervals: [{ times: [{ start_time: '09:00', end_time: '09:00' }] }] }]"
+  expect(problems(minimal + intervals)).toEqual([expect.stringContaining('start time cannot be equal')])
+})

@@ -53,3 +53,8 @@ it.each([
 ])('%s with { %s } is accepted', (type, settings, expected) => {
   expect(parseObjstoreConfig(`type: ${type}\nconfig: { ${settings} }\n`, 'bucket.yml').config).toMatchObject(expected)
 }) // prettier-ignore
+
+it('puts a bucket name with dots into the path, because no wildcard certificate covers it', () => {
+  const { config } = parseObjstoreConfig('type: S3\nconfig: { bucket: a.b, endpoint: s3.amazonaws.com }', 'bucket.yml')
+  expect(config.url).toBe('https://s3.amazonaws.com/a.b/')
+})

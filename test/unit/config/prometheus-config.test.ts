@@ -173,3 +173,27 @@ it.each([
   const job = `{ job_name: a, metric_name_validation_scheme: legacy, relabel_configs: [{ action: labelmap, replacement: '${template}' }] }`
   expect(parseConfig(`scrape_configs: [${job}]`, 'p.yml', memoryFiles({})).problems).toHaveLength(problems)
 })
+
+it('jobs inherit every limit', () => {
+  const limits = 'target_limit: 1, label_limit: 2, label_name_length_limit: 3, label_value_length_limit: 4, keep_dropped_targets: 5'
+  expect(parse(`global: { ${limits} }\nscrape_configs: [{ job_name: a }]`).scrapeJobs[0].options).toMatchObject({
+    targetLimit: 1,
+    labelLimit: 2,
+    labelNameLengthLimit: 3,
+    labelValueLengthLimit: 4,
+    keepDroppedTargets: 5,
+  })
+})
+
+it('accepts a constant backoff', () => {
+  const { remoteWrite } = parse('remote_write: [{ url: "http://localhost", queue_config: { min_backoff: 1s, max_backoff: 1s } }]')
+  expect(remoteWrite[0].queue).toMatchObject({ minBackoffMs: 1000, maxBackoffMs: 1000 })
+})
+
+it('hides all of a password that contains @', () => {
+  expect(parse('remote_write: [{ url: "http://a:b@c@localhost/" }]').yaml).toContain('http://a:xxxxx@localhost/')
+})
+
+it('prefers the first of several merged maps', () => {
+  expect(parse('global: { <<: [{ scrape_interval: 20s }, { scrape_interval: 30s }] }').global.scrapeIntervalMs).toBe(20_000)
+})

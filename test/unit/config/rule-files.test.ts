@@ -135,3 +135,10 @@ it('reads every file once, says what it left, and goes on after a broken one', (
   expect([broken.problems.length > 0, broken.warnings]).toEqual([true, []])
   expect(result.problems.map(printProblem)).toEqual(['/b.yml:1:9: groups: cannot unmarshal !!int `1` into []rulefmt.RuleGroup'])
 })
+
+it('checks an unchanged file again when the validation scheme changes', () => {
+  const options = { ...memoryFiles({ '/r.yml': 'groups: [{ name: g, rules: [{ record: a.b, expr: up }] }]' }), ...checks }
+  const { known, problems } = loadRuleFiles(['/r.yml'], options)
+  expect(problems).toEqual([])
+  expect(loadRuleFiles(['/r.yml'], { ...options, nameValidation: 'legacy' }, known).problems).toHaveLength(1)
+})
