@@ -72,14 +72,14 @@ const azureAdConfig = struct(
       const cloud = value.cloud === '' ? 'AzurePublic' : value.cloud
       if (!['AzureChina', 'AzureGovernment', 'AzurePublic'].includes(cloud)) report('cloud', 'must provide a cloud in the Azure AD config')
       const { managed_identity: managed, workload_identity: workload, oauth, sdk, certificate } = value
-      const ways = [managed, workload, oauth, sdk, certificate].filter((way) => way !== null).length
-      if (ways === 0) {
+      const methods = [managed, workload, oauth, sdk, certificate].filter((method) => method !== null).length
+      if (methods === 0) {
         report(
           null,
           'must provide an Azure Managed Identity, Azure Workload Identity, Azure OAuth, Azure Certificate or Azure SDK in the Azure AD config',
         )
       }
-      if (ways > 1) report(null, 'cannot provide multiple authentication methods in the Azure AD config')
+      if (methods > 1) report(null, 'cannot provide multiple authentication methods in the Azure AD config')
       const need = (key: string, thing: string, name: string, given: unknown): void => {
         if (String(given) === '') report([key, name], `must provide an Azure ${thing} ${name} in the Azure AD config`)
       }
@@ -179,13 +179,13 @@ const remoteWriteConfig = struct(
         send_native_histograms: isStateless || written.send_native_histograms === true ? true : null,
       }
       checkQueue(value.queue_config, report)
-      const ways = (['basic_auth', 'authorization', 'oauth2', 'sigv4', 'azuread', 'google_iam'] as const).filter(
+      const methods = (['basic_auth', 'authorization', 'oauth2', 'sigv4', 'azuread', 'google_iam'] as const).filter(
         (key) => value[key] !== null,
       )
-      if (ways.length > 1) {
+      if (methods.length > 1) {
         report(
-          ways[1]!,
-          `at most one of basic_auth, authorization, oauth2, sigv4, azuread or google_iam must be configured. Currently configured: [${ways.join(' ')}]`,
+          methods[1]!,
+          `at most one of basic_auth, authorization, oauth2, sigv4, azuread or google_iam must be configured. Currently configured: [${methods.join(' ')}]`,
         )
       }
       return value

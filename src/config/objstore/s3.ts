@@ -173,7 +173,7 @@ export function cosOptions(value: ValueOf<typeof cosConfig>): S3Options {
   const { scheme, host } = placeOf(value.endpoint || `${value.bucket}-${value.app_id}.cos.${value.region}.myqcloud.com`)!
   const region = value.region || (/\.cos\.([a-z0-9-]+)\./.exec(host)?.[1] ?? '')
   const place = { name: `cos://${value.bucket || host.split('.')[0]}`, url: `${scheme}://${host}/` }
-  return relativeOf(place, accountOf(region, value.secret_id, value.secret_key), value.http_config, value.max_retries)
+  return compatibleOptions(place, accountOf(region, value.secret_id, value.secret_key), value.http_config, value.max_retries)
 }
 
 /** Alibaba's Object Storage Service. */
@@ -193,7 +193,7 @@ export function checkOss(value: ValueOf<typeof ossConfig>, report: Report): void
 export function ossOptions({ bucket, endpoint, access_key_id: id, access_key_secret: secret }: ValueOf<typeof ossConfig>): S3Options {
   const { scheme, host } = placeOf(endpoint)!
   const region = /^oss-([a-z0-9-]+?)(-internal)?\./.exec(host)?.[1] ?? ''
-  return relativeOf(
+  return compatibleOptions(
     { name: `oss://${bucket}`, url: `${scheme}://${bucket}.${host}/` },
     accountOf(region, id, secret),
     httpConfig.defaults(),
@@ -218,7 +218,7 @@ export function bosOptions({ bucket, endpoint, access_key: id, secret_key: secre
   const region = /^([a-z]+)\.bcebos\.com$/.exec(host)?.[1] ?? ''
   // buckets have a second address for S3's protocol
   const place = { name: `bos://${bucket}`, url: `${scheme}://${region === '' ? host : `s3.${host}`}/${bucket}/` }
-  return relativeOf(place, accountOf(region, id, secret), httpConfig.defaults())
+  return compatibleOptions(place, accountOf(region, id, secret), httpConfig.defaults())
 }
 
 /** Huawei's Object Storage Service. */
@@ -240,7 +240,7 @@ export function obsOptions({ bucket, endpoint, ...value }: ValueOf<typeof obsCon
   const { scheme, host } = placeOf(endpoint)!
   const region = /^obs\.([a-z0-9-]+)\./.exec(host)?.[1] ?? ''
   const place = { name: `obs://${bucket}`, url: `${scheme}://${bucket}.${host}/` }
-  return relativeOf(place, accountOf(region, value.access_key, value.secret_key), value.http_config, attemptsOf(value.max_retries))
+  return compatibleOptions(place, accountOf(region, value.access_key, value.secret_key), value.http_config, attemptsOf(value.max_retries))
 }
 
 type Place = Readonly<{ scheme: string; host: string }>
@@ -262,7 +262,7 @@ function checkKeys(value: Readonly<{ access_key: string; secret_key: Secret }>, 
   if (value.access_key === '' || value.secret_key.isEmpty) report('access_key', 'access_key or secret_key is missing')
 }
 
-function relativeOf(
+function compatibleOptions(
   place: Pick<S3Options, 'name' | 'url'>,
   account: SigV4Options,
   http: ValueOf<typeof httpConfig>,

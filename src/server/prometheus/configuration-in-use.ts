@@ -1,7 +1,7 @@
 // The configuration that a server works with: the one of its files, with what resources on Kubernetes add.
 // It is given to the parts of the server at the start and after each change, one change after the other.
 //
-//   waiting ──begin──▶ inUse ──end──▶ ended        A reload that is asked for earlier waits; after the end, it is refused.
+//   waiting ──begin──▶ inUse ──end──▶ ended        Reloads wait until `begin`, and are refused after `end`.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
@@ -23,7 +23,7 @@ export type ConfigurationDependencies = Readonly<{
   read: (before: Loaded) => Promise<Loaded>
   /** Gives a configuration to every part of the server. @param before the one in use until now; at the start it is the same. */
   apply: (now: Configuration, before: Loaded) => Promise<void>
-  /** Gives jobs and rule groups alone, which Kubernetes has changed. */
+  /** Applies only jobs and rule groups, after Kubernetes resources have changed. */
   follow: (effective: Loaded) => Promise<void>
   file: string
   clock: Clock
@@ -81,7 +81,7 @@ export class ConfigurationInUse {
     return this.#apply(this.#now.files)
   }
 
-  /** Changes are made from now on. */
+  /** Starts to process queued reloads and changes of resources. */
   begin(): void {
     this.#state = 'inUse'
     this.#begun.resolve()
@@ -100,12 +100,12 @@ export class ConfigurationInUse {
       this.#now = this.#withMonitors(this.#now.files)
       await this.#deps.follow(this.effective)
     }
-    this.#monitors = open(this.#now.files, () => this.#afterOthers(change))
+    this.#monitors = open(this.#now.files, () => this.#enqueue(change))
   }
 
   /** Applies the configuration file again. Rejects if something is wrong with it; then the configuration in use stays. */
   reload(): Promise<void> {
-    return this.#afterOthers(() => this.#reload())
+    return this.#enqueue(() => this.#reload())
   }
 
   /**
@@ -120,7 +120,7 @@ export class ConfigurationInUse {
     }
   }
 
-  #afterOthers(change: () => Promise<void>): Promise<void> {
+  #enqueue(change: () => Promise<void>): Promise<void> {
     const done = this.#changes.then(change)
     this.#changes = done.catch(() => {})
     return done

@@ -9,7 +9,7 @@ import type { TargetsBackend } from '../../api/prometheus/target-routes.ts'
 type Source = Pick<TargetsBackend, 'counts' | 'dropped' | 'droppedCounts' | 'discoveryTroubles' | 'relabelSteps'>
 
 /** Limits of dropped targets whose relabelling is analysed: for one scrape pool, and in total. The page asks every few seconds. */
-const lookedAtMax = { pool: 50, all: 2_000 }
+const analysedMax = { pool: 50, all: 2_000 }
 
 export async function withTargets(status: MonitorsStatus, jobs: readonly ScrapeJob[], source: Source): Promise<MonitorsStatus> {
   const counts = new Map<string, number>()
@@ -21,12 +21,12 @@ export async function withTargets(status: MonitorsStatus, jobs: readonly ScrapeJ
   if (empty === 0) return { ...status, resources: status.resources.map((resource) => ({ ...resource, targets: targetsOf(resource) })) }
 
   const [dropped, droppedCounts, troubles] = await Promise.all([source.dropped(), source.droppedCounts(), source.discoveryTroubles()])
-  const lookedAt = Math.min(lookedAtMax.pool, Math.ceil(lookedAtMax.all / empty))
+  const analysed = Math.min(analysedMax.pool, Math.ceil(analysedMax.all / empty))
   const byPool = Map.groupBy(dropped, ({ scrapePool }) => scrapePool)
   const known = new Map(jobs.map((job) => [job.options.jobName, job]))
   const why = async (pool: string): Promise<string> => {
     const found = droppedCounts[pool] ?? 0
-    if (found > 0) return whyDropped(found, (byPool.get(pool) ?? []).slice(0, lookedAt), source)
+    if (found > 0) return whyDropped(found, (byPool.get(pool) ?? []).slice(0, analysed), source)
     const trouble = troubles.find(({ of, set }) => of === 'scrape' && set === pool)
     return trouble === undefined ? whyNothing(known.get(pool)) : `discovery fails: ${trouble.reason}`
   }

@@ -9,7 +9,7 @@ import type { ParseRuleFiles } from './configuration.ts'
 import { ruleChecks } from './rule-checks.ts'
 
 /** Size of a text that is parsed in a few milliseconds. */
-const atOnceMax = 16 << 10
+const inlineLengthMax = 16 << 10
 
 const parser: WorkerEntry = {
   // Built programs are in the same places as the sources, as CommonJS
@@ -33,7 +33,7 @@ export function ruleFileParser(compute: Compute, features: PromqlFeatures): Pars
       orders.push({ file, text, nameValidation: options.nameValidation })
     }
     const take = (file: string, result: RuleFilesResult): void => void known.set(file, { stamp: stamps.get(file)!, result })
-    if (length > atOnceMax) await parseBeside(compute, features, orders, take)
+    if (length > inlineLengthMax) await parseOnThread(compute, features, orders, take)
     else {
       const checks = { ...ruleChecks(features), ...(options.nameValidation !== undefined && { nameValidation: options.nameValidation }) }
       for (const { file, text } of orders) take(file, parseRuleFile(text, file, checks))
@@ -42,7 +42,7 @@ export function ruleFileParser(compute: Compute, features: PromqlFeatures): Pars
   }
 }
 
-async function parseBeside(
+async function parseOnThread(
   compute: Compute,
   features: PromqlFeatures,
   orders: readonly ParseOrder[],

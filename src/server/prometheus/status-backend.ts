@@ -41,7 +41,7 @@ export type StatusDependencies = ControlDependencies &
 export function statusBackend(deps: StatusDependencies): StatusBackend {
   const { settings } = deps
   /** Values of flags that follow from other flags and the configuration. */
-  const worked = (): Partial<Settings['flags']> => {
+  const derivedFlags = (): Partial<Settings['flags']> => {
     const address = { 'web.route-prefix': settings.routePrefix, 'web.external-url': settings.externalUrl }
     if (settings.isAgent) return address
     const { retentionTimeMs, retentionSizeBytes } = deps.loaded().config.storage
@@ -59,11 +59,11 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
       const found = deps.monitors()
       return found === null ? null : withTargets(found, deps.loaded().config.scrapeJobs, targetsBackend(deps))
     },
-    flags: () => flagsForApi(settings.flags, worked()),
+    flags: () => flagsForApi(settings.flags, derivedFlags()),
     flagDefaults: () => {
       const defaults = serveFlagDefaults()
       // A calculated value is shown only if the flag was not given
-      const unset = Object.entries(worked()).filter(([name]) => !settings.given.has(name as keyof typeof defaults))
+      const unset = Object.entries(derivedFlags()).filter(([name]) => !settings.given.has(name as keyof typeof defaults))
       return flagsForApi(defaults, Object.fromEntries(unset))
     },
     limits: () => limitStatus(deps.storage(), settings.memory),
