@@ -8,7 +8,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { Membership } from '../membership/membership.ts'
 import { slowRetryMs } from '../membership/timers.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
-import type { DiskRoom } from './disk-room.ts'
+import type { DiskRoom } from './disk/disk-room.ts'
 
 export type ReplicaRoomDependencies = Readonly<{
   workers: StorageWorkers

@@ -1,7 +1,7 @@
 // The functions of a hive that a node's storage needs.
 import type { Accounting } from '../../model/series-limits.ts'
 import type { HiveRemoteWriteDependencies } from '../../../actors/hive/remote-write.ts'
-import type { RetentionHorizon } from '../../../actors/hive/retention-horizon.ts'
+import type { RetentionHorizon } from '../../../actors/hive/disk/retention-horizon.ts'
 import type { RemoteWrite } from '../../../actors/remote-write/manager.ts'
 import type { LogAppender, RecordLog } from '../../../actors/storage-shard/main/appender.ts'
 import type { SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { RetentionHorizon } from '../../../../actors/hive/retention-horizon.ts'
+import { RetentionHorizon } from '../../../../actors/hive/disk/retention-horizon.ts'
 import { embeddedBus } from '../../../../cluster/embedded/bus.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 

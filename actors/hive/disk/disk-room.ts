@@ -1,17 +1,17 @@
 // Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner goes by the same
 // reports, but may have old ones or run an older release, so the node checks for itself: before a copy by the source's report, and
 // afterwards by the real size. Retention does not count a replica until it has passed the second check and become in-sync.
-import type { DiskReport } from '../../cluster/placement/disk-space.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
-import { Serial } from '../../src/base/serial.ts'
-import type { ShardId } from '../../src/model/ids.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
-import type { Disk } from '../../src/ports/disk.ts'
-import { diskSpaceOf, type Membership } from '../membership/membership.ts'
-import { housekeepingEveryMs, pollEveryMs } from '../membership/timers.ts'
-import type { StorageWorkers } from '../storage-shard/main/workers.ts'
-import { operations } from '../storage-shard/shared/operations.ts'
-import { filesBelow } from './replica-fetcher.ts'
+import type { DiskReport } from '../../../cluster/placement/disk-space.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { Serial } from '../../../src/base/serial.ts'
+import type { ShardId } from '../../../src/model/ids.ts'
+import type { Clock, Timer } from '../../../src/ports/clock.ts'
+import type { Disk } from '../../../src/ports/disk.ts'
+import { diskSpaceOf, type Membership } from '../../membership/membership.ts'
+import { housekeepingEveryMs, pollEveryMs } from '../../membership/timers.ts'
+import type { StorageWorkers } from '../../storage-shard/main/workers.ts'
+import { operations } from '../../storage-shard/shared/operations.ts'
+import { filesBelow } from '../replica-fetcher.ts'
 
 export type DiskRoomDependencies = Readonly<{
   workers: Pick<StorageWorkers, 'requestAll' | 'holds'>

@@ -1,8 +1,8 @@
 // Aligns size-based retention (`storage.tsdb.retention.size`) across the hive. If each node deleted blocks only on reaching its own limit,
 // queries over old data would see only some shards. So all nodes delete the blocks up to a common time, the cutoff, which the fullest
 // node sets. Each node publishes the latest cutoff that it knows whenever it applies retention to its blocks.
-import type { Bus } from '../../cluster/ports.ts'
-import type { Clock } from '../../src/ports/clock.ts'
+import type { Bus } from '../../../cluster/ports.ts'
+import type { Clock } from '../../../src/ports/clock.ts'
 
 const subject = 'hive.room'
 
