@@ -30,7 +30,8 @@ export class PageCache {
   /** For chunks, which are not cached. */
   readonly buffers: ReadBuffers
   readonly symbols: SymbolCache
-  readonly #budgetBytes: number
+  /** For pages and decoded values. */
+  readonly budgetBytes: number
   /** Pages have numbers as keys, and decoded values strings. */
   readonly #entries = new Map<number | string, Entry>()
   #bytes = 0
@@ -38,7 +39,7 @@ export class PageCache {
   constructor(budgetBytes: number) {
     this.buffers = new ReadBuffers(budgetBytes * buffersShare)
     this.symbols = new SymbolCache(Math.max(budgetBytes * symbolsShare, pageBytes))
-    this.#budgetBytes = Math.max(budgetBytes * (1 - buffersShare - symbolsShare), 4 * pageBytes)
+    this.budgetBytes = Math.max(budgetBytes * (1 - buffersShare - symbolsShare), 4 * pageBytes)
   }
   get residentBytes(): number {
     return this.#bytes
@@ -56,7 +57,7 @@ export class PageCache {
   }
   /** See `PagedFile.decoded`. */
   decoded<T>(file: PagedFile, name: string, sizeBytes: number, decode: () => T): T | null {
-    if (sizeBytes > this.#budgetBytes * decodedShareMax) return null
+    if (sizeBytes > this.budgetBytes * decodedShareMax) return null
     const key = `${file.id} ${name}`
     const known = this.#find(key)
     if (known !== undefined) return known as T
@@ -80,7 +81,7 @@ export class PageCache {
   #add(key: number | string, value: unknown, sizeBytes: number): void {
     this.#entries.set(key, { value, sizeBytes, used: false })
     this.#bytes += sizeBytes
-    while (this.#bytes > this.#budgetBytes && this.#entries.size > 1) {
+    while (this.#bytes > this.budgetBytes && this.#entries.size > 1) {
       const [oldest, entry] = this.#entries.entries().next().value!
       this.#entries.delete(oldest)
       if (entry.used) {

@@ -1,5 +1,4 @@
 // The symbol table of an index. Strings stay in the file. Memory holds the position of every 32nd string, and recently used strings.
-// Others are read without the page cache: series refer to them in random order, so in a large table each would cost a whole page.
 import type { Cursor } from '../block/cursor.ts'
 import { textOf } from '../block/cursor.ts'
 import { corrupt } from '../block/corrupt.ts'
@@ -78,13 +77,19 @@ export class Symbols {
   /** The symbol that is `skip` entries behind the one at a file offset. */
   #at(offset: number, skip: number, expectedBytes: number): string {
     for (let size = expectedBytes; ; size *= 8) {
-      const length = Math.min(size, this.#end - offset)
-      if (!buffer.has(this.#file, offset, length)) buffer.fill(this.#file, offset, length)
-      const bytes = buffer.bytes.subarray(offset - buffer.start, offset - buffer.start + length)
+      const bytes = this.#bytes(offset, Math.min(size, this.#end - offset))
       const text = this.#scan(bytes, skip, offset)
       if (text !== null) return text
       if (offset + bytes.length >= this.#end) throw corrupt(this.#file.path, offset, 'the symbol table ends within a symbol')
     }
+  }
+
+  /** Series refer to symbols in random order. In a table that is much larger than the page cache, each would cost a whole page. */
+  #bytes(offset: number, length: number): Uint8Array {
+    const file = this.#file
+    if (this.#end - this.#start <= 2 * file.cache.budgetBytes) return file.read(offset, length)
+    if (!buffer.has(file, offset, length)) buffer.fill(file, offset, length)
+    return buffer.bytes.subarray(offset - buffer.start, offset - buffer.start + length)
   }
 
   /** Null if the bytes end before the symbol does. */

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { compareLabels } from '../../../src/model/labels.ts'
-import { PageCache, PagedFile } from '../../../src/tsdb/block/pages.ts'
+import { pageBytes, PageCache, PagedFile } from '../../../src/tsdb/block/pages.ts'
 import { SymbolCache } from '../../../src/tsdb/block/symbol-cache.ts'
 import { IndexReader, SeriesEntry } from '../../../src/tsdb/index/reader.ts'
 import { IndexWriter } from '../../../src/tsdb/index/writer.ts'
@@ -45,4 +45,18 @@ it('keeps the symbols of all indexes while they fit, and within one limit when t
     return maps.reduce((sum, map) => sum + map.size, 0)
   })
   expect([counts[99], Math.max(...counts)]).toEqual([100, 100])
+})
+
+it.each([400, 13_000])('reads no page for each of %i symbols in random order', (count) => {
+  const disk = new MemoryDisk()
+  disk.makeDirectory('/block')
+  const writer = new IndexWriter(disk, '/block/index')
+  const values = Array.from({ length: count }, (_, i) => String(i).padStart(100, '0'))
+  for (const [ref, value] of values.entries()) writer.add(['a', value], [{ minTime: 0, maxTime: 1, ref }])
+  finishSteps(writer.finish())
+  const { symbols } = new IndexReader(new PagedFile(disk, new PageCache(0), '/block/index'))
+  const drawn = [0, count - 1, ...Array.from({ length: 300 }, () => rng.below(count))]
+  const before = disk.bytesRead
+  expect(drawn.map((i) => symbols.lookup(i + 1))).toEqual(drawn.map((i) => values[i]))
+  expect((disk.bytesRead - before) / drawn.length).toBeLessThan(pageBytes / 8)
 })
