@@ -208,6 +208,17 @@ describe('tsdb create-blocks-from openmetrics', () => {
     }
   })
 
+  it.each([
+    { __name__: 'm', a: 'tab\t, no-break space\u00a0, "\\\n' },
+    { __name__: 'http.requests', 'service.name': 'shop' },
+  ])('reads back the dump of %j', async (labels) => {
+    const disk = new MemoryDisk()
+    writeBlock(disk, '/data', [{ labels, samples: minutes([1]) }])
+    let text = ''
+    await dumpOpenMetrics(disk, '/data', everything, decompress, (line) => (text += `${line}\n`), expect.unreachable)
+    expect(await dump(create(text).disk)).toEqual(await dump(disk))
+  })
+
   it('makes a block for each range that has samples, and prints it', async () => {
     const text = '# TYPE m gauge\nm{a="1"} 1 0\nm{a="2"} 2 7199.999\nm{a="1"} 3 7200\nm{a="1"} 4 36000\n# EOF\n'
     const { disk, printed } = create(text, {
@@ -285,8 +296,8 @@ describe('tsdb create-blocks-from rules', () => {
     const phase = groupPhaseMs('/rules.yml', 'g', 60_000)
     const slot = (from: number): number => from + ((((phase - from) % 60_000) + 60_000) % 60_000)
     expect(asked).toEqual([
-      ['up', slot(hour), 2 * hour - 1000, 60_000],
-      ['up', slot(2 * hour), 4 * hour - 1000, 60_000],
+      ['up', slot(hour), 2 * hour - 1, 60_000],
+      ['up', slot(2 * hour), 4 * hour - 1, 60_000],
       ['up', slot(4 * hour), 5 * hour, 60_000],
     ])
     expect(await dump(disk)).toEqual(
@@ -295,6 +306,35 @@ describe('tsdb create-blocks-from rules', () => {
         `{__name__="r", job="j", team="a", x="rule"} 2 ${start + 60_000}`,
       ]),
     )
+  })
+
+  /** @param results each has a sample at every step. */
+  async function backfill(intervalMs: number, startMs: number, endMs: number, results: object[] = [{}]) {
+    const disk = new MemoryDisk()
+    const errors: string[] = []
+    const queryRange = async (_: string, fromMs: number, toMs: number, stepMs: number) => {
+      const times = Float64Array.from({ length: Math.floor((toMs - fromMs) / stepMs) + 1 }, (_, i) => fromMs + i * stepMs)
+      return { series: results.map((one) => ({ labels: [], times, values: times, ...one })), warnings: [] }
+    }
+    const io = { disk, newUlid: names(), print: () => {}, printError: (line: string) => errors.push(line), queryRange }
+    const done = await createBlocksFromRules([group({ intervalMs })], { ...options, quiet: true, startMs, endMs }, io)
+    return { done, samples: (await dump(disk)).length, error: errors[0] }
+  }
+
+  it.each([
+    ['after a first block without one', hour / 4, 2 * hour - 2_000, 6 * hour, 16],
+    ['of a daily rule', 24 * hour, 0, 72 * hour, 3],
+    ['in the last second of a block', 1_000, 2 * hour - 5_000, 2 * hour + 5_000, 10],
+  ])('records every evaluation %s', async (_, intervalMs, startMs, endMs, samples) => {
+    expect(await backfill(intervalMs, startMs, endMs)).toEqual({ done: true, samples })
+  })
+
+  it.each([
+    ['has no result', [], true, 0],
+    ['native histograms', [{ hasHistograms: true }], false, 4],
+    ['same labelset', [{ labels: ['x', '1'] }, { labels: ['x', '2'] }], false, 0],
+  ])('says what it has not recorded: %s', async (message, results, done, samples) => {
+    expect(await backfill(hour, 0, 4 * hour, results)).toEqual({ done, samples, error: expect.stringContaining(message) })
   })
 
   it('goes on after a failure and says so', async () => {

@@ -1,4 +1,5 @@
 // `tsdb create-blocks-from rules`: reads the rule files, and asks a server for the results.
+import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import { printProblem } from '../../../schema/problem.ts'
 import type { ConfigProblem } from '../../../schema/problem.ts'
@@ -81,16 +82,17 @@ function rangeQueries(client: ApiClient): CreateRulesIo['queryRange'] {
       ['start', secondsText(startMs)],
       ['end', secondsText(endMs)],
       ['step', secondsText(stepMs)],
+      // A result from a part of the samples would be stored for good
+      ['partial_response', 'false'],
     ])
-    const { resultType, result } = data as { resultType: string; result: readonly Stream[] }
+    const { resultType, result } = data as { resultType: string; result: readonly WireSeries[] }
     if (resultType !== 'matrix') throw new PromhiveError('UNAVAILABLE', `rule result is wrong type ${resultType}`)
-    const series = result.map(({ metric, values = [] }) => ({
+    const series = result.map(({ metric, values = [], histograms = [] }) => ({
       labels: labelsFromObject(metric),
       times: Float64Array.from(values, ([seconds]) => Math.round(seconds * 1000)),
       values: Float64Array.from(values, ([, text]) => parseGoFloat(text) ?? NaN),
+      hasHistograms: histograms.length > 0,
     }))
     return { series, warnings }
   }
 }
-
-type Stream = Readonly<{ metric: Readonly<Record<string, string>>; values?: readonly (readonly [seconds: number, text: string])[] }>

@@ -1,10 +1,11 @@
 // `tsdb create-blocks-from rules`: evaluates recording rules for past times through the API of a Prometheus.
 // Source: prometheus cmd/promtool/rules.go.
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
-import { labelPairs, labelsFrom, labelsKey, metricNameLabel, type Labels } from '../../../model/labels.ts'
+import { labelPairs, labelsFrom, labelsKey, metricNameLabel, printSeries, type Labels } from '../../../model/labels.ts'
 import { SampleColumns } from '../../../model/samples.ts'
 import type { RecordingRuleOptions, RuleGroup } from '../../../rules/options.ts'
 import { groupPhaseMs, slotBefore } from '../../../rules/slots.ts'
+import { inOrder } from './database.ts'
 import { timeText } from './table.ts'
 import { BackfillBlocks, type BackfillSeries, type CreateBlocksIo, type CreateBlocksOptions } from './create-blocks.ts'
 
@@ -18,7 +19,7 @@ export type CreateRulesOptions = CreateBlocksOptions &
   }>
 
 /** A series in the result of a range query. */
-export type RangeSeries = Readonly<{ labels: Labels; times: Float64Array; values: Float64Array }>
+export type RangeSeries = Readonly<{ labels: Labels; times: Float64Array; values: Float64Array; hasHistograms: boolean }>
 
 export type CreateRulesIo = CreateBlocksIo &
   Readonly<{
@@ -66,12 +67,13 @@ async function importRule(group: RuleGroup, rule: RecordingRuleOptions, options:
   const blocks = new BackfillBlocks({ ...options, quiet: true }, io)
   const startMs = Math.floor(options.startMs / 1000) * 1000
   const endMs = Math.floor(options.endMs / 1000) * 1000
+  let hasHistograms = false
   for (let blockStart = Math.floor(startMs / blocks.blockMs) * blocks.blockMs; blockStart <= endMs; blockStart += blocks.blockMs) {
     const from = Math.max(blockStart, startMs)
     let first = slotBefore(from, intervalMs, phaseMs)
     if (first < from) first += intervalMs
-    const last = Math.min(Math.floor((blockStart + blocks.blockMs - 1) / 1000) * 1000, endMs)
-    if (last < first) break
+    const last = Math.min(blockStart + blocks.blockMs - 1, endMs)
+    if (last < first) continue
     let response: Awaited<ReturnType<CreateRulesIo['queryRange']>>
     try {
       response = await io.queryRange(rule.expr, first, last, intervalMs)
@@ -79,12 +81,16 @@ async function importRule(group: RuleGroup, rule: RecordingRuleOptions, options:
       throw new PromhiveError('UNAVAILABLE', `query range: ${messageOf(thrown)}`, {}, thrown)
     }
     for (const warning of response.warnings) io.printError(`Range query returned warnings. warnings=${warning}`)
+    hasHistograms ||= response.series.some((series) => series.hasHistograms)
     blocks.write(recorded(rule, group, response.series))
     io.progress?.(() => `${rule.name}: ${response.series.length} series until ${timeText(last, true)}`)
   }
+  // The query API shows the buckets of a native histogram, but not its schema
+  if (hasHistograms) throw new PromhiveError('BAD_REQUEST', `cannot record the native histograms of ${rule.name}: only floats were written`)
+  if (blocks.written.length === 0) io.printError(`WARNING: ${rule.name} has no result in this time, so no block was written`)
 }
 
-/** Adds the name and labels of the rule to the series in a query result. */
+/** Adds the name and labels of the rule to the series in a query result. Throws if two of them then collide. */
 function recorded(rule: RecordingRuleOptions, group: RuleGroup, response: readonly RangeSeries[]): BackfillSeries[] {
   const out = new Map<string, BackfillSeries>()
   const own: [string, string][] = []
@@ -95,6 +101,13 @@ function recorded(rule: RecordingRuleOptions, group: RuleGroup, response: readon
     const series = out.get(key) ?? { labels: named, columns: new SampleColumns(times.length) }
     out.set(key, series)
     times.forEach((time, i) => series.columns.push(time, values[i]!))
+  }
+  for (const { labels, columns } of out.values()) {
+    if (inOrder(columns).length === columns.length) continue
+    throw new PromhiveError(
+      'PROMQL_EXECUTION',
+      `vector contains metrics with the same labelset after applying rule labels: ${printSeries(labels)}`,
+    )
   }
   return [...out.values()]
 }

@@ -1,7 +1,17 @@
 // `tsdb dump` and `tsdb dump-openmetrics`. Source: prometheus cmd/promtool/tsdb.go.
+import { escapeValue } from '../../../../protocols/exposition/text-writer.ts'
 import { escapeJson } from '../../../base/escapes.ts'
 import { printHistogram } from '../../../model/histogram-text.ts'
-import { labelsToObject, metricName, metricNameLabel, printLabels, quote, type Labels } from '../../../model/labels.ts'
+import {
+  isLegacyLabelName,
+  isLegacyMetricName,
+  labelPairs,
+  labelsToObject,
+  metricName,
+  metricNameLabel,
+  printLabels,
+  type Labels,
+} from '../../../model/labels.ts'
 import { formatFloatG } from '../../../model/number-text.ts'
 import { SampleColumns } from '../../../model/samples.ts'
 import { isStaleAt } from '../../../model/staleness.ts'
@@ -86,7 +96,7 @@ function printOpenMetrics(print: (line: string) => void): (series: ToolSeries) =
   const columns = new SampleColumns()
   return ({ labels, read }) => {
     read(columns)
-    const series = metricName(labels) + condensed(labels)
+    const series = openMetricsSeries(labels)
     for (let i = 0; i < columns.length; i++) {
       if ((columns.histograms?.[i] ?? null) !== null || isStaleAt(columns.bits, i)) continue
       print(`${series} ${formatFloatG(columns.values[i]!)} ${(columns.times[i]! / 1000).toFixed(3)}`)
@@ -94,8 +104,12 @@ function printOpenMetrics(print: (line: string) => void): (series: ToolSeries) =
   }
 }
 
-function condensed(labels: Labels): string {
+/** OpenMetrics has fewer escapes than Go's strings, and quotes names with characters such as dots. */
+function openMetricsSeries(labels: Labels): string {
+  const quoted = (text: string): string => `"${escapeValue(text)}"`
   const parts: string[] = []
-  for (let i = 0; i < labels.length; i += 2) if (labels[i] !== metricNameLabel) parts.push(`${labels[i]}=${quote(labels[i + 1]!)}`)
-  return `{${parts.join(',')}}`
+  for (const [name, value] of labelPairs(labels))
+    if (name !== metricNameLabel) parts.push(`${isLegacyLabelName(name) ? name : quoted(name)}=${quoted(value)}`)
+  const metric = metricName(labels)
+  return metric === '' || isLegacyMetricName(metric) ? `${metric}{${parts.join(',')}}` : `{${[quoted(metric), ...parts].join(',')}}`
 }
