@@ -6,6 +6,8 @@ export type Backtest = Readonly<{
   startMs: number
   endMs: number
   rules: readonly RuleBacktest[]
+  /** Selectors that lack the samples of recording rules in the backtested files. If there are any, alerts may be missing. */
+  unrecorded: readonly string[]
   /** Null if the routes of the Alertmanager are unknown; a warning says why. */
   notifications: NotificationBacktest | null
   warnings: readonly string[]

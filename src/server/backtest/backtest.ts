@@ -10,14 +10,14 @@ import type { Scope } from '../../model/scope.ts'
 import { relabelAlerts } from '../../notifier/alert-relabel.ts'
 import type { Relabel } from '../../notifier/options.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
-import { printExpr } from '../../promql/print.ts'
 import { compileRelabel } from '../../relabel/relabel.ts'
-import { readExpression, selectorsOf } from '../../rules/expression.ts'
+import { readExpression } from '../../rules/expression.ts'
 import type { RuleGroup } from '../../rules/options.ts'
 import { alertMatchers } from '../../rules/restore.ts'
 import { groupPhaseMs, sharedFile, slotBefore } from '../../rules/slots.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import { BacktestRefusal, type Allowance } from './allowance.ts'
+import { Coverage } from './coverage.ts'
 import { replayNotifications, type Routing } from './notification-replay.ts'
 import { otherAlerts } from './other-alerts.ts'
 import { RuleReplay, type Posting, type ScheduledRule } from './rule-replay.ts'
@@ -61,19 +61,21 @@ export async function backtest(options: BacktestOptions, server: BacktestedServe
   const warnings: string[] = []
   const rules: RuleBacktest[] = []
   const replays: RuleReplay[] = []
+  const coverage = new Coverage(options, server, allowance)
   for (const rule of scheduled) {
     const replay = new RuleReplay(rule, settings, source, allowance)
     const result = await replay.run()
     replays.push(replay)
     rules.push(result)
     if (replay.templateProblem !== '') warnings.push(`${result.name}: ${replay.templateProblem}`)
-    if (result.alerts.length === 0) for (const text of await emptySelectors(rule, options, source)) warnings.push(`${result.name}: ${text}`)
+    for (const text of await coverage.check(rule.expression.expr, result.alerts.length > 0)) warnings.push(`${result.name}: ${text}`)
     await allowance.pace()
   }
+  const replayed = { startMs, endMs, rules, unrecorded: [...coverage.unrecorded] }
   if (typeof routing === 'string')
-    return { startMs, endMs, rules, notifications: null, warnings: [...warnings, `Notifications are unknown: ${routing}`] }
+    return { ...replayed, notifications: null, warnings: [...warnings, `Notifications are unknown: ${routing}`] }
   const whole = { ...routing, relabel: relabelling(server.config, routing.relabel ?? null) }
-  return { startMs, endMs, rules, notifications: await notificationsOf(replays, whole, options, server, allowance, warnings), warnings }
+  return { ...replayed, notifications: await notificationsOf(replays, whole, options, server, allowance, warnings), warnings }
 }
 
 /** The alerting rules of a group, with their evaluation times. */
@@ -88,31 +90,6 @@ export function schedule(group: RuleGroup, range: Readonly<{ startMs: number; en
   return group.rules.flatMap((options) =>
     options.kind === 'alert' ? [{ group, options, expression: readExpression(options.expr, server.features), slots, queryOffsetMs }] : [],
   )
-}
-
-const lookbackMs = 5 * 60_000
-const selectorsMax = 10
-
-/** Warnings about selectors without samples, because a rule with a misspelt name would otherwise look merely quiet. */
-async function emptySelectors(
-  { expression }: ScheduledRule,
-  { groups, startMs, endMs }: BacktestOptions,
-  source: Source,
-): Promise<string[]> {
-  const names = new Map(
-    selectorsOf(expression.expr).map((one) => [printExpr({ ...one, offset: null, at: null, anchored: false, smoothed: false }), one.name]),
-  )
-  const stepMs = Math.max(lookbackMs, Math.ceil((endMs - startMs) / 10_000))
-  const grid = { startMs: endMs - Math.floor((endMs - startMs) / stepMs) * stepMs, endMs, stepMs }
-  const warnings: string[] = []
-  for (const [selector, name] of [...names].slice(0, selectorsMax)) {
-    // A selector with too many series for a query is not empty
-    const found = await source(`group(${selector})`, grid, 1).catch(() => null)
-    if (found?.length !== 0) continue
-    const isRecorded = groups.some(({ rules }) => rules.some((rule) => rule.kind === 'record' && rule.name === name))
-    warnings.push(`${selector} has no samples in this time${isRecorded ? '. A backtest does not evaluate recording rules' : ''}`)
-  }
-  return warnings
 }
 
 /** What the notifier does to the labels of an alert. @param own the relabelling for one Alertmanager. */

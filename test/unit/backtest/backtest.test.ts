@@ -68,6 +68,19 @@ describe('a backtest', () => {
     ])
   })
 
+  it.each(['temperature > 0', 'temperature < -100'])('warns if the samples of %s begin late', async (expr) => {
+    const { warnings } = await run(hosts(), fileOf({ alert: 'A', expr }), { startMs: startMs - 23 * 3_600_000 })
+    expect(warnings[0]).toBe('A: temperature has samples only in the last 1h of 1d')
+  })
+
+  it.each([
+    [{}, []],
+    [{ host: 'c' }, ['temperature{host="c"}']],
+  ])('knows whether a recording rule with a stored name and the labels %j is new', async (labels, unrecorded) => {
+    const rules = fileOf({ record: 'temperature', expr: '1', labels }, { alert: 'A', expr: 'temperature{host="c"}' })
+    expect((await run(hosts(), rules)).unrecorded).toEqual(unrecorded)
+  })
+
   it('bounds templates', async () => {
     const annotations = { wide: '{{ printf "%20000d" 1 | len }}', long: '{{ range 1000000 }}{{ end }}' }
     const { rules, warnings } = await run(hosts(), fileOf({ alert: 'A', expr: 'temperature > 0', annotations }))
