@@ -131,11 +131,15 @@ ${serviceRules.join('')}
 
 export const receiverName = 'team'
 
+/** Slack's default text is empty, so a message would not say which machine or disk it is about. */
+const slackText = '{{ range .Alerts }}{{ .Status }}: {{ or .Annotations.summary .Labels.instance .Labels.alertname }}\n{{ end }}'
+
 export function alertmanagerFile(destinations: readonly Destination[]): string {
   const sections = destinations.flatMap(({ integration, options }) => [
     `    ${integration}_configs:`,
     '      - send_resolved: true',
     ...Object.entries(options).map(([key, value]) => `        ${key}: ${JSON.stringify(value)}`),
+    ...(integration === 'slack' ? [`        text: ${JSON.stringify(slackText)}`] : []),
   ])
   const example = ['    # Nobody is notified yet. For example:', '    # webhook_configs:', '    #   - url: https://example.org/alerts']
   return `# Who is notified of alerts, in the format of Alertmanager. This file may contain secrets.
