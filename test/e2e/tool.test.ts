@@ -122,6 +122,8 @@ it('writes all of a long output into a pipe whose reader is slow', { timeout: 30
   const { stdout } = spawnSync('sh', ['-c', script], { encoding: 'utf8' })
   expect(stdout.trimEnd().split('\n').length).toBe(4000)
   // a reader that has seen enough ends it
+  const unread = spawnSync('sh', ['-c', `(${tool} check rules "${blocks}/none.yml"; echo "status $?" >&2) | true`], { encoding: 'utf8' })
+  expect(unread.stderr).toContain('status 1')
   const head = spawnSync('sh', ['-c', `${tool} tsdb dump "${blocks}" | head -1`], { encoding: 'utf8' })
   expect(head.stdout.trimEnd().split('\n').length).toBe(1)
   expect(head.stderr).toBe('')

@@ -111,6 +111,7 @@ export async function expireSilences(ids: readonly string[], session: Session): 
 
 /** Adds silences that `silence query -o json` has printed. Invalid entries do not prevent the others from being added. */
 export async function importSilences(file: string, flags: Readonly<{ force: boolean; worker: number }>, session: Session): Promise<void> {
+  if (Number.isNaN(flags.worker)) refuse('--worker must be a number')
   const { io } = session
   const silences = readSilences(file === '' ? await io.readStdin() : io.readFile(file))
   const client = session.client()

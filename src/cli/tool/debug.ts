@@ -34,11 +34,12 @@ const timeoutMs = 120_000
 const bodyBytesMax = 1 << 30
 
 export async function debug(subject: DebugSubject, server: string, io: DebugIo, httpConfigFile = ''): Promise<ExitCode> {
-  const client = io.http.client(serverOf({ url: server, httpConfigFile }, io).options)
+  const { base, options } = serverOf({ url: server, httpConfigFile }, io)
+  const client = io.http.client(options)
   const parts: Uint8Array[] = []
   try {
     for (const { path, file, isProfile } of subjects[subject]) {
-      const url = `${server}${path}`
+      const url = `${base}${path}`
       io.print(`collecting: ${url}`)
       const body = await get(url)
       const bytes = isProfile ? unzippedProfile(body) : body
@@ -57,7 +58,9 @@ export async function debug(subject: DebugSubject, server: string, io: DebugIo, 
   async function get(url: string): Promise<Uint8Array> {
     try {
       const { status, body } = await client.request({ method: 'GET', url, timeoutMs, bodyBytesMax })
-      if (status === 401 || status === 403) throw new Error(`status ${status}: ${Buffer.from(body).toString().trim().slice(0, 500)}`)
+      // Profiles are checked by their content, and an archive is useful without a trace
+      if (status === 401 || status === 403 || (status !== 200 && url.endsWith('/metrics')))
+        throw new Error(`status ${status}: ${Buffer.from(body).toString().trim().slice(0, 500)}`)
       return body
     } catch (thrown) {
       throw new Error(`error executing HTTP request: ${messageOf(thrown)}`)

@@ -1,5 +1,6 @@
 // `push metrics`: sends text expositions as remote write requests. Source: prometheus cmd/promtool/metrics.go, util/fmtutil.
 import snappy from 'snappyjs'
+import { appendAll } from '../../base/append-all.ts'
 import { messageOf } from '../../base/errors.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import { compareText, labelsFrom, labelsKey, labelPairs, labelValue, metricName, withoutLabels, type Labels } from '../../model/labels.ts'
@@ -144,14 +145,18 @@ function check({ headers }: HttpResponse, version: string): void {
   )
 }
 
+/** A line of the exposition. `bound` is the value of `le` or `quantile`. */
+type Line = Readonly<{ value: number; timeMs: number | null; bound?: string }>
+
+/** A series, or all series of a histogram or summary. Each may have lines for several times. */
 type Metric = {
   readonly labels: Labels
+  /** The last timestamp in a histogram or summary, which also applies to its lines without one. */
   timeMs: number | null
-  /** For each bucket or quantile, its label value and its number, in the order of appearance. */
-  readonly parts: [string, number][]
-  sum: number
-  count: number
-  value: number
+  /** Plain samples, buckets or quantiles. */
+  readonly values: Line[]
+  readonly sums: Line[]
+  readonly counts: Line[]
 }
 type Family = { readonly name: string; readonly type: MetricType; readonly metrics: Map<string, Metric> }
 
@@ -175,28 +180,31 @@ export function seriesOf(
   const metadata: SentMetadata[] = []
   for (const family of [...families.values()].sort((a, b) => compareText(a.name, b.name))) {
     metadata.push({ family: family.name, type: family.type, help: helps.get(family.name) ?? '' })
-    for (const metric of family.metrics.values()) {
-      const timeMs = metric.timeMs ?? nowMs
-      const base = new Map(Object.entries(extra))
-      for (const [name, value] of labelPairs(metric.labels)) base.set(name === 'job' ? 'exported_job' : name, value)
-      const push = (name: string, value: number, part?: readonly [string, string]): void => {
-        const labels = new Map([...base, ['__name__', name] as const])
-        if (part !== undefined) labels.set(...part)
-        series.push({ labels: labelsFrom(labels), family: family.name, value, timeMs })
-      }
-      const partLabel = partLabels[family.type]
-      if (partLabel === undefined) {
-        push(family.name, metric.value)
-        continue
-      }
-      const isHistogram = family.type === 'histogram'
-      for (const [bound, value] of metric.parts) push(isHistogram ? `${family.name}_bucket` : family.name, value, [partLabel, bound])
-      if (isHistogram && !metric.parts.some(([bound]) => bound === '+Inf')) push(`${family.name}_bucket`, metric.count, ['le', '+Inf'])
-      push(`${family.name}_sum`, metric.sum)
-      push(`${family.name}_count`, metric.count)
-    }
+    for (const metric of family.metrics.values()) appendAll(series, samplesOf(family, metric, extra, metric.timeMs ?? nowMs))
   }
   return { series, metadata }
+}
+
+/** Oldest first, because receivers reject samples that are out of order. A missing sum, count or last bucket is added. */
+function samplesOf({ name: family, type }: Family, metric: Metric, extra: PushOptions['labels'], defaultMs: number): SentSeries[] {
+  const base = new Map(Object.entries(extra))
+  for (const [name, value] of labelPairs(metric.labels)) base.set(name === 'job' ? 'exported_job' : name, value)
+  const partLabel = partLabels[type]
+  const samples: SentSeries[] = []
+  const push = (suffix: string, { value, timeMs, bound }: Line): void => {
+    const labels = new Map(base).set('__name__', family + suffix)
+    if (bound !== undefined) labels.set(partLabel!, bound)
+    samples.push({ labels: labelsFrom(labels), family, value, timeMs: timeMs ?? defaultMs })
+  }
+  for (const line of metric.values) push(type === 'histogram' ? '_bucket' : '', line)
+  if (partLabel !== undefined) {
+    const orZero = (lines: Line[]): Line[] => (lines.length > 0 ? lines : [{ value: 0, timeMs: null }])
+    if (type === 'histogram' && !metric.values.some(({ bound }) => bound === '+Inf'))
+      for (const line of orZero(metric.counts)) push('_bucket', { ...line, bound: '+Inf' })
+    for (const line of orZero(metric.sums)) push('_sum', line)
+    for (const line of orZero(metric.counts)) push('_count', line)
+  }
+  return samples.sort((a, b) => a.timeMs - b.timeMs)
 }
 
 function add(
@@ -218,13 +226,13 @@ function add(
   const own = withoutLabels(labels, new Set(['__name__', ...(partLabel === undefined ? [] : [partLabel])]))
   const key = labelsKey(own)
   let metric = family.metrics.get(key)
-  if (metric === undefined) family.metrics.set(key, (metric = { labels: own, timeMs: null, parts: [], sum: 0, count: 0, value: 0 }))
-  metric.timeMs = timeMs ?? metric.timeMs
-  if (isPart && suffix === 'sum') metric.sum = value
-  else if (isPart && suffix === 'count') metric.count = value
+  if (metric === undefined) family.metrics.set(key, (metric = { labels: own, timeMs: null, values: [], sums: [], counts: [] }))
+  if (partLabel !== undefined) metric.timeMs = timeMs ?? metric.timeMs
+  if (isPart && suffix === 'sum') metric.sums.push({ value, timeMs })
+  else if (isPart && suffix === 'count') metric.counts.push({ value, timeMs })
   else if (partLabel !== undefined) {
     const text = labelValue(labels, partLabel)
     const bound = parseGoFloat(text)
-    metric.parts.push([bound === null ? text : formatFloatG(bound), value])
-  } else metric.value = value
+    metric.values.push({ value, timeMs, bound: bound === null ? text : formatFloatG(bound) })
+  } else metric.values.push({ value, timeMs })
 }

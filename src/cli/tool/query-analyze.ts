@@ -51,7 +51,8 @@ export async function analyzeQuery(server: ApiServer, options: AnalyzeOptions, i
     io.print(`${header}\n`)
     for (const matcher of options.match) {
       const query = `${matcher}[${options.duration}]`
-      const { data } = await client.request('POST', '/api/v1/query', [['query', query], ['time', secondsText(timeMs)]]) // prettier-ignore
+      const { data, warnings } = await client.request('POST', '/api/v1/query', [['query', query], ['time', secondsText(timeMs)]]) // prettier-ignore
+      for (const warning of warnings) io.printError(`query warning: ${warning}`)
       const { resultType, result } = data as { resultType: string; result: readonly WireSeries[] }
       if (resultType !== 'matrix') return failed('query of buckets resulted in non-Matrix')
       analyze(result, native, classic, io.print)

@@ -39,7 +39,7 @@ export async function query(server: ApiServer, request: QueryRequest, format: Qu
   }
   try {
     const { data, warnings } = await send(client)
-    if (request.kind === 'labels') for (const warning of warnings) io.printError(`query warning: ${warning}`)
+    for (const warning of warnings) io.printError(`query warning: ${warning}`)
     io.print(format === 'json' ? jsonText(request.kind, data) : promqlText(request.kind, data))
     return exitCodes.success
   } catch (thrown) {

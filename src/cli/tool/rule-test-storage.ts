@@ -5,16 +5,19 @@ import { counterReset } from '../../model/histogram.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { withCounterReset } from '../../model/histogram-arithmetic.ts'
 import { detectReset } from '../../model/histogram-reset.ts'
+import { printHistogram } from '../../model/histogram-text.ts'
 import type { Labels } from '../../model/labels.ts'
-import { labelsKey } from '../../model/labels.ts'
+import { labelsKey, printLabels } from '../../model/labels.ts'
+import { formatFloatF } from '../../model/number-text.ts'
 import { isStale } from '../../model/staleness.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
-import { Budget, plan, runQuery, vectorSamplesOf } from '../../promql/engine.ts'
+import { Budget, matrixSeries, plan, runQuery, vectorSamplesOf } from '../../promql/engine.ts'
 import { parseExpr, parseMetricSelector, printProblem } from '../../promql/parse/parse.ts'
 import type { ScriptProblem } from '../../promql/promqltest/script.ts'
 import { parseScript } from '../../promql/promqltest/script.ts'
 import { parseSequence } from '../../promql/promqltest/series-description.ts'
 import { MemoryStorage } from '../../promql/promqltest/storage.ts'
+import type { QueryValue } from '../../promql/result.ts'
 import type { QueryFunction, QueryVector } from '../../rules/querying.ts'
 
 /** A storage whose series grow as time passes, with an engine. */
@@ -23,6 +26,8 @@ export interface RuleTestStorage {
   readonly query: QueryFunction
   /** Makes the samples of input series up to this time readable. Returns an error message or null. */
   loadUntil(timeMs: number): string | null
+  /** All input and recorded samples up to this time, as text. */
+  dump(timeMs: number): string
   close(): void
 }
 
@@ -130,7 +135,17 @@ class TestStorage implements RuleTestStorage, Appender {
     }
   }
 
-  #run(text: string, timeMs: number, signal: AbortSignal): QueryVector {
+  dump(timeMs: number): string {
+    const all = matrixSeries(this.#evaluate('{__name__=~".+"}[100y]', timeMs, new AbortController().signal))
+    const lines = all.flatMap(({ labels, times, values, histogramTimes, histograms }) => [
+      `${printLabels(labels)} =>`,
+      ...Array.from(times, (ms, i) => `${formatFloatF(values[i]!)} @[${ms}]`),
+      ...Array.from(histogramTimes, (ms, i) => `${printHistogram(histograms[i]!)} @[${ms}]`),
+    ])
+    return lines.join('\n')
+  }
+
+  #evaluate(text: string, timeMs: number, signal: AbortSignal): QueryValue {
     const { expr, problems } = parseExpr(text, this.#features)
     if (expr === null) throw new PromhiveError('PROMQL_PARSE', printProblem(text, problems[0]!))
     const budget = new Budget({ samplesMax, isCanceled: () => signal.aborted })
@@ -142,7 +157,11 @@ class TestStorage implements RuleTestStorage, Appender {
       defaultSubqueryStepMs: this.#defaultSubqueryStepMs,
       features: this.#features,
     })
-    const { value } = runQuery(planned, this.#memory, budget)
+    return runQuery(planned, this.#memory, budget).value
+  }
+
+  #run(text: string, timeMs: number, signal: AbortSignal): QueryVector {
+    const value = this.#evaluate(text, timeMs, signal)
     if (value.kind !== 'vector' && value.kind !== 'scalar') {
       throw new PromhiveError('PROMQL_EXECUTION', 'rule result is not a vector or scalar')
     }

@@ -167,6 +167,10 @@ class GroupTest {
       if (groups === null) return this.#errors
       if (!(await this.#evaluate(groups, storage, startMs))) return this.#errors
       for (const test of this.#test.promql_expr_test) await this.#compareResponse(test, startMs, storage.query)
+      if (this.#options.debug) {
+        this.#io.printError(`DEBUG: Dump of all data (input_series and rules) at ${printDuration(this.#endMs)}:`)
+        this.#io.printError(storage.dump(startMs + this.#endMs))
+      }
       return this.#errors
     } finally {
       storage.close()

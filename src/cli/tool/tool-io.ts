@@ -29,6 +29,11 @@ export type ToolIo = CheckIo &
   }>
 
 const flushBytes = 1 << 16
+/**
+ * If the reader closes the pipe, as in `… | head`, a command still finishes its work and returns its own exit code.
+ * Only listings such as a dump print this much, and they are ended, because printing is all that they do.
+ */
+const unreadBytesMax = 4 << 20
 
 /** Waits. Keeps the process alive meanwhile, unlike timers of the clock. */
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, ms))
@@ -36,13 +41,14 @@ export const sleep = (ms: number): Promise<void> => new Promise((resolve) => voi
 /** Output is buffered, so that a dump of millions of lines does not need millions of writes. `flush` has to be called at the end. */
 export function toolIo(): ToolIo {
   let gathered = ''
+  let unreadBytes = 0
   const flush = (): void => {
-    if (gathered !== '') writeAll(1, gathered)
+    if (!writeAll(1, gathered)) unreadBytes += gathered.length
+    if (unreadBytes > unreadBytesMax) process.exit(0)
     gathered = ''
   }
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(0) // the reader has closed the pipe, as in `… | head`
-    throw error
+    if (error.code !== 'EPIPE') throw error
   })
   const write = (text: string): void => {
     gathered += text
@@ -72,15 +78,16 @@ const sleeper = new Int32Array(new SharedArrayBuffer(4))
 
 /**
  * Writes everything, and waits while a pipe is full. Otherwise the rest would fill the memory, and would be lost at the end of the process.
+ * Returns false if the reader has closed the pipe.
  */
-function writeAll(stream: 1 | 2, text: string): void {
+function writeAll(stream: 1 | 2, text: string): boolean {
   const bytes = Buffer.from(text)
   for (let at = 0; at < bytes.length;) {
     try {
       at += writeSync(stream, bytes, at)
     } catch (thrown) {
       const { code } = thrown as NodeJS.ErrnoException
-      if (code === 'EPIPE') process.exit(0) // the reader has closed the pipe, as in `… | head`
+      if (code === 'EPIPE') return false
       if (code !== 'EAGAIN') {
         if (stream === 1) writeAll(2, `cannot write the output: ${messageOf(thrown)}\n`)
         process.exit(1)
@@ -88,6 +95,7 @@ function writeAll(stream: 1 | 2, text: string): void {
       Atomics.wait(sleeper, 0, 0, 2)
     }
   }
+  return true
 }
 
 const userAgent = `promtool/${buildInfo.version}`

@@ -172,6 +172,12 @@ it('imports silences, unknown ones as new, and goes on after a bad one', async (
   expect([misread.requests, misread.result]).toEqual([[], expect.stringMatching(/save the file as UTF-8$/)])
 })
 
+it('refuses to import silences if --worker is no number', async () => {
+  const files = { '/f': JSON.stringify([silence('1')]) }
+  const { result } = await run((session) => importSilences('/f', { force: false, worker: NaN }, session), [], { files })
+  expect(result).toBe('--worker must be a number')
+})
+
 it('lists and adds alerts', async () => {
   const alert = {
     labels: { alertname: 'Down', a: 'b' },

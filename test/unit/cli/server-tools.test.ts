@@ -7,6 +7,9 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
 import { debug } from '../../../src/cli/tool/debug.ts'
 import { pushMetrics, seriesOf, type PushOptions } from '../../../src/cli/tool/push-metrics.ts'
+import { backtestFiles } from '../../../src/cli/tool/backtest.ts'
+import { query } from '../../../src/cli/tool/query.ts'
+import { memoryServer } from '../../support/alertmanager/backtest.ts'
 import { analyzeQuery } from '../../../src/cli/tool/query-analyze.ts'
 import type { CheckIo } from '../../../src/cli/tool/check/io.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -64,6 +67,12 @@ describe('push metrics', () => {
       's{job="promtool", q="a", quantile="0.5"} 1 @5000', 's_sum{job="promtool", q="a"} 0 @5000', 's_count{job="promtool", q="a"} 3 @5000',
       's_sum{job="promtool", q="b"} 2 @5000', 's_count{job="promtool", q="b"} 0 @5000',
     ]],
+    ['every sample of a series, oldest first', 'a 3 30\na 1 10\na 2\n', ['a{job="promtool"} 1 @10', 'a{job="promtool"} 3 @30', 'a{job="promtool"} 2 @5000']],
+    ['a histogram at two times', '# TYPE h histogram\nh_bucket{le="1"} 1 10\nh_sum 2 10\nh_count 3 10\nh_bucket{le="1"} 4 20\nh_sum 5 20\nh_count 6 20\n', [
+      'h_bucket{job="promtool", le="1"} 1 @10', 'h_bucket{job="promtool", le="+Inf"} 3 @10', 'h_sum{job="promtool"} 2 @10', 'h_count{job="promtool"} 3 @10',
+      'h_bucket{job="promtool", le="1"} 4 @20', 'h_bucket{job="promtool", le="+Inf"} 6 @20', 'h_sum{job="promtool"} 5 @20', 'h_count{job="promtool"} 6 @20',
+    ]],
+    ['one timestamp for a whole summary', '# TYPE s summary\ns_sum 1\ns_count 2 10\n', ['s_sum{job="promtool"} 1 @10', 's_count{job="promtool"} 2 @10']],
     ['names that only look like parts', 'x_sum 1\n# TYPE y gauge\ny_count 2\n', ['x_sum{job="promtool"} 1 @5000', 'y_count{job="promtool"} 2 @5000']],
   ])('%s', (_, text, wanted) => expect(series(text)).toEqual(wanted)) // prettier-ignore
 
@@ -117,6 +126,61 @@ describe('push metrics', () => {
   })
 })
 
+describe('query', () => {
+  const server = { url: 'http://p', httpConfigFile: '', headers: {} }
+  const request = { kind: 'instant', expr: '1', time: '' } as const
+  const body = JSON.stringify({ status: 'success', data: { resultType: 'scalar', result: [5, '1'] }, warnings: ['a shard is down'] })
+
+  it('prints the warnings of a partial result', async () => {
+    const { said, io } = rig(() => ({ body }))
+    expect(await query(server, request, 'promql', io)).toBe(0)
+    expect(said).toEqual(['! query warning: a shard is down', 'scalar: 1 @[5]'])
+  })
+})
+
+describe('backtest --max-notifications=0', () => {
+  it.each([
+    ['recorded > 0', 'vector(1)', expect.stringContaining('the number is unknown, because recorded has no samples')],
+    ['derived > 0', 'vector(1)', expect.stringContaining('the number is unknown, because derived has no samples')],
+    ['derived > 0', 'no_such_metric or derived', 0],
+    ['recorded or vector(1)', 'vector(1)', 3],
+    ['vector(0) > 0', 'vector(1)', 0],
+  ])('of %s, if a new rule records %s', async (expr, recorded, wanted) => {
+    const { source, features } = memoryServer().server
+    const { io } = rig(async ({ method, body }) => {
+      if (method === 'GET') return { status: 404 }
+      const form = Object.fromEntries(new URLSearchParams(new TextDecoder().decode(body)))
+      const [startMs, endMs] = [form.start, form.end].map((seconds) => Number(seconds ?? form.time ?? 0) * 1000)
+      const found = await source(form.query, { startMs, endMs, stepMs: parseInt(form.step ?? '0') })
+      const result = found.map(({ timesMs, values }) => ({
+        metric: {},
+        values: Array.from(timesMs, (ms, i) => [ms / 1000, String(values[i])]),
+      }))
+      return { body: JSON.stringify({ status: 'success', data: { resultType: 'matrix', result } }) }
+    })
+    const files = {
+      rules: {
+        groups: [
+          {
+            name: 'g',
+            rules: [
+              { record: 'recorded', expr: recorded },
+              { record: 'derived', expr: 'recorded' },
+              { alert: 'A', expr },
+            ],
+          },
+        ],
+      },
+      routes: { route: { receiver: 'a' }, receivers: [{ name: 'a', webhook_configs: [{ url: 'http://127.0.0.1:1/' }] }] },
+    }
+    const server = { url: 'http://p', httpConfigFile: '', headers: {} }
+    const flags = { server, lastMs: 600_000, end: '', alertmanagerFile: 'routes', notificationsMax: 0, timeoutMs: 1, features }
+    const ports = { http: io.http, clock: { nowMs: () => 3_600_000, monotonicMs: () => 0 } }
+    const readFile = (path: string) => bytes(JSON.stringify(files[path]))
+    expect(await backtestFiles(['rules'], flags, { ...io, readFile }, ports).catch(String)).toEqual(wanted)
+  })
+})
+
 describe('query analyze', () => {
   it('counts populated buckets of classic and native histograms', async () => {
     const bucket = (le: string, values: number[]): unknown => ({
@@ -160,6 +224,16 @@ describe('debug', () => {
   const profile: PprofProfile = { sampleTypes: [type], defaultType: 'cpu', periodType: type, period: 1, timeMs: 1, durationMs: 1, samples: [], comments: [] } // prettier-ignore
   const answer = ({ url }: HttpRequest): Given => ({ body: /pprof\/(?!trace)/.test(url) ? gzipSync(encodeProfile(profile)) : `${url}\n` })
 
+  it('does not take an error page for metrics', async () => {
+    const { said, io } = rig(() => ({ status: 502, body: 'bad gateway' }))
+    expect(await debug('metrics', 'http://p:1', { ...io, write: () => {} })).toBe(1)
+    expect(said.at(-1)).toContain('status 502: bad gateway')
+  })
+  it.each(['p:1', 'http://p:1/', 'http://user:secret@p:1'])('reads the address %s as other commands do', async (server) => {
+    const { said, io } = rig(answer)
+    await debug('metrics', server, { ...io, write: () => {} })
+    expect(said[0]).toBe('collecting: http://p:1/metrics')
+  })
   it('puts everything into one archive that tar reads', async () => {
     const { said, io } = rig(answer)
     const directory = mkdtempSync(join(tmpdir(), 'debug-'))

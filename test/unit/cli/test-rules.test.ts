@@ -254,3 +254,8 @@ it.each([
   ['2024-01-01T00:00:00Z', 1_704_067_200_000],
   ['soon', null],
 ])('start %j is %s', (text, ms) => expect(readStart(text)).toBe(ms))
+
+it('prints all series with --debug', async () => {
+  const test = 'tests: [{input_series: [{series: a, values: 1 2}], promql_expr_test: [{expr: b, eval_time: 1m}]}]'
+  expect((await run({ '/d/test.yml': test }, { debug: true })).text).toContain('{__name__="a"} =>\n1 @[0]\n2 @[60000]')
+})
