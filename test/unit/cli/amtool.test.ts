@@ -102,6 +102,8 @@ it('lists silences: those that hold, by their end', async () => {
     (await run((session) => querySilences([], { ...query, quiet: true, ...more }, session), [json(all)])).out
   expect(await quiet({ expired: true })).toBe('3\n')
   expect(await quiet({ withinMs: 45 * 60_000 })).toBe('2\n')
+  expect(await quiet({ expired: true, withinMs: 45 * 60_000 })).toBe('3\n')
+  expect(await quiet({ expired: true, withinMs: 15 * 60_000 })).toBe('')
   expect(await quiet({ id: '1' })).toBe('1\n')
   expect(await quiet({ createdBy: 'you' })).toBe('')
 })
@@ -176,6 +178,13 @@ it('refuses to import silences if --worker is no number', async () => {
   const files = { '/f': JSON.stringify([silence('1')]) }
   const { result } = await run((session) => importSilences('/f', { force: false, worker: NaN }, session), [], { files })
   expect(result).toBe('--worker must be a number')
+})
+
+it('draws matching routes up to the first one without continue', async () => {
+  const routes = [{ receiver: 'a', continue: true }, { receiver: 'b' }, { receiver: 'c' }]
+  const files = { '/f': JSON.stringify({ route: { receiver: 'a', routes }, receivers: routes.map(({ receiver }) => ({ name: receiver })) }) }
+  const { out } = await run((session) => testRoutes(['x=y'], { configFile: '/f', receivers: '', tree: true }, session), [], { files })
+  expect(out.match(/receiver: \w/g)).toEqual(['receiver: a', 'receiver: b'])
 })
 
 it('lists and adds alerts', async () => {

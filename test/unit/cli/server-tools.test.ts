@@ -131,6 +131,11 @@ describe('query', () => {
   const request = { kind: 'instant', expr: '1', time: '' } as const
   const body = JSON.stringify({ status: 'success', data: { resultType: 'scalar', result: [5, '1'] }, warnings: ['a shard is down'] })
 
+  it.each([405, 501])('uses GET if POST gets status %i', async (status) => {
+    const { io } = rig(({ method }) => (method === 'POST' ? { status } : { body }))
+    expect(await query(server, request, 'promql', io)).toBe(0)
+  })
+
   it('prints the warnings of a partial result', async () => {
     const { said, io } = rig(() => ({ body }))
     expect(await query(server, request, 'promql', io)).toBe(0)
