@@ -147,3 +147,8 @@ alertmanager:
   expect(config.route).toMatchObject({ receiver: 'null', routes: [{ matchers: [{ name: 'page', value: 'yes' }] }] })
   expect(stringData['a.tmpl']).toBe('  indented\nnot')
 })
+
+it('reports the paths of an ingress that it leaves out', () => {
+  const { lost } = convertValues({ prometheus: { ingress: { paths: ['/a', '/b'] } } })
+  expect(lost).toEqual([{ path: 'prometheus.ingress.paths', why: 'the ingress has one path, so it lacks /b' }])
+})

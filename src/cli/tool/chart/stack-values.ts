@@ -112,7 +112,10 @@ const claim = (from: string, to: string): Record<string, Counterpart> => ({
 const ingress = (from: string, to: string): Record<string, Counterpart> => ({
   ...same(from, to, 'enabled ingressClassName pathType'),
   ...Object.fromEntries(['annotations', 'hosts', 'tls'].map((key) => [`${from}.${key}`, template(`${to}.${key}`)])),
-  [`${from}.paths`]: ([path = '/']: readonly string[]) => [[`${to}.path`, path]],
+  [`${from}.paths`]: ([path = '/', ...others]: readonly string[], { leaveOut }) => {
+    if (others.length > 0) leaveOut(`the ingress has one path, so it lacks ${others.join(', ')}`)
+    return [[`${to}.path`, path]]
+  },
 })
 const pod = (from: string, to: Program): Record<string, Counterpart> => ({
   ...same(from, to, 'resources nodeSelector tolerations affinity topologySpreadConstraints priorityClassName securityContext'),
