@@ -45,7 +45,7 @@ const pairs = (value: unknown, path: string): unknown =>
   typeof value === 'object' && value !== null && !Array.isArray(value) ? value : fail(path, 'not an object')
 const state = object({ state: text })
 const silence = object({ id: text, matchers: list(object({ name: text, value: text })), startsAt: text, endsAt: text, status: state })
-/** The parts of answers that the commands need. Servers of other kinds or versions may answer differently. */
+/** The parts of responses that the commands need. Servers of other kinds or versions may respond differently. */
 const responses: Readonly<Record<string, Shape<unknown>>> = {
   '/api/v2/alerts': list(object({ labels: pairs, annotations: pairs, startsAt: text, endsAt: text, status: state })),
   '/api/v2/silences': list(silence),
@@ -54,7 +54,7 @@ const responses: Readonly<Record<string, Shape<unknown>>> = {
   '/api/promhive/decisions': object({ groups: list(object({ decisions: list(pairs) })) }),
 }
 
-/** An error answer of the server, with its status. */
+/** An error response of the server, with its status. */
 export class Refusal extends PromhiveError {
   readonly status: number
   constructor(status: number, message: string) {
@@ -93,10 +93,10 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       const took = `${Math.round(performance.now() - startedMs)} ms`
       io.printError(`${method} ${withoutPassword(url)}: ${response.status}, ${response.body.length} bytes, ${took}`)
     }
-    const said = decodeJsonText(response.body)
-    if (response.status >= 300) throw new Refusal(response.status, `[${method} ${path}][${response.status}] ${saidIn(said)}`)
+    const content = decodeJsonText(response.body)
+    if (response.status >= 300) throw new Refusal(response.status, `[${method} ${path}][${response.status}] ${errorMessageOf(content)}`)
     try {
-      return said.trim() === '' ? null : (JSON.parse(said) as unknown)
+      return content.trim() === '' ? null : (JSON.parse(content) as unknown)
     } catch {
       throw new PromhiveError('UNAVAILABLE', `[${method} ${path}] the answer is not JSON: is this an Alertmanager?`)
     }
@@ -110,13 +110,13 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       io.printError(`Warning: amtool version (${alertmanagerVersion}) and alertmanager version (${theirs}) are different.`)
     }
   }
-  const ask: typeof request = async (...of) => {
+  const checkedRequest: typeof request = async (...of) => {
     if (server.checksVersion) await (versions ??= compareVersions())
     return request(...of)
   }
   return {
     async get<T>(path: string, parameters: Parameters = []) {
-      const response = await ask('GET', path, parameters)
+      const response = await checkedRequest('GET', path, parameters)
       try {
         responses[path.replace(/(?<=\/silence)\/.*/, '')]?.(response, '')
       } catch (thrown) {
@@ -124,19 +124,19 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       }
       return response as T
     },
-    post: <T>(path: string, body: unknown) => ask('POST', path, [], body) as Promise<T>,
-    delete: async (path) => void (await ask('DELETE', path, [])),
+    post: <T>(path: string, body: unknown) => checkedRequest('POST', path, [], body) as Promise<T>,
+    delete: async (path) => void (await checkedRequest('DELETE', path, [])),
   }
 }
 
 const minorOf = (version: string): string => version.split('.').slice(0, 2).join('.')
 const withoutPassword = (url: string): string => url.replace(/^([a-z]+:\/\/)[^/@]*@/i, '$1')
 
-/** The text of an error answer, which is plain text or an object with a text. */
-function saidIn(text: string): string {
+/** The text of an error response, which is plain text or an object with a text. */
+function errorMessageOf(text: string): string {
   try {
-    const said = JSON.parse(text) as string | { message?: string }
-    return typeof said === 'string' ? said : (said.message ?? text)
+    const content = JSON.parse(text) as string | { message?: string }
+    return typeof content === 'string' ? content : (content.message ?? text)
   } catch {
     return text.trim().slice(0, 1_000)
   }

@@ -1,9 +1,9 @@
 // `npm run hive`: starts a hive of three nodes on this machine. Flags behind `--` are passed to every node.
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isFree } from '../free-port.ts'
 import { Child } from './children.ts'
 import { startNatsServer } from './nats-server.ts'
 
@@ -101,14 +101,7 @@ async function ready(port: number): Promise<void> {
 
 /** This port or, if it is in use, the next free one. */
 async function freePort(from: number): Promise<number> {
-  for (let port = from; ; port++) {
-    const free = await new Promise<boolean>((resolve) => {
-      const server = createServer()
-      server.once('error', () => resolve(false))
-      server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
-    })
-    if (free) return port
-  }
+  for (let port = from; ; port++) if (await isFree(port)) return port
 }
 
 const tail = (child: Child): string => child.output().trim().split('\n').slice(-5).join('\n')

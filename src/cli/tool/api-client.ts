@@ -11,7 +11,7 @@ import type { Http, HttpClient, HttpResponse } from '../../ports/http.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
 import type { CheckIo } from './check/io.ts'
 
-export type ApiAnswer = Readonly<{ data: unknown; warnings: readonly string[] }>
+export type ApiResponse = Readonly<{ data: unknown; warnings: readonly string[] }>
 export type ApiServer = Readonly<{
   url: string
   /** --http.config.file, '' = none. */
@@ -40,7 +40,7 @@ export class ApiClient {
     path: string,
     parameters: Iterable<readonly [string, string]>,
     timeoutMs = usualTimeoutMs,
-  ): Promise<ApiAnswer> {
+  ): Promise<ApiResponse> {
     const form = new URLSearchParams(Array.from(parameters, ([name, value]): [string, string] => [name, value])).toString()
     const url = `${this.#base}${path}`
     const send = (as: 'GET' | 'POST'): ReturnType<HttpClient['request']> =>
@@ -79,7 +79,7 @@ export class ApiClient {
 }
 
 /** Throws if the response is an error. */
-function decodeResponse(response: HttpResponse): ApiAnswer {
+function decodeResponse(response: HttpResponse): ApiResponse {
   const text = decodeJsonText(response.body)
   let json: { status?: unknown; data?: unknown; errorType?: unknown; error?: unknown; warnings?: unknown; infos?: unknown } | null
   try {

@@ -117,19 +117,19 @@ async function send(
       timeoutMs,
       bodyBytesMax: 1 << 20,
     }
-    // An exception is handled like an answer
+    // A failed connection is retried like a response with status 5xx
     const response = await client
       .request(request)
       .catch((thrown: unknown) => (thrown instanceof Error ? thrown : new Error(String(thrown))))
     if (!(response instanceof Error) && response.status >= 200 && response.status <= 299) return check(response, message.version)
-    const isPassing = response instanceof Error || response.status === 429 || response.status >= 500
-    if (!isPassing || attempt >= retriesMax) {
+    const isTemporary = response instanceof Error || response.status === 429 || response.status >= 500
+    if (!isTemporary || attempt >= retriesMax) {
       throw response instanceof Error
         ? response
         : new Error(`server returned HTTP status ${statusText(response.status)}: ${decodeJsonText(response.body)}`)
     }
-    const askedMs = response instanceof Error ? 0 : (Number(response.headers['retry-after'] ?? 0) || 0) * 1000
-    await io.sleep(Math.min(longestRetryMs, firstRetryMs * 2 ** attempt) + Math.min(askedMs, retryAfterMaxMs))
+    const retryAfterMs = response instanceof Error ? 0 : (Number(response.headers['retry-after'] ?? 0) || 0) * 1000
+    await io.sleep(Math.min(longestRetryMs, firstRetryMs * 2 ** attempt) + Math.min(retryAfterMs, retryAfterMaxMs))
   }
 }
 

@@ -5,7 +5,7 @@ import { escapeJson } from '../../base/escapes.ts'
 import { compareText, quote } from '../../model/labels.ts'
 import { formatFloatF, formatFloatG, parseGoFloat } from '../../model/number-text.ts'
 import type { Http } from '../../ports/http.ts'
-import { ApiClient, readNamedTime, secondsText, type ApiAnswer, type ApiServer } from './api-client.ts'
+import { ApiClient, readNamedTime, secondsText, type ApiResponse, type ApiServer } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 
 export type QueryFormat = 'promql' | 'json'
@@ -21,9 +21,9 @@ export type QueryIo = CheckIo & Readonly<{ http: Http; nowMs(): number }>
 /** How far from now series and labels are searched for if no time is given. */
 const everMs = 9999 * 3_600_000
 
-/** Asks the server and prints the answer. Times are Unix seconds or RFC 3339; '' = default. */
+/** Queries the server and prints the result. Times are Unix seconds or RFC 3339; '' = default. */
 export async function query(server: ApiServer, request: QueryRequest, format: QueryFormat, io: QueryIo): Promise<ExitCode> {
-  let send: (client: ApiClient) => Promise<ApiAnswer>
+  let send: (client: ApiClient) => Promise<ApiResponse>
   try {
     send = requestOf(request, io.nowMs())
   } catch (thrown) {
@@ -50,7 +50,7 @@ export async function query(server: ApiServer, request: QueryRequest, format: Qu
   }
 }
 
-function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) => Promise<ApiAnswer> {
+function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) => Promise<ApiResponse> {
   switch (request.kind) {
     case 'instant': {
       const timeMs = request.time === '' ? nowMs : readNamedTime('evaluation', request.time)

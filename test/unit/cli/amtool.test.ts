@@ -182,7 +182,9 @@ it('refuses to import silences if --worker is no number', async () => {
 
 it('draws matching routes up to the first one without continue', async () => {
   const routes = [{ receiver: 'a', continue: true }, { receiver: 'b' }, { receiver: 'c' }]
-  const files = { '/f': JSON.stringify({ route: { receiver: 'a', routes }, receivers: routes.map(({ receiver }) => ({ name: receiver })) }) }
+  const files = {
+    '/f': JSON.stringify({ route: { receiver: 'a', routes }, receivers: routes.map(({ receiver }) => ({ name: receiver })) }),
+  }
   const { out } = await run((session) => testRoutes(['x=y'], { configFile: '/f', receivers: '', tree: true }, session), [], { files })
   expect(out.match(/receiver: \w/g)).toEqual(['receiver: a', 'receiver: b'])
 })

@@ -64,7 +64,7 @@ export async function checkServiceDiscovery(
 /** For each section, its groups in the order in which they first appeared. */
 function discover(mechanisms: readonly Mechanism[], timeoutMs: number, { clock }: Pick<DiscoveryPorts, 'clock'>): Promise<TargetGroup[][]> {
   const found = mechanisms.map(() => new Map<string, TargetGroup>())
-  const silent = new Set(mechanisms)
+  const pending = new Set(mechanisms)
   return new Promise((resolve) => {
     const end = (): void => {
       timer.cancel()
@@ -78,7 +78,7 @@ function discover(mechanisms: readonly Mechanism[], timeoutMs: number, { clock }
           if (group.targets.length === 0) found[i]!.delete(group.source)
           else found[i]!.set(group.source, group)
         }
-        if (silent.delete(mechanism) && silent.size === 0) end()
+        if (pending.delete(mechanism) && pending.size === 0) end()
       }),
     )
     if (mechanisms.length === 0) end()
