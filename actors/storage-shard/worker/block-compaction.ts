@@ -78,8 +78,7 @@ export class BlockCompaction {
     if (wide !== undefined) return [blocks.get(wide.ulid)!]
     for (const group of blockGroups(metas)) {
       const plan = planCompaction(group, ranges, this.options.mergeOverlapping)
-      // A plan with a block whose compaction has failed is skipped. Otherwise overlapping blocks would be tried again and again.
-      if (plan.length > 0 && !plan.some(({ compaction }) => compaction.failed)) return plan.map(({ ulid }) => this.#deps.blocks.get(ulid)!)
+      if (plan.length > 0) return plan.map(({ ulid }) => this.#deps.blocks.get(ulid)!)
     }
     return []
   }

@@ -43,13 +43,14 @@ export function planCompaction(group: readonly BlockMeta[], ranges: readonly num
 
 function planClass(metas: readonly BlockMeta[], ranges: readonly number[], merges: boolean): BlockMeta[] {
   const sorted = [...metas].sort(byStart)
-  const overlapping = merges ? firstOverlap(sorted) : []
-  if (overlapping.length > 0) return overlapping
+  const overlapping = merges ? overlappingRuns(sorted).find(isMergeable) : undefined
+  if (overlapping !== undefined) return overlapping
   // The newest block waits, because more data for its time may still arrive
   const settled = sorted.slice(0, -1)
   const leveled = leveledPlan(settled, ranges)
   if (leveled.length > 0) return leveled
   for (const meta of settled.toReversed()) {
+    if (meta.compaction.failed) continue
     const { numTombstones, numSeries } = meta.stats
     if (meta.maxTime - meta.minTime < ranges[Math.floor(ranges.length / 2)]!) {
       if (numTombstones > 0 && numTombstones >= numSeries) return [meta]
@@ -64,19 +65,21 @@ function byStart(a: BlockMeta, b: BlockMeta): number {
   return a.minTime - b.minTime || (a.ulid < b.ulid ? -1 : 1)
 }
 
-/** The first series of blocks in which each one overlaps those before it. */
-function firstOverlap(sorted: readonly BlockMeta[]): BlockMeta[] {
-  const run: BlockMeta[] = []
-  let end = sorted[0]?.maxTime ?? 0
-  for (let i = 1; i < sorted.length; i++) {
-    const meta = sorted[i]!
-    if (meta.minTime < end) {
-      if (run.length === 0) run.push(sorted[i - 1]!)
-      run.push(meta)
-    } else if (run.length > 0) break
+/** A failed compaction is not tried again, because it would be planned before all later ones each time. */
+function isMergeable(blocks: readonly BlockMeta[]): boolean {
+  return blocks.length > 1 && !blocks.some((meta) => meta.compaction.failed)
+}
+
+/** Divides the blocks into runs in which each block overlaps one before it. */
+function overlappingRuns(sorted: readonly BlockMeta[]): BlockMeta[][] {
+  const runs: BlockMeta[][] = []
+  let end = -Infinity
+  for (const meta of sorted) {
+    if (meta.minTime < end) runs.at(-1)!.push(meta)
+    else runs.push([meta])
     end = Math.max(end, meta.maxTime)
   }
-  return run
+  return runs
 }
 
 /** Blocks that together fill a longer range, or to whose range no more blocks will be added. */
@@ -85,7 +88,7 @@ function leveledPlan(sorted: readonly BlockMeta[], ranges: readonly number[]): B
   if (newest === undefined) return []
   for (const range of ranges.slice(1)) {
     for (const part of partsOf(sorted, range)) {
-      if (part.length < 2 || part.some((meta) => meta.compaction.failed)) continue
+      if (!isMergeable(part)) continue
       const start = part[0]!.minTime
       const end = part.at(-1)!.maxTime
       if (end - start === range || end <= newest.minTime) return part

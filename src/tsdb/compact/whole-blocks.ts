@@ -4,7 +4,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { blockNames, deleteBlock, sweepUnfinished } from '../block/directory.ts'
-import { newCompaction, type BlockMeta } from '../block/meta.ts'
+import { byPrecedence, newCompaction, type BlockMeta } from '../block/meta.ts'
 import { PageCache } from '../block/pages.ts'
 import { BlockReader } from '../block/reader.ts'
 import { blockUlid, ulidTimeMs } from '../block/ulid.ts'
@@ -17,7 +17,7 @@ export type WholeBlock = Readonly<{
   ulid: string
   startMs: number
   endMs: number
-  /** Names of the blocks that are merged into this one. */
+  /** Names of the blocks that are merged into this one. Of samples with the same time, that of the first block counts. */
   parts: readonly string[]
   /** Its source in `meta.json`, where several servers write the same window under names of their own. Default: the block itself. */
   source?: string
@@ -48,7 +48,7 @@ export function planWholeBlocks(
   const written = new Set(Array.from(present, ulidTimeMs))
   // The sidecar of the Prometheus that used this directory before has uploaded that server's blocks
   const others = blocks.filter(({ shard }) => shard === null)
-  const own = blocks.filter(({ shard }) => shard !== null)
+  const own = blocks.filter(({ shard }) => shard !== null).sort(byPrecedence)
   for (const { minTime, maxTime } of own) {
     for (let startMs = Math.floor(minTime / rangeMs) * rangeMs; startMs < Math.min(maxTime, headFromMs); startMs += rangeMs) {
       const endMs = startMs + rangeMs
