@@ -14,7 +14,7 @@ import { corrupt } from '../block/corrupt.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 import { type Interval, overlapsAny, withInterval } from '../block/intervals.ts'
 import { type HeadChunk, readHeadChunks } from './head-chunks.ts'
-import { checkpointCut, type Decompressors, logSegments, readLog, segmentPaths } from './log.ts'
+import { checkpointCut, type Decompressors, logSegments, missingSegments, readLog, segmentPaths } from './log.ts'
 import { readRecord, type RecordSink } from './records.ts'
 
 /** Receives the head. Series are numbered from 0 in the order in which they are passed, each with different labels. */
@@ -60,11 +60,11 @@ export function* importHead(
   sink: HeadSink,
   options: ImportOptions = {},
 ): Generator<void, HeadImport> {
-  const damages: PromhiveError[] = []
   const numbers = new SeriesNumbers(sink)
   const log = logSegments(disk, `${dataDirectory}/wal`)
   const late = segmentPaths(disk, `${dataDirectory}/wbl`)
   const chunkDirectory = `${dataDirectory}/chunks_head`
+  const damages = [...missingSegments(log), ...missingSegments(late)]
   const source = { disk, decompress, damages }
   yield* replay(source, log, numbers)
   let start = options.fromMs ?? -Infinity
@@ -172,7 +172,10 @@ class SeriesNumbers implements RecordSink {
   maxTime = -Infinity
   readonly #byRef = new Map<number, number>()
   readonly #byLabels = new Map<string, number>()
+  /** By series, because a deletion names only one of its references. */
   readonly #deleted = new Map<number, readonly Interval[]>()
+  /** References of stale series that were moved to a block. The series may return with a new reference. */
+  readonly #evicted = new Set<number>()
   readonly #sink: HeadSink
   constructor(sink: HeadSink) {
     this.#sink = sink
@@ -188,7 +191,9 @@ class SeriesNumbers implements RecordSink {
     this.#byRef.set(ref, number)
   }
   deletion(ref: number, minTime: number, maxTime: number): void {
-    this.#deleted.set(ref, withInterval(this.deletedOf(ref), { minTime, maxTime }))
+    const series = this.#byRef.get(ref)
+    if (minTime === -Infinity && maxTime === Infinity) this.#evicted.add(ref)
+    else if (series !== undefined) this.#deleted.set(series, withInterval(this.#deleted.get(series) ?? [], { minTime, maxTime }))
   }
   metadata(ref: number, metadata: Metadata): void {
     const number = this.#byRef.get(ref)
@@ -207,11 +212,11 @@ class SeriesNumbers implements RecordSink {
   of(ref: number): number | undefined {
     return this.#byRef.get(ref)
   }
-  deletedOf(ref: number): readonly Interval[] {
-    return this.#deleted.get(ref) ?? none
+  isDeleted(ref: number, series: number, time: number): boolean {
+    const deleted = this.#deleted.get(series)
+    return this.#evicted.has(ref) || (deleted !== undefined && overlapsAny(deleted, time, time))
   }
 }
-const none: readonly Interval[] = []
 
 /** Pass 2. Collects samples of one slice by series, until there are enough for a step. */
 class Gathered implements RecordSink {
@@ -300,8 +305,7 @@ class Gathered implements RecordSink {
     }
     if (time >= this.#end) return null
     if (this.behindChunks && time <= (this.#chunkEnds.get(series) ?? -Infinity)) return null
-    const deleted = this.#numbers.deletedOf(ref)
-    if (deleted.length > 0 && overlapsAny(deleted, time, time)) return null
+    if (this.#numbers.isDeleted(ref, series, time)) return null
     let columns = this.#columns.get(series)
     if (columns === undefined) {
       columns = new SampleColumns(4)

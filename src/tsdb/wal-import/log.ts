@@ -41,6 +41,15 @@ export function logSegments(disk: Disk, directory: string): string[] {
   return [...segmentPaths(disk, `${directory}/${name}`), ...segmentPaths(disk, directory, last + 1)]
 }
 
+/** Reports each gap in the numbers of a directory's segments. */
+export function missingSegments(segments: readonly string[]): LogDamage[] {
+  return segments.slice(1).flatMap((path, i) => {
+    const expected = segments[i]!.replace(/\d+$/, (name) => String(Number(name) + 1).padStart(name.length, '0'))
+    const followsCheckpoint = path.lastIndexOf('/') < expected.lastIndexOf('/')
+    return path !== expected && !followsCheckpoint ? [corrupt(expected, 0, 'the segment is missing')] : []
+  })
+}
+
 /**
  * Detects a segment of a checkpoint that was cut off. Segments of checkpoints are closed before the checkpoint gets its name, which fills
  * up their last page. Like Prometheus, the caller then reads what is left of the segment, and the log behind it.

@@ -443,3 +443,27 @@ describe('a damaged log', () => {
     }
   })
 })
+
+describe('a series with two references', () => {
+  const [first, second] = [1, 7].map((ref) => [seriesRecord([[ref, a]]), samplesRecord([[ref, ref * 10, 1]])])
+  const timesOf = (...records) => run(diskWith({ 'wal/00000000': logSegment(records) })).series['{__name__="a"}'].map(([time]) => time)
+
+  it('loses the deleted samples of both', () => {
+    expect(timesOf(...first, ...second, deletionRecord(1, 50, 70))).toEqual([10])
+    expect(timesOf(...first, ...second, deletionRecord(7, 10, 50))).toEqual([70])
+  })
+
+  it('keeps the samples that follow its removal as a stale series', () => {
+    const ones = Array(8).fill(0xff)
+    const allTime = Uint8Array.of(...deletionRecord(1, 0, 0).subarray(0, -2), 0xff, ...ones, 1, 0xfe, ...ones, 1)
+    expect(timesOf(...first, allTime, ...second)).toEqual([70])
+  })
+})
+
+it.each(['wal', 'wbl'])('reports a missing segment of %s, and reads the later ones', (directory) => {
+  const segment = (time) => logSegment([samplesRecord([[1, time, 1]])])
+  const files = { [`${directory}/00000004`]: segment(10), [`${directory}/00000006`]: segment(30) }
+  const { result } = run(diskWith({ 'wal/00000003': logSegment([seriesRecord([[1, a]])]), ...files }))
+  expect(result.samples).toBe(2)
+  expect(result.damages.map(({ message }) => message)).toEqual([expect.stringContaining(`${directory}/00000005`)])
+})
