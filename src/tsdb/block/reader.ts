@@ -2,6 +2,7 @@
 // Its index is read through a page cache. Each section, series and chunk is checked when it is read.
 // Damage leads to an error that names file and offset, never to a wrong answer, unless the owner has set `isDamaged`.
 import { assert } from '../../base/assert.ts'
+import { forgetResets } from '../../model/histogram-reset.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
@@ -364,7 +365,7 @@ export class BlockSeriesSet implements SeriesSet {
   }
 }
 
-/** Closes up the columns from `from` on over samples in deleted intervals. */
+/** Removes the samples in deleted intervals, from index `from` on. */
 export function dropDeleted(columns: SampleColumns, from: number, deleted: readonly Interval[]): void {
   const { times, histograms } = columns
   let n = from
@@ -374,4 +375,6 @@ export function dropDeleted(columns: SampleColumns, from: number, deleted: reado
   }
   columns.length = n
   if (histograms !== null) histograms.length = n
+  // The counter may have been reset at a deleted sample
+  forgetResets(columns, from)
 }
