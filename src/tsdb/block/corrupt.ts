@@ -15,11 +15,18 @@ export function decodeAt<T>(path: string, offset: number, decode: () => T): T {
   }
 }
 
-/** The file that an error or one of its causes blames, if it has wrong bytes, a bad sector, or is missing. Other errors may pass. */
+/** Whether a read failed for good: wrong bytes, a bad sector, or a missing file. Other errors may be temporary. */
+export function isDamage(thrown: unknown): thrown is PromhiveError {
+  return (
+    thrown instanceof PromhiveError &&
+    (thrown.code === 'STORAGE_CORRUPT' || thrown.code === 'NOT_FOUND' || thrown.detail['errno'] === 'EIO')
+  )
+}
+
+/** The file that an error or one of its causes reports as damaged. */
 export function damagedFileOf(thrown: unknown): string | null {
   if (!(thrown instanceof PromhiveError)) return null
-  const { code, detail, cause } = thrown
+  const { detail, cause } = thrown
   const file = detail['file'] ?? detail['path']
-  const isDamage = code === 'STORAGE_CORRUPT' || code === 'NOT_FOUND' || detail['errno'] === 'EIO'
-  return isDamage && typeof file === 'string' ? file : damagedFileOf(cause)
+  return isDamage(thrown) && typeof file === 'string' ? file : damagedFileOf(cause)
 }

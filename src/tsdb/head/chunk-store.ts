@@ -13,11 +13,12 @@ import type { Steps } from '../../base/steps.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { firstCapacity, growTo } from '../../base/grow-column.ts'
 import type { SampleColumns } from '../../model/samples.ts'
+import { isDamage } from '../block/corrupt.ts'
 import { chunkEncoding, decodeChunk } from '../chunks/decode.ts'
 import { lookAheadBytes } from '../chunks/xor.ts'
 import { nextCapacity } from './columns.ts'
 import { DecodedChunks } from './decoded-chunks.ts'
-import { readSegmentFile, SegmentReader, writeSegmentFile } from './segment-files.ts'
+import { fileName, readSegmentFile, SegmentReader, writeSegmentFile } from './segment-files.ts'
 import { Segment, type Bytes } from './segment.ts'
 
 const segmentBytesDefault = 1 << 20
@@ -218,8 +219,12 @@ export class ChunkStore {
     this.previous[entry] = this.#free
     this.#free = entry + 1
     this.live--
+    this.#segments[index]!.chunks--
+    this.#dropIfUnused(index)
+  }
+
+  #dropIfUnused(index: number): void {
     const segment = this.#segments[index]!
-    segment.chunks--
     if (segment.chunks === 0 && this.#open.get(segment.shard) !== index) this.#drop(index)
   }
 
@@ -342,6 +347,8 @@ export class ChunkStore {
    * unfinished files are removed at once.
    */
   sweep(shard: number): void {
+    // A segment that was open may have no chunk whose release would drop it
+    for (const [index, segment] of this.#segments.entries()) if (segment?.shard === shard) this.#dropIfUnused(index)
     const owned = new Set(
       this.#segments.flatMap((segment) => (segment?.shard === shard ? [this.#path(segment), this.#currentPath(segment)] : [])),
     )
@@ -357,9 +364,7 @@ export class ChunkStore {
 
   /** Forgets a shard that has been removed with its directory. No series refers to its chunks any more. */
   forget(shard: number): void {
-    this.#segments.forEach((segment, index) => {
-      if (segment?.shard === shard) this.#drop(index)
-    })
+    for (const [index, segment] of this.#segments.entries()) if (segment?.shard === shard) this.#drop(index)
     this.#open.delete(shard)
     this.#nextFile.delete(shard)
     this.#doomed = this.#doomed.filter((file) => file.shard !== shard)
@@ -503,15 +508,13 @@ export class ChunkStore {
   }
 
   *#saveSpilled(segment: Segment): Steps {
+    if (!this.#disk.exists(this.#currentPath(segment))) return this.#lose(segment, 'the file was removed')
     const file = this.#disk.open(this.#currentPath(segment), 'append')
     try {
       if ((yield () => file.sync()) !== true) file.syncNow()
     } catch (thrown) {
       // A second sync could succeed without having written anything, so the file must be written again
-      this.#closeReader(segment)
-      this.#keep(segment, readSegmentFile(this.#disk, file.path, segment.used).bytes)
-      this.#evictable.add(segment)
-      this.#removeSpilled(segment)
+      if (segment.isSpilled) this.#reloadSpilled(segment)
       throw thrown
     } finally {
       file.close()
@@ -521,6 +524,18 @@ export class ChunkStore {
     this.#disk.rename(file.path, this.#path(segment))
     segment.isSpilled = false
     segment.saved = segment.used
+  }
+
+  #reloadSpilled(segment: Segment): void {
+    this.#closeReader(segment)
+    try {
+      this.#keep(segment, readSegmentFile(this.#disk, this.#currentPath(segment), segment.used).bytes)
+    } catch (thrown) {
+      if (!isDamage(thrown)) throw thrown
+      return this.#lose(segment, thrown.message)
+    }
+    this.#evictable.add(segment)
+    this.#removeSpilled(segment)
   }
 
   #spill(segment: Segment, bytes: Uint8Array): void {
@@ -579,16 +594,4 @@ export class ChunkStore {
     }
     return freed
   }
-}
-
-/** Damage is permanent. Other read errors may pass, so they do not make a segment lost. */
-function isDamage(thrown: unknown): thrown is PromhiveError {
-  return (
-    thrown instanceof PromhiveError &&
-    (thrown.code === 'STORAGE_CORRUPT' || thrown.code === 'NOT_FOUND' || thrown.detail['errno'] === 'EIO')
-  )
-}
-
-function fileName(file: number): string {
-  return String(file).padStart(8, '0')
 }

@@ -1,5 +1,5 @@
 // The newest exemplars of a storage worker, in a ring. When it is full, the oldest exemplar is dropped, whatever its series.
-import { hasRepeatedName, labelsEqual, type Labels } from '../../model/labels.ts'
+import { compareLabels, hasRepeatedName, labelsEqual, type Labels } from '../../model/labels.ts'
 
 export type Exemplar = Readonly<{ labels: Labels; value: number; timeMs: number }>
 type Entry = Readonly<{ series: number; exemplar: Exemplar }>
@@ -49,7 +49,8 @@ export class ExemplarRing {
         return true
       // An exemplar without a time is scraped again and again until its value changes
       if (!given.hasTime && Object.is(newest.value, exemplar.value) && labelsEqual(newest.labels, exemplar.labels)) return true
-      if (exemplar.timeMs < newest.timeMs) {
+      // Those of one millisecond need an order too, or each scrape of a native histogram would store them all again
+      if ((exemplar.timeMs - newest.timeMs || exemplar.value - newest.value || compareLabels(exemplar.labels, newest.labels)) < 0) {
         this.outOfOrder++
         return false
       }

@@ -220,7 +220,7 @@ export class Head {
     const last = xor.times[series]!
     if (time <= last) {
       const isSame = xor.values[series * 2 + 1] === bits[index * 2] && xor.values[series * 2] === highAt(bits, index)
-      if (time === last && isSame) return outcome.unchanged
+      if (time === last && isSame && !this.histograms.slots.has(series)) return outcome.unchanged
       if (!isWithinBounds) return outcome.outOfBounds
       return time === last ? outcome.duplicate : outcome.outOfOrder
     }

@@ -242,6 +242,8 @@ export class OutOfOrder {
 
   /** Restores the late samples of a series from a snapshot. */
   restore(shard: number, { series, times, bits, histograms }: LateState, newest: number): void {
+    // All its chunks were lost to damage. No cut would ever remove an empty entry
+    if (newest === 0 && times.length === 0) return
     this.#series.set(series, { shard, open: new SampleColumns(4), newest })
     times.forEach((time, i) =>
       this.insert(shard, series, time, { low: bits[i * 2]!, high: bits[i * 2 + 1]!, histogram: histograms?.[i] ?? null }),

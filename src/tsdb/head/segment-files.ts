@@ -99,3 +99,7 @@ export class SegmentReader {
 function damaged(path: string, why: string): PromhiveError {
   return new PromhiveError('STORAGE_CORRUPT', `cannot read head chunks ${path}: ${why}`)
 }
+
+export function fileName(file: number): string {
+  return String(file).padStart(8, '0')
+}

@@ -140,3 +140,31 @@ it('writes a spilled segment again after a failed sync', () => {
   seen.failsSync = false
   expect(wrongIn(restarted())).toEqual([])
 })
+
+it('removes a segment that was open and without chunks at a restart', () => {
+  const { disk, store, chunks, restarted } = filled(64 << 10, 0.5)
+  for (const entry of chunks.splice(0).keys()) store.release(entry)
+  const next = restarted()
+  expect(finishSteps(next.save(0))).toEqual([])
+  next.snapshotTaken(0)
+  next.snapshotTaken(0)
+  expect(disk.list('/chunks')).toEqual([])
+})
+
+it('reports a spilled segment at once if a failed sync has lost its bytes, and names it in no snapshot', () => {
+  const { store, seen, flipBit } = filled(16 << 10, 4)
+  flipBit('/chunks/00000000.tmp', 5)
+  seen.failsSync = true
+  expect(() => finishSteps(store.save(0))).toThrow()
+  seen.failsSync = false
+  expect(seen.problems).toHaveLength(1)
+  expect(finishSteps(store.save(0)).map(({ file }) => file)).not.toContain(0)
+})
+
+it('reports a spilled file that was removed, instead of saving an empty one', () => {
+  const { disk, store, seen } = filled(16 << 10, 4)
+  disk.remove('/chunks/00000000.tmp')
+  finishSteps(store.save(0))
+  expect(seen.problems).toHaveLength(1)
+  expect(disk.list('/chunks')).not.toContain('00000000')
+})

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { counterOf } from '../../support/tsdb/histograms.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { encodeLabels, labelBytes, placementHash } from '../../../src/model/label-bytes.ts'
@@ -367,4 +368,18 @@ it('of an agent: knows series and their newest times, and keeps no full chunks',
   for (let i = 1; i <= 95; i++) expect(append(head, series, i * 1000, i)).toBe(outcome.appended)
   expect(append(head, series, 90_000, 1)).toBe(outcome.outOfOrder)
   expect([read(head, series).length, head.chunksCreated, head.newestChunk[series]]).toEqual([5, 0, 0])
+})
+
+it('a float 0 does not repeat a histogram of the same time', () => {
+  const head = newHead()
+  const series = seriesOf(head, ['__name__', 'a'])
+  head.appendHistogram(series, 10, counterOf(Float64Array.of(1)), 0)
+  expect([append(head, series, 10, 1), append(head, series, 10, 0)]).toEqual([outcome.duplicate, outcome.duplicate])
+})
+
+it('a series whose late chunks were all lost can be removed after a restart', () => {
+  const head = newHead()
+  const series = seriesOf(head, ['__name__', 'a'])
+  head.outOfOrder.restore(0, { series, times: [], bits: [], histograms: null }, 0)
+  expect([...head.removeUnused(0)]).toEqual([series])
 })
