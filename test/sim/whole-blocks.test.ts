@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { readMeta, type BlockMeta } from '../../src/tsdb/block/meta.ts'
+import { newCompaction, readMeta, type BlockMeta } from '../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../src/tsdb/block/reader.ts'
 import { planWholeBlocks, wholeBlockNames } from '../../src/tsdb/compact/whole-blocks.ts'
@@ -70,7 +70,7 @@ describe('whole blocks', () => {
     disk.makeDirectory('/whole/01HF0000000000000000000000')
     disk.makeDirectory('/whole/thanos')
     const block = (from: number, to: number, shard: BlockMeta['shard'] = { shard: 1, generation: 1 }) =>
-      ({ ulid: `${from}`, minTime: from * rangeMs, maxTime: to * rangeMs, shard }) as BlockMeta
+      ({ ulid: `${from}`, minTime: from * rangeMs, maxTime: to * rangeMs, shard, compaction: newCompaction(`${from}`) }) as BlockMeta
     const plan = (blocks: BlockMeta[], present: readonly string[], head = 10, owner = '') =>
       planWholeBlocks(blocks, {
         rangeMs,

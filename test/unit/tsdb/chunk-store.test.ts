@@ -168,3 +168,21 @@ it('reports a spilled file that was removed, instead of saving an empty one', ()
   expect(seen.problems).toHaveLength(1)
   expect(disk.list('/chunks')).not.toContain('00000000')
 })
+
+it.each([1, 2, 3])('keeps chunks that are added during and between snapshots, of which some are cancelled (seed %i)', (seed) => {
+  const rng = seededRng(seed)
+  const { store, chunks, seen, restarted } = filled(1024, 0)
+  const isIntact = (from) => chunks.every((chunk, entry) => chunk.equals(from.data(entry)))
+  let saving = store.save(0)
+  for (let step = 0; step < 60; step++) {
+    for (let left = rng.below(rng.chance(0.1) ? 20 : 3); left >= 0; left--) {
+      chunks.push(Buffer.alloc(2 + rng.below(300), String(rng.next())))
+      store.add(0, 1, chunks.at(-1), 0, 1, 0)
+    }
+    if (rng.chance(0.05)) saving.return()
+    for (let left = rng.below(5); left > 0; left--) if (saving.next().done) saving = store.save(0)
+    expect(isIntact(store)).toBe(true)
+  }
+  saving.return()
+  expect([isIntact(restarted()), seen.problems]).toEqual([true, []])
+})
