@@ -123,6 +123,20 @@ it('a flood whose series end at once is refused after ten to twenty times the me
   expect(await sender.send(1000, 1008)).toBe(204)
 })
 
+it('series that have only late samples leave the head when they have ended', async () => {
+  const world = worldOf({ outOfOrderTimeWindowMs: 2 * chunkRangeMs })
+  const storage = await world.open()
+  const sender = new Sender(world, storage)
+  await sender.send(0, 1)
+  for (let pod = 1; pod < 30; pod += 3) {
+    expect(await sender.send(pod, pod + 3, staleNaN, Math.round(world.clock.nowMs()) - chunkRangeMs)).toBe(204)
+    await world.clock.advance(1000)
+  }
+  expect(storage.workers.headBytes).toBeLessThan(memory.headBytes)
+  world.crash()
+  expect(await world.run(readAll(await world.open()))).toEqual(sender.sent)
+})
+
 it('a deleted flood frees its room within half a minute', async () => {
   const world = worldOf()
   const storage = await world.open()

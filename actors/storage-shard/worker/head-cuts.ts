@@ -38,6 +38,11 @@ function retiredSeries(shard: Shard): number[] {
   return shard.members().filter((series) => shard.limiter.usage.isRetired(series))
 }
 
+/** Series that no longer count for the limits, but stay in the head for their late samples. */
+function unusedLateSeries(shard: Shard): number[] {
+  return shard.members().filter((series) => shard.head.outOfOrder.has(series) && !shard.limiter.usage.isKept(series))
+}
+
 export class HeadCuts {
   readonly #deps: HeadCutsDependencies
   readonly #cut: BlockCut
@@ -132,15 +137,18 @@ export class HeadCuts {
   *#unusedSteps(shard: Shard): Steps {
     const { unusedBytes } = shard.limiter
     shard.dropUnused()
-    const { length } = retiredSeries(shard)
-    if (length > 0) yield* this.#reported(shard, length, this.#retireSteps(shard))
+    const { size } = new Set([...retiredSeries(shard), ...unusedLateSeries(shard)])
+    if (size > 0) yield* this.#reported(shard, size, this.#retireSteps(shard))
     if (!this.#hasJustFailed(shard)) shard.limiter.unusedBytes -= unusedBytes
   }
 
   *#retireSteps(shard: Shard): Steps {
     const { head } = shard
     const target = this.#target(shard)
-    if (retiredSeries(shard).some((series) => head.outOfOrder.has(series)) && target.dropped()) yield* this.#cut.lateSamples(shard, target)
+    if (unusedLateSeries(shard).length > 0 && target.dropped()) {
+      yield* this.#cut.lateSamples(shard, target)
+      shard.dropUnused()
+    }
     const retired = retiredSeries(shard).filter((series) => !head.outOfOrder.has(series))
     shard.retiring = new Set(retired)
     // A replay may retire other series at this offset, and must not take these blocks for theirs

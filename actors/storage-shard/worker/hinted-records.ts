@@ -46,6 +46,7 @@ export class HintedRecords {
       const head = new Head(new ChunkStore(this.#disk, () => '', Infinity), this.#options)
       // unknown refs are not logged: the hint that announced them may have been lost, and the log will deliver both records
       this.#shards.set(shard, (hinted = new Shard(shard, head, new ExemplarRing(0), silentLogger)))
+      hinted.limiter.writesBlocks = false
     }
     hinted.modulus = main?.modulus ?? 1
     hinted.limiter.main = main?.limiter ?? null

@@ -57,6 +57,8 @@ export class SeriesLimiter {
   unusedBytes = 0
   /** For the temporary head of hinted records: the limiter of the head that follows the log. Both heads share the shard's memory. */
   main: SeriesLimiter | null = null
+  /** False for that temporary head, which therefore cannot retire series. */
+  writesBlocks = true
   #besideMainBytes = 0
 
   constructor(head: Head, shard: number) {
@@ -115,8 +117,7 @@ export class SeriesLimiter {
     const { usage } = this
     const { pairs } = this.#head
     const retirement = endedBy(this.#maxTimeMs)
-    // The head of hinted records writes no blocks
-    const freedBytes = this.main === null ? memory.retire(retirement) : 0
+    const freedBytes = this.writesBlocks ? memory.retire(retirement) : 0
     if (freedBytes === 0) return false
     for (const series of memory.hasGrowth ? usage.retirable(retirement) : []) {
       const job = this.#pairNamed('job', this.#head.pairsOf(series))
@@ -196,11 +197,12 @@ export class SeriesLimiter {
     const { usage } = this
     this.#head.holders[series]!--
     if (this.#head.holders[series]! > 0) return
-    this.#memory?.released(usage.bytesAtMostOf(series) + usage.histogramBytes(series))
+    const bytesAtMost = usage.bytesAtMostOf(series)
+    this.#memory?.released(bytesAtMost + usage.histogramBytes(series))
     if (usage.isActive(series)) return
     usage.change(series, -1)
     if (usage.isKept(series)) return
-    this.#memory?.remove(seriesCost.series)
+    this.#memory?.remove(usage.accounting === 1 ? seriesCost.series : bytesAtMost)
     this.unusedBytes += seriesCost.series
   }
 
