@@ -31,6 +31,8 @@ export type LogChangesDependencies = Readonly<{
   log: SharedLog
   clock: Clock
   random: Pick<Rng, 'next'>
+  /** Lets a simulation choose where new logs begin. */
+  nextLog?: typeof nextLog
   logger: Logger
   request: Peers['request']
   /** Writes this node's replica to its disk; false if this fails. */
@@ -124,7 +126,7 @@ export class LogChanges {
 
   /** Adds the child of a split to the table, if this node's replica of the parent is in-sync and has split, or is outdated. */
   async #addShard(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<void> {
-    const { membership, clock, random, logger } = this.#deps
+    const { membership, clock, logger } = this.#deps
     const step = (table: ClusterTable): Partial<ClusterTable> | null => {
       const { rows, split } = table
       if (isOver()) return null
@@ -133,7 +135,7 @@ export class LogChanges {
       if (shard !== rows.length) return null
       const row = rows[parentOf(shard)]!
       const parent = this.#deps.parentOf(shard)
-      const log = { first: nextLog(Math.max(replica.offset, logOf(row)), random.next()), splitMs: Math.max(0, Math.round(clock.nowMs())) }
+      const log = { first: this.#nextLog(Math.max(replica.offset, logOf(row))), splitMs: Math.max(0, Math.round(clock.nowMs())) }
       // This node's replica of the parent is outdated, so the offset at which the in-sync replicas split is unknown here. No replica ends
       // at base 0, so none will switch to the child's log at first, and `#poll` chooses a base as it does for a lost log.
       if (parent === 'outdated') return withChild(table, { ...log, base: 0 })
@@ -154,7 +156,7 @@ export class LogChanges {
    *   - Otherwise the replica with the most records starts a new log, or becomes the new base of the current one if that is intact.
    */
   async #poll(shard: ShardId, replica: ReplicaPosition, { polls, waitedMs, isOver }: Attempt): Promise<ReplicaPosition | null | undefined> {
-    const { membership, clock, random, logger, save, renew } = this.#deps
+    const { membership, clock, logger, save, renew } = this.#deps
     const row = membership.table.rows[shard]!
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
@@ -190,7 +192,7 @@ export class LogChanges {
     const nodes = [...new Set([...replicas, ...writers])]
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
     const isRebased = isThere && base !== undefined
-    const next = { first: isRebased ? first : nextLog(Math.max(replica.offset, first), random.next()), base: replica.offset, gone, owed }
+    const next = { first: isRebased ? first : this.#nextLog(Math.max(replica.offset, first)), base: replica.offset, gone, owed }
     await membership.changeLogs!(shard, (newest) => {
       if (isOver()) return null
       return isRebased ? withBase(newest, membership.number, next) : withNewLog(newest, membership.number, first, next)
@@ -200,6 +202,10 @@ export class LogChanges {
     const changed = membership.table.rows[shard]!
     const mayBegin = !isOver() && endsAtBase(changed, replica) && (await this.#mayBegin(shard, changed))
     return mayBegin ? this.#begin(shard, logOf(changed), isOver) : undefined
+  }
+
+  #nextLog(offset: Offset): Offset {
+    return (this.#deps.nextLog ?? nextLog)(offset, this.#deps.random.next())
   }
 
   /** Switches the replica to the new log that begins at `first`. */

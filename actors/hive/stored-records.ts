@@ -2,7 +2,7 @@
 // records from them, one for each second that has samples.
 //
 // Remote write stores its position as an offset, so a rebuilt record needs one that means the same on every node. Each successive log of a
-// shard has its own range of `offsetsPerLog` offsets, whose end real records never reach. A rebuilt record gets an offset there, just below
+// shard begins in its own range of `offsetsPerLog` offsets, far behind the end of the lost one. A rebuilt record gets an offset just below
 // the range of the replacement log, that encodes its second.
 import { offsetsPerLog } from '../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
@@ -14,7 +14,7 @@ import type { SendableRecord } from '../remote-write/log-merge.ts'
 import type { SeriesColumns } from '../storage-shard/shared/operations.ts'
 import type { Offset } from '../../src/model/ids.ts'
 
-/** The number of offsets at the end of each log's range that are reserved to encode seconds. Real records never reach them. */
+/** The number of offsets before the range of a replacement log that are reserved to encode seconds. */
 const seconds = 2 ** 30
 /** The second that the first reserved offset encodes: the start of 2020, in Unix time. Older samples count as this second. */
 const firstSecond = 1_577_836_800
@@ -37,7 +37,7 @@ export type StoredRecordsDependencies = Readonly<{
 const secondsBefore = (begin: Offset): number => Math.floor(begin / offsetsPerLog) * offsetsPerLog - seconds
 const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
 
-/** The time that an offset encodes; Infinity for the offset of a real record. */
+/** The time that an offset encodes, or Infinity. That of a real record in a very long log may pass for a time, which only sends more. */
 function timeOf(offset: Offset): number {
   const second = (offset % offsetsPerLog) - (offsetsPerLog - seconds)
   return second < 0 ? Infinity : (second + firstSecond) * 1000

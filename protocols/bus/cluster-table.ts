@@ -183,16 +183,21 @@ function refuseNewer(json: unknown): void {
   )
 }
 
-/** The distance between the first offsets of a shard's successive logs, so that an offset identifies its log. */
+/**
+ * Each successive log of a shard begins in the first half of a later range of this length, so that an offset identifies its log.
+ * A busy log outgrows its range within months, and continues in the next one.
+ */
 export const offsetsPerLog = 2 ** 32
 
 /** Picks the first offset of a replacement log. @param chance random in [0, 1), so that two nodes never start the same log. */
 export function nextLog(offset: Offset, chance: number): Offset {
-  return (Math.floor(offset / offsetsPerLog) + 1) * offsetsPerLog + Math.floor(chance * (offsetsPerLog / 2))
+  // Rounding leaves at least half a range after the offset, for `isLaterLog` and for rebuilt records (actors/hive/stored-records.ts)
+  return (Math.round(offset / offsetsPerLog) + 1) * offsetsPerLog + Math.floor(chance * (offsetsPerLog / 2))
 }
 
+/** Whether two offsets are too far apart for one log, in which no replica falls behind by a quarter of a range. */
 export function isLaterLog(offset: Offset, before: Offset): boolean {
-  return Math.floor(offset / offsetsPerLog) > Math.floor(before / offsetsPerLog)
+  return Math.floor(offset / offsetsPerLog) > Math.floor(before / offsetsPerLog) && offset - before >= offsetsPerLog / 4
 }
 
 /** First offset of a shard's current log, which also identifies this log. */

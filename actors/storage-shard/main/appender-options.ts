@@ -14,6 +14,8 @@ export type AppenderOptions = Readonly<{
   /** The number of shards before any split, a power of two. Default: `shards`. */
   firstShards?: number
   publisher: number
+  /** The sequence before that of the first record. Default: 0. */
+  sequenceFrom?: number
   /** How long the append of a scrape may linger, that is, wait for other appends to share its record. */
   lingerMs: number
   /** How long an append waits for the shard's ack once its record is durable. */

@@ -84,6 +84,7 @@ export class LogAppender implements Appender {
     this.#outboxes = Array.from({ length: powerOfTwoBelow(options.shards) }, (_, shard) =>
       newOutbox(shard, options.resendsFrom !== undefined, options.recordBytesMax),
     )
+    for (const outbox of this.#outboxes) outbox.releasedAt = outbox.sequence = options.sequenceFrom ?? 0
     this.#route()
     while (this.shards < options.shards) this.split()
   }

@@ -1,9 +1,18 @@
 // What the storage workers (workers.ts) need from the rest of a hive, mainly to recover a replica whose log is truncated, lost or replaced.
-import type { LogRecord } from '../../../cluster/ports.ts'
+import type { LogReadFailure, LogRecord } from '../../../cluster/ports.ts'
+import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
 import type { Offset, ShardId } from '../../../src/model/ids.ts'
 
 /** The progress of a replica: its last record, in the log that begins at `log`. */
 export type ReplicaPosition = Readonly<{ log: Offset; offset: Offset }>
+
+/** Whether a replica cannot read on because its log was lost or replaced, and not merely trimmed or damaged. */
+export function isLogLost(others: OtherReplicas, shard: ShardId, { log, offset }: ReplicaPosition, why: LogReadFailure): boolean {
+  if (why.kind !== 'truncated') return why.kind === 'regressed'
+  // A new partial replica starts at the beginning of the log, however many records have followed
+  if (offset < log && others.isPartial(shard) && others.isInUse(shard, log)) return false
+  return isLaterLog(why.first, offset + 1)
+}
 
 export interface OtherReplicas {
   /**

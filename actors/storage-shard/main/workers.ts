@@ -5,14 +5,13 @@ import { PromhiveError } from '../../../src/base/errors.ts'
 import { noteWork } from '../../../src/base/work.ts'
 import type { RunningWorker } from '../../../src/ports/compute.ts'
 import type { Log, LogRecord } from '../../../cluster/ports.ts'
-import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { backOffMs, restartDefault } from '../../runtime/back-off.ts'
 import { close, endReplay, newShard, type HeldShard } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
 import { splitReplica, type SplitSteps } from './replica-split.ts'
 import { closeWorker, operations, type Operation, type SeriesHolders } from '../shared/operations.ts'
-import type { ReplicaPosition } from './other-replicas.ts'
+import { isLogLost, type ReplicaPosition } from './other-replicas.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
 import { WorkerOutbox } from './worker-outbox.ts'
 import { trimLog } from './trim-log.ts'
@@ -339,7 +338,7 @@ export class StorageWorkers {
         outbox.sendDeferred(shard)
         outbox.flush()
         const { logger, logDirectory, others } = this.#options
-        if (others !== undefined && (why.kind === 'regressed' || (why.kind === 'truncated' && isLaterLog(why.first, from)))) {
+        if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: last }, why)) {
           logger.warn({ shard, applied: last, ...why }, 'NATS lacks records that this node has: it finds where the log continues')
           return void this.#join(running, log, shard, last)
         }

@@ -90,6 +90,8 @@ export type MemberStorageDependencies = Readonly<{
   disk: Disk
   clock: Clock
   random: Random
+  /** See LogChanges. */
+  nextLog?: (offset: Offset, chance: number) => Offset
   http: Http
   logger: Logger
   dataDirectory: string

@@ -31,6 +31,7 @@ import type { StorageOptions } from '../storage/storage-options.ts'
 import { alertmanagerConfiguration, nodeConfiguration, type NodeConfiguration, type Work } from './configuration.ts'
 import { Machine, type Connection } from './machine.ts'
 import { honest, type Mistake } from './mistakes.ts'
+import { oldOffsets, oldSequences } from './old-counters.ts'
 import { smallWorld, type WorldOptions } from './small-storage.ts'
 
 /** A running node. */
@@ -59,6 +60,8 @@ export type HiveWorldOptions = Readonly<{
   retentionMs?: number
   /** Default: one that scrapes the simulated hosts, evaluates rules and sends alerts. */
   configuration?: NodeConfiguration | ((version: number) => NodeConfiguration)
+  /** A power of two just below which counters start; see old-counters.ts. Default: they start as in a new hive. */
+  countersNear?: number
   /** Replaces settings of the small storage. */
   storage?: Partial<
     Pick<WorldOptions, 'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax' | 'blocks' | 'outOfOrderTimeWindowMs'> &
@@ -351,7 +354,7 @@ export class HiveWorld {
     this.#hive ??= membership.table.hive
     const wired = { ...wire(connection.streamsOf(scopeOf(membership.table))), bus: membership.bus }
     const deps = { ...wired, ...ports }
-    const member = new MemberStorage({ ...deps, membership, dataDirectory: '/data' })
+    const member = new MemberStorage({ ...deps, ...oldOffsets(this.#options.countersNear), membership, dataDirectory: '/data' })
     unserve = this.network.serve(name, ({ headers, body }) => {
       const closed = new Cancel()
       const respond = () => member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
@@ -363,6 +366,7 @@ export class HiveWorld {
           dataDirectory: '/data',
           lockFile: false,
           ...smallWorld,
+          ...oldSequences(this.#options.countersNear),
           ...this.#options.storage,
           blocks: { ...smallWorld.blocks, retentionMs, ...this.#options.storage?.blocks },
           chunkRangeMs,

@@ -4,6 +4,7 @@ import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
 import type { Expectation } from './expectations.ts'
 import { absenceKinds, drawFaults, fencingKinds, laterKinds, type Fault } from './faults.ts'
+import { countersOf } from './old-counters.ts'
 import type { Outage } from './workload.ts'
 
 export type HivePlan = Readonly<{
@@ -20,6 +21,8 @@ export type HivePlan = Readonly<{
   snapshotEveryMs?: number
   /** Given in runs in which a client writes many series and native histograms. */
   sizes?: Sizes
+  /** Given in runs whose counters start just below this power of two. */
+  countersNear?: number
   /** The nodes that start the hive. Default: a, b and c. */
   nodes?: readonly string[]
   /** Default: alerts. */
@@ -54,7 +57,7 @@ const splitShare = 0.3
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
   const base = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
-  const plan = withMaintenance(seededRng(seed + splitSeed).chance(splitShare) ? withSplit(base) : base)
+  const plan = { ...withMaintenance(seededRng(seed + splitSeed).chance(splitShare) ? withSplit(base) : base), ...countersOf(seed) }
   return seededRng(seed + sizesSeed).chance(sizesShare) ? { ...plan, sizes: sizesOf(seed) } : plan
 }
 

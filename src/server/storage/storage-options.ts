@@ -49,6 +49,8 @@ export type StorageOptions = Readonly<{
   snapshotTailUs?: number
   /** The longest time between two snapshots of a shard. */
   snapshotEveryMs?: number
+  /** The appender numbers its records from here on. Simulations use it to stand for a process that is months old. Default: 0. */
+  sequenceFrom?: number
   /** Default: no limit. */
   memory?: MemoryBudget
   /** The size of the heads' chunks in memory, and of one segment of chunks. */

@@ -339,6 +339,7 @@ function newAppender(
     clock,
     shards: hive?.shards ?? shards,
     firstShards: shards,
+    sequenceFrom: options.sequenceFrom ?? 0,
     publisher,
     lingerMs: hive === undefined ? lingerMs : hiveLingerMs,
     appliedWaitMs: hive === undefined ? appliedWaitMs : hiveAppliedWaitMs,
