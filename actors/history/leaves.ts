@@ -127,7 +127,9 @@ async function passOf(
   // The estimate comes from the coarse blocks, whose indexes are much smaller
   if (finestSamples(selection.parts) > rawSamplesMax) return { ...pass, isForCost: true }
   const finest = { ...selector, resolutionMaxMs: 0 }
-  return { ...pass, selector: finest, selection: await select(finest) }
+  const raw = await select(finest)
+  // Their indexes may not fit into the cache
+  return raw.parts.some(({ failure }) => failure?.code === 'STORAGE_FULL') ? pass : { ...pass, selector: finest, selection: raw }
 }
 
 /** Ranges [from, to) that contain all marked steps. Those whose windows overlap are one range. */

@@ -9,7 +9,7 @@ import { messageOf, PromhiveError } from '../base/errors.ts'
 import { flag, integer, list, object, text, textOf, type Shape } from '../base/shape.ts'
 import { labelsEqual, labelValue, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
-import { compileMatchers } from '../model/matching.ts'
+import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import { uploadOf, type Bucket } from './buckets/bucket.ts'
 import { overlap, type TimeRange } from './cover.ts'
@@ -49,9 +49,13 @@ export function decodeDeletion(bytes: Uint8Array, path: string): Deletion {
   }
 }
 
+/** Each query tests each block against all deletions. */
+const compiledMatchers = new WeakMap<readonly Matcher[], readonly CompiledMatcher[]>()
+
 /** @param external labels that count as those of each series. */
 export function seriesTest({ matchers }: Deletion, external: Labels = []): (labels: Labels) => boolean {
-  const compiled = compileMatchers(matchers)
+  const compiled = compiledMatchers.get(matchers) ?? compileMatchers(matchers)
+  compiledMatchers.set(matchers, compiled)
   return (labels) => compiled.every((matcher) => matcher.matches(labelValue(external, matcher.name) || labelValue(labels, matcher.name)))
 }
 

@@ -28,6 +28,8 @@ export type ReadScope = Readonly<{
   ownUntilMs: number
   /** Earlier times for which the storage is proven to have all samples of this server's blocks (coverage.ts). */
   covered?: readonly TimeRange[]
+  /** Set if nothing is known about the bucket. Results from `localFromMs` on are then kept, with a warning. */
+  isUnrecorded?: boolean
   /** The time of the storage's oldest sample. Default: `ownUntilMs`. */
   localFromMs?: number
   /** Replaces the server's replica labels for this query; []: replicas are not merged. */
@@ -129,7 +131,9 @@ export class Reading {
       const [source] = this.#matching(selector, sourcesOf([{ ...extent, blocks: [], damaged: [] }], this.#view.identity))
       if (source === undefined) return []
       const ranges = intersection(timesRead(source.kind, extent, this.scope), [selector])
-      return ranges.map((range) => ({ ...range, why, uncovered: isLikely && source.kind !== 'partner' ? [range] : [] }))
+      const { isUnrecorded = false, localFromMs = Infinity } = this.scope
+      const omitted = isLikely && source.kind !== 'partner' ? before(isUnrecorded ? localFromMs : Infinity) : []
+      return ranges.map((range) => ({ ...range, why, uncovered: intersection([range], omitted) }))
     })
   }
 

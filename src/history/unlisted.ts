@@ -5,7 +5,7 @@ import { allTime } from './ranges.ts'
 import type { Unlisted } from './reading.ts'
 
 /** Prometheus cuts a block an hour after its end, so an outage does not concern queries and rules over the last hour. */
-const uploadDelayMs = 3_600_000
+export const uploadDelayMs = 3_600_000
 /** A server that had uploaded nothing for this long is not expected to do so again. */
 const retiredMs = 86_400_000
 /** Stands for any other server. */

@@ -1,5 +1,5 @@
 // A real server with a bucket in a directory: older samples and newer ones are one series, and a bucket that is away is a warning.
-import { renameSync } from 'node:fs'
+import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
 import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
@@ -50,6 +50,8 @@ it('answers from the bucket what is older than its own samples', async () => {
   await server.stop()
   // a bucket that is away holds up neither the start nor what is here
   renameSync(directory, `${directory}-away`)
+  // Without a record, as after an upgrade, the local samples are still shown
+  rmSync(join(home.dataDirectory, 'promhive/history/coverage.json'))
   const again = await home.start(bucketFlag, '--query.external-labels')
   const query = new URLSearchParams({ query: 'sum(up)', start: String(oldMs / 1000), end: String(Date.now() / 1000), step: '10' })
   const answer = (await (await fetch(`${again.url}/api/v1/query_range?${query}`)).json()) as {

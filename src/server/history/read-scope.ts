@@ -10,6 +10,7 @@ import type { ReadScope } from '../../history/reading.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { blockHints } from '../../tsdb/block/meta.ts'
 import type { Storage } from '../storage/storage.ts'
+import { uploadDelayMs } from '../../history/unlisted.ts'
 
 export type ReadScopeDependencies = Readonly<{
   storage: Pick<Storage, 'workers' | 'holders' | 'leavingUntilMs'>
@@ -47,7 +48,8 @@ async function scopeOf(coverage: Coverage, status: HistoryStatus, { storage, clo
   const startOf = (some: readonly ListedBlock[]): number =>
     Math.min(clock.nowMs(), smallest([...some, ...heads].map(({ minTime }) => minTime)))
   const localFromMs = startOf(blocks)
-  if (coverage.revision === 0 && status.listedMs === null) return { ownUntilMs: Math.max(leavingMs, localFromMs), localFromMs }
+  if (coverage.revision === 0 && status.listedMs === null)
+    return { ownUntilMs: Math.max(leavingMs, clock.nowMs() - uploadDelayMs), localFromMs, isUnrecorded: true }
   const uncovered = [...before(leavingMs), ...uncoveredBy(coverage, blocks, status.ownBlocks)]
   // A partner may have any series of the time before this server's first scrape, whatever was backfilled there
   const scraped = blocks.filter(({ promhive, compaction }) => promhive !== undefined && !compaction.hints?.includes(blockHints.outOfOrder))
