@@ -68,15 +68,18 @@ describe.skipIf(natsMissing)(`a hive ${natsMissing}`, { timeout: 2 * waitMs }, (
 
   it.skipIf(!hasNamespaces())('evaluates rules while a split waits for a full disk', async () => {
     const files = { 'rules.yml': 'groups: [{name: g, interval: 1s, rules: [{record: total, expr: "count(last_over_time(old[1d]))"}]}]' }
-    const options = { config: 'rule_files: [rules.yml]', files, wrap: onDiskOf('32m') }
+    const options = { files, wrap: onDiskOf('32m') }
     const hive = await hiveWithHistory(['a', 'b'], ['--cluster.shards=1'], [6, 40, 4], options)
+    // Only now, because a shard with a sample of the present rejects the history
+    await hive.configure('rule_files: [rules.yml]')
+    await until('the rule has a result', () => hive.servers.b.value('total'), waitMs, 500)
     const free = hive.fillDisk('a')
     await hive.tool('reshard', '4', '--no-wait')
     await sleep(15_000)
     const fromMs = Date.now()
     await until(
       'the rule has a new result',
-      async () => (await hive.servers.b.value('timestamp(total == 40)')) * 1000 > fromMs,
+      async () => (await hive.servers.b.value('timestamp(total) and total == 40')) * 1000 > fromMs,
       20_000,
       500,
     )
