@@ -1,6 +1,6 @@
 // Reads bodies of requests from the socket into reusable buffers.
 import type { IncomingMessage } from 'node:http'
-import { createGunzip } from 'node:zlib'
+import { createGunzip, createZstdDecompress } from 'node:zlib'
 import { PromhiveError } from '../../base/errors.ts'
 
 export type Body = Readonly<{ bytes: Uint8Array; release: () => void }>
@@ -76,21 +76,31 @@ function giveBack(buffer: Buffer): void {
   if (spare.length < spareMax && buffer.length <= spareBytesMax) spare.push(buffer)
 }
 
+const zstdFramesMax = 1_024
+
 /** Decompresses outside the main thread, and stops as soon as the limit is exceeded. Throws DECODE or TOO_LARGE. */
-export function gunzip(bytes: Uint8Array, bytesMax: number): Promise<Uint8Array> {
-  return new Promise((resolve, reject) => {
-    const stream = createGunzip()
-    const parts: Buffer[] = []
-    let length = 0
-    stream.on('data', (part: Buffer) => {
-      length += part.length
-      parts.push(part)
-      if (length <= bytesMax) return
-      stream.destroy()
-      reject(new PromhiveError('TOO_LARGE', `gzip: more than ${bytesMax} bytes after decompression`, { bytesMax }))
+export async function decompress(encoding: 'gzip' | 'zstd', bytes: Uint8Array, bytesMax: number): Promise<Uint8Array> {
+  const parts: Buffer[] = []
+  let length = 0
+  /** Returns the number of bytes that were read. */
+  const readFrom = (start: number): Promise<number> =>
+    new Promise((resolve, reject) => {
+      const stream = encoding === 'gzip' ? createGunzip() : createZstdDecompress()
+      stream.on('data', (part: Buffer) => {
+        length += part.length
+        parts.push(part)
+        if (length <= bytesMax) return
+        stream.destroy()
+        reject(new PromhiveError('TOO_LARGE', `${encoding}: more than ${bytesMax} bytes after decompression`, { bytesMax }))
+      })
+      stream.on('end', () => resolve(stream.bytesWritten))
+      stream.on('error', (thrown) => reject(new PromhiveError('DECODE', `${encoding}: ${thrown.message}`, { bytes: bytes.length }, thrown)))
+      stream.end(bytes.subarray(start))
     })
-    stream.on('end', () => resolve(Buffer.concat(parts)))
-    stream.on('error', (thrown) => reject(new PromhiveError('DECODE', `gzip: ${thrown.message}`, { bytes: bytes.length }, thrown)))
-    stream.end(bytes)
-  })
+  // Node's stream silently ends after the first frame of Zstandard
+  for (let at = await readFrom(0), frames = 1; encoding === 'zstd' && at < bytes.length; frames++) {
+    if (frames === zstdFramesMax) throw new PromhiveError('TOO_LARGE', `zstd: more than ${zstdFramesMax} frames`)
+    at += await readFrom(at)
+  }
+  return Buffer.concat(parts)
 }

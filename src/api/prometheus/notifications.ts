@@ -6,6 +6,10 @@ export const notices = {
   reloadFailed: 'Configuration reload has failed.',
   starting: 'Prometheus is starting and replaying the write-ahead log (WAL).',
   stopping: 'Prometheus is shutting down and gracefully stopping all operations.',
+  lateSamples:
+    'Received samples were refused as too old or out of order, and their senders drop them. ' +
+    'To keep them, set or raise storage.tsdb.out_of_order_time_window in the configuration. ' +
+    'vmagent sends out of order unless it runs with -remoteWrite.queues=1.',
   replicaLabel: (label: string) =>
     `Series with the label ${label} arrive by remote write. If two servers send the same series, sums count them twice. ` +
     `To store them once, set --web.remote-write-receiver.replica-label=${label}`,

@@ -4,8 +4,9 @@ import { PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import type { Scope } from '../../model/scope.ts'
 import { plainError } from '../edge/envelope.ts'
-import { gunzip, readBody } from '../edge/read-body.ts'
+import { decompress, readBody } from '../edge/read-body.ts'
 import type { ApiRequest } from '../edge/routes.ts'
+import { LateSenders } from './late-senders.ts'
 import type { ApiRoute, Operation } from './openapi-operation.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 
@@ -18,8 +19,8 @@ type Edge = EdgeOf<Readonly<{ otlp: OtlpBackend | null }>>
 
 /** By Prometheus' path, those of Mimir, Thanos Receive and VictoriaMetrics, so that their senders need only another host. */
 const otherPaths: Readonly<Record<string, readonly string[]>> = {
-  '/api/v1/write': ['/api/v1/push', '/api/v1/receive', '/prometheus/api/v1/write', '/insert/0/prometheus/api/v1/write'],
-  '/api/v1/otlp/v1/metrics': ['/otlp/v1/metrics', '/api/v1/otlp', '/opentelemetry/v1/metrics'],
+  '/api/v1/write': ['/api/v1/push', '/api/v1/receive', '/prometheus/api/v1/write', '/insert/0/prometheus/api/v1/write', '/insert/:account/prometheus', '/insert/:account/prometheus/', '/insert/:account/prometheus/api/v1/write', '/insert/:account/prometheus/api/v1/push'],
+  '/api/v1/otlp/v1/metrics': ['/otlp/v1/metrics', '/api/v1/otlp', '/opentelemetry/v1/metrics', '/insert/:account/opentelemetry/v1/metrics'],
 }
 
 export function writeRoutes(edge: Edge): ApiRoute[] {
@@ -30,6 +31,7 @@ export function writeRoutes(edge: Edge): ApiRoute[] {
 
 function receivingRoutes(edge: Edge): ApiRoute[] {
   const { receiver } = edge
+  const lateSenders = new LateSenders(edge.notifications, edge.clock)
   const post = ['POST']
   return [
     {
@@ -48,7 +50,8 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
       },
       ownBody: true,
       compress: false,
-      handler: async ({ raw, header, scope }) => {
+      handler: async (request) => {
+        const { raw, header, scope } = request
         if (receiver === null) return plainError(404, 'remote write receiver needs to be enabled with --web.enable-remote-write-receiver')
         const message = receiver.accept(header('content-type'), header('content-encoding'))
         if (typeof message !== 'string') return plainError(message.status, message.message)
@@ -57,6 +60,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const outcome = receiver.receive(message, body.bytes, scope)
         body.release() // all data has been copied into columns
         const { status, message: text, written, retryAfterSeconds } = await outcome
+        lateSenders.note(request, text)
         const headers: Record<string, string> = {}
         if (written !== null) {
           headers['X-Prometheus-Remote-Write-Samples-Written'] = String(written.samples)
@@ -91,6 +95,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const { header } = request
         const contentType = header('content-type').split(';')[0]!.trim().toLowerCase()
         const outcome = await receiveOtlp(edge, request, contentType, header('content-encoding').toLowerCase())
+        lateSenders.note(request, outcome.message)
         const { contentType: responseType, body } = otlpResponse(outcome, contentType)
         const headers: Record<string, string> = outcome.retryAfterSeconds > 0 ? { 'Retry-After': String(outcome.retryAfterSeconds) } : {}
         return { status: outcome.status, contentType: responseType, body: typeof body === 'string' ? body : [body], headers }
@@ -109,13 +114,13 @@ async function receiveOtlp(
   if (!options.enableOtlpReceiver || backend.otlp === null) {
     return refused(404, 'otlp write receiver needs to be enabled with --web.enable-otlp-receiver')
   }
-  if (encoding !== '' && encoding !== 'gzip')
-    return refused(415, `unsupported compression: ${encoding}. Only "gzip" or no compression supported`)
+  if (encoding !== '' && encoding !== 'gzip' && encoding !== 'zstd')
+    return refused(415, `unsupported compression: ${encoding}. Only "gzip", "zstd" or no compression supported`)
   const body = await readBody(raw, limits.remoteWriteCompressedBytesMax)
   if (body === null) return refused(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
   let { bytes } = body
   try {
-    if (encoding === 'gzip') bytes = await gunzip(bytes, limits.remoteWriteDecompressedBytesMax)
+    if (encoding !== '') bytes = await decompress(encoding, bytes, limits.remoteWriteDecompressedBytesMax)
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError)) throw thrown
     return refused(thrown.code === 'TOO_LARGE' ? 413 : 400, thrown.message)

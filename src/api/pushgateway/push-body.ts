@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { PromhiveError } from '../../base/errors.ts'
 import { readPushedProtobuf, readPushedText, type PushedFamily } from '../../../protocols/exposition/families.ts'
 import { unsnappy } from '../../../protocols/remote/snappy.ts'
-import { gunzip, readBody } from '../edge/read-body.ts'
+import { decompress, readBody } from '../edge/read-body.ts'
 
 export type PushBody = Readonly<{ bytesReceived: number; /** Throws SCRAPE where they are broken. */ families: () => PushedFamily[] }>
 
@@ -37,7 +37,7 @@ export async function readPush(raw: IncomingMessage, utf8Names: boolean): Promis
 /** Always returns a copy, because the body's memory is reused. */
 async function unpacked(bytes: Uint8Array, encoding: string): Promise<Uint8Array> {
   if (encoding === '' || encoding === 'identity') return Uint8Array.from(bytes)
-  if (encoding === 'gzip') return gunzip(Uint8Array.from(bytes), unpackedBytesMax)
+  if (encoding === 'gzip') return decompress(encoding, Uint8Array.from(bytes), unpackedBytesMax)
   if (encoding === 'snappy') return unframed(bytes)
   throw new PromhiveError('DECODE', `content encoding ${JSON.stringify(encoding)} is not supported: use gzip or snappy`)
 }

@@ -1,10 +1,10 @@
 // Finds the scope of a request. Each step can only narrow it:
 //
-//   tenants in the caller's grants ─▶ tenant headers of Mimir and Thanos ─▶ `extra_label` and `extra_filters[]` of VictoriaMetrics
+//   tenants in the caller's grants ─▶ tenant headers of Mimir and Thanos ─▶ VictoriaMetrics' path, `extra_label` and `extra_filters[]`
 import { PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { quote } from '../../../model/labels.ts'
-import type { Matcher } from '../../../model/matcher.ts'
+import { equals, type Matcher } from '../../../model/matcher.ts'
 import { matcherOfValues, Scope } from '../../../model/scope.ts'
 import { badRequest, type Form } from '../form.ts'
 import type { ApiRequest, Route, Surface } from '../routes.ts'
@@ -17,7 +17,7 @@ const tenantBytesMax = 150
 /** The length of all conditions of a request together. Scopes are kept in caches. */
 const conditionCharsMax = 8_192
 
-type Request = Pick<ApiRequest, 'raw' | 'form' | 'query' | 'caller'>
+type Request = Pick<ApiRequest, 'raw' | 'form' | 'query' | 'caller' | 'parameters'>
 
 export class RequestScopes {
   readonly #parseSelector: Surface['parseSelector']
@@ -33,8 +33,11 @@ export class RequestScopes {
   of(request: Request, { right, forTenants }: Route): Scope | null {
     if (right === 'none' || right === 'login') return null
     const { caller } = request
-    const tenants = this.#chosenTenants(request, caller?.tenants(right) ?? null)
+    let tenants = this.#chosenTenants(request, caller?.tenants(right) ?? null)
     const filters = this.#filters(request)
+    const path = tenantOfPath(request.parameters['account'])
+    if (path !== null && caller !== null && caller.scopeLabel !== '') tenants = chosen(caller, path.name, tenants)
+    else if (path !== null) filters.push(equals('vm_account_id', path.account), equals('vm_project_id', path.project))
     if (tenants === null && filters.length === 0) return null
     const scope = new Scope(tenants === null ? filters : [matcherOfValues(caller!.scopeLabel, tenants), ...filters])
     if (forTenants === true) return scope
@@ -83,6 +86,18 @@ function labelMatcher(text: string): Matcher {
   const at = text.indexOf('=')
   if (at < 1) throw badRequest(`extra_label must have the form name=value, got ${quote(text)}`)
   return { name: text.slice(0, at), kind: '=', value: text.slice(at + 1) }
+}
+
+/**
+ * The tenant in a write path of a VictoriaMetrics cluster: `account` or `account:project`. Null for the default tenant 0, and for
+ * `multitenant`, whose series have the labels of their tenants already.
+ */
+function tenantOfPath(text: string | undefined): Readonly<{ name: string; account: string; project: string }> | null {
+  if (text === undefined || text === 'multitenant') return null
+  const [, account, project = '0'] = /^0*(\d{1,10})(?::0*(\d{1,10}))?$/.exec(text) ?? []
+  if (account === undefined) throw badRequest(`the tenant ${quote(text)} in the path is neither a number nor two numbers with a colon`)
+  const name = project === '0' ? account : `${account}:${project}`
+  return name === '0' ? null : { name, account, project }
 }
 
 /** The tenants that a header names, separated by vertical bars. */

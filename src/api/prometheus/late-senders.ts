@@ -1,0 +1,46 @@
+// Shows in the web application whose samples are refused as too old or out of order. Senders drop such samples, and only log it themselves.
+import type { ApiRequest, EdgeClock } from '../edge/routes.ts'
+import { notices, type Notifications } from './notifications.ts'
+
+/** The storage's refusals, in Prometheus' words, that an out-of-order window would prevent. */
+const lateRefusal = /^(out of bounds|out of order sample|too old sample)$/m
+const sendersMax = 20
+const agentCharsMax = 80
+const shownForMs = 6 * 3_600_000
+const expireEveryMs = 60_000
+
+export class LateSenders {
+  readonly #notifications: Notifications
+  readonly #clock: EdgeClock
+  /** By line of the notice: when that sender was last refused. */
+  readonly #refusedMs = new Map<string, number>()
+
+  constructor(notifications: Notifications, clock: EdgeClock) {
+    this.#notifications = notifications
+    this.#clock = clock
+  }
+
+  /** @param message the response to a write. */
+  note({ remoteAddress, header, scope }: Pick<ApiRequest, 'remoteAddress' | 'header' | 'scope'>, message: string): void {
+    const reason = lateRefusal.exec(message)?.[0]
+    if (reason === undefined) return
+    const agent = header('user-agent').slice(0, agentCharsMax) || 'a sender'
+    const line = `${agent} at ${remoteAddress}${scope === null ? '' : ` for ${scope.text}`}: ${reason}`
+    const { size } = this.#refusedMs
+    this.#refusedMs.set(size < sendersMax || this.#refusedMs.has(line) ? line : 'and further senders', this.#clock.monotonicMs())
+    if (this.#refusedMs.size > size) this.#show()
+    if (size === 0) this.#clock.after(expireEveryMs, () => this.#expire())
+  }
+
+  #expire(): void {
+    const { size } = this.#refusedMs
+    for (const [line, atMs] of this.#refusedMs) if (this.#clock.monotonicMs() - atMs >= shownForMs) this.#refusedMs.delete(line)
+    if (this.#refusedMs.size < size) this.#show()
+    if (this.#refusedMs.size > 0) this.#clock.after(expireEveryMs, () => this.#expire())
+  }
+
+  #show(): void {
+    if (this.#refusedMs.size === 0) this.#notifications.remove(notices.lateSamples)
+    else this.#notifications.add(notices.lateSamples, [...this.#refusedMs.keys()])
+  }
+}
