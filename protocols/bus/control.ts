@@ -72,6 +72,8 @@ export const channels = {
   metadata: channel<string, readonly TargetMetadata[]>('scrape.metadata'),
   /** The same, but each entry only once for each job. */
   jobMetadata: channel<string, readonly TargetMetadata[]>('scrape.job-metadata'),
+  /** The same for what a node has received by remote write and OTLP. Since release 0.3. */
+  writtenMetadata: channel<string, readonly TargetMetadata[]>('written.metadata'),
   ruleGroups: channel<null, readonly RuleGroupStatus[]>('rules.groups'),
   alertmanagers: channel<null, AlertmanagerUrls>('notifier.alertmanagers'),
   /** Scrapes targets now. Answers with their new status after that; with an empty list if the node has none of them. */

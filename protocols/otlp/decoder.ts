@@ -1,7 +1,7 @@
 // Decodes metrics of OpenTelemetry into columns. A series is found by the bytes that describe it in the message; its labels are created
 // only when the series is new.
 //
-//   metric    1 name   3 unit   5 gauge | 7 sum | 9 histogram | 10 exponential | 11 summary  { 1 points*   2 temporality   3 monotonic }
+//   metric    1 name  2 help  3 unit  5 gauge | 7 sum | 9 histogram | 10 exponential | 11 summary  { 1 points*   2 temporality   3 monotonic }
 //   key       scope <number> │ kind of metric │ name │ unit │ attributes … 0 │ kind of series of a histogram or summary │ bound
 //
 // Source: opentelemetry/proto/metrics/v1/metrics.proto; for the conversion: prometheus storage/remote/otlptranslator.
@@ -16,7 +16,7 @@ import type { SeriesCacheOptions } from '../remote/series-cache.ts'
 import { StartZeros } from '../remote/start-zeros.ts'
 import { WriteColumns } from '../remote/write-columns.ts'
 import { tooFarAhead, WriteDecoder } from '../remote/write-decoder.ts'
-import { addExplicit, addExponential, addNumbers, DeltaStreams } from './delta-streams.ts'
+import { addExplicit, addExponential, addNumbers, type DeltaStreams } from './delta-streams.ts'
 import { readExemplars, type PointExemplar } from './exemplars.ts'
 import { customHistogram, exponentialHistogram, staleHistogram, type ExplicitPoint } from './histogram.ts'
 import { MetricText, Naming, NamingProblem, seriesParts, type SeriesPart } from './naming.ts'
@@ -57,7 +57,7 @@ export class OtlpDecoder extends WriteDecoder {
   readonly zeros = new StartZeros()
   /** The generated samples of target_info. They are appended separately, because their rejection is no rejection of a data point. */
   readonly infos = new WriteColumns()
-  readonly streams = new DeltaStreams()
+  readonly streams: DeltaStreams
   /** Data points of the last message that have a sum although their count is 0. */
   emptyWithSum = 0
   /** The number of metrics without data points, which SDKs sometimes send, and the name of the first one. */
@@ -79,6 +79,8 @@ export class OtlpDecoder extends WriteDecoder {
   /** Where the search for the metric's next data point begins. */
   #dataAt = 0
   #hasPoints = false
+  /** The number that `streams` has for the current resource and scope; 0 until a delta needs it. */
+  #sender = 0
   /**
    * Lengths of the beginning of the key that all data points of the metric share, and of the part that the series of a data point share.
    */
@@ -88,8 +90,9 @@ export class OtlpDecoder extends WriteDecoder {
   #start = 0
   #end = 0
 
-  constructor(appender: Appender, cache: Omit<SeriesCacheOptions, 'release'>, options: OtlpOptions) {
+  constructor(appender: Appender, cache: Omit<SeriesCacheOptions, 'release'>, options: OtlpOptions, streams: DeltaStreams) {
     super(appender, cache)
+    this.streams = streams
     this.#options = options
     this.naming = new Naming(options, cache)
   }
@@ -119,6 +122,7 @@ export class OtlpDecoder extends WriteDecoder {
       this.#latestMs = 0
       for (const scope of resource.scopes) {
         naming.enterScope(scope)
+        this.#sender = 0
         for (let i = 0; i < scope.metrics.length; i += 2) {
           this.#enterMetric(scope.metrics[i]!, scope.metrics[i + 1]!)
           while (this.#hasPoints) {
@@ -141,7 +145,7 @@ export class OtlpDecoder extends WriteDecoder {
     while (reader.at < end) {
       const tag = reader.tag()
       const isData = dataFields.has(tag)
-      if (!isData && tag !== 0x0a && tag !== 0x1a) {
+      if (!isData && tag !== 0x0a && tag !== 0x12 && tag !== 0x1a) {
         reader.skip(tag)
         continue
       }
@@ -149,6 +153,9 @@ export class OtlpDecoder extends WriteDecoder {
       if (tag === 0x0a) {
         metric.nameStart = reader.at
         metric.nameEnd = stop
+      } else if (tag === 0x12) {
+        metric.helpStart = reader.at
+        metric.helpEnd = stop
       } else if (tag === 0x1a) {
         metric.unitStart = reader.at
         metric.unitEnd = stop
@@ -209,6 +216,7 @@ export class OtlpDecoder extends WriteDecoder {
       if (this.emptyMetrics++ === 0) this.emptyName = this.naming.nameOf(metric)
       return false
     }
+    if (this.wantsMetadata(metric.nameStart, metric.nameEnd)) this.addMetadata(this.naming.familyOf(metric), this.naming.metadataOf(metric))
     this.naming.beginKey(metric, this.#key)
     this.#prefixLength = this.#key.length
     return true
@@ -279,7 +287,8 @@ export class OtlpDecoder extends WriteDecoder {
   /** Adds up deltas: the total of this data point and the earlier ones. Null if the data point is dropped. */
   #total<T>(delta: T, sum: (total: T, delta: T) => T): T | null {
     if (!this.#metric.isDelta || this.#metric.isKeptDelta) return delta
-    const key = latin1.decode(this.#key.bytes.subarray(0, this.#keyLength))
+    this.#sender ||= this.streams.senderOf(this.tenant + this.naming.senderIdentity(), this.#nowMs)
+    const key = this.naming.streamIdentity(this.#sender, this.#metric, { start: this.#start, end: this.#end })
     const result = this.streams.advance(key, this.#point, delta, sum, this.#nowMs)
     if (result === null) return null
     this.#point.startMs = result.startMs
@@ -412,4 +421,3 @@ export class OtlpDecoder extends WriteDecoder {
 }
 
 const none: readonly PointExemplar[] = []
-const latin1 = new TextDecoder('latin1')

@@ -14,6 +14,9 @@ const idleMs = 5 * 60_000
 export class DeltaStreams {
   /** Sorted by last use, the most recent stream at the end. */
   readonly #streams = new Map<string, Stream>()
+  /** Numbers for resources with their scopes, which keep the keys of streams short. Sorted like the streams. */
+  readonly #senders = new Map<string, Readonly<{ number: number; seenMs: number }>>()
+  #senderLast = 0
   readonly #streamsMax: number
   /** The number of deltas dropped since the start. */
   dropped = { outOfOrder: 0, tooMany: 0 }
@@ -28,10 +31,19 @@ export class DeltaStreams {
 
   /** Removes idle streams. */
   begin(nowMs: number): void {
-    for (const [key, { seenMs }] of this.#streams) {
-      if (nowMs - seenMs <= idleMs) break
-      this.#streams.delete(key)
-    }
+    for (const map of [this.#streams, this.#senders])
+      for (const [key, { seenMs }] of map) {
+        if (nowMs - seenMs <= idleMs) break
+        map.delete(key)
+      }
+  }
+
+  /** The number for the identity of a sender. It stays the same for as long as the sender has streams. */
+  senderOf(identity: string, nowMs: number): number {
+    const number = this.#senders.get(identity)?.number ?? ++this.#senderLast
+    // Without room for a stream, a new sender needs no number
+    if (this.#senders.delete(identity) || this.#streams.size < this.#streamsMax) this.#senders.set(identity, { number, seenMs: nowMs })
+    return number
   }
 
   /**

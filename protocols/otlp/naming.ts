@@ -3,6 +3,7 @@ import { ByteWriter } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
 import { labelBytes } from '../../src/model/label-bytes.ts'
 import { metricNameLabel, type Labels } from '../../src/model/labels.ts'
+import type { Metadata, MetricType } from '../../src/model/metadata.ts'
 import { formatFloatF } from '../../src/model/number-text.ts'
 import type { ProtoReader } from '../remote/protobuf.ts'
 import { SeriesCache, type SeriesCacheOptions } from '../remote/series-cache.ts'
@@ -31,6 +32,8 @@ export const seriesParts = {
 export class MetricText {
   nameStart = 0
   nameEnd = 0
+  helpStart = 0
+  helpEnd = 0
   unitStart = 0
   unitEnd = 0
   /** The tag of the field with the data points, which determines the kind of metric; 0 for none. */
@@ -42,7 +45,7 @@ export class MetricText {
   isMonotonic = false
 
   clear(): void {
-    this.nameStart = this.nameEnd = this.unitStart = this.unitEnd = this.field = this.dataEnd = 0
+    this.nameStart = this.nameEnd = this.helpStart = this.helpEnd = this.unitStart = this.unitEnd = this.field = this.dataEnd = 0
     this.isDelta = this.isKeptDelta = this.isMonotonic = false
   }
 }
@@ -80,7 +83,7 @@ export class Naming {
     return this.#labels.collisions
   }
 
-  /** @param partition of the request's tenant. All keys begin with the number of a context, so it also separates the sums of deltas. */
+  /** @param partition of the request's tenant. */
   begin(reader: ProtoReader, nowMs: number, partition: number): void {
     this.#contexts.partition = partition
     this.#reader = reader
@@ -139,24 +142,49 @@ export class Naming {
     return utf8.decode(this.#reader.bytes.subarray(nameStart, nameEnd))
   }
 
+  #unitOf({ unitStart, unitEnd }: MetricText): string {
+    return utf8.decode(this.#reader.bytes.subarray(unitStart, unitEnd))
+  }
+
+  /** The name under which a metric is stored, without the suffixes of its parts. Throws NamingProblem. */
+  familyOf(metric: MetricText): string {
+    const kind = metric.field === 0x2a ? 'gauge' : metric.field === 0x3a && metric.isMonotonic ? 'counter' : 'other'
+    const { name, problem } = metricNameOf(this.nameOf(metric), this.#unitOf(metric), kind, this.#options)
+    if (problem !== '') throw new NamingProblem(problem)
+    return name
+  }
+
+  metadataOf(metric: MetricText): Metadata {
+    const help = utf8.decode(this.#reader.bytes.subarray(metric.helpStart, metric.helpEnd))
+    return { type: metric.isKeptDelta ? 'unknown' : typeOf(metric), help, unit: unitName(this.#unitOf(metric), true) }
+  }
+
+  /** Identifies the current resource and scope. Unlike their keys, it depends neither on the order of attributes nor on a cache. */
+  senderIdentity(): string {
+    const { name, version, attributes } = readScopeText(this.#reader, this.#scope)
+    return JSON.stringify([sorted(this.#resourceAttributes()), name, version, sorted(attributes)])
+  }
+
+  /** The same for the stream of deltas to which a data point belongs. */
+  streamIdentity(sender: number, metric: MetricText, point: Range): string {
+    const attributes = readAttributes(this.#reader, point.start, point.end, attributeFieldOf(metric.field))
+    return JSON.stringify([sender, metric.field, metric.isMonotonic, this.nameOf(metric), this.#unitOf(metric), sorted(attributes)])
+  }
+
   /** The encoded labels of a new series. Throws NamingProblem. */
   labelsOf(metric: MetricText, point: Range, { suffix, label }: SeriesPart, bound: number): Uint8Array {
     const reader = this.#reader
     this.#resourceLabels ??= this.#labels.ofResource(this.#resourceAttributes())
     this.#scopeLabels ??= this.#labels.ofScope(readScopeText(reader, this.#scope))
-    const name = this.nameOf(metric)
-    const unit = utf8.decode(reader.bytes.subarray(metric.unitStart, metric.unitEnd))
-    const isGauge = metric.field === 0x2a
-    const kind = isGauge ? 'gauge' : metric.field === 0x3a && metric.isMonotonic ? 'counter' : 'other'
-    const made = metricNameOf(name, unit, kind, this.#options)
-    if (made.problem !== '') throw new NamingProblem(made.problem)
+    const family = this.familyOf(metric)
+    const unit = this.#unitOf(metric)
     const more: Attribute[] = []
     if (this.#options.typeAndUnitLabels) {
       if (!metric.isKeptDelta) more.push(['__type__', typeOf(metric)])
       more.push(['__unit__', unitName(unitName(unit, true), escapes(this.#options))])
     }
     if (label !== '') more.push([label, formatFloatF(bound)])
-    more.push([metricNameLabel, made.name + suffix])
+    more.push([metricNameLabel, family + suffix])
     const attributes = readAttributes(reader, point.start, point.end, attributeFieldOf(metric.field))
     return checked(this.#labels.ofPoint(attributes, this.#resourceLabels, this.#scopeLabels, more))
   }
@@ -175,7 +203,9 @@ export class Naming {
 const nowhere: Range = { start: 0, end: 0 }
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
-function typeOf({ field, isMonotonic }: MetricText): string {
+const sorted = (attributes: readonly Attribute[]): Attribute[] => attributes.toSorted(([a], [b]) => (a < b ? -1 : Number(a > b)))
+
+function typeOf({ field, isMonotonic }: MetricText): MetricType {
   if (field === 0x2a || (field === 0x3a && !isMonotonic)) return 'gauge'
   return field === 0x3a ? 'counter' : field === 0x5a ? 'summary' : 'histogram'
 }

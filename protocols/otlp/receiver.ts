@@ -11,6 +11,8 @@ import { noteWork } from '../../src/base/work.ts'
 import type { Appender } from '../../src/model/appender.ts'
 import type { Scope } from '../../src/model/scope.ts'
 import { cacheSize, receivedIdleMs } from '../remote/series-cache.ts'
+import type { WrittenMetadata } from '../remote/written-metadata.ts'
+import { DeltaStreams } from './delta-streams.ts'
 import { otlpTypes, type OtlpOutcome } from './response.ts'
 import { OtlpDecoder, type OtlpOptions } from './decoder.ts'
 import { protobufOfJson } from './json.ts'
@@ -22,6 +24,8 @@ export type OtlpReceiverDependencies = Readonly<{
   metrics: MetricsRegistry
   /** Called for every request. Must return the same object while the options are unchanged. */
   options: () => OtlpOptions
+  /** Keeps the metadata that senders send. By default, it is ignored. */
+  metadata?: WrittenMetadata
   /** The seed of the series cache's hash. Must be random. */
   seed: number
   /** The memory for series, which also bounds the cache. Default: no limit. */
@@ -36,6 +40,8 @@ export class OtlpReceiver {
   readonly #deps: OtlpReceiverDependencies
   readonly #warnings: Numbers
   readonly #exemplarsOutOfOrder: Numbers
+  /** Outlives the decoders, so that a reload does not reset the totals. */
+  readonly #streams = new DeltaStreams()
   #decoder: OtlpDecoder | null = null
   #options: OtlpOptions | null = null
   /** Messages are handled one at a time, because they share the decoder's columns. */
@@ -110,7 +116,8 @@ export class OtlpReceiver {
       this.close()
       const size = cacheSize({ bytesMax: 256 << 20, entriesMax: 2_000_000 }, this.#deps.headBytes)
       const cache = { ...size, idleMs: receivedIdleMs, seed: this.#deps.seed }
-      this.#decoder = new OtlpDecoder(this.#deps.appender, cache, options)
+      this.#decoder = new OtlpDecoder(this.#deps.appender, cache, options, this.#streams)
+      this.#decoder.metadata = this.#deps.metadata ?? null
       this.#options = options
     }
     return this.#decoder

@@ -5,6 +5,7 @@ import { copyToSchema } from '../../src/model/histogram-arithmetic.ts'
 import { checkHistogram } from '../../src/model/histogram-check.ts'
 import { decodeLabels, labelBytes } from '../../src/model/label-bytes.ts'
 import { printLabels } from '../../src/model/labels.ts'
+import type { Metadata } from '../../src/model/metadata.ts'
 import { origin } from '../../src/model/sample-origin.ts'
 import type { Scope } from '../../src/model/scope.ts'
 import { limits } from '../../src/base/limits.ts'
@@ -14,6 +15,7 @@ import { ProtoReader } from './protobuf.ts'
 import { LabelRanges } from './series-labels.ts'
 import { SeriesCache, type SeriesCacheOptions } from './series-cache.ts'
 import { WriteColumns } from './write-columns.ts'
+import { RecentMetrics, type WrittenMetadata } from './written-metadata.ts'
 
 /** How far samples may be ahead of the clock. */
 const aheadMaxMs = 10 * 60_000
@@ -25,6 +27,8 @@ const partitionsMax = 10_000
 /** A sweep reads the whole cache, so ended series start one only when they are this part of it. */
 const endedPartMax = 1 / 64
 
+const lenient = new TextDecoder()
+
 export const tooFarAhead = 'out of bounds: timestamp is too far in the future'
 
 /**
@@ -34,6 +38,9 @@ export const tooFarAhead = 'out of bounds: timestamp is too far in the future'
 export abstract class WriteDecoder {
   readonly columns = new WriteColumns()
   readonly cache: SeriesCache
+  /** Receives the metadata of messages; null to ignore it. */
+  metadata: WrittenMetadata | null = null
+  readonly #recent = new RecentMetrics()
   /** Descriptions of the sender's errors, in order, at most 20. */
   problems: string[] = []
   problemCount = 0
@@ -96,6 +103,7 @@ export abstract class WriteDecoder {
     if (isFlooded || this.#ended.size > this.cache.size * endedPartMax) this.sweep(nowMs)
     this.releaseLoose()
     this.cache.begin(nowMs)
+    this.#recent.begin(nowMs)
     this.reader.reset(bytes, view, start, end)
   }
 
@@ -181,6 +189,25 @@ export abstract class WriteDecoder {
     }
     if (this.firstInvalid === '') this.firstInvalid = `${this.lastFault}, got ${printLabels(labels).slice(0, 1_000)}`
     return null
+  }
+
+  /** The text of the request's scope; '' if it has none. */
+  protected get tenant(): string {
+    return this.#scope?.text ?? ''
+  }
+
+  /** Whether the metadata of the metric whose name is at [start, end) of the message should be read now. */
+  protected wantsMetadata(start: number, end: number): boolean {
+    return this.metadata !== null && this.#recent.add(this.cache.partition, this.reader.view, start, end)
+  }
+
+  /** A text of the message for metadata. Invalid UTF-8 in it is no reason to refuse samples. */
+  protected textAt(start: number, end: number): string {
+    return lenient.decode(this.reader.bytes.subarray(start, end))
+  }
+
+  protected addMetadata(metric: string, metadata: Metadata): void {
+    this.metadata?.add(this.#scope, { metric, ...metadata })
   }
 
   protected refuse(problem: string): void {

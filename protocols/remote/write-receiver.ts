@@ -19,6 +19,7 @@ import { decodeSlackBytes, decodeSnappy, snappyLength } from './snappy.ts'
 import type { WriteDecoder } from './write-decoder.ts'
 import { WriteV1Decoder } from './write-v1.ts'
 import { WriteV2Decoder } from './write-v2.ts'
+import type { WrittenMetadata } from './written-metadata.ts'
 
 export const writeMessages = ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'] as const
 export type WriteMessage = (typeof writeMessages)[number]
@@ -38,6 +39,8 @@ export type WriteReceiverOptions = Readonly<{
   startTimestamps?: boolean
   /** How series of HA pairs are recognized. By default, they are not. */
   replicas?: ReplicaOptions
+  /** Keeps the metadata that senders send. By default, it is ignored. */
+  metadata?: WrittenMetadata
   /** The seed of the series cache's hash. Must be random. */
   seed: number
   /** Waits while other work of the thread runs. By default, does not wait. */
@@ -97,6 +100,7 @@ export class WriteReceiver {
       startZeros: options.startTimestampZeros,
       startTimes: options.startTimestamps ?? false,
     })
+    this.#v1.metadata = this.#v2.metadata = options.metadata ?? null
     const { metrics } = options
     this.#invalid = metrics.counter(
       'prometheus_api_remote_write_invalid_labels_samples_total',

@@ -1,6 +1,6 @@
 // Decodes prometheus.WriteRequest (remote write 1.x) directly into columns.
 //
-//   WriteRequest  1 timeseries*   3 metadata* (per metric family: not stored, as in Prometheus)
+//   WriteRequest  1 timeseries*   3 metadata* { 1 type   2 family   4 help   5 unit }
 //   TimeSeries    1 labels*   2 samples*   3 exemplars*   4 histograms*
 //   Label         1 name   2 value          Sample  1 value <double>   2 timestamp <int64 ms>
 //
@@ -9,6 +9,7 @@
 // All other forms that protobuf allows (fields in another order, labels in several places) take the slow path and fill the same columns.
 import { viewOf } from '../../src/base/byte-ranges.ts'
 import { hasRepeatedName, labelsFrom, type Labels } from '../../src/model/labels.ts'
+import { metricTypes } from '../../src/model/metadata.ts'
 import { tooFarAhead, WriteDecoder } from './write-decoder.ts'
 import { usualLabels } from './series-labels.ts'
 import { readHistogram } from './write-histogram.ts'
@@ -35,9 +36,31 @@ export class WriteV1Decoder extends WriteDecoder {
         reader.end = stop
         this.#series(stop)
         reader.end = end
-      } else if (tag >>> 3 === 1 || (tag >>> 3 === 3 && tag !== 0x1a)) throw reader.wrongType(tag)
+      } else if (tag === 0x1a) {
+        reader.end = reader.span()
+        this.#metadata()
+        reader.end = end
+      } else if (tag >>> 3 === 1 || tag >>> 3 === 3) throw reader.wrongType(tag)
       else reader.skip(tag)
     }
+  }
+
+  #metadata(): void {
+    const { reader } = this
+    let [type, family, help, unit] = [0, '', '', '']
+    const text = (): string => {
+      const stop = reader.span()
+      return this.textAt(reader.at, (reader.at = stop))
+    }
+    while (reader.at < reader.end) {
+      const tag = reader.tag()
+      if (tag === 0x08) type = reader.uint32()
+      else if (tag === 0x12) family = text()
+      else if (tag === 0x22) help = text()
+      else if (tag === 0x2a) unit = text()
+      else reader.skip(tag)
+    }
+    this.addMetadata(family, { type: metricTypes[type] ?? 'unknown', help, unit })
   }
 
   #series(end: number): void {

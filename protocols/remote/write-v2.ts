@@ -9,8 +9,8 @@
 // to request, so the key of a series consists of the texts that its references stand for, each preceded by its length.
 import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
 import type { Appender } from '../../src/model/appender.ts'
-import { hasRepeatedName, labelsFrom } from '../../src/model/labels.ts'
-import { metricTypes } from '../../src/model/metadata.ts'
+import { hasRepeatedName, labelsFrom, metricNameLabel } from '../../src/model/labels.ts'
+import { metricTypes, type MetricType } from '../../src/model/metadata.ts'
 import type { SeriesCacheOptions } from './series-cache.ts'
 import { textOf } from './series-labels.ts'
 import { StartZeros } from './start-zeros.ts'
@@ -26,12 +26,21 @@ export type WriteV2Options = Readonly<{
   startTimes: boolean
 }>
 
+/** Metadata comes with each series, but describes its family. */
+const seriesSuffixes: Partial<Record<MetricType, RegExp>> = {
+  histogram: /_(bucket|sum|count|created)$/,
+  gaugehistogram: /_(bucket|gsum|gcount)$/,
+  summary: /_(sum|count|created)$/,
+}
+
 export class WriteV2Decoder extends WriteDecoder {
   readonly zeros = new StartZeros()
   readonly #options: WriteV2Options
   #symbolStart = new Uint32Array(1024)
   #symbolEnd = new Uint32Array(1024)
   #symbols = 0
+  /** The symbol `__name__` of this message; −1 until it is found. */
+  #nameSymbol = -1
   #refs = new Uint32Array(256)
   #refCount = 0
   readonly #key = new ByteWriter(4096)
@@ -47,6 +56,7 @@ export class WriteV2Decoder extends WriteDecoder {
     const reader = this.reader
     const end = reader.end
     this.#symbols = 0
+    this.#nameSymbol = -1
     this.withoutMetadata = 0
     this.zeros.clear()
     // symbols may come after the series that refer to them
@@ -128,6 +138,7 @@ export class WriteV2Decoder extends WriteDecoder {
       return
     }
     if (type === 0 && this.#symbolLength(unit) === 0 && this.#symbolLength(help) === 0) this.withoutMetadata += samples + histograms
+    else this.#metadata(type, help, unit, histograms > 0)
     reader.at = start
     while (reader.at < end) {
       const tag = reader.tag()
@@ -139,6 +150,20 @@ export class WriteV2Decoder extends WriteDecoder {
       } else if (tag === 0x22) this.#exemplar(handle, reader.span())
       else reader.skip(tag)
     }
+  }
+
+  #metadata(typeNumber: number, help: number, unit: number, isNative: boolean): void {
+    const refs = this.#refs
+    let at = 0
+    while (at < this.#refCount && refs[at] !== this.#nameSymbol && this.#symbol(refs[at]!) !== metricNameLabel) at += 2
+    if (at === this.#refCount) return
+    this.#nameSymbol = refs[at]!
+    const name = refs[at + 1]!
+    if (!this.wantsMetadata(this.#symbolStart[name]!, this.#symbolEnd[name]!)) return
+    const type = metricTypes[typeNumber] ?? 'unknown'
+    const text = (symbol: number): string => this.textAt(this.#symbolStart[symbol]!, this.#symbolEnd[symbol]!)
+    const family = text(name).replace(isNative ? '' : (seriesSuffixes[type] ?? ''), '')
+    this.addMetadata(family, { type, help: text(help), unit: text(unit) })
   }
 
   #sample(handle: number, end: number): void {

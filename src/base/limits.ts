@@ -21,6 +21,9 @@ export const limits = {
   /** Targets of HA pairs that have an election of their own, and different pairs whose targets have equal labels. */
   pairTargetsMax: 100_000,
   pairsPerTargetMax: 256,
+  /** Metadata from remote write and OTLP: all of it, and the name, help and unit of one metric. */
+  writtenMetadataBytesMax: 16 << 20,
+  writtenMetadataCharsMax: 8_192,
   /** Size of an OTLP request in JSON after decompression. It is parsed in one step. */
   otlpJsonBytesMax: 16 << 20,
   /** Size of a scraped answer after decompression, if `body_size_limit` is 0. */

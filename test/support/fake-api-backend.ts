@@ -187,6 +187,7 @@ export class FakeBackend implements ApiBackend {
     pause: async (address, forMs) =>
       (await this.targets.scrapeNow(address)).map((one) => (forMs > 0 ? { ...one, pausedUntilMs: 1_767_361_000_000 + forMs } : one)),
     counts: async (filter) => countTargets(await this.targets.active(), filter),
+    writtenMetadata: async () => [],
     jobMetadata: (metric) => this.targets.metadata(metric),
     active: async (selection = {}) =>
       selectTargets(

@@ -29,5 +29,6 @@ export const faultTests = [
   'test/e2e/{alertmanager-storage,bad-input,chaos,disk-full,hive-fencing,hostile-query,kill}.test.ts',
   'test/bench/neighbours.test.ts',
   'test/sim/bucket-model.test.ts',
+  'test/e2e/many-senders.test.ts',
   'test/fuzz/*.test.ts',
 ]

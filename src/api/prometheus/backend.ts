@@ -1,6 +1,7 @@
 // The interface between the HTTP edge and the rest of the program, with plain data in both directions. src/api converts to JSON, so
 // backends are independent of HTTP. They throw PromhiveError, whose code determines status and errorType (src/api/edge/envelope.ts).
 // An AbortSignal aborts when the client disconnects or the server stops: the function may then throw any error.
+import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
 import type { ReplicaOptions } from '../../../protocols/remote/replica-appender.ts'
 import type { Appender } from '../../model/appender.ts'
 import type { AssetsBackend } from '../edge/application.ts'
@@ -33,6 +34,8 @@ export interface ApiBackend {
   readonly admin: AdminBackend
   /** Receives samples of remote write. Used only with `enableRemoteWriteReceiver`. */
   readonly appender: Appender
+  /** Receives the metadata of remote write. Requests read it through `targets`, which applies their scope. */
+  readonly metadata: WrittenMetadata
   readonly pairs: Pick<ReplicaOptions, 'isSupported' | 'isElecting' | 'elect'>
   /** Null if disabled: then OTLP requests get status 404 and the name of the flag. */
   readonly otlp: OtlpBackend | null

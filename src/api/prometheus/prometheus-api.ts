@@ -49,6 +49,7 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
   const receiver = options.enableRemoteWriteReceiver
     ? new WriteReceiver({
         appender: backend.appender,
+        metadata: backend.metadata,
         nowMs: () => clock.nowMs(),
         pause: () => new Promise((resolve) => void clock.after(0, resolve)),
         logger,

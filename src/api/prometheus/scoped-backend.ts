@@ -100,6 +100,7 @@ function scopedTargets(targets: TargetsBackend, scope: Scope, metricNames: () =>
     scrapePools: async () => [...new Set((await counts({})).map(({ scrapePool }) => scrapePool))],
     metadata,
     jobMetadata: metadata,
+    writtenMetadata: async (metric) => scopedMetadata(await targets.writtenMetadata(metric), scope, metricNames),
     alertmanagers: () => targets.alertmanagers(),
     scrapePoolConfig: closed,
     relabelSteps: closed,

@@ -51,7 +51,7 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
     const nowMs = clock.monotonicMs()
     if (metadata === null || nowMs - metadata.builtMs >= metadataAgeMaxMs) {
       const byName = new MetadataByName()
-      for (const { entries } of await backend.targets.jobMetadata('')) {
+      for (const { entries } of (await Promise.all([backend.targets.jobMetadata(''), backend.targets.writtenMetadata('')])).flat()) {
         for (const each of entries) byName.add(each.metric, each)
       }
       metadata = { builtMs: nowMs, byName }

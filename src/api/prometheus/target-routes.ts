@@ -39,6 +39,8 @@ export interface TargetsBackend extends TargetSource {
   metadata(metric: string): Promise<readonly TargetMetadata[]>
   /** The same without most repetitions: of the labels of a target, only `job` is sure to be there. */
   jobMetadata(metric: string): Promise<readonly TargetMetadata[]>
+  /** The metadata from remote write and OTLP. The labels of each target are those of the scope that has written it. */
+  writtenMetadata(metric: string): Promise<readonly TargetMetadata[]>
   alertmanagers(): Promise<AlertmanagerUrls>
   /** Scrapes targets now, on the nodes that are responsible for them, and returns the results. */
   scrapeNow(address: TargetAddress): Promise<readonly ActiveTarget[]>
@@ -74,7 +76,7 @@ function metadataRoute({ backend: { targets } }: Edge): ApiRoute {
       const perMetric = countOf(form, 'limit_per_metric')
       const metric = form.first('metric')
       const byMetric = new Map<string, Map<string, MetadataData[string][number]>>()
-      for (const { entries } of await targets.jobMetadata(metric)) {
+      for (const { entries } of (await Promise.all([targets.jobMetadata(metric), targets.writtenMetadata(metric)])).flat()) {
         for (const { metric: name, type, help, unit } of entries) {
           let known = byMetric.get(name)
           if (perMetric > 0 && known !== undefined && known.size >= perMetric) continue

@@ -19,7 +19,16 @@ type Edge = EdgeOf<Readonly<{ otlp: OtlpBackend | null }>>
 
 /** By Prometheus' path, those of Mimir, Thanos Receive and VictoriaMetrics, so that their senders need only another host. */
 const otherPaths: Readonly<Record<string, readonly string[]>> = {
-  '/api/v1/write': ['/api/v1/push', '/api/v1/receive', '/prometheus/api/v1/write', '/insert/0/prometheus/api/v1/write', '/insert/:account/prometheus', '/insert/:account/prometheus/', '/insert/:account/prometheus/api/v1/write', '/insert/:account/prometheus/api/v1/push'],
+  '/api/v1/write': [
+    '/api/v1/push',
+    '/api/v1/receive',
+    '/prometheus/api/v1/write',
+    '/insert/0/prometheus/api/v1/write',
+    '/insert/:account/prometheus',
+    '/insert/:account/prometheus/',
+    '/insert/:account/prometheus/api/v1/write',
+    '/insert/:account/prometheus/api/v1/push',
+  ],
   '/api/v1/otlp/v1/metrics': ['/otlp/v1/metrics', '/api/v1/otlp', '/opentelemetry/v1/metrics', '/insert/:account/opentelemetry/v1/metrics'],
 }
 

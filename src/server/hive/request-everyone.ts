@@ -30,6 +30,7 @@ const together: Readonly<Record<string, Combine>> = {
   [channels.pauseGroup.name]: groupsOfAll,
   [channels.pauses.name]: (responses) => responses.flat(),
   [channels.metadata.name]: (responses) => (responses as TargetMetadata[][]).flat(),
+  [channels.writtenMetadata.name]: (responses) => responses.flat(),
   [channels.jobMetadata.name]: (responses) => responses.flat(),
   [channels.shardReplicas.name]: (responses) => responses.flat(),
   [channels.historyWork.name]: (responses) => responses.flat(),

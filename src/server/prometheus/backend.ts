@@ -26,7 +26,7 @@ export type BackendDependencies = ReadDependencies &
   StatusDependencies &
   BacktestDependencies &
   ApiBackend['life'] &
-  Pick<ApiBackend, 'appender' | 'pairs' | 'otlp' | 'profiles' | 'cluster' | 'alertmanager'> &
+  Pick<ApiBackend, 'appender' | 'pairs' | 'metadata' | 'otlp' | 'profiles' | 'cluster' | 'alertmanager'> &
   Readonly<{
     disk: Disk
     random: Random
@@ -81,6 +81,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     },
     appender: deps.appender,
     pairs: deps.pairs,
+    metadata: deps.metadata,
     otlp: deps.otlp,
     consoles: consoles({
       templates: settings.flags['web.console.templates'],

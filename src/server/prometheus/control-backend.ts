@@ -1,6 +1,7 @@
 // Answers the API's requests about targets and rules, by asking the actors that own them.
 import { parse, stringify } from 'yaml'
 import { PromhiveError } from '../../base/errors.ts'
+import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
 import type { ApiBackend } from '../../api/prometheus/backend.ts'
 import type { TargetsBackend } from '../../api/prometheus/target-routes.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -11,6 +12,9 @@ import { countTargets, countTargetsOnce, selectTargets } from '../../api/prometh
 export type ControlDependencies = Readonly<{
   clock: Clock
   loaded: () => Loaded
+  metadata: WrittenMetadata
+  /** Whether other nodes are asked for the metadata that was written to them. */
+  isMetadataShared: () => boolean
   /** Whether all nodes can send counts of their targets, and metadata by job. */
   allCountTargets: () => boolean
   /** Asks this node's control plane. */
@@ -31,7 +35,14 @@ function orderAt(clock: Clock, what: Pick<Pause, 'kind' | 'of' | 'one'>, forMs: 
   return { ...what, untilMs: orderedMs + forMs, orderedMs }
 }
 
-export function targetsBackend({ request, loaded, clock, allCountTargets }: ControlDependencies): TargetsBackend {
+export function targetsBackend({
+  request,
+  loaded,
+  clock,
+  allCountTargets,
+  metadata,
+  isMetadataShared,
+}: ControlDependencies): TargetsBackend {
   return {
     // Limits must hold for the targets of all nodes together, and older nodes send all of theirs
     active: async (selection = {}) => selectTargets(await request(channels.activeTargets, selection), selection),
@@ -53,6 +64,7 @@ export function targetsBackend({ request, loaded, clock, allCountTargets }: Cont
     },
     relabelSteps: (pool, labels) => request(channels.relabelSteps, { pool, labels }),
     metadata: (metric) => request(channels.metadata, metric),
+    writtenMetadata: async (metric) => (isMetadataShared() ? request(channels.writtenMetadata, metric) : metadata.list(metric)),
     jobMetadata: (metric) => request(allCountTargets() ? channels.jobMetadata : channels.metadata, metric),
     alertmanagers: () => request(channels.alertmanagers, null),
     scrapeNow: (address) => request(channels.scrapeNow, address),

@@ -6,6 +6,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Random } from '../../ports/random.ts'
 import type { OtlpOptions } from '../../../protocols/otlp/decoder.ts'
 import { OtlpReceiver } from '../../../protocols/otlp/receiver.ts'
+import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
 import type { Loaded } from './configuration.ts'
 import type { Settings } from './settings.ts'
 
@@ -13,6 +14,7 @@ export type OtlpDependencies = Readonly<{
   settings: Settings
   loaded: () => Loaded
   appender: Appender
+  metadata: WrittenMetadata
   clock: Clock
   random: Random
   metrics: MetricsRegistry

@@ -2,6 +2,7 @@
 // only what all nodes understand.
 import { pairElections } from '../../../actors/hive/pair-elections.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
+import { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
 import type { ApiBackend } from '../../api/prometheus/backend.ts'
 import type { Appender } from '../../model/appender.ts'
 import { origin } from '../../model/sample-origin.ts'
@@ -11,6 +12,7 @@ import { DeferredAppender } from '../storage/deferred-appender.ts'
 
 export class Receiving {
   readonly appender = new DeferredAppender()
+  readonly metadata = new WrittenMetadata()
   readonly pairs: ApiBackend['pairs']
   readonly #allRead: (format: number) => boolean
 
@@ -22,6 +24,11 @@ export class Receiving {
       isElecting: () => this.#allRead(recordFormats.origins),
       elect: pairElections(clock, hive),
     }
+  }
+
+  /** Whether the other nodes of a hive respond to requests for their metadata. */
+  get isMetadataShared(): boolean {
+    return this.#allRead(recordFormats.writtenMetadata)
   }
 
   start(storage: Appender): void {

@@ -299,6 +299,7 @@ export class Server {
     if (member === null) return { storage, roles, history, admin, everyone: null }
     const { control } = roles
     member.storage.obey = (order) => admin.obey(order)
+    control.handle(channels.writtenMetadata, (metric) => this.#receiving.metadata.list(metric))
     control.handle(channels.shardReplicas, () => member.storage.replicas())
     control.handle(channels.historyWork, async () => (await history?.work()) ?? [])
     const everyone = requestEveryone({ ...member.hive, request: (channel, request) => control.request(channel, request), logger })
@@ -432,6 +433,8 @@ export class Server {
       metrics: this.#metrics,
       appender: this.#receiving.appender,
       pairs: this.#receiving.pairs,
+      metadata: this.#receiving.metadata,
+      isMetadataShared: () => member !== null && this.#receiving.isMetadataShared,
       allCountTargets: () => member === null || allRead(member.hive.membership.table, recordFormats.targetCounts),
       startTimeMs: this.#startTimeMs,
       state: () => this.#state,

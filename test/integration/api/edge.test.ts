@@ -370,6 +370,8 @@ describe('paths', () => {
       for (const path of paths.flatMap((one) => [one, `/prometheus${one}`]))
         expect([path, (await raw(url + path, { method: 'POST', body })).status]).toEqual([path, 204])
       expect(backend.appender.samples).toHaveLength(8)
+      await raw(`${url}/insert/12/prometheus`, { method: 'POST', body })
+      expect(backend.appender.samples.at(-1)).toBe('{__name__="m", vm_account_id="12", vm_project_id="0"} 1 @1')
       for (const path of ['/otlp/v1/metrics', '/api/v1/otlp', '/opentelemetry/v1/metrics'])
         expect(String((await raw(url + path, { method: 'POST' })).body)).toContain('--web.enable-otlp-receiver')
     }))
