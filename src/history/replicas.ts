@@ -5,8 +5,8 @@
 //   merged     ● ● ● ●  ○ ○ ○ ○  ● ● ●
 //
 // Queries relate series to each other, so all series of a target change replicas at the same scrape: at the outages that its `up` shows
-// (target-outages.ts). Elsewhere, a sample or two that only the other replica has are no gap. It has just seen a series begin earlier or end
-// later, and the series would overlap its predecessor or successor.
+// (target-outages.ts). Elsewhere, a sample or two that only the other replica has are no gap. It has just seen a series begin earlier or
+// end later, and the series would overlap its predecessor or successor.
 //
 // Thanos' penalty algorithm (pkg/dedup/iter.go) is not used. It skips two intervals at each switch, which empties short ranges, and after a
 // gap of both replicas it ignores one of them for twice as long as that gap.
@@ -115,7 +115,7 @@ function withoutOffsets({ replica, from: start, to: end }: Run, gap: Gap, range:
   return runs
 }
 
-/** Whether a sample is the first or last of its series, and less than an interval away from where the preferred replica begins or ends it. */
+/** Whether a sample is the first or last of its series, and within an interval of where the preferred replica begins or ends it. */
 function isOffset(columns: SampleColumns, index: number, { markerMs, nextMs }: Gap, range: TimeRange): boolean {
   const timeMs = columns.times[index]!
   const reachMs = intervalAt(columns, index) * edgeIntervals

@@ -29,7 +29,7 @@ const targetNames = ['job', 'instance']
 /** With more values of a label, it is cheaper to read all targets than to match them. */
 const valuesMax = 500
 
-/** Reads `up` of the targets whose series a selection has. Null if it has no raw samples of replicas, so that there is nothing to choose. */
+/** Reads `up` of the targets whose series a selection has. Null if it has no raw samples of replicas. */
 export async function replicaOrder(
   selection: Selection,
   selector: HistorySelector,
