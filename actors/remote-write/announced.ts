@@ -2,7 +2,7 @@
 // number. So a reader starts from a base, which is a checkpoint of all valid refs taken by a storage worker, and updates it with every
 // record. Each publisher (one run of a node that writes to the log) has its own refs.
 import { growTo } from '../../src/base/grow-column.ts'
-import { taggedReplica, untagged } from '../../src/model/replica-tag.ts'
+import { taggedReplica, untagged } from '../../src/model/senders/replica-tag.ts'
 import { hashOfLabelBytes } from '../../protocols/bus/shard-numbers.ts'
 import { verdict, type HaReplicas } from '../../src/tsdb/head/ha-replicas.ts'
 import { readAnnouncements } from '../../protocols/bus/announcements.ts'

@@ -4,7 +4,7 @@
 import { copyRange, viewOf } from '../../src/base/byte-ranges.ts'
 import { ByteReader } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
-import { replicaTagBytesMax } from '../../src/model/replica-tag.ts'
+import { replicaTagBytesMax } from '../../src/model/senders/replica-tag.ts'
 import { corrupt } from './batch-columns.ts'
 import type { Announcements } from './batch-parts.ts'
 

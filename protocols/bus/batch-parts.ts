@@ -2,7 +2,7 @@
 import { messageOf } from '../../src/base/errors.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
-import type { Origin } from '../../src/model/sample-origin.ts'
+import type { Origin } from '../../src/model/senders/sample-origin.ts'
 import type { ShardLimits } from '../../src/model/series-limits.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import { corrupt } from './batch-columns.ts'
@@ -36,7 +36,7 @@ export type WriteBatch = Readonly<{
   announcements: Announcements
   /** Null: all announced series are admitted. */
   limits: BatchLimits | null
-  /** The origin (src/model/sample-origin.ts) of each float, then of each histogram; null if all are plain. */
+  /** The origin (src/model/senders/sample-origin.ts) of each float, then of each histogram; null if all are plain. */
   origins: Uint8Array | null
   released: Uint32Array
   histograms: readonly BatchHistogram[]

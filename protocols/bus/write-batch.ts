@@ -12,7 +12,7 @@
 //   announcements  of series: varint ref − (previous ref + 1), if dated varint creation − previous creation (µs), uvarint a, uvarint b,
 //                  uvarint length, bytes: canonical label bytes of which the first a and the last b are those of the previous announcement.
 //                  A publisher is one start of a node: each start begins without refs, and announces every series before its first sample
-//                  In record format 2, a replica tag may precede the label bytes (src/model/replica-tag.ts)
+//                  In record format 2, a replica tag may precede the label bytes (src/model/senders/replica-tag.ts)
 //   histograms    a msgpack array, see batch-histograms.ts
 //   exemplars, deletions: msgpack arrays, because they are rare. Limits and origins follow the exemplars (batch-parts.ts)
 //   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records that have them
@@ -24,7 +24,7 @@ import { assert } from '../../src/base/assert.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
 import { firstCapacity, growTo } from '../../src/base/grow-column.ts'
 import type { SampleBatch } from '../../src/model/appender.ts'
-import { origin, type Origin } from '../../src/model/sample-origin.ts'
+import { origin, type Origin } from '../../src/model/senders/sample-origin.ts'
 import { readAnnouncements } from './announcements.ts'
 import { corrupt, packRuns, packValues, unpackRuns, unpackValues } from './batch-columns.ts'
 import { HistogramListWriter, unpackedHistograms } from './batch-histograms.ts'

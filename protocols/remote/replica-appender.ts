@@ -1,9 +1,9 @@
-// The appender of the remote-write receiver. It replaces the replica label of a series by a tag (src/model/replica-tag.ts), so that both
-// servers of an HA pair write to one series. This happens once per series, when it is opened. Their samples then pass an election (pairs/).
+// The appender of the remote-write receiver. When a series is opened, it replaces the replica label by a tag
+// (src/model/senders/replica-tag.ts), so that both servers of an HA pair write to one series. Their samples pass an election (pairs/).
 import { ByteWriter } from '../../src/base/bytes.ts'
 import type { Appender } from '../../src/model/appender.ts'
-import { ReplicaLabels } from '../../src/model/replica-tag.ts'
-import { origin } from '../../src/model/sample-origin.ts'
+import { ReplicaLabels } from '../../src/model/senders/replica-tag.ts'
+import { origin } from '../../src/model/senders/sample-origin.ts'
 import { PairWriter, type PairWriterDependencies } from './pairs/pair-writer.ts'
 import { Sources } from './pairs/sources.ts'
 

@@ -2,7 +2,7 @@
 // so that queries count a counter's first value as an increase.
 import type { Appender, AppendResult, HistogramSample } from '../../src/model/appender.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
-import { origin } from '../../src/model/sample-origin.ts'
+import { origin } from '../../src/model/senders/sample-origin.ts'
 import type { WriteColumns } from './write-columns.ts'
 
 export class StartZeros {

@@ -1,6 +1,6 @@
 import { growTo } from '../../src/base/grow-column.ts'
 import type { ExemplarSample, HistogramSample, SampleBatch } from '../../src/model/appender.ts'
-import { origin, type Origin } from '../../src/model/sample-origin.ts'
+import { origin, type Origin } from '../../src/model/senders/sample-origin.ts'
 import { isStale } from '../../src/model/staleness.ts'
 
 /** A batch that is being filled. The columns are reused for every request. Sample i belongs to handles[i]. */

@@ -1,6 +1,6 @@
 import type { Histogram } from './histogram.ts'
 import type { Labels } from './labels.ts'
-import type { Origin } from './sample-origin.ts'
+import type { Origin } from './senders/sample-origin.ts'
 import type { LimitCause } from './series-limits.ts'
 
 /** Identifies a series towards the storage. It is opened once with the labels, and then used in columns. An unsigned 32-bit number. */

@@ -1,7 +1,7 @@
 // Collects the result of one call of `append`. Its samples may be spread over records of several shards, one part in each. The promise
 // settles when all parts are handed out (`sealed`) and none is outstanding.
 import type { AppendResult, SeriesHandle } from '../../../src/model/appender.ts'
-import { origin, type Origin } from '../../../src/model/sample-origin.ts'
+import { origin, type Origin } from '../../../src/model/senders/sample-origin.ts'
 import type { LimitCause } from '../../../src/model/series-limits.ts'
 import { outcome } from '../../../src/tsdb/head/head.ts'
 import { refusalText } from './refusal-text.ts'

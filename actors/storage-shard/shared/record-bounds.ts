@@ -2,7 +2,7 @@
 // one series do not make those of the next series too old.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { limits } from '../../../src/base/limits.ts'
-import { origin } from '../../../src/model/sample-origin.ts'
+import { origin } from '../../../src/model/senders/sample-origin.ts'
 
 /**
  * The timestamps that a record's samples may have, based on the newest sample before the record. Source: prometheus tsdb/head_append.go

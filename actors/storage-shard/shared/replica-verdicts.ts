@@ -2,7 +2,7 @@
 // so the shard and remote write each call this for every record, and get the same verdicts.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { growTo } from '../../../src/base/grow-column.ts'
-import { origin } from '../../../src/model/sample-origin.ts'
+import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { isStale, isStaleAt } from '../../../src/model/staleness.ts'
 import { judgeWithElection } from '../../../src/tsdb/head/ha-elected.ts'
 import { judgeWithoutElection } from '../../../src/tsdb/head/ha-without-election.ts'

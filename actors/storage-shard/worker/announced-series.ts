@@ -1,7 +1,7 @@
 // Exports the series behind all refs of a shard's publishers, each with the time of its newest sample, encoded as records. A reader that
 // starts in the middle of the log, such as remote write, needs them because it has missed the announcements.
 import { ByteWriter } from '../../../src/base/bytes.ts'
-import { writeReplicaTag } from '../../../src/model/replica-tag.ts'
+import { writeReplicaTag } from '../../../src/model/senders/replica-tag.ts'
 import { markModulus, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Base } from '../../remote-write/announced.ts'
 import type { Shard } from './shard.ts'

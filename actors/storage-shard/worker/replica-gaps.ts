@@ -1,7 +1,7 @@
 // Finds the late samples of an HA pair that are no duplicates. Those of either server may fill a gap, but must not be mixed with their
 // partner's. They arrive when a server sends its backlog, and in a hive when a node sends the records that it spooled while NATS was down.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
-import { origin } from '../../../src/model/sample-origin.ts'
+import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { isStaleAt } from '../../../src/model/staleness.ts'
 import { spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'

@@ -6,8 +6,8 @@
 //
 // Held samples are those that the standby is ahead by: a scrape or two. A crash loses them, which matters only if the leader fails too.
 import type { Appender, AppendResult, SampleBatch, SeriesHandle } from '../../../src/model/appender.ts'
-import { failoverMs } from '../../../src/model/pair-timing.ts'
-import { origin, type Origin } from '../../../src/model/sample-origin.ts'
+import { failoverMs } from '../../../src/model/senders/pair-timing.ts'
+import { origin, type Origin } from '../../../src/model/senders/sample-origin.ts'
 import { isStale } from '../../../src/model/staleness.ts'
 import { WriteColumns } from '../write-columns.ts'
 import type { Elect } from './elections.ts'

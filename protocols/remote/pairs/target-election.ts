@@ -4,7 +4,7 @@
 //   - when it reaches the target and the leader does not;
 //   - when it has the lower name and has caught up, so that all targets of a healthy pair come from one server.
 // A time between two terms goes to the first backlog that has it.
-import { failoverMs, nextStepMs, unknownStepMs } from '../../../src/model/pair-timing.ts'
+import { failoverMs, nextStepMs, unknownStepMs } from '../../../src/model/senders/pair-timing.ts'
 import { termAt, type Term, type Timeline } from './terms.ts'
 
 /** What a request has of one target from one server. */

@@ -17,7 +17,7 @@ import type { RulesBackend } from './rule-routes.ts'
 import type { SeriesBackend } from './series-routes.ts'
 import type { StatusBackend } from './status-routes.ts'
 import type { TargetsBackend } from './target-routes.ts'
-import type { OtlpBackend } from './write-routes.ts'
+import type { OtlpBackend } from './writes/write-routes.ts'
 import type { CardinalityBackend } from './cardinality-routes.ts'
 
 /** All functions of a server. Parts that are disabled or missing are null; their routes respond as in Prometheus. */

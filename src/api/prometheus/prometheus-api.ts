@@ -32,7 +32,7 @@ import { searchRoutes } from './search-routes.ts'
 import { labelRoutes, seriesRoute } from './series-routes.ts'
 import { statusRoutes } from './status-routes.ts'
 import { targetRoutes } from './target-routes.ts'
-import { writeRoutes } from './write-routes.ts'
+import { writeRoutes } from './writes/write-routes.ts'
 import { cardinalityRoutes } from './cardinality-routes.ts'
 
 /** The dependencies of the API, besides its options and backend. */

@@ -12,7 +12,7 @@ import { baseMagic } from '../../../actors/remote-write/positions-file.ts'
 
 /**
  * Newest version of layout.json, and thereby of the whole data directory. A directory gets version 2 only when its log may have replica
- * tags (src/model/replica-tag.ts) or its hive splits shards, so that earlier releases still open all others.
+ * tags (src/model/senders/replica-tag.ts) or its hive splits shards, so that earlier releases still open all others.
  */
 export const layoutVersion = 2
 /** The first release that can read the files of this one. It is written to layout.json, so that older versions can name it. */

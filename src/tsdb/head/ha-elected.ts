@@ -6,7 +6,7 @@
 //   - The elected server does not send the series, or its queue is stuck. The standby's samples are then stored.
 //
 // The result depends only on the order of the samples in the log, so all replicas of a shard and all readers of its log agree.
-import { failoverMs, nextStepMs } from '../../model/pair-timing.ts'
+import { failoverMs, nextStepMs } from '../../model/senders/pair-timing.ts'
 import { rowTime, rowTimes, rowWords, verdict, word, type HaReplicas, type Verdict } from './ha-replicas.ts'
 
 /** `awaited`: since when a sample of the elected server is awaited. `gapless`: from this time on, the stored samples have no gap. */

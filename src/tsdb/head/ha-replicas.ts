@@ -1,7 +1,7 @@
 // The state that a head keeps for each series of an HA pair: a row of 56 bytes, which snapshots and checkpoints store as it is.
 // The active replica is the server that sent the newest stored sample, and the standby is the last other one that sent the series.
 import { growTo } from '../../base/grow-column.ts'
-import { unknownStepMs } from '../../model/pair-timing.ts'
+import { unknownStepMs } from '../../model/senders/pair-timing.ts'
 
 export const verdict = {
   /** The sample is handled like one without a replica. */

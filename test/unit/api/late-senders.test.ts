@@ -1,6 +1,6 @@
 // The notice about senders whose samples are refused as late.
 import { expect, it } from 'vitest'
-import { LateSenders } from '../../../src/api/prometheus/late-senders.ts'
+import { LateSenders } from '../../../src/api/prometheus/writes/late-senders.ts'
 import { Notifications } from '../../../src/api/prometheus/notifications.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { Elections } from '../../../protocols/remote/pairs/elections.ts'
 import { roleOfSample } from '../../../protocols/remote/pairs/terms.ts'
-import { origin } from '../../../src/model/sample-origin.ts'
+import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { Receiving } from '../../../src/server/prometheus/receiving.ts'
 

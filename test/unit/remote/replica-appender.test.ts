@@ -4,7 +4,7 @@ import { allRead, decodeTable, encodeTable, recordFormats } from '../../../proto
 import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { taggedReplica, untagged } from '../../../src/model/replica-tag.ts'
+import { taggedReplica, untagged } from '../../../src/model/senders/replica-tag.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { compressed, encodeV1, RecordingAppender } from '../../support/remote-write.ts'
 

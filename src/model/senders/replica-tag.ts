@@ -5,8 +5,8 @@
 //
 // So code that only stores or repeats announcements handles tagged series like all others. The replica is a hash of the removed labels,
 // and never 0. Only checkpoints for remote write have the state, which is a row of src/tsdb/head/ha-replicas.ts.
-import type { ByteWriter } from '../base/bytes.ts'
-import { hashBytes, labelBytes, labelEnd } from './label-bytes.ts'
+import type { ByteWriter } from '../../base/bytes.ts'
+import { hashBytes, labelBytes, labelEnd } from '../label-bytes.ts'
 
 /** By how many bytes a tag may make label bytes longer. */
 export const replicaTagBytesMax = 64

@@ -1,6 +1,6 @@
 // Shows in the web application whose samples are refused as too old or out of order. Senders drop such samples, and only log it themselves.
-import type { ApiRequest, EdgeClock } from '../edge/routes.ts'
-import { notices, type Notifications } from './notifications.ts'
+import type { ApiRequest, EdgeClock } from '../../edge/routes.ts'
+import { notices, type Notifications } from '../notifications.ts'
 
 /** The storage's refusals, in Prometheus' words, that an out-of-order window would prevent. */
 const lateRefusal = /^(out of bounds|out of order sample|too old sample)$/m

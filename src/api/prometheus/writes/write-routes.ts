@@ -1,14 +1,14 @@
 // /api/v1/write, /read, /otlp/v1/metrics: requests with protobuf bodies.
-import { otlpResponse, type OtlpOutcome } from '../../../protocols/otlp/response.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { limits } from '../../base/limits.ts'
-import type { Scope } from '../../model/scope.ts'
-import { plainError } from '../edge/envelope.ts'
-import { decompress, readBody } from '../edge/read-body.ts'
-import type { ApiRequest } from '../edge/routes.ts'
+import { otlpResponse, type OtlpOutcome } from '../../../../protocols/otlp/response.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import { limits } from '../../../base/limits.ts'
+import type { Scope } from '../../../model/scope.ts'
+import { plainError } from '../../edge/envelope.ts'
+import { decompress, readBody } from '../../edge/read-body.ts'
+import type { ApiRequest } from '../../edge/routes.ts'
 import { LateSenders } from './late-senders.ts'
-import type { ApiRoute, Operation } from './openapi-operation.ts'
-import type { EdgeOf } from './prometheus-edge.ts'
+import type { ApiRoute, Operation } from '../openapi-operation.ts'
+import type { EdgeOf } from '../prometheus-edge.ts'
 
 export interface OtlpBackend {
   /** `body` is decompressed, and does not change until the promise resolves. */
