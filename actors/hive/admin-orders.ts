@@ -11,6 +11,7 @@ import type { Peers } from './peers.ts'
  * Returns the responses by node name, and throws if a node fails. Unresponsive nodes are skipped. But `cleanTombstones` must erase deleted
  * samples from every disk, so it fails while a node is down. A snapshot or backup fails unless the live nodes, this one included, have all
  * shards between them. A backup also does without nodes that fail, such as one with a full disk: their response is the error.
+ * So it is for a verification, which also names the nodes that are down in this way.
  * @param only the name of a single node to ask, even if it is unresponsive. Used to read the files of a backup from the node that has them.
  * @param own this node's work on the same order.
  */
@@ -24,7 +25,8 @@ export async function orderOthers(
   const before = membership.table
   const recipients = before.nodes.filter(
     ({ number, name, state }) =>
-      state !== 'left' && (only === undefined ? order.kind === 'cleanTombstones' || membership.isAlive(number) : name === only),
+      state !== 'left' &&
+      (only === undefined ? ['cleanTombstones', 'verify'].includes(order.kind) || membership.isAlive(number) : name === only),
   )
   const failures = new Map<number, string>()
   const demandAllShards = (): void => {
@@ -45,7 +47,7 @@ export async function orderOthers(
   }
   const outcomeOf = (node: number, work: Promise<unknown>): Promise<unknown> =>
     work.catch((thrown: unknown) => {
-      if (order.kind !== 'startBackup') throw thrown
+      if (order.kind !== 'startBackup' && order.kind !== 'verify') throw thrown
       failures.set(node, messageOf(thrown))
       return thrown
     })

@@ -99,6 +99,7 @@ export class PeerResponder {
       case 'early':
         return addHints(this.#deps.workers, request)
       case 'cleanTombstones':
+      case 'verify':
       case 'snapshot':
       case 'startBackup':
       case 'readBackup':

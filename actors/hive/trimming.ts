@@ -7,7 +7,7 @@ import { smallest } from '../../src/base/extremes.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
 import type { Bus, Log } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
-import { housekeepingEveryMs } from '../membership/timers.ts'
+import { abandonedMs, housekeepingEveryMs } from '../membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 const subject = 'hive.needs'
@@ -36,7 +36,9 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
     const needs = table.rows.flatMap((_, shard) => (needed(shard) === undefined ? [] : [[shard, needed(shard)!] as const]))
     hear({ node: number, needs })
     bus.publish(subject, { body: { node: number, needs } satisfies Needs })
-    for (const [shard, { ready, learning }] of table.rows.entries()) {
+    for (const [shard, { ready: listed, learning, verified }] of table.rows.entries()) {
+      // A node that is down stays listed while the other replicas cannot be verified. That must not fill the NATS servers.
+      const ready = listed.filter((node) => verified === undefined || node === number || membership.sinceHeartbeatMs(node) < abandonedMs)
       const before = smallest([...ready, ...learning].map((node) => byNode.get(node)?.get(shard) ?? 0))
       if (ready[0] === number && before > log.first(shard)) void log.trim(shard, before)
     }

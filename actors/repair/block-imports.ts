@@ -12,6 +12,7 @@ import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import { repairOperations } from '../storage-shard/shared/repair-operations.ts'
 import { foreignBlocksWorker } from '../storage-shard/shared/worker-protocol.ts'
+import { modulusOf } from '../../protocols/bus/shard-numbers.ts'
 
 export type BlockImportsDependencies = Readonly<{
   membership: Membership
@@ -19,6 +20,8 @@ export type BlockImportsDependencies = Readonly<{
   peers: Pick<Peers, 'request'>
   clock: Clock
   logger: Logger
+  /** The size above which retention deletes history; 0 if there is none. */
+  limitBytes: () => number
 }>
 
 export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
@@ -27,6 +30,10 @@ export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
 const rememberMs = 4 * requestDeadlineMs
 /** Without imports in progress, only a node without replicas can have a foreign block that no loss shows. */
 const idleMs = 60_000
+/** How long imports that do not fit wait for the next node to join. */
+export const growingMs = 15 * 60_000
+/** Leaves room for the head to grow until the shards have moved. */
+const limitShare = 0.9
 
 export class BlockImports {
   readonly #deps: BlockImportsDependencies
@@ -35,6 +42,7 @@ export class BlockImports {
   /** For imported and pending blocks that no member has: since when. */
   #goneSinceMs = new Map<string, number>()
   #idleUntilMs = -Infinity
+  #grown = { nodes: 0, atMs: -Infinity }
 
   constructor(deps: BlockImportsDependencies) {
     this.#deps = deps
@@ -67,6 +75,19 @@ export class BlockImports {
     return membership.table.nodes.some(({ number, state }) => state === 'draining' && membership.isAlive(number) && isNeeded(number))
   }
 
+  /**
+   * Whether imports wait for more nodes. The first nodes of a restored hive have more shards than they will keep, and if they imported
+   * these now, retention by size would delete history that fits in the end.
+   */
+  async awaitsRoom(): Promise<boolean> {
+    const { membership, workers, clock, limitBytes } = this.#deps
+    const pending = workers.losses.all.filter(({ isImport }) => isImport)
+    if (pending.length === 0 || limitBytes() === 0 || clock.monotonicMs() - this.#grown.atMs > growingMs) return false
+    let bytes = (await workers.requestAll(operations.replicaSizes, null)).flat().reduce((sum, [, size]) => sum + size, 0)
+    for (const { id, shard } of pending) bytes += (this.holders(id)[0]?.block.bytes ?? 0) / modulusOf(shard, membership.table.rows.length)
+    return bytes > limitShare * limitBytes()
+  }
+
   /** Takes note of another node's state, and returns this node's. */
   exchange(from: NodeId, state: ImportState): Promise<ImportState> {
     this.#states.set(from, state)
@@ -76,6 +97,8 @@ export class BlockImports {
 
   async poll(): Promise<void> {
     const { membership, workers, peers, clock } = this.#deps
+    const { length: nodes } = membership.table.nodes
+    if (nodes > this.#grown.nodes) this.#grown = { nodes, atMs: clock.monotonicMs() }
     const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
     if (!this.isOn || (pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
     const isDue = this.#idleUntilMs === -Infinity
@@ -119,8 +142,6 @@ export class BlockImports {
 
   async #update(expected: readonly ForeignBlock[], gone: readonly string[] = []): Promise<ImportState> {
     const { workers, membership } = this.#deps
-    // A deletion from before the announcement must not count as one that the block has missed.
-    if (expected.length > 0) workers.sendDeferred([...membership.table.rows.keys()])
     const responses = await workers.requestAll(repairOperations.imports, { expected, gone })
     const state = { blocks: responses.flatMap(({ blocks }) => blocks), imported: responses.flatMap(({ imported }) => imported) }
     this.#states.set(membership.number, state)

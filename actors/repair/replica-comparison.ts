@@ -21,7 +21,7 @@ export type ReplicaComparisonDependencies = Readonly<{
 }>
 
 /** `blocks` describes those of both replicas in the range, and changes when they do. */
-export type Difference = TimeSpan & Readonly<{ blocks: string }>
+type Difference = TimeSpan & Readonly<{ blocks: string }>
 
 export class ReplicaComparison {
   readonly #deps: ReplicaComparisonDependencies
@@ -36,8 +36,8 @@ export class ReplicaComparison {
     return this.#request(node, repairOperations.summary, { shard })
   }
 
-  /** Returns the newest range in which this node's replica has fewer samples than that of `node`, with both numbers; null if none. */
-  async findLack(shard: ShardId, node: NodeId): Promise<Readonly<{ span: TimeSpan; own: number; other: number }> | null> {
+  /** The ranges in which this node's replica has fewer samples than that of `node`, newest first. Throws if a deletion interferes. */
+  async *lacks(shard: ShardId, node: NodeId): AsyncGenerator<Readonly<{ span: TimeSpan; own: number; other: number }>> {
     const { number } = this.#deps.membership
     const before = await this.summary(shard, number)
     const found = differences(before, await this.summary(shard, node))
@@ -46,20 +46,18 @@ export class ReplicaComparison {
     this.#harmless.set(`${shard} ${node}`, harmless)
     for (const { blocks, ...span } of found.toReversed()) {
       if (harmless.has(blocks)) continue
-      const isComparable = ({ deletions, settled, losses }: ReplicaSummary): boolean =>
-        deletions === before.deletions &&
-        settled.startMs <= span.startMs &&
-        settled.endMs >= span.endMs &&
-        !losses.some((loss) => overlaps(loss, span))
+      const isComparable = ({ deletions, settled, losses }: ReplicaSummary): boolean => {
+        if (deletions !== before.deletions) throw new PromhiveError('UNAVAILABLE', `samples of shard ${shard} were deleted meanwhile`)
+        return settled.startMs <= span.startMs && settled.endMs >= span.endMs && !losses.some((loss) => overlaps(loss, span))
+      }
       if (!isComparable(before)) continue
       // The other replica counts first. This one then has all records that the other had, and no deletion that the other lacked.
       const other = await this.#request(node, repairOperations.countSamples, { shard, span })
       if (!isComparable(await this.summary(shard, number))) continue
       const own = await this.#request(number, repairOperations.countSamples, { shard, span })
       if (own >= other) harmless.add(blocks)
-      else if (isComparable(await this.summary(shard, number))) return { span, own, other }
+      else if (isComparable(await this.summary(shard, number))) yield { span, own, other }
     }
-    return null
   }
 
   /** Runs an operation on a replica that has reached the end of the log. */
@@ -78,7 +76,7 @@ export class ReplicaComparison {
 }
 
 /** The ranges in which the other replica has a block that this one has not, within the settled times of this one. Oldest first. */
-export function differences(own: ReplicaSummary, other: ReplicaSummary): Difference[] {
+function differences(own: ReplicaSummary, other: ReplicaSummary): Difference[] {
   const print = ({ ulid, samples, tombstones }: BlockSummary): string => `${ulid} ${samples} ${tombstones}`
   const known = new Set(own.blocks.map(print))
   return other.blocks

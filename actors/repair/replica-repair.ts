@@ -147,7 +147,7 @@ export class ReplicaRepair {
   }
 
   async #check(shard: ShardId): Promise<void> {
-    const { membership, workers, replicas, logger } = this.#deps
+    const { membership, workers, replicas } = this.#deps
     const progress = this.#of(shard)
     const moves = replicas.movesOf(shard)
     const isAsked = membership.table.rows[shard]!.verified !== undefined
@@ -157,26 +157,27 @@ export class ReplicaRepair {
       progress.scrubbedMoves = moves
       progress.isScrubbed = isAsked
     }
-    if (!this.#isComplete(shard)) await this.#list(shard, false)
-    await this.#repair(shard)
-    let isEqual = true
-    for (const node of this.#othersOf(shard)) {
-      const lack = await this.#comparison.findLack(shard, node)
-      if (lack === null || replicas.movesOf(shard) !== moves) continue
-      const { span, own, other } = lack
+    // An import that waits for room must not keep shards from moving. Its samples are safe in the foreign block.
+    const awaitsRoom = await this.imports.awaitsRoom()
+    const due = (): Loss[] => this.#lossesOf(shard).filter(({ id }) => !awaitsRoom || this.imports.holders(id).length === 0)
+    const isComplete = (): boolean => due().length === 0 && !this.imports.holdsUpDrain
+    if (!isComplete()) await this.#list(shard, false)
+    await this.#repair(shard, due())
+    for (const node of this.#othersOf(shard)) await this.#compare(shard, node, () => this.#repair(shard, due()))
+    await this.#list(shard, progress.isScrubbed && replicas.movesOf(shard) === moves && isComplete())
+  }
+
+  /** Repairs one range after the other, so that the disk has the duplicates of only one at a time. */
+  async #compare(shard: ShardId, node: NodeId, repair: () => Promise<void>): Promise<void> {
+    const { membership, workers, replicas, logger } = this.#deps
+    const moves = replicas.movesOf(shard)
+    for await (const { span, own, other } of this.#comparison.lacks(shard, node)) {
+      if (replicas.movesOf(shard) !== moves) return
       const cause = `it has ${own} samples where ${nodeOf(membership.table, node)!.name} has ${other}`
       logger.error({ shard, range: printSpan(span), cause }, 'A replica lacks samples that another one has')
       await workers.requestOwner(shard, repairOperations.addLoss, { shard, span, cause })
-      await this.#repair(shard)
-      isEqual = false
-      // There may be older ranges.
-      progress.inputs = ''
+      await repair()
     }
-    await this.#list(shard, isEqual && progress.isScrubbed && replicas.movesOf(shard) === moves && this.#isComplete(shard))
-  }
-
-  #isComplete(shard: ShardId): boolean {
-    return this.#lossesOf(shard).length === 0 && !this.imports.holdsUpDrain
   }
 
   /** Answers the planner, if it waits to remove another replica of the shard. */
@@ -191,9 +192,8 @@ export class ReplicaRepair {
   }
 
   /** Tries all sources for all losses, and then throws the last error. */
-  async #repair(shard: ShardId): Promise<void> {
+  async #repair(shard: ShardId, losses: readonly Loss[]): Promise<void> {
     const { exhausted } = this.#of(shard)
-    const losses = this.#lossesOf(shard)
     let failure: unknown = null
     for (const { id, isImport = false } of losses) {
       const tried = exhausted.get(id) ?? new Set()

@@ -11,7 +11,7 @@
 
 /* Sets of samples, as bits */
 byte stored[NODES];     /* in the replica's blocks, and not deleted */
-byte damaged[NODES];    /* of these, the unreadable ones that nobody has noticed */
+byte damaged[NODES];    /* the ranges with damage that nobody has noticed */
 byte losses[NODES];     /* the ranges that the manifest lists as lost */
 byte deletions[NODES];  /* of these, the ones that a deletion has reached since */
 
@@ -50,7 +50,6 @@ end:
   :: atomic { inSync[n] && logged && !applied[n] ->              /* delete */
        applied[n] = true;
        stored[n] = stored[n] & ~DELETED;
-       damaged[n] = damaged[n] & ~DELETED;
 #ifndef WITHOUT_DELETIONS
        deletions[n] = losses[n] & DELETED
 #endif
@@ -58,7 +57,7 @@ end:
   :: atomic { inSync[n] && faults > 0 ->                         /* a bit flips */
        either(range, 1, 2);
        faults--;
-       damaged[n] = damaged[n] | (stored[n] & range);
+       damaged[n] = damaged[n] | range;
        late = late | (verified[0] || verified[1] || verified[2] -> range : 0);
        range = 0
      }

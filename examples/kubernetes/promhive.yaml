@@ -3250,6 +3250,23 @@ data:
         for: 10m
         labels:
           severity: warning
+      - alert: PromhiveStorageDamaged
+        annotations:
+          description: Run promhive cluster verify to see what {{ $labels.namespace }}/{{
+            $labels.pod }} lacks.
+          summary: Stored samples are damaged or missing, and have not been repaired.
+        expr: promhive_storage_losses{job="promhive"} > 0
+        for: 30m
+        labels:
+          severity: critical
+      - alert: PromhiveStorageDamageFound
+        annotations:
+          description: Check the disk of {{ $labels.namespace }}/{{ $labels.pod }}. Its
+            log names the files.
+          summary: A node has found damaged files.
+        expr: increase(promhive_storage_losses_found_total{job="promhive"}[1h]) > 0
+        labels:
+          severity: warning
       - alert: PromhiveShardsShortOfCopies
         annotations:
           description: '{{ $value }} shards lack a copy. They are made anew as soon as

@@ -5,6 +5,7 @@ import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
+import type { VerificationAction } from '../http/verification-responses.ts'
 
 /** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'
@@ -107,6 +108,7 @@ export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly ShardId[
 
 export type AdminOrder =
   | Readonly<{ kind: 'cleanTombstones' }>
+  | Readonly<{ kind: 'verify'; action: VerificationAction }>
   | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean }>
   /** `withState` asks for the files that are not blocks too. Release 0.2 neither sets nor reads it. */
   | Readonly<{ kind: 'startBackup'; name: string; withState?: boolean }>

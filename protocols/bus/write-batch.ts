@@ -100,6 +100,11 @@ export function isClockCheck(record: Uint8Array): boolean {
   )
 }
 
+export function hasDeletions(record: Uint8Array): boolean {
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
+  return record.length >= headerBytes && view.getUint32(0, true) === magic && view.getUint32(40, true) > 0
+}
+
 /** Marks a record as made for a shard with this modulus (protocols/bus/shard-numbers.ts). A replica with a smaller one splits before it. */
 export function markModulus(record: Uint8Array, modulus: number): Uint8Array {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)

@@ -12,6 +12,8 @@ export const repetitions = (all: number): number => (isLong ? all : Math.ceil(al
 export const longTests = {
   'test/bench/!(neighbours|web-application).test.ts': 'benchmarks',
   'test/e2e/dashboard-{editing,viewing}.test.ts': 'a browser that waits for polls and outages',
+  'test/peers/repair-model.test.ts': 'a model that changes only with the protocol',
+  'test/e2e/hive-{repair,imports}.test.ts': 'test/sim covers these faults',
   'test/sim/soak.test.ts': 'a day of samples',
   'test/sim/hive-split{,-races}.test.ts': 'scripts/splits.txt and the twin test split shards too',
   'test/e2e/{hive,hive-split,native-histograms}.test.ts': 'the twin test covers these events',

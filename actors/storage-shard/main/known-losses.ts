@@ -12,6 +12,11 @@ export class KnownLosses {
   /** The number of losses since the start, without pending imports. */
   found = 0
 
+  /** The losses that affect reads. */
+  get uncovered(): Loss[] {
+    return this.all.filter(({ isCovered }) => isCovered !== true)
+  }
+
   set(worker: number, losses: readonly Loss[]): void {
     const known = new Set(this.all.map(keyOf))
     const added = losses.filter((loss) => !known.has(keyOf(loss)))

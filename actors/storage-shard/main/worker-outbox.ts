@@ -2,6 +2,7 @@
 // for are deferred for some seconds, or until a request needs them.
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { WorkerRecord } from '../shared/worker-protocol.ts'
+import { hasDeletions } from '../../../protocols/bus/write-batch.ts'
 
 /** The size of a message with replayed records. */
 const replayBytes = 256 << 10
@@ -39,6 +40,8 @@ export class WorkerOutbox {
 
   /** Defers a record that no caller waits for. */
   defer(record: WorkerRecord): void {
+    // A late deletion would also hit blocks that were backfilled after it.
+    if (hasDeletions(record.bytes)) return this.add(record, false)
     if (!this.#willHurry) {
       this.#willHurry = true
       this.#clock.after(waitMs, () => {

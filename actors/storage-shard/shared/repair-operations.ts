@@ -1,5 +1,5 @@
 // The operations of storage workers for verification, repair and imports (docs/internals/repair.md). See operations.ts for all others.
-import type { ForeignBlock, ImportState, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import type { ForeignBlock, ImportState, Loss, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { operation } from './operations.ts'
 
 export type Extraction = Readonly<{ shard: number; modulus: number; span: TimeSpan; directory: string }>
@@ -20,8 +20,8 @@ export const repairOperations = {
   install: operation<Installation, null>('install'),
   /** Ends the losses before a time, which retention would have removed anyway. */
   expireLosses: operation<Readonly<{ untilMs: number }>, null>('expireLosses'),
-  /** Gives up these losses of a shard, and rewrites their blocks without the unreadable series. */
-  acceptLosses: operation<OfShard & Readonly<{ ids: readonly string[] }>, null>('acceptLosses'),
+  /** Gives up the samples of a loss, and rewrites its block without what is unreadable. */
+  acceptLoss: operation<Loss, null>('acceptLoss'),
   /** Makes all replicas expect these foreign blocks, and forget that they have imported the blocks with the keys in `gone`. */
   imports: operation<Readonly<{ expected: readonly ForeignBlock[]; gone: readonly string[] }>, ImportState>('imports'),
   /** Removes foreign blocks that all replicas of the hive have imported. */

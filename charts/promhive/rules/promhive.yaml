@@ -45,6 +45,19 @@ groups:
         annotations:
           summary: Resources of prometheus-operator cannot be used.
           description: '{{ $value }} of kind {{ $labels.kind }}: /monitors and the events of the resources say why.'
+      - alert: PromhiveStorageDamaged
+        expr: promhive_storage_losses{job="promhive"} > 0
+        for: 30m
+        labels: { severity: critical }
+        annotations:
+          summary: Stored samples are damaged or missing, and have not been repaired.
+          description: 'Run promhive cluster verify to see what {{ $labels.namespace }}/{{ $labels.pod }} lacks.'
+      - alert: PromhiveStorageDamageFound
+        expr: increase(promhive_storage_losses_found_total{job="promhive"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A node has found damaged files.
+          description: 'Check the disk of {{ $labels.namespace }}/{{ $labels.pod }}. Its log names the files.'
       - alert: PromhiveShardsShortOfCopies
         expr: max(promhive_cluster_shards_short_of_copies{job="promhive"}) > 0
         for: 15m

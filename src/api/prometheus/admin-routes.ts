@@ -10,6 +10,7 @@ import { flag, ref } from './openapi-schemas.ts'
 import { booleanOf, invalidParameter, maxTimeMs, minTimeMs, timeOr } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { QueryLanguage } from './query-routes.ts'
+import type { Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
 
 export interface AdminBackend {
   deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<void>
@@ -20,6 +21,7 @@ export interface AdminBackend {
   startBackup(): Promise<Backup>
   readBackup(name: string, node: string, path: string, position: number): Promise<Uint8Array>
   endBackup(name: string): Promise<void>
+  verify(action: VerificationAction): Promise<Verification>
 }
 
 type Edge = EdgeOf<Readonly<{ admin: AdminBackend; language: QueryLanguage }>>

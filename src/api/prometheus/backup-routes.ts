@@ -1,4 +1,5 @@
 // /api/promhive/backups: lets a client download the snapshots of all nodes of a hive through one of them.
+// /api/promhive/verification: makes all nodes check their files.
 import { PromhiveError } from '../../base/errors.ts'
 import { success } from '../edge/envelope.ts'
 import type { Handler, Route } from '../edge/routes.ts'
@@ -9,27 +10,36 @@ import { demanded } from './target-routes.ts'
 export function backupRoutes({ backend, options }: Edge): Route[] {
   const route = (method: string, path: string, handler: Handler): Route => ({
     methods: [method],
-    path: `/api/promhive/backups/${path}`,
+    path: `/api/promhive/${path}`,
     right: 'admin',
     api: true,
     compress: false,
     serverOnly: true,
     handler(request) {
       if (options.enableAdminApi) return handler(request)
-      throw new PromhiveError('UNAVAILABLE', 'backups are part of the admin API: start this server with --web.enable-admin-api')
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `${path === 'verification' ? 'verifications' : 'backups'} are part of the admin API: start this server with --web.enable-admin-api`,
+      )
     },
   })
   return [
-    route('POST', 'start', async () => success(await backend.admin.startBackup())),
-    route('GET', 'file', async ({ form }) => {
+    route('POST', 'backups/start', async () => success(await backend.admin.startBackup())),
+    route('GET', 'backups/file', async ({ form }) => {
       const position = form.first('position') || '0'
       if (!/^\d{1,15}$/.test(position)) throw invalidParameter('position', 'it must be a number of bytes')
       const piece = await backend.admin.readBackup(demanded(form, 'name'), form.first('node'), demanded(form, 'path'), Number(position))
       return { status: 200, contentType: 'application/octet-stream', body: [piece] }
     }),
-    route('POST', 'end', async ({ form }) => {
+    route('POST', 'backups/end', async ({ form }) => {
       await backend.admin.endBackup(demanded(form, 'name'))
       return success(null)
+    }),
+    route('GET', 'verification', async () => success(await backend.admin.verify('status'))),
+    route('POST', 'verification', async ({ form }) => {
+      const accepts = form.first('accept_losses')
+      if (!['', 'true', 'false'].includes(accepts)) throw invalidParameter('accept_losses', 'it must be true or false')
+      return success(await backend.admin.verify(accepts === 'true' ? 'acceptLosses' : 'start'))
     }),
   ]
 }

@@ -8,6 +8,8 @@ import { verifyBlock } from '../../tsdb/block/verify.ts'
 import type { ApiClient } from './api-client.ts'
 import { mergeState } from './backup-state.ts'
 import { sleep, type ProgressBar } from './tool-io.ts'
+import { verify } from './verify.ts'
+import { damagedFileOf } from '../../tsdb/block/corrupt.ts'
 
 const path = '/api/promhive/backups'
 /** Nodes have ten minutes to write their heads as blocks. */
@@ -19,11 +21,21 @@ export type Block = Readonly<{ name: string; node: string; files: readonly Backu
 type Download = Readonly<{ node: string; files: readonly BackupFile[]; directory: string }>
 export type BackupDependencies = Readonly<{ client: ApiClient; disk: Disk; progress: ProgressBar }>
 
-/** Returns the blocks that were written, and the nodes that were left out. */
-export function backUp(
-  destination: string,
-  deps: BackupDependencies,
-): Promise<Readonly<{ blocks: Block[] }> & Required<Pick<Backup, 'skipped'>>> {
+/** The blocks that were written, and the nodes that were left out. */
+type Written = Readonly<{ blocks: Block[] }> & Required<Pick<Backup, 'skipped'>>
+
+export async function backUp(destination: string, deps: BackupDependencies): Promise<Written> {
+  try {
+    return await backUpOnce(destination, deps)
+  } catch (thrown) {
+    if (damagedFileOf(thrown) === null) throw thrown
+    // The node did not know that its block is damaged. Servers before 0.3.0 cannot repair it.
+    await verify(deps.client, false).catch(() => Promise.reject(thrown as Error))
+    return backUpOnce(destination, deps)
+  }
+}
+
+function backUpOnce(destination: string, deps: BackupDependencies): Promise<Written> {
   const { client, disk } = deps
   return fillDirectory(disk, destination, 'write a backup', async (directory) => {
     const backup = (await client.request('POST', `${path}/start`, [], startTimeoutMs)).data as Backup

@@ -10,10 +10,11 @@ import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
 import { restoreBackup } from './restore-backup.ts'
 import { progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
+import { printVerification, verify } from './verify.ts'
 
 const askAgainMs = 1_000
 
-type Options = Readonly<{ url: string; httpConfigFile: string; json?: boolean; wait?: boolean; for?: string }>
+type Options = Readonly<{ url: string; httpConfigFile: string; json?: boolean; wait?: boolean; for?: string; acceptLosses?: boolean }>
 
 export function clusterCommands(io: ToolIo, ended: (code: number) => void): Command {
   const program = new Command('promhive cluster')
@@ -84,6 +85,9 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
       io.print(`Restored ${blocks} blocks. To use them: promhive serve --storage.tsdb.path=${directory}`)
       ended(exitCodes.success)
     })
+  verb('verify', 'Checks all stored samples now, also of a single server, and repairs damage from other replicas.', (hive, _, own) =>
+    hive.verify(own.acceptLosses === true),
+  ).option('--accept-losses', 'give up the samples that cannot be repaired, so that responses no longer warn of them')
   const pauseFor = ['--for <duration>', 'how long, at most 7d; 0 ends a pause', '1h'] as const
   verb('pause-target <job> [url]', 'Pauses the scraping of one target or all targets of a job.', (hive, job, { for: duration = '' }, url) =>
     hive.pauseTargets(job, url, duration),
@@ -133,6 +137,13 @@ class Hive {
     const size = megabytes(bytesOf(blocks.flatMap(({ files }) => files)))
     this.#io.print(`Wrote ${blocks.length} blocks, ${size}. To use them: promhive cluster restore-backup ${directory} DATA_DIRECTORY`)
     return exitCodes.success
+  }
+
+  /** Fails unless all nodes are intact in the end. */
+  async verify(acceptsLosses: boolean): Promise<ExitCode> {
+    const nodes = await verify(this.#client, acceptsLosses)
+    for (const line of printVerification(nodes)) this.#io.print(line)
+    return nodes.every(({ error, losses }) => error === '' && losses.length === 0) ? exitCodes.success : exitCodes.failure
   }
 
   /** Scrapes targets now. Fails if the scrape of a target fails. */

@@ -458,7 +458,7 @@ class MemoryDisk implements SimulatedDisk {
     const file = this.#file('damage', path)
     file.content.set(bytes, position)
     file.safe = file.safe.slice()
-    file.safe.set(bytes.subarray(0, Math.max(0, file.safe.length - position)), position)
+    if (position < file.safe.length) file.safe.set(bytes.subarray(0, file.safe.length - position), position)
   }
 }
 

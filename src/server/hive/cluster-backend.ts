@@ -110,6 +110,11 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
     ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
     ...(here === undefined ? [] : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
     ...many(copying, 'copy is being made', 'copies are being made'),
+    ...many(
+      table.rows.filter(({ verified }) => verified !== undefined).length,
+      'shard is verified before a copy is dropped',
+      'shards are verified before copies are dropped',
+    ),
     ...many(unavailableShards(membership), 'shard has no whole copy on a living node', 'shards have no whole copy on a living node'),
     ...many(short, 'shard has fewer copies than it should', 'shards have fewer copies than they should'),
     ...many(shardsWithoutRoom(table, isThere, space).length, 'copy waits for disk space', 'copies wait for disk space'),

@@ -80,6 +80,7 @@ import type { HivePart, RemoteWriteOfHive } from '../storage/hive-part.ts'
 import { busyPollMs, heartbeatDueMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
+import { LossReports } from '../../../actors/repair/loss-reports.ts'
 
 export type MemberStorageDependencies = Readonly<{
   bus: Bus
@@ -131,6 +132,9 @@ export class MemberStorage implements HivePart {
   /** Replicas that were too old at the start. */
   readonly #outdated = new Set<number>()
   #responder: PeerResponder | null = null
+  /** Null until the storage is open. */
+  repair: ReplicaRepair | null = null
+  #lossReports: LossReports | null = null
   #fetcher: ReplicaFetcher | null = null
   #splitter: ShardSplitter | null = null
   #autoSplit: AutoSplit | null = null
@@ -371,8 +375,13 @@ export class MemberStorage implements HivePart {
     const peers = this.#peers
     const mergeTombstones = async (ulid: string, from: string): Promise<void> =>
       void (await workers.request(foreignBlocksWorker, operations.mergeTombstones, { ulid, from }))
-    const importsBlocks = (): boolean => allRead(membership.table, recordFormats.repairs)
-    const fetcher = new ReplicaFetcher({ ...this.#deps, peers, bytesPerSecond: copyBytesPerSecond, mergeTombstones, importsBlocks })
+    const fetcher = new ReplicaFetcher({
+      ...this.#deps,
+      peers,
+      bytesPerSecond: copyBytesPerSecond,
+      mergeTombstones,
+      importsBlocks: () => this.importsBlocks,
+    })
     this.#fetcher = fetcher
     const diskRoom = new DiskRoom({ ...this.#deps, workers, limitBytes })
     const replicas = new ShardReplicas({
@@ -415,9 +424,12 @@ export class MemberStorage implements HivePart {
       exchangeImports,
     })
     this.#responder = responder
-    const repair = new ReplicaRepair({ ...this.#deps, workers, replicas, own, peers, fetcher, responder })
+    const repair = new ReplicaRepair({ ...this.#deps, workers, replicas, own, peers, fetcher, responder, limitBytes })
+    this.repair = repair
+    this.#lossReports = new LossReports(this.#deps, workers.losses)
     this.#tasks = [
       () => repair.stop(),
+      this.#lossReports.stop,
       () => diskRoom.stop(),
       logDataLoss(this.#deps),
       distributeBroughtBlocks({ ...this.#deps, peers, give: (...given) => responder.give(...given), onPlaced }),
@@ -434,6 +446,10 @@ export class MemberStorage implements HivePart {
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): HiveRemoteWrite {
     const request: Peers['request'] = (...request) => this.#peers.request(...request)
     return (this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, request }))
+  }
+
+  get importsBlocks(): boolean {
+    return allRead(this.#deps.membership.table, recordFormats.repairs)
   }
 
   get recordsSpooled(): number {
@@ -550,6 +566,7 @@ export class MemberStorage implements HivePart {
     const lost = rows.filter((_, shard) => isLost(shard)).length
     const outdated = this.#replicas?.outdated ?? 0
     return [
+      ...(this.#lossReports?.texts() ?? []),
       ...(this.#splitter?.progress() ?? []),
       ...(lost === 0 ? [] : [`the NATS servers lack the logs of ${lost} shards, and new ones are begun`]),
       ...(owed === 0 ? [] : [`${owed} shards lack samples that other nodes may have, and wait for them`]),

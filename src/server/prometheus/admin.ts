@@ -14,6 +14,10 @@ import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
 import { BackupFiles } from '../storage/backup-files.ts'
 import { copyState } from '../storage/backup-state.ts'
+import { StorageVerification } from '../storage/verification.ts'
+import type { NodeVerification, Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
+import type { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
+import { printLoss } from '../../../actors/storage-shard/shared/losses.ts'
 
 /** Sends an order to the other nodes of a hive, or only to the one with this name. See actors/hive/admin-orders.ts. */
 export type OrderOthers = (order: AdminOrder, only?: string, own?: Promise<unknown>) => Promise<ReadonlyMap<string, unknown>>
@@ -34,12 +38,14 @@ export type AdminDependencies = Readonly<{
   history: Pick<AdminBackend, 'deleteSeries'> | null
   /** Null on a node that is alone. */
   orderOthers: OrderOthers | null
+  repair?: ReplicaRepair | null | undefined
 }>
 
 export class Admin implements AdminBackend {
   readonly #deps: AdminDependencies
   readonly #orderOthers: OrderOthers
   readonly #backups: BackupFiles
+  readonly #verification: StorageVerification
   /** Snapshots that are being written. They get their final names when they are complete. */
   readonly #unfinished = new Set<string>()
 
@@ -47,6 +53,7 @@ export class Admin implements AdminBackend {
     this.#deps = deps
     this.#orderOthers = deps.orderOthers ?? ((_order, _only, own) => Promise.resolve(own).then(() => new Map()))
     this.#backups = new BackupFiles(deps)
+    this.#verification = new StorageVerification(deps.workers, deps.repair ?? null)
   }
 
   async deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<void> {
@@ -93,12 +100,22 @@ export class Admin implements AdminBackend {
     await this.#everywhere({ kind: 'endBackup', name })
   }
 
+  async verify(action: VerificationAction): Promise<Verification> {
+    return Array.from(await this.#everywhere({ kind: 'verify', action }), ([node, response]) => {
+      if (response && !(response instanceof Error)) return { node, ...(response as NodeVerification) }
+      const error = response instanceof Error ? response.message : 'it runs a version before 0.3.0'
+      return { node, isRunning: false, error, found: 0, accepted: [], losses: [] }
+    })
+  }
+
   /** Carries out an order on this node's own data. */
   async obey(order: AdminOrder): Promise<unknown> {
     switch (order.kind) {
       case 'cleanTombstones':
         await this.#deps.workers.requestAll(operations.cleanTombstones, null)
         return null
+      case 'verify':
+        return this.#verification.handle(order.action)
       case 'snapshot':
         await this.#writeSnapshot(order.name, order.skipHead)
         return null
@@ -142,7 +159,12 @@ export class Admin implements AdminBackend {
     try {
       makeDurableDirectory(disk, `${all}/${temporary}`)
       await appender.drain()
-      await workers.snapshotTo(`${all}/${temporary}`, skipHead)
+      const [, losses] = await workers.losses.during(() => workers.snapshotTo(`${all}/${temporary}`, skipHead))
+      // An import that has ended meanwhile may be in neither the foreign blocks nor those of the shard
+      const loss = losses.find(
+        ({ shard, id, isCovered }) => !isCovered || !workers.losses.all.some((one) => one.shard === shard && one.id === id),
+      )
+      if (loss !== undefined) throw new PromhiveError('UNAVAILABLE', `${printLoss(loss)}. Run promhive cluster verify, and try again`)
       // The server that starts on a hive's snapshot has another number of shards
       if (this.#deps.orderOthers !== null) makeForeign(disk, `${all}/${temporary}`)
       if (withState) copyState(this.#deps, `${all}/${temporary}`)

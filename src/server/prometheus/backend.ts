@@ -78,6 +78,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       startBackup: () => deps.admin().startBackup(),
       readBackup: (name, node, path, position) => deps.admin().readBackup(name, node, path, position),
       endBackup: (name) => deps.admin().endBackup(name),
+      verify: (action) => deps.admin().verify(action),
     },
     appender: deps.appender,
     pairs: deps.pairs,

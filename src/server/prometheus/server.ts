@@ -294,6 +294,7 @@ export class Server {
       alertmanagerDirectory,
       catchUp,
       orderOthers,
+      repair: member?.storage.repair,
       onDeleted: () => deleted.notifyAll(),
     })
     if (member === null) return { storage, roles, history, admin, everyone: null }

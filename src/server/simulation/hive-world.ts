@@ -65,7 +65,7 @@ export type HiveWorldOptions = Readonly<{
   /** Replaces settings of the small storage. */
   storage?: Partial<
     Pick<WorldOptions, 'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax' | 'blocks' | 'outOfOrderTimeWindowMs'> &
-      Pick<StorageOptions, 'memory'>
+      Pick<StorageOptions, 'memory' | 'headResidentBytes' | 'headSegmentBytes'>
   >
   /** Opens the history of a node, where the hive has a bucket. */
   openHistory?: (

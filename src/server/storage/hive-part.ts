@@ -41,6 +41,8 @@ export interface HivePart extends OtherReplicas {
   shardHeadBytes(shard: ShardId): number | null
   /** The newest accounting of memory that all members know. */
   accounting(): Accounting
+  /** Whether foreign blocks are divided into shards, and then removed. */
+  readonly importsBlocks: boolean
   /** The log rejects larger records. */
   readonly recordBytesMax: number
   /** Called when a replica on this node has applied a record. */

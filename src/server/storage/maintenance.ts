@@ -16,6 +16,7 @@ import { EndedHeads } from './ended-heads.ts'
 import type { HivePart } from './hive-part.ts'
 import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
+import { repairOperations } from '../../../actors/storage-shard/shared/repair-operations.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
 
 /** Uploads of blocks to a bucket, which retention must wait for. */
@@ -127,6 +128,7 @@ export class Maintenance {
     const maxBytes = this.#bytesMax(settings)
     // A replica that is being copied or dropped must not displace the history of the others
     const counts = ({ shard }: Readonly<{ shard: number }>): boolean => hive?.serves(shard) ?? true
+    const stays = ({ shard }: BlockMeta): boolean => (shard === null ? hive?.importsBlocks !== true : counts(shard))
     const ofHeads = ({ heads, headBytes }: MaintainResponse): number =>
       (headBytes * heads.filter(counts).length) / Math.max(1, heads.length)
     const headBytes = responses.reduce((sum, response) => sum + ofHeads(response), logFiles.size().bytes)
@@ -134,7 +136,7 @@ export class Maintenance {
     const roomFromMs = hive?.horizon.fromMs(this.#sizeLimit) ?? -Infinity
     const blocks = responses
       .flatMap((response) => response.blocks)
-      .map(({ meta, sizeBytes }) => ({ meta, sizeBytes: meta.shard && !counts(meta.shard) ? 0 : sizeBytes }))
+      .map(({ meta, sizeBytes }) => ({ meta, sizeBytes: stays(meta) ? sizeBytes : 0 }))
     const nowMs = clock.nowMs()
     const hasJumped = this.#jumps.retention.check()
     if (hasJumped && !this.#isRetentionPaused)
@@ -152,7 +154,16 @@ export class Maintenance {
       shipping === null ? wanted : this.#leaving.allowed(wanted, shipping.uploaded(blocks.map(({ meta }) => meta)), shipping.noticeMs)
     hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)
     if (plan.beyondTime.length > 0 || plan.beyondSize.length > 0) await workers.requestAll(operations.dropBlocks, plan)
-    return new Set([...plan.beyondTime, ...plan.beyondSize])
+    const removed = new Set([...plan.beyondTime, ...plan.beyondSize])
+    // With a bucket, samples beyond the retention are still needed
+    if (workers.losses.all.length > 0 && shipping === null) {
+      const ends = blocks.map(({ meta }) => meta.maxTime)
+      const isByTime = retentionMs > 0 && !hasJumped && !this.#isClockDoubted
+      const byTimeMs = isByTime ? Math.min(nowMs, largest(ends)) - retentionMs : -Infinity
+      const untilMs = Math.max(byTimeMs, plan.roomFromMs, largest(ends.filter((_, i) => removed.has(blocks[i]!.meta.ulid))))
+      await workers.requestAll(repairOperations.expireLosses, { untilMs })
+    }
+    return removed
   }
 
   async #copyWindows(directory: string, plan: WholeBlockPlan): Promise<void> {

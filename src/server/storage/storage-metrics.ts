@@ -280,6 +280,16 @@ function maintenanceMetrics(storage: Storage, workers: readonly WorkerStatus[]):
       'Files found damaged that no other metric counts: of blocks when they are read, layout, progress of deletions, the head of a Prometheus.',
       storage.filesDamaged + sum(workers, (worker) => worker.filesDamaged),
     ),
+    gauge(
+      'promhive_storage_losses',
+      'Time ranges of shards in which this node may lack samples, until they are repaired or imported.',
+      storage.workers.losses.uncovered.length,
+    ),
+    counter(
+      'promhive_storage_losses_found_total',
+      'Time ranges of shards that were found damaged or incomplete.',
+      storage.workers.losses.found,
+    ),
     counter('promhive_storage_worker_restarts_total', 'Starts of storage workers that had ended.', storage.workers.restarts),
   ]
 }

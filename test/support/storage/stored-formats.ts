@@ -29,6 +29,7 @@ import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
 import { snapshotVersion } from '../../../src/tsdb/head/snapshot.ts'
+import { Manifests } from '../../../actors/storage-shard/worker/repair/manifests.ts'
 
 const startMs = 1_700_000_000_000
 const digest = (bytes) => createHash('sha256').update(bytes).digest('hex').slice(0, 16)
@@ -67,7 +68,10 @@ async function writeFiles(disk, record) {
   // Not compressed, because the output of Zstandard may differ between versions of Node
   finishSteps(writeSnapshot(disk, '/data', { ...shard.state(), packs: false }))
   const blocks = { of: () => [], foreign: () => [] }
-  new BlockDeletions({ disk, dataDirectory: '/data', log: logger, blocks, hasCutsAhead: () => false }).apply(0, 1, [])
+  const manifests = new Manifests({ disk, setup: { dataDirectory: '/data' }, log: logger, onLosses() {} })
+  manifests.open(0)
+  manifests.addLoss(0, { id: 'a', startMs, endMs: startMs, cause: 'b' })
+  new BlockDeletions({ disk, dataDirectory: '/data', log: logger, blocks, manifests, hasCutsAhead: () => false }).apply(0, 1, [])
 
   const places = new PositionsFile(disk, '/data', logger)
   await places.write(endpoints)

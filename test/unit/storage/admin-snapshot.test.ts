@@ -7,10 +7,19 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { seededRng } from '../../../src/base/rng.ts'
+import { KnownLosses } from '../../../actors/storage-shard/main/known-losses.ts'
 
 function adminOf(disk, workers, clock = simulatedClock()) {
   const appender = { drain: () => Promise.resolve() }
-  return new Admin({ workers, appender, disk, clock, random: simulatedRandom(1), dataDirectory: 'data', orderOthers: null })
+  return new Admin({
+    workers: { ...workers, losses: new KnownLosses() },
+    appender,
+    disk,
+    clock,
+    random: simulatedRandom(1),
+    dataDirectory: 'data',
+    orderOthers: null,
+  })
 }
 
 it('gives a snapshot its name when it is whole, and removes what is left of others', async () => {

@@ -40,12 +40,10 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       }
       return done
     },
-    async acceptLosses({ shard, ids }) {
-      for (const loss of manifests.losses.filter((one) => one.shard === shard && ids.includes(one.id))) {
-        if (loss.block !== undefined) await compaction.rewrite(loss.block)
-        damage.end(loss)
-        log.warn({ shard, cause: loss.cause }, 'a loss is accepted: responses no longer warn of it')
-      }
+    async acceptLoss(loss) {
+      if (loss.block !== undefined) await compaction.rewrite(loss.block)
+      damage.end(loss)
+      log.warn({ shard: loss.shard, cause: loss.cause }, 'a loss is accepted: responses no longer warn of it')
       blocks.reload()
       return done
     },

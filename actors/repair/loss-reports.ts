@@ -1,0 +1,53 @@
+// Lets every node show the losses of all nodes in its status. Nothing else depends on these reports.
+import type { Bus } from '../../cluster/ports.ts'
+import { nodeOf } from '../../protocols/bus/cluster-table.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import { every, type Clock } from '../../src/ports/clock.ts'
+import type { Membership } from '../membership/membership.ts'
+import { pollEveryMs } from '../membership/timers.ts'
+import type { KnownLosses } from '../storage-shard/main/known-losses.ts'
+import { printLoss } from '../storage-shard/shared/losses.ts'
+
+const subject = 'hive.losses'
+/** A node repeats its report for as long as it has losses. */
+const validMs = 3 * pollEveryMs
+
+type Report = Readonly<{ node: NodeId; texts: readonly string[] }>
+
+export class LossReports {
+  readonly #clock: Clock
+  readonly #reports = new Map<NodeId, Report & Readonly<{ atMs: number }>>()
+  readonly #own: () => Report
+  readonly stop: () => void
+
+  constructor({ bus, clock, membership }: Readonly<{ bus: Bus; clock: Clock; membership: Membership }>, losses: KnownLosses) {
+    const { number: node } = membership
+    this.#clock = clock
+    this.#own = () => ({ node, texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses) })
+    const unsubscribe = bus.subscribe(subject, ({ body }) => {
+      const report = body as Report
+      if (report.node !== node) this.#reports.set(report.node, { ...report, atMs: clock.monotonicMs() })
+    })
+    const stop = every(clock, pollEveryMs, () => losses.uncovered.length > 0 && bus.publish(subject, { body: this.#own() }))
+    this.stop = () => {
+      stop()
+      unsubscribe()
+    }
+  }
+
+  texts(): string[] {
+    const valid = this.#reports.values().filter(({ atMs }) => this.#clock.monotonicMs() - atMs < validMs)
+    return [this.#own(), ...valid].flatMap(({ texts }) => texts)
+  }
+}
+
+function describe(name: string, { uncovered }: KnownLosses): string[] {
+  const damage = uncovered.filter(({ isImport }) => isImport !== true)
+  const imports = new Set(uncovered.filter(({ isImport }) => isImport).map(({ id }) => id)).size
+  return [
+    ...(damage.length === 0
+      ? []
+      : [`${name} needs a repair (${printLoss(damage[0]!)}${damage.length > 1 ? `, and ${damage.length - 1} more` : ''})`]),
+    ...(imports === 0 ? [] : [`${name} has yet to import ${imports} ${imports === 1 ? 'block' : 'blocks'}`]),
+  ]
+}

@@ -1,0 +1,18 @@
+// Responses of /api/promhive/verification.
+
+/** The running or last verification of one node. */
+export type NodeVerification = Readonly<{
+  isRunning: boolean
+  /** Why it could not be completed; '' if it was. */
+  error: string
+  /** The number of ranges that it has found damaged or incomplete, including those that were known before. */
+  found: number
+  /** Descriptions of those that it has accepted, and of those that remain. */
+  accepted: readonly string[]
+  losses: readonly string[]
+}>
+
+/** `node` is '' for the node that responds. */
+export type Verification = readonly (NodeVerification & Readonly<{ node: string }>)[]
+
+export type VerificationAction = 'start' | 'acceptLosses' | 'status'

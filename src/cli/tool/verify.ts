@@ -1,0 +1,31 @@
+// `promhive cluster verify`: makes all nodes check their files and repair their replicas, and waits for them.
+import type { Verification } from '../../../protocols/http/verification-responses.ts'
+import type { ApiClient } from './api-client.ts'
+import { sleep } from './tool-io.ts'
+
+const path = '/api/promhive/verification'
+const pollMs = 500
+
+export async function verify(client: ApiClient, acceptsLosses: boolean): Promise<Verification> {
+  let nodes = (await client.request('POST', path, acceptsLosses ? [['accept_losses', 'true']] : [])).data as Verification
+  while (nodes.some(({ isRunning }) => isRunning)) {
+    await sleep(pollMs)
+    nodes = (await client.request('GET', path, [])).data as Verification
+  }
+  return nodes
+}
+
+export function printVerification(nodes: Verification): string[] {
+  const lines = nodes.flatMap(({ node, error, found, accepted, losses }) => {
+    const repaired = found - accepted.length - losses.length
+    const texts = [
+      ...(error === '' ? [] : [`not verified: ${error}`]),
+      ...(repaired > 0 ? [`repaired ${repaired} ${repaired === 1 ? 'range' : 'ranges'}`] : []),
+      ...accepted.map((text) => `accepted that ${text}`),
+      ...losses,
+    ]
+    return (texts.length === 0 ? ['intact'] : texts).map((text) => `${node || 'this node'}: ${text}`)
+  })
+  if (nodes.every(({ losses }) => losses.length === 0)) return lines
+  return [...lines, 'Start the nodes that are down, or restore the blocks from a backup. To do without these samples, use --accept-losses.']
+}

@@ -1,0 +1,47 @@
+// One node's part of `promhive cluster verify`. It runs in the background, because it may take longer than any request may.
+import type { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
+import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
+import { printLoss } from '../../../actors/storage-shard/shared/losses.ts'
+import { repairOperations } from '../../../actors/storage-shard/shared/repair-operations.ts'
+import type { NodeVerification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+
+export class StorageVerification {
+  readonly #workers: StorageWorkers
+  readonly #repair: ReplicaRepair | null
+  #last: Omit<NodeVerification, 'losses'> = { isRunning: false, error: 'none has run since the node started', found: 0, accepted: [] }
+
+  /** @param repair null outside a hive. */
+  constructor(workers: StorageWorkers, repair: ReplicaRepair | null) {
+    this.#workers = workers
+    this.#repair = repair
+  }
+
+  handle(action: VerificationAction): NodeVerification {
+    if (action === 'acceptLosses' && this.#last.isRunning) throw new PromhiveError('UNAVAILABLE', 'a verification is running: wait for it')
+    if (action !== 'status' && !this.#last.isRunning) void this.#run(action === 'acceptLosses')
+    return { ...this.#last, losses: this.#workers.losses.uncovered.map(printLoss) }
+  }
+
+  async #run(acceptsLosses: boolean): Promise<void> {
+    const workers = this.#workers
+    const { losses } = workers
+    const accepted: string[] = []
+    const foundBefore = losses.found - losses.all.filter(({ isImport }) => isImport !== true).length
+    let error = ''
+    this.#last = { isRunning: true, error, found: 0, accepted }
+    try {
+      await workers.requestAll(repairOperations.scrub, { shard: null })
+      await this.#repair?.now()
+      for (const loss of acceptsLosses ? losses.uncovered : []) {
+        // An import from an intact block only waits for its turn.
+        if (this.#repair?.imports.holders(loss.id)[0]?.block.isDamaged === false) continue
+        await workers.requestOwner(loss.shard, repairOperations.acceptLoss, loss)
+        accepted.push(printLoss(loss))
+      }
+    } catch (thrown) {
+      error = messageOf(thrown)
+    }
+    this.#last = { isRunning: false, error, found: losses.found - foundBefore, accepted }
+  }
+}
