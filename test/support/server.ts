@@ -42,7 +42,8 @@ export class ServerHome {
   readonly #listen: string
   readonly #configFile: string
   readonly #scheme: string
-  readonly #wrap: readonly string[]
+  /** May be changed between runs. */
+  wrap: readonly string[]
   /** May be changed between runs, for an upgrade. */
   launcher: string
 
@@ -54,7 +55,7 @@ export class ServerHome {
     this.#configFile = join(path, 'prometheus.yml')
     this.#scheme = scheme
     this.launcher = launcher
-    this.#wrap = wrap?.(this.dataDirectory) ?? []
+    this.wrap = wrap?.(this.dataDirectory) ?? []
     this.write('prometheus.yml', config)
     for (const [name, text] of Object.entries(files)) this.write(name, text)
     if (web !== undefined) this.write('web.yml', web)
@@ -73,7 +74,7 @@ export class ServerHome {
 
   /** Starts without waiting for anything: for starts that are to fail. */
   spawn(...extra: readonly string[]): Process {
-    const [command, ...before] = [...this.#wrap, node]
+    const [command, ...before] = [...this.wrap, node]
     return new Process(command, [
       ...before,
       this.launcher,

@@ -99,7 +99,8 @@ export class Questions {
     const some = (count: number, make: () => Question | Question[]): Question[] => Array.from({ length: count }, make).flat()
     return [
       ...this.#everyPair(),
-      ...this.#everySample(),
+      ...this.everySampleFrom(this.#startMs),
+      instant('histogram_quantile(0.9, sum by (job, le) (last_over_time(duration_seconds_bucket[1h])))', this.#time()),
       ...some(drawn, () => this.#selectorQuestions()),
       ...some(drawn * 4, () => this.#promql(randomQuery)),
       ...pushedDown.map((text) => instant(text, this.#time())),
@@ -138,14 +139,14 @@ export class Questions {
   }
 
   /** Any sample that is lost, changed or stored twice changes one of these sums. */
-  #everySample(): Question[] {
+  everySampleFrom(fromMs: number): Question[] {
+    if (fromMs >= this.#endMs) return []
     const floats = this.#sent.filter(({ kind }) => !kind.startsWith('native'))
     const names = [...new Set(floats.map(({ labels }) => labels['__name__']))].filter((name) => !/^runtime_[1-9]/.test(name))
-    const all = `[${(this.#endMs - this.#startMs) / 1000}s]`
+    const all = `[${this.#endMs - Math.max(fromMs, this.#startMs)}ms]`
     return [
       ...names.map((name) => instant(`sum by (job) (sum_over_time(${name}${all}))`, this.#endMs)),
       ...['latency', 'sizes', 'pod_latency'].map((name) => instant(`sum by (job) (count_over_time(${name}${all}))`, this.#endMs)),
-      instant('histogram_quantile(0.9, sum by (job, le) (last_over_time(duration_seconds_bucket[1h])))', this.#time()),
     ]
   }
 

@@ -1,6 +1,6 @@
 // The ways to run Promhive in the twin test, and what each everyday event does to them.
 import { execFile } from 'node:child_process'
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Rng } from '../../src/base/rng.ts'
@@ -13,9 +13,12 @@ import { commonFlags } from './reference.ts'
 export type Files = Readonly<Record<string, string>>
 /** Launchers of the program that is tested, and of the one that runs until the upgrade. */
 export type Programs = Readonly<{ current: string; released: string }>
+/** What each start of a process draws from. A memory limit is at least `memoryBytes`, and more with several workers. */
+export type Resources = Readonly<{ workersMax: number; memoryBytes: number }>
 export type Event = 'upgrade' | 'restart' | 'kill' | 'compaction' | 'restore' | 'join' | 'drain' | 'reshard' | 'upload'
 
 const waitMs = 120_000
+const workerBytes = 64 << 20
 
 export async function post(server: Server, path: string, form: Readonly<Record<string, string>> = {}) {
   const response = await fetch(`${server.url}${path}`, { method: 'POST', body: new URLSearchParams(form) })
@@ -39,8 +42,10 @@ class Node {
     return this.#log + (this.server?.log ?? '')
   }
 
-  async start(launcher: string, flags: readonly string[]): Promise<void> {
+  async start(launcher: string, memoryLimit: string, flags: readonly string[]): Promise<void> {
     this.home.launcher = launcher
+    this.home.wrap = ['env', `GOMEMLIMIT=${memoryLimit}`]
+    this.#log += `---- GOMEMLIMIT=${memoryLimit} ${flags.join(' ')}\n`
     this.server = await this.home.start('--storage.tsdb.block-reload-interval=1s', ...flags)
   }
 
@@ -55,13 +60,24 @@ class Node {
   blocks() {
     return readdirSync(this.home.dataDirectory).flatMap((name) => {
       try {
-        return /^\w{26}$/.test(name) ? [JSON.parse(readFileSync(join(this.home.dataDirectory, name, 'meta.json'), 'utf8'))] : []
+        if (!/^\w{26}$/.test(name)) return []
+        const path = join(this.home.dataDirectory, name)
+        const files = readdirSync(path, { recursive: true }).map((file) => statSync(join(path, file)))
+        const bytes = sum(files.map((file) => (file.isFile() ? file.size : 0)))
+        return [{ ...JSON.parse(readFileSync(join(path, 'meta.json'), 'utf8')), bytes }]
       } catch {
         return [] // it has just been compacted
       }
     })
   }
+
+  /** What counts for the retention by size besides the blocks. */
+  async headBytes(): Promise<number> {
+    return sum(await Promise.all(['wal', 'head_chunks'].map((part) => this.server.metric(`prometheus_tsdb_${part}_storage_size_bytes`))))
+  }
 }
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
 
 export abstract class Shape {
   abstract readonly name: string
@@ -70,13 +86,15 @@ export abstract class Shape {
   protected nodes: Node[] = []
   protected readonly rng: Rng
   protected readonly shards: number
+  protected readonly resources: Resources
   protected files: Files
   readonly #retired: Node[] = []
   readonly #programs: Programs
   #launcher: string
 
-  constructor(rng: Rng, programs: Programs, files: Files) {
+  constructor(rng: Rng, programs: Programs, files: Files, resources: Resources) {
     this.rng = rng
+    this.resources = resources
     this.shards = [4, 4, 8][rng.below(3)]
     this.#programs = programs
     this.#launcher = programs.released
@@ -155,17 +173,46 @@ export abstract class Shape {
     await this.addNode(({ home }) => cpSync(restored, home.dataDirectory, { recursive: true }))
   }
 
+  /**
+   * Sets a retention by size that leaves the fullest node a drawn part of its blocks, and waits until it has removed some.
+   * Returns the time from which on no sample may be missing.
+   */
+  async retainBySize(filesOf: (bytes: number) => Files): Promise<number> {
+    const measure = async (node: Node) => ({ node, headBytes: await node.headBytes(), blocks: node.blocks() })
+    const bytesAfter = (blocks, timeMs: number): number => sum(blocks.map(({ maxTime, bytes }) => (maxTime > timeMs ? bytes : 0)))
+    const sizes = await Promise.all(this.nodes.map(measure))
+    const share = 0.5 + 0.3 * this.rng.next()
+    const limitWith = (part: number): number => Math.max(...sizes.map(({ headBytes, blocks }) => headBytes + part * bytesAfter(blocks, 0)))
+    await this.reload(filesOf(Math.round(limitWith(share))))
+    for (const node of this.nodes) {
+      const fits = async (): Promise<boolean> => (await node.headBytes()) + bytesAfter(node.blocks(), 0) <= limitWith(share)
+      await until('the retention has removed blocks', fits, waitMs, 200)
+    }
+    // The margin is for blocks that are written meanwhile
+    const allFit = (timeMs: number): boolean =>
+      sizes.every((one) => one.headBytes + bytesAfter(one.blocks, timeMs) <= limitWith(share - 0.15))
+    return Math.min(...sizes.flatMap(({ blocks }) => blocks.map(({ maxTime }) => maxTime)).filter(allFit))
+  }
+
   async join(): Promise<void> {}
   async drain(): Promise<void> {}
   async reshard(): Promise<void> {}
   /** @param _newestMs time of the newest sample. */
   async upload(_newestMs: number): Promise<void> {}
 
-  protected abstract flags(node: Node): string[]
+  protected flags(_node: Node): string[] {
+    return []
+  }
+  /** The number may change with each start. */
+  protected abstract workers(): number
   protected async settled(): Promise<void> {}
 
   protected start(node: Node): Promise<void> {
-    return node.start(this.#launcher, [`--storage.shards=${this.shards}`, ...this.flags(node)])
+    const workers = this.workers()
+    const limitBytes = Math.round(this.resources.memoryBytes * (1 + this.rng.next() ** 2)) + (workers - 1) * workerBytes
+    // With a limit, release 0.2.0 refuses new series while ended ones take the memory
+    const memoryLimit = this.isUpgraded && this.rng.chance(0.75) ? `${limitBytes}` : 'off'
+    return node.start(this.#launcher, memoryLimit, [`--storage.workers=${workers}`, `--storage.shards=${this.shards}`, ...this.flags(node)])
   }
 
   protected async addNode(prepare = (_: Node): void => {}): Promise<void> {
@@ -184,13 +231,12 @@ export abstract class Shape {
 
 class OneWorker extends Shape {
   readonly name = 'one worker'
-  protected flags = () => ['--storage.workers=1']
+  protected workers = () => 1
 }
 
 class SeveralWorkers extends Shape {
   readonly name = 'several workers'
-  /** The number may change with each start. */
-  protected flags = () => [`--storage.workers=${2 + this.rng.below(2)}`]
+  protected workers = () => 2 + this.rng.below(this.resources.workersMax - 1)
 }
 
 class WithBucket extends Shape {
@@ -198,9 +244,17 @@ class WithBucket extends Shape {
   #bucket: string | null = null
   #starts = 0
 
-  protected flags(): string[] {
+  protected workers = () => [2, 1, this.resources.workersMax][this.#starts++ % 3]
+
+  protected override flags(): string[] {
     const bucket = `--objstore.config={type: FILESYSTEM, config: {directory: '${this.#bucket}'}}`
-    return [`--storage.workers=${[2, 1, 3][this.#starts++ % 3]}`, ...(this.#bucket === null ? [] : [bucket])]
+    return this.#bucket === null ? [] : [bucket]
+  }
+
+  /** No block fits, but none may be removed before the bucket has it. */
+  override async retainBySize(filesOf: (bytes: number) => Files): Promise<number> {
+    await this.reload(filesOf(1))
+    return -Infinity
   }
 
   /** Uploads all blocks, and removes them from the data directory, as its retention would after a minute. */
@@ -230,8 +284,9 @@ class Hive extends Shape {
   #nats: NatsServers | null = null
   #hives = 0
 
-  protected flags = (node: Node) => [
-    '--storage.workers=1',
+  protected workers = () => 1 + Math.floor(this.resources.workersMax * this.rng.next() ** 2)
+
+  protected override flags = (node: Node) => [
     `--cluster.nats=${this.#nats.url}`,
     `--cluster.hive=hive-${this.#hives}`,
     `--cluster.name=${nameOf(node)}`,

@@ -29,14 +29,26 @@ const common = {
   programs: { current, released: released || current },
 }
 
-const short = { ...common, seed: 1, size: { series: 5000, samples: 50_000, hours: 24 }, drawn: 1, isThorough: false, liveEvents: [] }
+/** Small enough that the caches do not hold the data, and large enough for all series and for each query. */
+const memoryFor = (series: number): number => (320 << 20) + series * 2000
+
+const short = {
+  ...common,
+  resources: { workersMax: 3, memoryBytes: memoryFor(5000) },
+  seed: 1,
+  size: { series: 5000, samples: 50_000, hours: 24 },
+  drawn: 1,
+  isThorough: false,
+  liveEvents: [],
+}
 
 function drawnPlan(seed: number) {
   const rng = seededRng(seed).fork().fork()
   const series = Number(env['TWIN_SERIES'] ?? Math.round(5000 * 40 ** (rng.next() ** 2)))
   const size = { series, samples: 400_000 + series * 10, hours: 24 + 2 * rng.below(5) }
   const liveEvents = [['restart'], ['kill'], ['join', 'reshard', 'drain'], ['restore']][rng.below(4)]
-  return { ...common, seed, size, drawn: 4, isThorough: true, liveEvents }
+  const resources = { workersMax: 7, memoryBytes: memoryFor(series) }
+  return { ...common, seed, size, resources, drawn: 4, isThorough: true, liveEvents }
 }
 
 const first = Number(env['TWIN_SEED'] ?? Math.floor(Date.now() / 1000))

@@ -9,7 +9,7 @@ import type { Server } from '../support/server.ts'
 import { History, hour, minute, stepMs, type Size } from './history.ts'
 import { isKnownWrong, liveQuestions, matching, Questions, statusQuestion, type Past, type Question } from './questions.ts'
 import { isVersion3, startReference } from './reference.ts'
-import { post, shapes, type Event, type Programs, type Shape } from './shapes.ts'
+import { post, shapes, type Event, type Programs, type Resources, type Shape } from './shapes.ts'
 import { rules, targetCount, Targets } from './targets.ts'
 
 export type Plan = Readonly<{
@@ -17,9 +17,10 @@ export type Plan = Readonly<{
   size: Size
   shapes: readonly (keyof typeof shapes)[]
   programs: Programs
+  resources: Resources
   /** Number of random questions of each kind after each event. */
   drawn: number
-  /** Whether the history includes a restore from a snapshot, a second deletion and a second restart. */
+  /** Whether the history includes a restore from a snapshot, a second deletion and restart, and a retention by size. */
   isThorough: boolean
   /** Events while targets are scraped. */
   liveEvents: readonly Event[]
@@ -31,10 +32,10 @@ const writtenShares = [0.35, 0.6, 0.73, 0.86]
 /** Scrapes, rules and the hand-over of both in a hive take some seconds. */
 const liveWaitMs = 60_000
 
-const filesOf = (more = '') => ({
+const filesOf = (more = '', tsdb = '') => ({
   'rules.yml': rules,
   'prometheus.yml': `global: {scrape_interval: 2s, evaluation_interval: 2s, external_labels: {cluster: twin}}
-storage: {tsdb: {out_of_order_time_window: 2h}}
+storage: {tsdb: {out_of_order_time_window: 2h${tsdb}}}
 ${more}`,
 })
 
@@ -75,7 +76,7 @@ class Twin {
     const endMs = Math.floor((Date.now() - 15 * minute) / (6 * hour)) * 6 * hour
     this.#past = { history: new History(this.#rng.fork(), plan.size, endMs, isVersion3), deleted: new Set(), exemplarsFromMs: 0 }
     const rngs = Object.fromEntries(Object.keys(shapes).map((name) => [name, this.#rng.fork()]))
-    this.#running = this.#all = plan.shapes.map((name) => new shapes[name](rngs[name], plan.programs, filesOf()))
+    this.#running = this.#all = plan.shapes.map((name) => new shapes[name](rngs[name], plan.programs, filesOf(), plan.resources))
     for (const name of plan.shapes) this.outcome.failures.set(name, [])
   }
 
@@ -102,6 +103,7 @@ class Twin {
       if (this.#plan.isThorough || i < rounds.length - 1) await this.#ask(this.#historyQuestions())
     }
     await this.#runLive()
+    if (this.#plan.isThorough) await this.#runRetention()
     this.outcome.samples = history.samples
   }
 
@@ -123,6 +125,21 @@ class Twin {
       await this.#askLive()
     }
     await this.#ask(this.#historyQuestions())
+  }
+
+  /** Comes last, because Prometheus keeps everything. */
+  async #runRetention(): Promise<void> {
+    this.#event = 'retention by size'
+    await this.#each(async (shape) => {
+      await shape.reload(filesOf())
+      const keptFromMs = await shape.retainBySize((bytes) => filesOf('', `, retention: {time: 1y, size: ${bytes}B}`))
+      await shape.restart()
+      for (const question of new Questions(this.#rng, this.#past).everySampleFrom(keptFromMs)) {
+        const problem = await problemOf(question, await question.request(this.#reference.server), shape.server)
+        this.outcome.judged++
+        if (problem !== null) this.#fail(shape, `${question.text}: ${problem}`)
+      }
+    })
   }
 
   async #askLive(): Promise<void> {
