@@ -134,7 +134,9 @@ it.each([
   [200, true],
   [2000, false],
 ])('after %d series were sent and a node is lost, its replicas are replaced: %s', async (series, isReplaced) => {
-  const world = new HiveWorld(seededRng(1), { shards: 8, chunkRangeMs: 7_200_000, storage: { memory: withHead(300_000) } })
+  // Replicas are verified with the memory of queries before a surplus one is dropped
+  const memory = { ...withHead(300_000), queryBytes: 1e7 }
+  const world = new HiveWorld(seededRng(1), { shards: 8, chunkRangeMs: 7_200_000, storage: { memory } })
   calm(world)
   for (const name of ['a', 'b', 'c']) {
     world.startNode(name)
