@@ -1,9 +1,9 @@
 // An AWS account: region and credentials, from the same places and in the same order as in AWS' own tools.
 //
 //   keys of the section ─▶ environment ─▶ web identity (a pod's role) ─▶ profile in ~/.aws ─▶ container ─▶ instance metadata        role_arn: a role assumed with them
-import { awsDomain } from '../base/aws-domain.ts'
+import { awsDomain } from '../base/aws/domain.ts'
 import { PromhiveError } from '../base/errors.ts'
-import { signRequest, type AwsCredentials, type AwsRequest } from '../base/sigv4.ts'
+import { signRequest, type AwsCredentials, type AwsRequest } from '../base/aws/sigv4.ts'
 import { decodeText } from '../base/text-file.ts'
 import type { SigV4Options } from '../model/http-options.ts'
 import { withRetries, type Api } from './api.ts'

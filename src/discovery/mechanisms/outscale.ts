@@ -1,5 +1,5 @@
 // Virtual machines of OUTSCALE. Requests are signed as for AWS. Source: prometheus discovery/outscale, docs.outscale.com "ReadVms".
-import { signRequest } from '../../base/sigv4.ts'
+import { signRequest } from '../../base/aws/sigv4.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { address, always, duration, field, filePath, int, secret, text } from '../../schema/schema.ts'
 import { tagged } from '../aws/calls.ts'

@@ -1,8 +1,8 @@
 // Signs the requests to an S3 bucket, and learns from error responses what a signature depends on: the bucket's region, the service's time,
 // and when credentials expire.
-import { awsDomain } from '../../base/aws-domain.ts'
+import { awsDomain } from '../../base/aws/domain.ts'
 import { hexOf, hmacSha1, sha256 } from '../../base/digests.ts'
-import { signRequest, unsignedPayload, type AwsCredentials } from '../../base/sigv4.ts'
+import { signRequest, unsignedPayload, type AwsCredentials } from '../../base/aws/sigv4.ts'
 import type { S3Options } from '../../config/objstore/s3.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
 import type { Api } from '../../cloud/api.ts'

@@ -1,5 +1,5 @@
 // Signs requests to AWS with version 4 of its signatures. Source: docs.aws.amazon.com "Create a signed AWS API request".
-import { hexOf, hmacSha256, sha256 } from './digests.ts'
+import { hexOf, hmacSha256, sha256 } from '../digests.ts'
 
 export type AwsCredentials = Readonly<{ accessKey: string; secretKey: string; sessionToken: string }>
 export type AwsRequest = Readonly<{ method: string; url: string; headers: Readonly<Record<string, string>>; body: string | Uint8Array }>
