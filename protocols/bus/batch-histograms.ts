@@ -1,4 +1,4 @@
-// The native histograms of a write batch. They are a list of BatchHistogram in MessagePack, which every release reads. A general codec would
+// The native histograms of a write batch. They are a BatchHistogram[] in MessagePack, which every release reads. A general codec would
 // take most of the time that a histogram needs from the network to its chunk, so they are written with fixed widths and a fixed order of
 // keys, and read without looking at the keys.
 //

@@ -1,6 +1,7 @@
 // Reads bodies of requests from the socket into reusable buffers.
 import type { IncomingMessage } from 'node:http'
 import { createGunzip, createZstdDecompress } from 'node:zlib'
+import { threadCaches } from '../../base/thread-caches.ts'
 import { PromhiveError } from '../../base/errors.ts'
 
 export type Body = Readonly<{ bytes: Uint8Array; release: () => void }>
@@ -73,7 +74,8 @@ function take(size: number): Buffer {
   return Buffer.allocUnsafeSlow(capacity)
 }
 function giveBack(buffer: Buffer): void {
-  if (spare.length < spareMax && buffer.length <= spareBytesMax) spare.push(buffer)
+  const allBytes = spare.reduce((sum, { length }) => sum + length, buffer.length)
+  if (spare.length < spareMax && buffer.length <= spareBytesMax && allBytes <= threadCaches.spareBytesMax) spare.push(buffer)
 }
 
 const zstdFramesMax = 1_024
