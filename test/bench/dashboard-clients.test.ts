@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
-import { comparedServers, startCompared } from '../support/compared-servers.ts'
+import { comparedServers, startCompared } from '../support/bench/compared-servers.ts'
 import { cpuOf } from '../support/usage.ts'
 import { Exporter } from '../support/exporter.ts'
 import { panelQueries, scrapedSeries } from '../support/kubernetes/cluster-load.ts'

@@ -1,7 +1,7 @@
 // How many samples a second a server takes by remote write from four connections, beside the programs in BENCH_PEERS. The sender shares the
 // machine. The CPU time of Promhive's busiest thread bounds what more cores could give. Only with BENCH=1.
 import { expect, it, onTestFinished } from 'vitest'
-import { comparedServers, startCompared } from '../support/compared-servers.ts'
+import { comparedServers, startCompared } from '../support/bench/compared-servers.ts'
 import { cpuByThread } from '../support/usage.ts'
 import { scrapedSeries } from '../support/kubernetes/cluster-load.ts'
 import { clusterTargets } from '../support/kubernetes/cluster-metrics.ts'

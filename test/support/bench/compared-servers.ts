@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import { basename, join } from 'node:path'
-import { freePort, Process, temporaryDirectory, until } from './processes.ts'
-import { node, program } from './server.ts'
+import { freePort, Process, temporaryDirectory, until } from '../processes.ts'
+import { node, program } from '../server.ts'
 
 const peers = (process.env['BENCH_PEERS'] ?? '').split(',').filter((path) => path !== '')
 export const comparedServers = [
