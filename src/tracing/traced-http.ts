@@ -10,7 +10,7 @@ export function tracedHttp(http: Http, tracer: Tracer): Http {
       const traced: HttpClient = {
         request(request) {
           const span = spanOf(request, tracer)
-          return span === null ? client.request(request) : seen(client, request, span)
+          return span === null ? client.request(request) : tracedRequest(client, request, span)
         },
         close: () => client.close(),
       }
@@ -33,7 +33,7 @@ function attributesOf(method: string, url: string): Readonly<Record<string, stri
   return { 'http.request.method': method, 'server.address': URL.parse(url)?.host ?? '' }
 }
 
-async function seen(client: HttpClient, request: HttpRequest, span: Span): ReturnType<HttpClient['request']> {
+async function tracedRequest(client: HttpClient, request: HttpRequest, span: Span): ReturnType<HttpClient['request']> {
   try {
     const response = await client.request({ ...request, headers: { ...request.headers, traceparent: span.traceparent } })
     span.set({ 'http.response.status_code': response.status })

@@ -25,7 +25,7 @@ export class RecordingTracer implements Tracer {
 
   begin(name: string, kind: SpanKind, attributes: SpanAttributes = {}, traceparent = ''): Span | null {
     const { random, fraction } = this.#deps
-    const [, traceId = '', parentId = '', flags = ''] = caller.exec(traceparent) ?? []
+    const [, traceId = '', parentId = '', flags = ''] = traceparentPattern.exec(traceparent) ?? []
     if (/[^0]/.test(traceId) && /[^0]/.test(parentId)) {
       return (Number.parseInt(flags, 16) & 1) === 0 ? null : new Recorded(this.#trace(traceId), parentId, name, kind, attributes)
     }
@@ -39,7 +39,7 @@ export class RecordingTracer implements Tracer {
 }
 
 /** The header of a caller: version 00, trace, parent, flags. Source: W3C Trace Context, 3.2. */
-const caller = /^00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})$/
+const traceparentPattern = /^00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})$/
 
 function hexId(random: Random, bytes: number): string {
   return Buffer.from(random.bytes(bytes)).toString('hex')
@@ -64,7 +64,7 @@ class Recorded implements Span {
   readonly #kind: SpanKind
   readonly #startMs: number
   readonly #attributes: Record<string, SpanAttributes[string]>
-  #isOver = false
+  #hasEnded = false
 
   constructor(trace: Trace, parentId: string, name: string, kind: SpanKind, attributes: SpanAttributes, startMs?: number) {
     this.#trace = trace
@@ -103,8 +103,8 @@ class Recorded implements Span {
   }
 
   #finish(endMs: number, error: string | null): void {
-    if (this.#isOver) return
-    this.#isOver = true
+    if (this.#hasEnded) return
+    this.#hasEnded = true
     const { epochMs, deps } = this.#trace
     deps.ended({
       traceId: this.traceId,

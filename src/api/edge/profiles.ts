@@ -43,7 +43,7 @@ const descriptions: Readonly<Record<string, string>> = {
   trace: 'Refused: execution traces are of the Go runtime',
 }
 
-const guarded = { 'X-Content-Type-Options': 'nosniff' }
+const noSniff = { 'X-Content-Type-Options': 'nosniff' }
 
 /** @param externalUrl the URL under which users reach the server */
 export async function profileResponse(
@@ -60,11 +60,11 @@ export async function profileResponse(
   const kind = rest.slice('pprof/'.length)
   switch (kind) {
     case '':
-      return { status: 200, contentType: 'text/html; charset=utf-8', body: indexPage(), headers: guarded }
+      return { status: 200, contentType: 'text/html; charset=utf-8', body: indexPage(), headers: noSniff }
     case 'cmdline':
-      return { status: 200, contentType: 'text/plain; charset=utf-8', body: profiles.commandLine().join('\0'), headers: guarded }
+      return { status: 200, contentType: 'text/plain; charset=utf-8', body: profiles.commandLine().join('\0'), headers: noSniff }
     case 'symbol':
-      return { status: 200, contentType: 'text/plain; charset=utf-8', body: 'num_symbols: 0\n', headers: guarded }
+      return { status: 200, contentType: 'text/plain; charset=utf-8', body: 'num_symbols: 0\n', headers: noSniff }
     case 'trace':
       return failed(501, 'Could not enable tracing: execution traces are of the Go runtime, this program does not run on it')
   }
@@ -74,28 +74,28 @@ export async function profileResponse(
   if (seconds !== null && seconds > secondsMax) return failed(400, `Could not profile for ${seconds} seconds: at most ${secondsMax}`)
   let profile: PprofProfile
   try {
-    profile = await take(profiles, kind, { seconds, collect: Number(form.first('gc')) > 0 }, signal)
+    profile = await record(profiles, kind, { seconds, collect: Number(form.first('gc')) > 0 }, signal)
   } catch (thrown) {
     return failed(500, `Could not enable profiling: ${messageOf(thrown)}`)
   }
   if (signal.aborted) return noContent
   const debug = Number(form.first('debug')) || 0
   if (debug > 0)
-    return { status: 200, contentType: 'text/plain; charset=utf-8', body: printProfile(kind, profile, debug), headers: guarded }
+    return { status: 200, contentType: 'text/plain; charset=utf-8', body: printProfile(kind, profile, debug), headers: noSniff }
   return {
     status: 200,
     contentType: 'application/octet-stream',
     body: [await zipped(encodeProfile(profile))],
-    headers: { ...guarded, 'Content-Disposition': `attachment; filename="${kind}"` },
+    headers: { ...noSniff, 'Content-Disposition': `attachment; filename="${kind}"` },
   }
 }
 
-type Wish = Readonly<{ seconds: number | null; collect: boolean }>
+type ProfileOptions = Readonly<{ seconds: number | null; collect: boolean }>
 
-function take(
+function record(
   profiles: ProfilesBackend,
   kind: string,
-  { seconds, collect }: Wish,
+  { seconds, collect }: ProfileOptions,
   signal: AbortSignal,
 ): PprofProfile | Promise<PprofProfile> {
   switch (kind) {

@@ -153,7 +153,7 @@ function described({ kind, text }: Token): string {
 }
 
 /** The sum of scores for each number of words that contribute to it; -1 if the expression can't be satisfied with this number of words. */
-type Ways = Float64Array
+type ScoreSums = Float64Array
 
 /**
  * Scores a value by the alternative of the expression that it satisfies best: the mean score of the alternative's words.
@@ -169,15 +169,15 @@ export function expressionScorer(expression: SearchExpression, search: Omit<Sear
   }
 }
 
-function compile(node: SearchExpression, search: Omit<SearchTerms, 'terms'>): (value: string) => Ways {
+function compile(node: SearchExpression, search: Omit<SearchTerms, 'terms'>): (value: string) => ScoreSums {
   if (node.kind === 'term') {
     const word = search.caseSensitive ? node.text : node.text.toLowerCase()
     const accepted = Float64Array.of(0)
-    if (node.isNegated) return (value) => (value.includes(word) ? noWays : accepted)
+    if (node.isNegated) return (value) => (value.includes(word) ? noMatch : accepted)
     const score = termScorer(word, search)
     return (value) => {
       const given = score(value)
-      return given === null ? noWays : Float64Array.of(-1, given)
+      return given === null ? noMatch : Float64Array.of(-1, given)
     }
   }
   const left = compile(node.left, search)
@@ -191,9 +191,9 @@ function compile(node: SearchExpression, search: Omit<SearchTerms, 'terms'>): (v
   }
   return (value) => {
     const a = left(value)
-    if (a.length === 0) return noWays
+    if (a.length === 0) return noMatch
     const b = right(value)
-    if (b.length === 0) return noWays
+    if (b.length === 0) return noMatch
     const out = new Float64Array(a.length + b.length - 1).fill(-1)
     for (let i = 0; i < a.length; i++) {
       if (a[i]! < 0) continue
@@ -203,4 +203,4 @@ function compile(node: SearchExpression, search: Omit<SearchTerms, 'terms'>): (v
   }
 }
 
-const noWays: Ways = new Float64Array(0)
+const noMatch: ScoreSums = new Float64Array(0)
