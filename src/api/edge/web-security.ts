@@ -126,9 +126,14 @@ export function clientProblem(tls: WebTlsOptions, socket: ShownClient): string |
     return `client's certificate is not trusted: ${String(socket.authorizationError)}`
   }
   if (tls.clientAllowedSans === null) return null
-  const names = subjectNames(certificate.subjectaltname ?? '')
-  if (tls.clientAllowedSans.some((allowed) => names.includes(allowed))) return null
+  const names = subjectNames(certificate.subjectaltname ?? '').map(canonicalName)
+  if (tls.clientAllowedSans.some((allowed) => names.includes(canonicalName(allowed)))) return null
   return `could not find allowed SANs in client cert, found: [${names.join(' ')}]`
+}
+
+/** Node prints an IPv6 address as `2001:DB8:0:0:0:0:0:1`, but Go and users write `2001:db8::1`. */
+function canonicalName(name: string): string {
+  return /^[\da-f:]+$/i.test(name) ? (URL.parse(`http://[${name}]`)?.hostname.slice(1, -1) ?? name) : name
 }
 
 /** Extracts the names from `DNS:a, IP Address:1.2.3.4, URI:"x, y"`. */
@@ -143,8 +148,8 @@ export function subjectNames(text: string): string[] {
   return names
 }
 
-/** The number of cached results of password checks. The keys are keyed hashes, so memory contains no passwords. */
-const verdictsMax = 100
+/** The number of wrong credentials that are cached. */
+const rejectedMax = 100
 /** Compared if the user does not exist, so that the response time does not reveal this. bcrypt of "fakepassword". */
 const nobodyHash = '$2y$10$QOauhQNbBCuQDKes6eFzPeMqBSjb7Mr5DUmpZ/VcEd00UAV/LDeSi'
 /** The maximum number of waiting password checks, so that a flood of wrong passwords does not accumulate. */
@@ -158,7 +163,9 @@ export class WebGuard {
   readonly #openPaths: ReadonlySet<string> | 'all'
   #users: WebOptions['users'] = {}
   #key: Uint8Array | null = null
-  readonly #verdicts = new Map<string, boolean>()
+  /** Each user's correct credentials, which those of others never evict. Both caches hold keyed hashes, not passwords. */
+  readonly #accepted = new Map<string, string>()
+  readonly #rejected = new Set<string>()
   /** Runs one comparison at a time, because each uses most of a core. */
   readonly #comparisons = new Serial()
   #waiting = 0
@@ -205,17 +212,18 @@ export class WebGuard {
     const entry = createHmac('sha256', (this.#key ??= randomBytes(32)))
       .update(JSON.stringify([user, hash, password]))
       .digest('base64')
-    const remembered = this.#verdicts.get(entry)
+    const remembered = this.#cachedVerdict(user, entry)
     if (remembered !== undefined) return remembered
     if (this.#waiting >= waitingMax) return Promise.resolve(null)
     this.#waiting++
     return this.#comparisons
       .run(async () => {
-        const before = this.#verdicts.get(entry)
+        const before = this.#cachedVerdict(user, entry)
         if (before !== undefined) return before
         const good = (await comparePassword(password, hash)) && known
-        if (this.#verdicts.size >= verdictsMax) this.#verdicts.delete(this.#verdicts.keys().next().value!)
-        this.#verdicts.set(entry, good)
+        if (good) this.#accepted.set(user, entry)
+        else this.#rejected.add(entry)
+        if (this.#rejected.size > rejectedMax) this.#rejected.delete(this.#rejected.keys().next().value!)
         return good
       })
       .catch((thrown: unknown) => {
@@ -223,6 +231,11 @@ export class WebGuard {
         return false
       })
       .finally(() => this.#waiting--)
+  }
+
+  #cachedVerdict(user: string, entry: string): boolean | undefined {
+    if (this.#accepted.get(user) === entry) return true
+    return this.#rejected.has(entry) ? false : undefined
   }
 
   #admit(options: WebOptions): boolean {

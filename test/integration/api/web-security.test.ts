@@ -4,8 +4,10 @@ import { connect as connectHttp2 } from 'node:http2'
 import { request, type RequestOptions } from 'node:https'
 import { describe, expect, it } from 'vitest'
 import type { WebFiles, WebOptions, WebTlsOptions } from '../../../src/api/edge/web-options.ts'
-import { secureContext, subjectNames } from '../../../src/api/edge/web-security.ts'
+import { clientProblem, secureContext, subjectNames, WebConfigFile, WebGuard } from '../../../src/api/edge/web-security.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { VirtualClock } from '../../support/virtual-clock.ts'
 import { caCertificate, clientCertificate, clientKey, serverCertificate, serverKey } from '../../support/certificates.ts'
 import { intermediateCertificate, lowerCertificate, lowerKey, shortCertificate, shortKey } from '../../support/odd-certificates.ts'
 import { startRig, type Rig } from '../../support/fake-api-backend.ts'
@@ -201,6 +203,7 @@ describe('TLS', () => {
         expect(await secure(rig)).toBe('200')
         expect(await secure(rig, { maxVersion: 'TLSv1.1', minVersion: 'TLSv1' })).not.toBe('200')
         expect((await fetch(rig.url)).status).toBe(400)
+        expect(await secure(rig, { path: `/-/healthy?${'a'.repeat(100_000)}` })).toBe('200')
       }))
   }
 
@@ -338,4 +341,27 @@ it('subject names', () => {
     ['a.example', '10.0.0.1', 'spiffe://x/y', 'a@b', 'odd, name'],
   )
   expect(subjectNames('')).toEqual([])
+})
+
+it('remembers a correct password, however many other credentials are checked', async () => {
+  const file = new WebConfigFile('/web.yml', new MemoryFiles({ ...plainOptions, users: { alice: secretHash } }))
+  const guard = new WebGuard(file, new VirtualClock(), silentLogger, 'all')
+  expect(guard.check({}, {})).toBeNull()
+  expect(await guard.checkPassword('alice', 'secret')).toBe(true)
+  // Passwords of this length are rejected without the cost of bcrypt.
+  const wrong = (i: number): string => String(i).padEnd(73, 'x')
+  for (let i = 0; i <= 100; i++) expect(await guard.checkPassword('alice', wrong(i))).toBe(false)
+  expect([guard.checkPassword('alice', 'secret'), guard.checkPassword('alice', wrong(1))]).toEqual([true, false])
+  await expect(guard.checkPassword('alice', wrong(0))).resolves.toBe(false)
+})
+
+it.each([
+  ['2001:db8::1', true],
+  ['2001:DB8:0:0:0:0:0:1', true],
+  ['2001:db8::2', false],
+])('compares the allowed name %s with the IPv6 address of a certificate', (allowed, isAllowed) => {
+  const socket = { authorized: true, getPeerCertificate: () => ({ subjectaltname: 'IP Address:2001:DB8:0:0:0:0:0:1' }) }
+  expect(clientProblem({ ...tlsOptions, clientAuth: 'RequireAnyClientCert', clientAllowedSans: [allowed] }, socket) === null).toBe(
+    isAllowed,
+  )
 })
