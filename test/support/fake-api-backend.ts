@@ -382,7 +382,11 @@ export type Rig = Readonly<{ api: Api; backend: FakeBackend; notifications: Noti
 
 /** A server on a free port of the loopback interface. */
 /** @param prepare changes the backend before routes are made of it. */
-export async function startRig(options: Partial<ApiOptions> = {}, prepare: (backend: FakeBackend) => void = () => {}): Promise<Rig> {
+export async function startRig(
+  options: Partial<ApiOptions> = {},
+  prepare: (backend: FakeBackend) => void = () => {},
+  tools = {},
+): Promise<Rig> {
   const backend = new FakeBackend()
   prepare(backend)
   const notifications = new Notifications(() => fakeNowMs, options.notificationSubscribersMax ?? 16, backend.registry)
@@ -401,6 +405,7 @@ export async function startRig(options: Partial<ApiOptions> = {}, prepare: (back
       logger: silentLogger,
       metrics: backend.registry,
       notifications,
+      ...tools,
     },
   )
   return { api, backend, notifications, url: `http://${api.addresses[0]}` }

@@ -82,6 +82,7 @@ export function processRoutes(backend: AlertmanagerBackend, metrics: () => Promi
       methods: ['POST'],
       path: '/-/reload',
       right: 'admin',
+      reloadsAccess: true,
       handler: async () => {
         try {
           await backend.reload()

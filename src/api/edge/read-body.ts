@@ -19,6 +19,7 @@ const nothing = (): void => {}
 export function readBody(raw: IncomingMessage, bytesMax: number): Promise<Body | null> {
   const announced = Number(raw.headers['content-length'] ?? NaN)
   if (announced > bytesMax) return Promise.resolve(null)
+  if (raw.aborted) return Promise.reject(clientGone(0))
   if (raw.readableEnded) return Promise.resolve({ bytes: Buffer.alloc(0), release: nothing })
   return new Promise((resolve, reject) => {
     let first: Buffer | null = null
@@ -52,6 +53,8 @@ export function readBody(raw: IncomingMessage, bytesMax: number): Promise<Body |
       length += chunk.length
     }
     const onEnd = (): void => {
+      // Node also ends an HTTP/2 request whose stream is reset with NO_ERROR in the middle of the body.
+      if (raw.aborted) return onAbort()
       const held = buffer
       if (held !== null) settle({ bytes: held.subarray(0, length), release: () => giveBack(held) })
       else settle({ bytes: first ?? Buffer.alloc(0), release: nothing })
@@ -59,11 +62,14 @@ export function readBody(raw: IncomingMessage, bytesMax: number): Promise<Body |
     const onAbort = (): void => {
       raw.off('data', onData).off('end', onEnd).off('error', onAbort).off('close', onAbort)
       if (buffer !== null) giveBack(buffer)
-      reject(new PromhiveError('QUERY_CANCELED', 'cannot read the request body: the client has gone', { bytes: length }))
+      reject(clientGone(length))
     }
     raw.on('data', onData).on('end', onEnd).on('error', onAbort).on('close', onAbort)
   })
 }
+
+const clientGone = (bytes: number): PromhiveError =>
+  new PromhiveError('QUERY_CANCELED', 'cannot read the request body: the client has gone', { bytes })
 
 function take(size: number): Buffer {
   for (let i = spare.length - 1; i >= 0; i--) {

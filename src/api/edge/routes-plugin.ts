@@ -149,7 +149,8 @@ function authorizer(scopes: RequestScopes, access: AccessGuard | null): Authoriz
   const call: Authorize = (route, request) => {
     if (request.caller !== null) demandRight(request.caller, route)
     request.scope = scopes.of(request, route)
-    return route.handler(request)
+    const handled = route.handler(request)
+    return route.reloadsAccess === true && access !== null ? access.reloadAfter(handled) : handled
   }
   if (access === null) return call
   return (route, request) => (isAudited(route, request.method) ? access.audit(request, () => call(route, request)) : call(route, request))
@@ -158,6 +159,8 @@ function authorizer(scopes: RequestScopes, access: AccessGuard | null): Authoriz
 /** Calls the handler of a route and sends its response. */
 async function serve(route: Route, { logger, memory, prefix, authorize }: ServeContext, request: FastifyRequest, reply: FastifyReply) {
   const { raw, method, cancellation, caller } = request
+  // The client left while its password was checked. Node has discarded the body, and no later event would release the handler's resources.
+  if (raw.aborted || reply.raw.destroyed) return
   const { path, query } = splitUrl(request.url)
   const form = new Form()
   if (route.ownBody === true || (method !== 'POST' && method !== 'PUT')) form.add(query)

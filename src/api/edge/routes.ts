@@ -123,6 +123,8 @@ export type Route = Readonly<{
   alsoAtRoot?: boolean
   /** The handler reads the body itself. */
   ownBody?: boolean
+  /** After the handler has succeeded, the access file is read again. The request fails if that file is invalid. */
+  reloadsAccess?: boolean
   /** The route is rejected in agent mode. */
   serverOnly?: boolean
   /**

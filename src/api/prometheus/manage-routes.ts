@@ -144,6 +144,7 @@ function lifecycleRoutes({ backend, options, clock }: Edge): Route[] {
       methods: ['POST', 'PUT'],
       path: '/-/reload',
       right: 'admin',
+      reloadsAccess: true,
       needsReady: false,
       handler: async () => {
         if (!options.enableLifecycle) return plain(403, 'Lifecycle API is not enabled.')

@@ -52,7 +52,7 @@ export class AccessFile implements AccessSource {
     const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs - this.#checkedMs >= checkEveryMs) {
       this.#checkedMs = nowMs
-      this.#reloadIfChanged()
+      if ([...this.#versions].some(([path, version]) => versionOf(path) !== version)) this.reload()
     }
     return this.#options
   }
@@ -65,16 +65,17 @@ export class AccessFile implements AccessSource {
     return { ...options, singleSignOn: openSingleSignOn(oidc, this.#ownSecret) }
   }
 
-  #reloadIfChanged(): void {
+  reload(): string | null {
     const { logger } = this.#deps
-    if ([...this.#versions].every(([path, version]) => versionOf(path) === version)) return
     try {
       this.#options = this.#read()
       this.#isValid = true
       logger.info({ file: this.#path }, 'Loaded the access file')
+      return null
     } catch (thrown) {
       this.#isValid = false
       logger.error({ err: messageOf(thrown) }, 'The access file is invalid; the last valid one stays in force')
+      return messageOf(thrown)
     }
   }
 }

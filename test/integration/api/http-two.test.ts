@@ -6,6 +6,8 @@ import { expect, it, vi } from 'vitest'
 import { plain, type ApiResponse } from '../../../src/api/edge/envelope.ts'
 import type { ApiRequest } from '../../../src/api/edge/routes.ts'
 import { startEdge } from '../../../src/api/edge/server.ts'
+import { readBody } from '../../../src/api/edge/read-body.ts'
+import { WebGuard } from '../../../src/api/edge/web-security.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
 import { untilDelivered } from '../../support/loopback.ts'
@@ -152,4 +154,48 @@ it('when the server stops, requests under way are answered and others are not ta
   answer.resolve(plain(200, 'done'))
   expect(await ended).toBe('done')
   await closed
+})
+
+it.each(['1.1', '2'])('runs no handler for a client of HTTP/%s that left during the check of its password', async (version) => {
+  await using server = await start()
+  const [arrived, verdict] = [Promise.withResolvers(), Promise.withResolvers()]
+  using _ = vi
+    .spyOn(WebGuard.prototype, 'check')
+    .mockImplementationOnce((_request, response) => (arrived.resolve(response), verdict.promise))
+  const bodies = []
+  server.page.handler = async ({ raw }) => {
+    bodies.push('unread')
+    bodies.push((await readBody(raw, 100)).bytes.toString())
+    return plain(200, '')
+  }
+  const client =
+    version === '2'
+      ? server.session().ask({ ':method': 'POST' }, false).stream.end('a 1')
+      : silentClient(server.url, 'POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\na 1').socket
+  const closed = once(await arrived.promise, 'close')
+  client.destroy()
+  await closed
+  await untilDelivered()
+  verdict.resolve(null)
+  await untilDelivered()
+  expect(bodies).toEqual([])
+})
+
+it.each([0, 8])('takes no part of a body for the whole when its stream is reset with code %i', async (code) => {
+  await using server = await start()
+  const outcome = Promise.withResolvers()
+  server.page.handler = async ({ raw }) => {
+    outcome.resolve(
+      await readBody(raw, 100).then(
+        ({ bytes }) => bytes.toString(),
+        (thrown) => thrown.code,
+      ),
+    )
+    return plain(200, '')
+  }
+  const frame = (type, flags, stream, payload) => [0, 0, payload.length, type, flags, 0, 0, 0, stream, ...payload]
+  // SETTINGS, the HEADERS of a POST, DATA without END_STREAM, RST_STREAM
+  const frames = [frame(4, 0, 0, []), frame(1, 4, 1, [0x83, 0x86, 0x84, 1, 1, 120]), frame(0, 0, 1, [97]), frame(3, 0, 1, [0, 0, 0, code])]
+  await silentClient(server.url, 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', ...frames).sent
+  expect(await outcome.promise).toBe('QUERY_CANCELED')
 })

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { ApiResponse } from '../envelope.ts'
+import { type ApiResponse, plainError } from '../envelope.ts'
 import { prefixOf, type ApiRequest, type EdgeClock, type Handler, type Route, type Streaming, type Surface } from '../routes.ts'
 import type { WebGuard } from '../web-security.ts'
 import { Authenticator, type AuthenticatorDependencies, type Identified } from './authenticator.ts'
@@ -79,6 +79,13 @@ export class AccessGuard {
 
   challenge(): ApiResponse {
     return this.#authenticator.challenge('this server needs a login or a token')
+  }
+
+  /** Completes a successful reload of the configuration, so that a failed revocation does not go unnoticed. */
+  async reloadAfter(handled: ReturnType<Handler>): Promise<ApiResponse | Streaming> {
+    const response = await handled
+    const problem = typeof response !== 'function' && response.status === 200 ? this.#source.reload() : null
+    return problem === null ? response : plainError(500, `failed to reload the access file; the last valid one stays in force: ${problem}`)
   }
 
   /** Runs a request that changes something, and logs its outcome, even if the client has gone by then. */

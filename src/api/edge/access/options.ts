@@ -51,4 +51,6 @@ export type AccessOptions = Readonly<{
 export interface AccessSource {
   /** The last valid options. Called for every request; returns the same object while they are unchanged. */
   current(): AccessOptions
+  /** Reads the options now. Returns why they are invalid, or null if they are in force. */
+  reload(): string | null
 }

@@ -1,0 +1,26 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { AccessFile } from '../../../src/server/access/access-file.ts'
+import { startRig } from '../../support/fake-api-backend.ts'
+
+it('fails a reload while the access file is invalid, and applies a valid file at once', async () => {
+  const directory = mkdtempSync(`${tmpdir()}/promhive-`)
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const path = `${directory}/access.yml`
+  const grant = (right) => writeFileSync(path, `grants:\n  - { everyone: true, may: [${right}] }\n`)
+  grant('admin')
+  const access = new AccessFile(path, { clock: { monotonicMs: () => 0 }, logger: silentLogger, ownSecret: {} })
+  const { api, backend, url } = await startRig({ enableLifecycle: true }, undefined, { access })
+  onTestFinished(() => api.close(0))
+  const configurationReloads = vi.spyOn(backend.life, 'reload')
+  const reload = () => fetch(`${url}/-/reload`, { method: 'POST' })
+
+  grant('reed')
+  for (const response of [await reload(), await reload()])
+    expect([response.status, await response.text()]).toEqual([500, expect.stringMatching(/access.yml:2:\d+: .*unknown right/)])
+  expect(configurationReloads).toHaveBeenCalledTimes(2)
+  grant('read')
+  expect([(await reload()).status, (await reload()).status]).toEqual([200, 401])
+})
