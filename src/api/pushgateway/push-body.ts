@@ -1,5 +1,6 @@
 // Reads the body of a push: the text format, or protobuf if the content type says so; optionally compressed with gzip or framed snappy.
 import type { IncomingMessage } from 'node:http'
+import { crc32c } from '../../base/crc32c.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { readPushedProtobuf, readPushedText, type PushedFamily } from '../../../protocols/exposition/families.ts'
 import { unsnappy } from '../../../protocols/remote/snappy.ts'
@@ -45,6 +46,7 @@ async function unpacked(bytes: Uint8Array, encoding: string): Promise<Uint8Array
 /** The framing format of snappy: (kind, length in 3 bytes, CRC and data)… Source: google/snappy framing_format.txt. */
 function unframed(bytes: Uint8Array): Uint8Array {
   const parts: Uint8Array[] = []
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let total = 0
   for (let at = 0; at < bytes.length;) {
     const kind = bytes[at]!
@@ -55,9 +57,15 @@ function unframed(bytes: Uint8Array): Uint8Array {
       const part = kind === 1 ? Uint8Array.from(data) : unsnappy(data, unpackedBytesMax - total)
       total += part.length
       if (total > unpackedBytesMax) throw new PromhiveError('TOO_LARGE', `snappy: more than ${unpackedBytesMax} bytes`)
+      if (end < at + 8 || view.getUint32(at + 4, true) !== maskedCrc(part)) throw new PromhiveError('DECODE', 'snappy: wrong checksum')
       parts.push(part)
     }
     at = end
   }
   return Uint8Array.from(Buffer.concat(parts))
+}
+
+function maskedCrc(data: Uint8Array): number {
+  const crc = crc32c(data)
+  return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0
 }
