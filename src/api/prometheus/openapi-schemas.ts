@@ -130,6 +130,7 @@ export const parts: Readonly<Record<string, Schema>> = {
     lastScrapeDuration: seconds,
     ...health,
     ...fields(text, 'scrapeInterval scrapeTimeout'),
+    'pausedUntil?': dateTime,
   }),
   DroppedTarget: record({ discoveredLabels: ref('Labels'), scrapePool: text }),
   TargetDiscovery: record({
@@ -182,6 +183,7 @@ export const parts: Readonly<Record<string, Schema>> = {
     limit: integer,
     evaluationTime: seconds,
     lastEvaluation: dateTime,
+    'pausedUntil?': dateTime,
   }),
   RuleDiscovery: record({ groups: listOf(ref('RuleGroup')), 'groupNextToken?': text }),
   Alert: record({
@@ -249,7 +251,7 @@ export const parts: Readonly<Record<string, Schema>> = {
   StatusTSDBBlocksData: record({ blocks: listOf(ref('BlockMeta')) }),
   StatusWALReplayData: record({ min: integer, max: integer, current: integer }),
   DataStruct: record({ name: text }),
-  Notification: record({ text, date: dateTime, active: flag }),
+  Notification: record({ text, date: dateTime, active: flag, 'details?': listOf(text) }),
 }
 
 /** The body of a successful response. */

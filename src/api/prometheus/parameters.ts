@@ -24,6 +24,7 @@ export function parseTime(text: string): number | null {
   const seconds = parseGoFloat(text)
   if (seconds !== null) {
     if (Number.isNaN(seconds)) return null
+    if (!Number.isFinite(seconds)) return clampTime(seconds)
     const whole = Math.trunc(seconds)
     return clampTime(whole * 1000 + Math.round((seconds - whole) * 1000))
   }

@@ -282,6 +282,7 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/promhive/monitors',
+      api: true,
       right: 'read',
       serverOnly: true,
       async handler() {
@@ -294,6 +295,7 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/promhive/limits',
+      api: true,
       right: 'read',
       serverOnly: true,
       handler: async () => success(await status.limits()),
@@ -301,6 +303,7 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
     {
       methods: ['GET'],
       path: '/api/promhive/history',
+      api: true,
       right: 'read',
       serverOnly: true,
       async handler() {

@@ -556,3 +556,12 @@ describe('requests as they really come', () => {
       expect((await raw(`${url}/-/healthy`, { headers: { 'x-long': 'z'.repeat(1 << 20) } })).status).toBe(431)
     }))
 })
+
+it.each(['history', 'monitors'])('responds with 404 and JSON if the server has no %s', (part) =>
+  withRig({}, async ({ url, backend }) => {
+    backend.status[part] = async () => null
+    const response = await fetch(`${url}/api/promhive/${part}`)
+    expect(response.status).toBe(404)
+    expect((await response.json()).error).toContain('start it with --')
+  }),
+)

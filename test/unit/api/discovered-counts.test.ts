@@ -16,3 +16,8 @@ it.each([
   ['app pod', { app: { kept: 0, dropped: 1 } }],
   ['nothing', {}],
 ])('%j is found in %o', async (search, counts) => expect(await discoveredCounts(source, search)).toEqual(counts))
+
+it('counts all targets of a pool that have the same health', async () => {
+  const twice = { ...source, counts: async (filter) => countTargets([...active, ...active], filter) }
+  expect(await discoveredCounts(twice, 'north')).toEqual({ node: { kept: 2, dropped: 0 } })
+})
