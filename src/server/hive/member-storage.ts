@@ -1,10 +1,7 @@
 // The storage of a node in a hive: all nodes share the log, this node has replicas of some shards,
 // and answers the other nodes' queries for these.
-import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { orderOthers } from '../../../actors/hive/admin-orders.ts'
-import { readBody } from '../../api/edge/read-body.ts'
-import { utf8Bytes } from '../../base/bytes.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -21,7 +18,6 @@ import {
   encodeFailure,
   encodePeerMessage,
   peerPath,
-  peerSecretHeader,
   type AdminOrder,
   type PeerRequest,
   type PeerView,
@@ -81,6 +77,7 @@ import { busyPollMs, heartbeatDueMs, viewDeadlineMs } from '../../../actors/memb
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
 import { LossReports } from '../../../actors/repair/loss-reports.ts'
+import { secretRefusal, servePeer } from './peer-route.ts'
 
 export type MemberStorageDependencies = Readonly<{
   bus: Bus
@@ -103,7 +100,6 @@ export type MemberStorageDependencies = Readonly<{
 const copyBytesPerSecond = 50_000_000
 /** The limit for records that wait on disk for the NATS servers. */
 const spoolBytesMax = 16 * 2 ** 30
-const requestBytesMax = 64 << 20
 
 /** Whether this node is the only one with a shard. The founder of a hive has all shards, even if they are empty. */
 function isAlone({ ready }: TableRow, node: NodeId): boolean {
@@ -501,17 +497,15 @@ export class MemberStorage implements HivePart {
   endpoint(routePrefix: string): Readonly<{ path: string; serve: (request: IncomingMessage, response: ServerResponse) => void }> {
     return {
       path: routePrefix.replace(/\/$/, '') + peerPath,
-      serve: (request, response) => void this.#serve(request, response),
+      serve: (request, response) => void servePeer(this, this.#deps.membership.table.secret, request, response),
     }
   }
 
   /** Answers another node, which must send the hive's secret. */
   async respond(secret: string, body: Uint8Array, gone: Cancellation): Promise<Readonly<{ status: number; body: Uint8Array }>> {
     try {
-      const given = utf8Bytes(secret)
-      const wanted = utf8Bytes(this.#deps.membership.table.secret)
-      if (given.length !== wanted.length || !timingSafeEqual(given, wanted))
-        return { status: 403, body: utf8Bytes('this is for nodes of the hive') }
+      const refusal = secretRefusal(secret, this.#deps.membership.table.secret)
+      if (refusal !== null) return refusal
       const responder = this.#responder
       if (responder === null) throw new PromhiveError('UNAVAILABLE', 'this node is starting')
       const { fence } = this.#deps.membership
@@ -522,20 +516,6 @@ export class MemberStorage implements HivePart {
         this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: a question of another node failed')
       return { status: 500, body: encodeFailure(thrown) }
     }
-  }
-
-  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const gone = new Cancel()
-    response.once('close', () => gone.cancel())
-    const body = await readBody(request, requestBytesMax).catch(() => null)
-    const reply =
-      body === null
-        ? { status: 413, body: utf8Bytes('the request is too large') }
-        : await this.respond(String(request.headers[peerSecretHeader] ?? ''), body.bytes, gone)
-    body?.release()
-    if (gone.aborted) return
-    response.writeHead(reply.status, { 'content-type': 'application/octet-stream', 'content-length': reply.body.length })
-    response.end(reply.body)
   }
 
   refusal(isScrape: boolean): string | null {
