@@ -359,7 +359,11 @@ export class WriteRequestV2 implements WriteRequestBuilder {
     }
     if (type !== 0 || unit !== 0) return this.#describeLabelled(name, type, unit)
     if (name === 0) return 0
-    if (this.#described[name] === 0) this.#described[name] = this.#describeMetric(name, 0, 0) + 1
+    if (this.#described[name] === 0) {
+      // The call adds symbols and may replace the column, so it must come before the assignment
+      const at = this.#describeMetric(name, 0, 0)
+      this.#described[name] = at + 1
+    }
     return this.#described[name]! - 1
   }
 

@@ -171,3 +171,15 @@ it.each([
     expect([series.refuses(3, kind, 0), withStart.refuses(3, kind, 5), withStart.refuses(3, kind, 0)]).toEqual([why, why, whyNoStart])
   },
 )
+
+it.each([0, 1, 2])('version 2 stays valid when a name, help text or unit makes the symbol table grow (%d)', async (shift) => {
+  const builder = new WriteRequestV2((name) => (name.startsWith('m') ? { type: 'gauge', help: `${name} help`, unit: `${name}s` } : null))
+  const names = Array.from({ length: 400 }, (_, i) => (i < shift ? `plain${i}` : `m${i}`))
+  for (const name of names) {
+    const bytes = builder.form(['__name__', name]).slice()
+    builder.sample({ bytes, view: new DataView(bytes.buffer), start: 0, end: bytes.length }, timeMs, 0, 0)
+  }
+  const { receiver, appender } = openReceiver()
+  expect((await receiver.receive('io.prometheus.write.v2.Request', builder.finish().body)).message).toBe('')
+  expect(appender.samples).toEqual(names.map((name) => `{__name__="${name}"} 0 @${timeMs}`))
+})
