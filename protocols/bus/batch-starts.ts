@@ -6,10 +6,18 @@
 import { ByteReader, type ByteWriter } from '../../src/base/bytes.ts'
 import { corrupt } from './batch-columns.ts'
 
+/** Up to this size, the token for the difference between two start times is a safe integer. */
+const startMsMax = 2 ** 50
+
+/** A start time that `packStarts` can encode. One that is out of range, for example in nanoseconds, counts as unknown. */
+function packableStart(startMs: number): number {
+  return Math.abs(startMs) <= startMsMax ? Math.trunc(startMs) : 0
+}
+
 export function packStarts(starts: Float64Array, n: number, out: ByteWriter): void {
   let last = 0
   for (let i = 0; i < n; i++) {
-    const start = starts[i]!
+    const start = packableStart(starts[i]!)
     if (start !== 0 && start !== last) {
       const change = start - last
       out.uvarint(Math.abs(change) * 2 - (change < 0 ? 1 : 0) + 2)

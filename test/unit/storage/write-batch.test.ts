@@ -249,3 +249,18 @@ describe('broken records', () => {
     }
   })
 })
+
+it.each([
+  [1.7e18, 0],
+  [-(2 ** 63), 0],
+  [NaN, 0],
+  [1500.5, 1500],
+  [-(2 ** 50), -(2 ** 50)],
+])('a start time of %d is stored as %d, and does not affect other samples', (given, stored) => {
+  const builder = new WriteBatchBuilder()
+  for (const [ref, startMs] of [1000, given, 2000].entries()) {
+    builder.add(ref, 5000, 1)
+    builder.startedAt(startMs)
+  }
+  expect([...decodeWriteBatch(builder.encode(7)).startTimes!]).toEqual([1000, stored, 2000])
+})
