@@ -98,8 +98,9 @@ function addsSuffixes(strategy: NamingOptions['translationStrategy']): boolean {
 
 export function metricNameOf(name: string, unit: string, kind: NamedKind, options: NamingOptions): Name {
   const { translationStrategy: strategy } = options
-  if (!escapes(options)) return good(addsSuffixes(strategy) ? withSuffixes(name, unit, kind) : name)
-  const made = addsSuffixes(strategy) ? fromWords(name, unit, kind) : escapedName(name)
+  let made: string
+  if (escapes(options)) made = addsSuffixes(strategy) ? fromWords(name, unit, kind) : escapedName(name)
+  else made = addsSuffixes(strategy) ? withSuffixes(name, unit, kind) : name
   if (made === '') return bad(`normalization for metric ${quote(name)} resulted in empty name`)
   if (made !== name && /^_+$/.test(made)) return bad(`normalization for metric ${quote(name)} resulted in invalid name ${quote(made)}`)
   return good(made)

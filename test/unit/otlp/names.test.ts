@@ -48,3 +48,8 @@ it('makes names of labels', () => {
 it('names units', () => {
   expect(['s', 'By/s', '{x}', '1', 'KiBy', '°C'].map((unit) => unitName(unit, true))).toEqual(['seconds', 'bytes_per_second', '', '', 'kibibytes', 'C']) // prettier-ignore
 })
+
+it.each(['NoTranslation', 'NoUTF8EscapingWithSuffixes'] as const)('%s refuses a metric without a name', (translationStrategy) => {
+  const options = { translationStrategy, labelNameUnderscoreSanitization: true, labelNamePreserveMultipleUnderscores: true }
+  expect(metricNameOf('', '', 'gauge', options).problem).toContain('empty name')
+})
