@@ -2,10 +2,10 @@
 // contradict those of other groups or of the Pushgateway itself would break every scrape.
 // Source: pushgateway storage/diskmetricstore.go, client_golang prometheus/registry.go.
 import { PromhiveError } from '../base/errors.ts'
-import { compareLabels, compareText, isUtf8Name, labelsKey, quote, withoutLabels, type Labels } from '../model/labels.ts'
+import { compareLabels, compareText, labelsKey, quote, withoutLabels, type Labels } from '../model/labels.ts'
 import { valuesOf, type FamilyType, type PushedFamily, type PushedMetric } from '../../protocols/exposition/families.ts'
+import { describeMetric, familyProblem } from './family-check.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
-import { metricText } from './metric-text.ts'
 
 export type TimedFamily = Readonly<{ family: PushedFamily; timeMs: number }>
 export type Group = Readonly<{
@@ -26,6 +26,8 @@ type Known = { type: FamilyType; /** Group key by labels. */ series: Map<string,
 export class PushStore {
   readonly #groups = new Map<string, Group>()
   readonly #known = new Map<string, Known>()
+  /** The problems of malformed families from the persistence file. These are not exposed, so that the others can be scraped. */
+  readonly #malformed = new WeakMap<TimedFamily, string>()
   readonly #ownType: (name: string) => FamilyType | null
   readonly #isChecked: boolean
 
@@ -39,9 +41,18 @@ export class PushStore {
     return [...this.#groups.values()]
   }
 
+  /** Why stored families are not exposed. */
+  get problems(): string[] {
+    return this.groups.flatMap(({ families }) => [...families.values()]).flatMap((timed) => this.#malformed.get(timed) ?? [])
+  }
+
+  find(labels: GroupLabels): Group | null {
+    return this.#groups.get(groupKey(labels)) ?? null
+  }
+
   /**
    * Adds families to a group. They replace either all families of the group, or only those with the same names.
-   * Throws BAD_REQUEST if they are inconsistent, and then only records the time of the failure.
+   * Throws BAD_REQUEST if they are malformed or inconsistent, and then only records the time of the failure.
    * @returns the new state of the group.
    */
   push(labels: GroupLabels, families: readonly PushedFamily[], isReplacing: boolean, nowMs: number): Group {
@@ -51,14 +62,21 @@ export class PushStore {
     for (const family of families) {
       if (!reserved.has(family.name)) pushed.set(family.name, { family: inGroup(family, labels), timeMs: nowMs })
     }
+    const kept = isReplacing ? [] : [...(before?.families ?? [])].filter(([name]) => !pushed.has(name))
+    const next = new Map([...kept, ...pushed])
     try {
-      if (this.#isChecked) for (const { family } of pushed.values()) this.#check(family, key)
+      for (const { family } of pushed.values()) {
+        const problem = familyProblem(family)
+        if (problem !== null) refuse(problem)
+        if (!this.#isChecked) continue
+        this.#check(family, key)
+        this.#checkSuffixes(family, key, next)
+      }
     } catch (thrown) {
       this.#set(key, { labels, families: before?.families ?? new Map(), pushedMs: before?.pushedMs ?? 0, failedMs: nowMs })
       throw thrown
     }
-    const kept = isReplacing ? [] : [...(before?.families ?? [])].filter(([name]) => !pushed.has(name))
-    return this.#set(key, { labels, families: new Map([...kept, ...pushed]), pushedMs: nowMs, failedMs: before?.failedMs ?? 0 })
+    return this.#set(key, { labels, families: next, pushedMs: nowMs, failedMs: before?.failedMs ?? 0 })
   }
 
   /** Deletes a group if it exists. */
@@ -73,8 +91,12 @@ export class PushStore {
     this.#known.clear()
   }
 
-  /** Adds a stored group without checks. */
+  /** Adds a stored group without comparing it with the others. */
   restore(group: Group): void {
+    for (const timed of group.families.values()) {
+      const problem = familyProblem(timed.family)
+      if (problem !== null) this.#malformed.set(timed, problem)
+    }
     this.#set(groupKey(group.labels), group)
   }
 
@@ -90,7 +112,7 @@ export class PushStore {
       }
     }
     for (const group of this.#groups.values()) {
-      for (const timed of group.families.values()) add(timed)
+      for (const timed of group.families.values()) if (!this.#malformed.has(timed)) add(timed)
       for (const family of timesOf(group)) add({ family, timeMs: 0 })
     }
     return Array.from(byName.values(), ({ latest: { family }, metrics }) => ({
@@ -122,34 +144,48 @@ export class PushStore {
     }
   }
 
+  /** Throws if the `_sum` or `_count` of a histogram or summary is also a series of another family. Scrapers would drop one of them. */
+  #checkSuffixes(family: PushedFamily, key: string, groupFamilies: Group['families']): void {
+    const { name, type, metrics } = family
+    const related = hasSumAndCount(type) ? [`${name}_sum`, `${name}_count`] : (/^.+(?=_(?:sum|count)$)/.exec(name) ?? [])
+    for (const otherName of related) {
+      const sibling = groupFamilies.get(otherName)?.family
+      const known = this.#known.get(otherName)
+      const otherType = sibling?.type ?? known?.type
+      if (otherType === undefined || hasSumAndCount(otherType) === hasSumAndCount(type)) continue
+      const siblingSeries = new Set(sibling?.metrics.map(({ labels }) => labelsKey(labels)))
+      for (const metric of metrics) {
+        const series = labelsKey(metric.labels)
+        if (siblingSeries.has(series) || (known?.series.get(series) ?? key) !== key)
+          refuse(`${describeMetric(family, metric)} collides with the metric named ${quote(otherName)}`)
+      }
+    }
+  }
+
   /** Throws if a family contradicts itself or other groups. */
   #check(family: PushedFamily, key: string): void {
     const { name, type, metrics } = family
-    const refuse = (why: string): never => {
-      throw new PromhiveError('BAD_REQUEST', `pushed metrics are invalid or inconsistent with existing metrics: ${why}`)
-    }
     if (metrics.some((metric) => valuesOf(metric).timeMs !== 0)) refuse('pushed metrics must not have timestamps')
     const known = this.#known.get(name)
     const others = known !== undefined && [...known.series.values()].some((other) => other !== key) ? known : undefined
     const own = this.#ownType(name)
     const seen = new Set<string>()
     for (const metric of metrics) {
-      const collected = (): string => `collected metric ${quote(name)} { ${metricText(type, metric)}}`
-      if (others !== undefined && others.type !== type) refuse(`${collected()} is not a ${others.type}`)
-      for (let i = 0; i < metric.labels.length; i += 2) {
-        const label = metric.labels[i]!
-        if (!isUtf8Name(label)) refuse(`${collected()} has a label with an invalid name: ${label}`)
-        if (type === 'SUMMARY' && label === 'quantile') refuse(`${collected()} must not have an explicit "quantile" label`)
-        if (i > 0 && metric.labels[i - 2] === label) refuse(`${collected()} has two or more labels with the same name: ${label}`)
-      }
+      if (others !== undefined && others.type !== type) refuse(`${describeMetric(family, metric)} is not a ${others.type}`)
       const series = labelsKey(metric.labels)
       const holder = others?.series.get(series)
       if (seen.has(series) || (holder !== undefined && holder !== key))
-        refuse(`${collected()} was collected before with the same name and label values`)
+        refuse(`${describeMetric(family, metric)} was collected before with the same name and label values`)
       seen.add(series)
     }
     if (own !== null && own !== type) refuse(`gathered metric family ${name} has type ${type} but should have ${own}`)
   }
+}
+
+const hasSumAndCount = (type: FamilyType): boolean => type === 'SUMMARY' || type === 'HISTOGRAM' || type === 'GAUGE_HISTOGRAM'
+
+function refuse(why: string): never {
+  throw new PromhiveError('BAD_REQUEST', `pushed metrics are invalid or inconsistent with existing metrics: ${why}`)
 }
 
 /**

@@ -92,10 +92,16 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
       : { status: 202, contentType: '', body: '' }
   const scrape = async ({ header }: ApiRequest): Promise<ApiResponse> => {
     const { kind, contentType, escaping } = negotiate(header('accept'))
-    const own = writeFamilies(await tools.gather(), 'text')
+    const own = await tools.gather()
     const pushed = backend.gather().map((family) => escapeFamily(family, escaping))
-    if (kind === 'text') return { status: 200, contentType, body: [writePushedText(pushed), own] }
-    return { status: 200, contentType, body: [writePushedProtobuf([...pushed, ...readPushedText(own)])] }
+    // Client libraries push process metrics that the Pushgateway has too, and strict parsers refuse a family that occurs twice
+    const names = new Set(pushed.map(({ name }) => name))
+    const shared = own.filter(({ name }) => names.has(name))
+    const others = own.filter(({ name }) => !names.has(name))
+    const merged = mergeFamilies([...pushed, ...readPushedText(writeFamilies(shared, 'text'))])
+    const othersText = writeFamilies(others, 'text')
+    if (kind === 'text') return { status: 200, contentType, body: [writePushedText(merged), othersText] }
+    return { status: 200, contentType, body: [writePushedProtobuf([...merged, ...readPushedText(othersText)])] }
   }
   const quiet = { needsReady: false, api: false }
   const route = (methods: readonly string[], path: string, right: Route['right'], label: string, handler: Route['handler'], more: Partial<Route> = {}): Route => ({
@@ -161,6 +167,17 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
       ...preflights.map((path) => ({ ...preflightRoute(path, 'GET, POST, PUT, DELETE'), label: '' })),
     ],
   }
+}
+
+/** Joins families of the same name and type. The last help text wins. */
+function mergeFamilies(families: readonly PushedFamily[]): PushedFamily[] {
+  const merged = new Map<string, PushedFamily>()
+  for (const family of families) {
+    const key = `${family.type} ${family.name}`
+    const earlier = merged.get(key)
+    merged.set(key, earlier === undefined ? family : { ...family, metrics: earlier.metrics.concat(family.metrics) })
+  }
+  return [...merged.values()]
 }
 
 function statusOf({ code }: PromhiveError): number {

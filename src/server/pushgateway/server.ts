@@ -61,6 +61,7 @@ export class PushgatewayServer {
       this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock: this.#clock, logger: this.#logger, ownSecret: {} }))
     this.#metrics.collect(() => access?.metrics() ?? [])
     await this.#persistence?.open()
+    for (const err of this.#store.problems) this.#logger.warn({ err }, 'A stored metric is malformed and is not exposed')
     const edgeTools = { clock: this.#clock, logger: this.#logger.child({ component: 'web' }) }
     this.#api = await startEdge(
       {
@@ -119,8 +120,15 @@ export class PushgatewayServer {
       push: async (path, families, isReplacing, scope) => {
         const labels = labelsOf(path, scope)
         if (labels === null) return null
-        const group = store.push(labels, families, isReplacing, this.#clock.nowMs())
-        await this.#persistence?.changed(labels, group)
+        const persist = async (): Promise<void> => this.#persistence?.changed(labels, store.find(labels))
+        try {
+          store.push(labels, families, isReplacing, this.#clock.nowMs())
+        } catch (thrown) {
+          // Alerts depend on the time of the failure. A disk error must not hide the refusal; the next save retries and reports it
+          await persist().catch(() => {})
+          throw thrown
+        }
+        await persist()
         return 'pushed'
       },
       delete: async (path, scope) => {

@@ -1,9 +1,10 @@
 // Pushes and scrapes over HTTP: names and label values outside ASCII, and paths as clients write them.
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, onTestFinished } from 'vitest'
 import { parsePushgatewayFlags } from '../../../src/config/pushgateway-flags.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { PushgatewayServer } from '../../../src/server/pushgateway/server.ts'
 import { readPushedText, writePushedProtobuf } from '../../../protocols/exposition/families.ts'
+import { temporaryDirectory } from '../../support/processes.ts'
 
 const servers = []
 afterEach(() => Promise.all(servers.splice(0).map((server) => server.stop())))
@@ -22,6 +23,8 @@ async function start(...flags) {
       const answer = await fetch(url + path, { method: 'POST', body, headers })
       return [answer.status, (await answer.text()).trim()]
     },
+    /** The whole exposition, parsed as strictly as client libraries do. */
+    families: async () => readPushedText(new Uint8Array(await (await fetch(`${url}/metrics`)).arrayBuffer())),
     /** What was pushed, without times. */
     scrape: async (accept) => {
       const answer = await fetch(`${url}/metrics`, { headers: { accept } })
@@ -78,4 +81,26 @@ it('a slash behind the job means nothing', async () => {
   expect(await push('/metrics/job/c', 'plain 2\n')).toEqual([200, ''])
   expect(await scrape('')).toEqual(['escaping=underscores', '# TYPE plain untyped', 'plain{instance="",job="c"} 2'])
   expect((await push('/metrics/job/c/a/b/', 'plain 1\n'))[0]).toBe(400)
+})
+
+it('a pushed family that the Pushgateway has too is exposed once, with the series of both', async () => {
+  const { push, families } = await start()
+  expect(await push('/metrics/job/a', '# TYPE process_cpu_seconds_total counter\nprocess_cpu_seconds_total 5\n')).toEqual([200, ''])
+  const { metrics } = (await families()).find(({ name }) => name === 'process_cpu_seconds_total')!
+  expect(metrics.map(({ labels }) => labels)).toEqual([['instance', '', 'job', 'a'], []])
+})
+
+it('the time of a failed push survives a restart', async () => {
+  const directory = temporaryDirectory()
+  onTestFinished(() => directory.remove())
+  const restart = async () => {
+    await servers.pop()?.stop()
+    return start(`--persistence.file=${directory.path}/file`)
+  }
+  const failure = async ({ families }) => (await families()).find(({ name }) => name === 'push_failure_time_seconds')
+  await (await restart()).push('/metrics/job/a', 'plain 1\n')
+  const gateway = await restart()
+  expect((await gateway.push('/metrics/job/a', 'plain 1\nplain 2\n'))[0]).toBe(400)
+  const before = await failure(gateway)
+  expect(await failure(await restart())).toEqual(before)
 })

@@ -132,3 +132,44 @@ it('broken gob is refused, never read as something else', () => {
   for (const broken of [[], [3, 255, 1], [200], [5, 255, 141, 4, 1, 1]])
     expect(() => readGob(Uint8Array.from(broken))).toThrow('cannot read gob')
 })
+
+const histogram = '# TYPE h histogram\nh_bucket{le="+Inf"} 3\nh_sum 4\nh_count 3\n'
+const gauge = readPushedText(bytes('# TYPE g gauge\ng 7\n'))[0]!
+const withLabels = (family, labels) => ({ ...family, metrics: [{ ...family.metrics[0], labels }] })
+
+it.each([
+  ['job/etl/le/5', 'explicit "le" label', readPushedText(bytes(histogram))[0]],
+  ['job/etl/le/5', 'explicit "le" label', { ...readPushedText(bytes(histogram))[0], type: 'GAUGE_HISTOGRAM' }],
+  ['job/etl/quantile/5', 'explicit "quantile" label', readPushedText(bytes('# TYPE s summary\ns_count 1\n'))[0]],
+  ['job/etl', 'invalid name: __name__', withLabels(gauge, ['__name__', 'x'])],
+  ['job/etl', 'invalid name: ..name..', withLabels(gauge, ['..name..', 'x'])],
+  ['job/etl', 'has an invalid name', { ...gauge, name: '' }],
+  ['job/etl', 'is not a COUNTER', { ...gauge, type: 'COUNTER' }],
+])('a malformed metric is refused even without the consistency check: %s, %s', (path, why, family) => {
+  for (const store of [newStore(), newStore(false)]) {
+    expect(() => store.push(labels(path), [family], false, 1000)).toThrow(why)
+    push(store, path, 'a 1\n')
+    expect(shown(store)).toHaveLength(1)
+  }
+})
+
+it('a malformed metric that an earlier release has stored is kept, but not exposed', () => {
+  const store = newStore()
+  const families = [withLabels(readPushedText(bytes(histogram))[0], ['le', '5']), gauge]
+  const timed = new Map(families.map((family) => [family.name, { family, timeMs: 1 }]))
+  store.restore({ labels: labels('job/etl/le/5'), families: timed, pushedMs: 1, failedMs: 0 })
+  expect(shown(store)).toEqual(['g 7'])
+  expect([store.groups[0]!.families.size, store.problems]).toEqual([2, [expect.stringContaining('explicit "le" label')]])
+})
+
+it.each([
+  [histogram, 'h_count 9\n'],
+  ['h_sum 9\n', histogram],
+])('%j and %j would expose one series twice', (first, second) => {
+  const store = newStore()
+  push(store, 'job/j', first)
+  expect(() => push(store, 'job/j', second)).toThrow('collides with')
+  expect(() => push(store, 'job/j/instance@base64/=', second)).toThrow('collides with')
+  push(store, 'job/other', second)
+  push(store, 'job/j', second, true)
+})
