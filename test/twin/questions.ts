@@ -55,9 +55,24 @@ export function matching(series: readonly Series[], selector: string): Series[] 
   return series.filter(({ labels }) => matchers.every((matcher) => matcher.matches(labels[matcher.name] ?? '')))
 }
 
+/** No stored sample is infinite. Of what the queries contain, only these can give an infinity. */
+const makesInfinity = /Inf| [/^] |\b(ln|exp)\(|quantile_over_time\(-/
+
 /** Up to 3.14, a quantile that falls on a value is NaN if that value or the next is infinite (test/promql/since-3-15.test). */
 export function isKnownWrong({ text }: Question, wanted: ReadonlyMap<string, readonly string[]>): boolean {
-  return /\bquantile(_over_time)?\b/.test(text) && [...wanted.values()].some((numbers) => numbers.includes('NaN'))
+  return (
+    quantileArguments(text).some((inner) => makesInfinity.test(inner)) && [...wanted.values()].some((numbers) => numbers.includes('NaN'))
+  )
+}
+
+/** The text between the parentheses of each `quantile` and `quantile_over_time`. */
+function quantileArguments(text: string): string[] {
+  return Array.from(text.matchAll(/\bquantile(?:_over_time| (?:by|without) \([^)]*\) )?\(/g), ({ index, 0: opening }) => {
+    const start = index + opening.length
+    let end = start
+    for (let depth = 1; depth > 0 && end < text.length; end++) depth += Number(text[end] === '(') - Number(text[end] === ')')
+    return text.slice(start, end - 1)
+  })
 }
 
 const query = (form: Readonly<Record<string, string>>): Question => ({ text: JSON.stringify(form), request: requests.query(form) })
