@@ -23,7 +23,6 @@ function findFalls(values: Float64Array, length: number, into: Uint32Array): num
 export function extrapolatedGrowth(frame: WindowFrame, from: number, to: number, isCounter: boolean, perSecond: boolean): void {
   const { times, values, lo, hi, out, present, base, firstEndMs, stepMs, rangeMs, indexes: falls } = frame
   const fallCount = isCounter ? findFalls(values, frame.length, falls) : 0
-  const rangeSeconds = rangeMs / 1000
   let fall = 0
   for (let k = from; k < to; k++) {
     const a = lo[k]!
@@ -36,37 +35,9 @@ export function extrapolatedGrowth(frame: WindowFrame, from: number, to: number,
       for (let f = fall; f < fallCount && falls[f]! < b; f++) result += values[falls[f]! - 1]!
     }
     const end = firstEndMs + k * stepMs
-    out[base + k] = extrapolate(result, first, times[a]!, times[b - 1]!, b - a - 1, end - rangeMs, end, isCounter, perSecond, rangeSeconds)
+    out[base + k] = result * growthFactor(result, first, times[a]!, times[b - 1]!, b - a - 1, end, rangeMs, isCounter, perSecond)
     present[base + k] = 1
   }
-}
-
-function extrapolate(
-  growth: number,
-  first: number,
-  firstMs: number,
-  lastMs: number,
-  gaps: number,
-  startMs: number,
-  endMs: number,
-  isCounter: boolean,
-  perSecond: boolean,
-  rangeSeconds: number,
-): number {
-  let toStart = (firstMs - startMs) / 1000
-  let toEnd = (endMs - lastMs) / 1000
-  const sampled = (lastMs - firstMs) / 1000
-  const gap = sampled / gaps
-  const near = gap * 1.1
-  if (toStart >= near) toStart = gap / 2
-  if (isCounter && growth > 0 && first >= 0) {
-    const toZero = sampled * (first / growth) // a counter cannot have been below zero
-    if (toZero < toStart) toStart = toZero
-  }
-  if (toEnd >= near) toEnd = gap / 2
-  let factor = sampled === 0 ? 1 : (sampled + toStart + toEnd) / sampled
-  if (perSecond) factor /= rangeSeconds
-  return growth * factor
 }
 
 /** Whether the start time of a sample means that the counter was reset after the previous sample. */
@@ -112,7 +83,7 @@ export function growthWithStarts(frame: WindowFrame, from: number, to: number, p
       out[base + k] = growth * growthFactorFromStart(began, firstMs, lastMs, b - a - 1, end, perSecond, rangeMs)
       present[base + k] = 1
     } else if (b - a > 1) {
-      out[base + k] = extrapolate(growth, values[a]!, firstMs, lastMs, b - a - 1, start, end, true, perSecond, rangeMs / 1000)
+      out[base + k] = growth * growthFactor(growth, values[a]!, firstMs, lastMs, b - a - 1, end, rangeMs, true, perSecond)
       present[base + k] = 1
     }
   }
@@ -179,7 +150,7 @@ export function countEvents(frame: WindowFrame, from: number, to: number, resets
   }
 }
 
-/** The extrapolation factor for histograms, whose counts are used in place of values: see extrapolatedGrowth. */
+/** The factor that extrapolates a growth to the bounds of its window. For histograms, counts take the place of values. */
 export function growthFactor(
   growth: number,
   first: number,
@@ -191,7 +162,6 @@ export function growthFactor(
   isCounter: boolean,
   perSecond: boolean,
 ): number {
-  // Computed with a growth of 1, this gives the factor. But the distance to zero needs the real growth
   const startMs = endMs - rangeMs
   let toStart = (firstMs - startMs) / 1000
   let toEnd = (endMs - lastMs) / 1000
@@ -200,7 +170,7 @@ export function growthFactor(
   const near = gap * 1.1
   if (toStart >= near) toStart = gap / 2
   if (isCounter && growth > 0 && first >= 0) {
-    const toZero = sampled * (first / growth)
+    const toZero = sampled * (first / growth) // a counter cannot have been below zero
     if (toZero < toStart) toStart = toZero
   }
   if (toEnd >= near) toEnd = gap / 2

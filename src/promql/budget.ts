@@ -22,11 +22,11 @@ export type BudgetOptions = Readonly<{
   pause?: () => boolean
 }>
 
-/** Work between two looks at clock and cancellation. This is about the number of samples read, and takes 1–3 ms. */
+/** Work between two polls of the clock and cancellation. This is about the number of samples read, and takes 1–3 ms. */
 const workBetweenPolls = 1 << 17
 
 /**
- * Size of an answer: bytes for each sample of --query.max-samples, and a minimum, which is enough for the labels of a few thousand series.
+ * Size of a response: bytes for each sample of --query.max-samples, and a minimum, which is enough for the labels of a few thousand series.
  */
 const responseBytesPerSample = 40
 const responseBytesMin = 16 << 20
@@ -88,7 +88,7 @@ export class Budget {
     const { memory } = this.#options
     if (memory !== undefined && memory.usedBytes >= settledBytesMin) memory.settle(measure())
   }
-  /** Checks the size of an answer, which must not be larger than --query.max-samples long numbers. */
+  /** Checks the size of a response, which must not be larger than --query.max-samples long numbers. */
   answerBytes(count: number): void {
     if (count > Math.max(this.#options.samplesMax * responseBytesPerSample, responseBytesMin)) throw tooManySamples()
   }

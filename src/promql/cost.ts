@@ -6,7 +6,7 @@ import type { Plan } from './plan/node.ts'
 const sampledMax = 50
 
 /**
- * All leaves of a plan, changed to count instead of answer.
+ * All leaves of a plan, changed to return only statistics.
  * Arguments that only an evaluation would give are set to 0.5, because they do not change what is read.
  */
 export function sampledLeaves({ leaves }: Plan): readonly Leaf[] {

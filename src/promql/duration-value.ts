@@ -1,7 +1,7 @@
 // Evaluates the durations of a query, once its step and range are known.
 
 import type { DurationExpr } from './ast.ts'
-import { maxOf, minOf } from './operators.ts'
+import { maxOf, minOf, power } from './operators.ts'
 
 /** Step and range of the query with the duration; both are 0 ms for an instant query. */
 export type DurationContext = Readonly<{ stepMs: number; rangeMs: number }>
@@ -66,7 +66,6 @@ function seconds(term: DurationExpr, context: DurationContext): number | Failure
     case '%':
       return right === 0 ? { why: 'modulo by zero', span: term.span } : left % right
     case '^':
-      // 1 to any power is 1 in Go, also where JavaScript says NaN
-      return left === 1 || (left === -1 && Math.abs(right) === Infinity) ? 1 : left ** right
+      return power(left, right)
   }
 }

@@ -231,11 +231,6 @@ export function mergeDuplicates(vector: Vector, budget: Budget): Vector {
   return out
 }
 
-/** The same samples with other labels. */
-export function relabeled(vector: Vector, labels: Labels[]): Vector {
-  return { ...vector, labels, namesPending: false, distinctWithoutNames: false }
-}
-
 /** Repeats a vector of one step for all steps. */
 export function repeated(one: Vector, steps: number, budget: Budget): Vector {
   const out = startVector(steps, one.length, budget)

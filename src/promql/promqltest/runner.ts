@@ -1,6 +1,6 @@
 // Runs promqltest scripts against the engine. Behaviour: prometheus promql/promqltest/test.go; an instant query is also evaluated with `@`
 // on every selector at other times, and in the middle of a range query, and must give the same.
-import { counterReset, type Histogram } from '../../model/histogram.ts'
+import type { Histogram } from '../../model/histogram.ts'
 import { boundsMatch, compact } from '../../model/histogram-arithmetic.ts'
 import { spansMatch } from '../../model/histogram-buckets.ts'
 import { printTestHistogram } from '../../model/histogram-text.ts'
@@ -369,11 +369,8 @@ function printWanted(want: SequenceValue): string {
   return want.histogram === null ? formatFloatG(want.value) : printTestHistogram(want.histogram)
 }
 function printSample(sample: VectorSample): string {
-  const value = sample.histogram === null ? formatFloatG(sample.value) : printTestHistogram(withoutDefault(sample.histogram))
+  const value = sample.histogram === null ? formatFloatG(sample.value) : printTestHistogram(sample.histogram)
   return `${printLabels(sample.labels)} ${value}`
-}
-function withoutDefault(histogram: Histogram): Histogram {
-  return histogram.counterReset === counterReset.unknown ? histogram : { ...histogram }
 }
 function printRaw(series: RawSeries): string {
   const floats = Array.from(series.values, (value, i) => `${formatFloatG(value)}@${series.times[i]! / 1000}`)
