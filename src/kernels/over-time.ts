@@ -277,6 +277,9 @@ export function varianceOverTime(frame: WindowFrame, from: number, to: number, r
   }
 }
 
+/** Each insertion or removal moves half of a sorted window. With more of them in one step, sorting anew is faster. */
+const sortedChangesMax = 512
+
 /** φ-quantile of each window with φ = params[0][k]. NaN counts as the smallest value. */
 export function quantileOverTime(frame: WindowFrame, from: number, to: number): void {
   const { values, lo, hi, out, present, base, params } = frame
@@ -297,7 +300,7 @@ export function quantileOverTime(frame: WindowFrame, from: number, to: number): 
     const end = hi[k]!
     if (start === end) continue
     const kept = start < b ? b - start : 0
-    if (kept * 2 < end - start || start - a > kept) {
+    if (kept * 2 < end - start || start - a > kept || start - a + (end - b) > sortedChangesMax) {
       size = 0
       nans = 0
       for (let i = start; i < end; i++) {

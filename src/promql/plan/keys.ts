@@ -24,7 +24,7 @@ export function nonFinite(_name: string, value: unknown): unknown {
 }
 
 function operationsKey(operations: readonly RowOperation[]): string {
-  const bits = (values: Float64Array): string => Buffer.from(values.buffer).toString('latin1')
+  const bits = (values: Float64Array): string => Buffer.from(values.buffer).toString('base64')
   return JSON.stringify(operations, (name, value: unknown) =>
     name === 'span' ? undefined : value instanceof Float64Array ? bits(value) : value,
   )

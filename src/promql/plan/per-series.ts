@@ -65,8 +65,12 @@ function isWithoutName({ base, operations }: PerSeries): boolean {
   return (base.kind === 'call' && traitsOf(base.func).keepsName !== true) || operations.some(removesName)
 }
 
+/** Known scalars are computed before the query has reserved memory, and are copied to each shard. Only subqueries have more steps. */
+const knownStepsMax = 1 << 18
+
 /** The value at each step of a scalar that depends on no samples; null for other scalars. */
 function knownScalar(whole: Expr, grid: Grid): Float64Array | null {
+  if (grid.steps > knownStepsMax) return null
   const expr = withoutParens(whole)
   switch (expr.kind) {
     case 'number':
