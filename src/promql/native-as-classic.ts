@@ -1,17 +1,22 @@
 // --enable-feature=promql-native-histograms-as-classic: selectors for …_bucket, …_count or …_sum also find native histograms with custom
 // buckets, and return them as classic series. Source: prometheus storage/native_histograms_as_classic.go.
+import { labelSetBytes } from '../base/query-memory/estimate.ts'
+import type { Histogram } from '../model/histogram.ts'
 import { usesCustomBuckets } from '../model/histogram-arithmetic.ts'
 import { cumulativeCounts } from '../model/histogram-classic.ts'
-import { metricNameLabel, withLabel, type Labels } from '../model/labels.ts'
+import { labelsKey, metricNameLabel, withLabel, type Labels } from '../model/labels.ts'
 import { equals, type Matcher } from '../model/matcher.ts'
 import { compileMatchers } from '../model/matching.ts'
 import { openMetricsFloat } from '../model/number-text.ts'
 import { SampleColumns, type SelectQuery, type SeriesSet, type SeriesSource } from '../model/samples.ts'
-import { isStaleAt } from '../model/staleness.ts'
+import { isStaleAt, staleHigh, staleLow } from '../model/staleness.ts'
 import type { Budget } from './budget.ts'
 
 /** What a selector needs from native histograms. */
 type Wanted = Readonly<{ suffix: '_bucket' | '_count' | '_sum'; matchers: readonly Matcher[]; takes: (bound: string) => boolean }>
+
+/** A series of native histograms. `index` is its position in the second selection, or −1 if that does not have it. */
+type Native = { readonly labels: Labels; readonly createdUs: number | null; index: number }
 
 /** Null if the selector has no name with one of these suffixes. Patterns for names are not considered. */
 function wantedOf(matchers: readonly Matcher[]): Wanted | null {
@@ -40,6 +45,11 @@ export function withNativeAsClassic(source: SeriesSource, budget: Budget): Serie
   }
 }
 
+/** Whether a set must be read in order: reading a native histogram invalidates the selection of the classic series. */
+export function isSequential(set: SeriesSet): boolean {
+  return set instanceof BothKinds && set.hasBoth
+}
+
 /**
  * Classic series, followed by those made from native histograms. A source has only one set at a time. So native histograms are selected
  * twice: first to find their bounds, and again when the classic series have been read. Only one series is in memory at a time.
@@ -51,28 +61,38 @@ class BothKinds implements SeriesSet {
   readonly #suffix: Wanted['suffix']
   readonly #classic: SeriesSet
   /** For each series that is made: its native histogram, and its bound; '' for counts and sums. */
-  readonly #natives: number[] = []
+  readonly #natives: Native[] = []
   readonly #bounds: string[] = []
+  readonly #hasCreationTimes: boolean
   #set: SeriesSet | null = null
-  #open = -1
+  #open: Native | null = null
   readonly #columns = new SampleColumns()
 
   constructor(source: SeriesSource, query: SelectQuery, { suffix, matchers, takes }: Wanted, budget: Budget) {
     this.#source = source
     this.#budget = budget
-    this.#query = { ...query, matchers }
+    this.#query = { ...query, matchers, names: null }
     this.#suffix = suffix
     const natives = source.select(this.#query)
     for (let i = 0; i < natives.length; i++) {
       natives.read(i, this.#columns)
       budget.tick(16 + this.#columns.length)
+      const native = { labels: natives.labels(i), createdUs: natives.createdUs?.(i) ?? null, index: -1 }
+      budget.reserve(labelSetBytes(native.labels))
       for (const bound of suffix === '_bucket' ? boundsOf(this.#columns) : isNative(this.#columns) ? [''] : []) {
         if (bound !== '' && !takes(bound)) continue
-        this.#natives.push(i)
+        this.#natives.push(native)
         this.#bounds.push(bound)
       }
     }
     this.#classic = source.select(query)
+    // A set has creation times for all of its series or for none. Series in blocks have none
+    const hasClassicTimes = this.#classic.length === 0 || (this.#classic.createdUs?.(0) ?? null) !== null
+    this.#hasCreationTimes = hasClassicTimes && this.#natives.every(({ createdUs }) => createdUs !== null)
+  }
+
+  get hasBoth(): boolean {
+    return this.#classic.length > 0 && this.#natives.length > 0
   }
 
   get length(): number {
@@ -80,20 +100,30 @@ class BothKinds implements SeriesSet {
   }
 
   #nativeSet(): SeriesSet {
-    return (this.#set ??= this.#source.select(this.#query))
+    if (this.#set !== null) return this.#set
+    // The query may have paused since the first selection, so series may have other positions now
+    const set = this.#source.select(this.#query)
+    const byLabels = new Map(Array.from(new Set(this.#natives), (native) => [labelsKey(native.labels), native]))
+    for (let i = 0; i < set.length; i++) {
+      this.#budget.tick(16)
+      const native = byLabels.get(labelsKey(set.labels(i)))
+      if (native !== undefined) native.index = i
+    }
+    return (this.#set = set)
   }
 
   labels(index: number): Labels {
     const made = index - this.#classic.length
     if (made < 0) return this.#classic.labels(index)
-    const labels = this.#nativeSet().labels(this.#natives[made]!)
+    const { labels } = this.#natives[made]!
     const name = this.#query.matchers.find(({ name: label }) => label === metricNameLabel)!.value + this.#suffix
     return withLabel(withLabel(labels, metricNameLabel, name), 'le', this.#bounds[made]!)
   }
 
   createdUs(index: number): number | null {
+    if (!this.#hasCreationTimes) return null
     const made = index - this.#classic.length
-    return (made < 0 ? this.#classic.createdUs?.(index) : this.#nativeSet().createdUs?.(this.#natives[made]!)) ?? null
+    return (made < 0 ? this.#classic.createdUs?.(index) : this.#natives[made]!.createdUs) ?? null
   }
 
   read(index: number, into: SampleColumns): void {
@@ -102,29 +132,32 @@ class BothKinds implements SeriesSet {
     const native = this.#natives[made]!
     const columns = this.#columns
     const set = this.#nativeSet()
-    if (native !== this.#open) set.read(native, columns)
-    this.#open = native
     into.clear()
+    if (native.index < 0) return
+    if (native !== this.#open) set.read(native.index, columns)
+    this.#open = native
     into.reserve(columns.length)
     const { histograms, times, startTimes, bits } = columns
     for (let i = 0; i < columns.length; i++) {
-      const histogram = histograms?.[i] ?? null
-      if (histogram === null || !usesCustomBuckets(histogram)) continue
-      this.#budget.tick(16 + (histogram.customBounds?.length ?? 0))
-      const at = into.length
-      if (isStaleAt(bits, i)) into.push(times[i]!, 0, null, startTimes?.[i] ?? 0)
-      else if (this.#suffix === '_count') into.push(times[i]!, histogram.count, null, startTimes?.[i] ?? 0)
-      else if (this.#suffix === '_sum') into.push(times[i]!, histogram.sum, null, startTimes?.[i] ?? 0)
-      else {
-        const bounds = Array.from(histogram.customBounds ?? [], openMetricsFloat)
-        const bucket = this.#bounds[made] === '+Inf' ? bounds.length : bounds.indexOf(this.#bounds[made]!)
-        if (bucket < 0) continue
-        into.push(times[i]!, cumulativeCounts(histogram, bounds.length + 1)[bucket]!, null, startTimes?.[i] ?? 0)
-      }
-      // Copied as bits, because a staleness marker that is copied as a number may be lost
-      if (isStaleAt(bits, i)) into.bits.set(bits.subarray(i * 2, i * 2 + 2), at * 2)
+      const histogram = isStaleAt(bits, i) ? null : (histograms?.[i] ?? null)
+      this.#budget.tick(16 + (histogram?.customBounds?.length ?? 0))
+      const value = histogram === null ? null : classicValue(histogram, this.#suffix, this.#bounds[made]!)
+      into.push(times[i]!, value ?? 0, null, startTimes?.[i] ?? 0)
+      if (value !== null) continue
+      // Without a staleness marker, the series would keep its last value for the lookback
+      into.bits[i * 2] = staleLow
+      into.bits[i * 2 + 1] = staleHigh
     }
   }
+}
+
+/** Null if the histogram has no custom buckets, or not this bound. */
+function classicValue(histogram: Histogram, suffix: Wanted['suffix'], bound: string): number | null {
+  if (!usesCustomBuckets(histogram)) return null
+  if (suffix !== '_bucket') return suffix === '_count' ? histogram.count : histogram.sum
+  const bounds = Array.from(histogram.customBounds ?? [], openMetricsFloat)
+  const bucket = bound === '+Inf' ? bounds.length : bounds.indexOf(bound)
+  return bucket < 0 ? null : cumulativeCounts(histogram, bounds.length + 1)[bucket]!
 }
 
 function isNative({ histograms, length }: SampleColumns): boolean {

@@ -21,7 +21,7 @@ import { interpolatedHistogram } from '../functions/range-histograms.ts'
 import { RangeRunner, removeStale, splitHistograms, type RangeCall, type WindowTimes } from '../functions/range.ts'
 import { traitsOf } from '../functions/signatures.ts'
 import { stripBuckets } from '../histogram-stats.ts'
-import { withNativeAsClassic } from '../native-as-classic.ts'
+import { isSequential, withNativeAsClassic } from '../native-as-classic.ts'
 import { finished, type Steps } from '../steps.ts'
 import { keepExtremes } from '../ranking.ts'
 import {
@@ -131,7 +131,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   if (set.length > (leaf.countsAbove ?? Infinity)) return result
   const read = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
   budget.reserve(set.length * selectedSeriesBytes)
-  const estimate = read === set.length && mayBeLarge(leaf, read) ? yield* estimateOf(leaf, set, budget) : null
+  const estimate = read === set.length && mayBeLarge(leaf, read) && !isSequential(set) ? yield* estimateOf(leaf, set, budget) : null
   if (estimate !== null) budget.expect(estimate.bytes)
   if (work.kind === 'raw') {
     result.raw = yield* rawSteps(leaf, work, set, read, columns, stats, budget)
@@ -277,7 +277,7 @@ class LeafRows {
       this.#budget.tick(steps * this.#changes.length)
       if (!rowHasSamples(vector.presence, base, steps)) return
     }
-    if (this.#dropsName && this.#leaf.sameName && !this.#typed) this.#typed = hasTypeOrUnit(labels)
+    if (this.#leaf.sameName && !this.#typed) this.#typed = hasTypeOrUnit(labels)
     const delayed = this.#leaf.features.delayedNameRemoval
     for (const accumulator of this.#accumulators)
       if (accumulator !== null) accumulator.add(labels, this.#dropsName && delayed, vector.values, vector.presence, base, row, createdUs)
