@@ -3,6 +3,7 @@
 // Each node is evaluated once for all its steps, and its value is dropped after its last use.
 import { PromhiveError } from '../base/errors.ts'
 import { compareLabels } from '../model/labels.ts'
+import { formatFloatG } from '../model/number-text.ts'
 import { SampleColumns } from '../model/samples.ts'
 import { aggregateVector, finishPart, isAccumulated } from './aggregate-result.ts'
 import type { AccumulatedOp } from './aggregation.ts'
@@ -459,8 +460,8 @@ export class Evaluation {
     if (op === 'topk' || op === 'bottomk' || op === 'limitk') {
       if (max < 1) return emptyVector(input.steps)
       if (hasNaN) throw executionError('Parameter value is NaN')
-      if (min <= -9223372036854775808) throw executionError(`Scalar value ${min} underflows int64`)
-      if (max >= 9223372036854774784) throw executionError(`Scalar value ${max} overflows int64`)
+      if (min <= -9223372036854775808) throw executionError(`Scalar value ${formatFloatG(min)} underflows int64`)
+      if (max >= 9223372036854774784) throw executionError(`Scalar value ${formatFloatG(max)} overflows int64`)
       if (op === 'limitk') return keepFirst(input, aggregation, values, budget)
       return keepExtremes(input, aggregation, 0, this.#annotations, budget, values)
     }

@@ -4,6 +4,7 @@ import { add, compact, divide, equals, multiply, subtract, withCounterReset } fr
 import { trimHistogram } from '../model/histogram-trim.ts'
 import type { Annotations } from './annotations.ts'
 import type { BinaryOp, Span } from './ast.ts'
+import { executionError } from './budget.ts'
 
 /** Go's math.Pow: 1 to any power and −1 to ±Inf are 1, where JavaScript says NaN. */
 export function power(base: number, exponent: number): number {
@@ -71,6 +72,9 @@ export function scalarOperation(op: BinaryOp): (a: number, b: number) => number 
       return (a, b) => (a >= b ? 1 : 0)
     case '<=':
       return (a, b) => (a <= b ? 1 : 0)
+    case '</':
+    case '>/':
+      throw executionError(`operator "${op}" not allowed for Scalar operations`)
     default:
       throw new Error(`BUG: operator ${op} is not for scalars`)
   }

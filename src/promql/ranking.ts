@@ -358,6 +358,6 @@ export function countValues(input: Vector, { grouping, without }: RankedAggregat
       out.values[cell]!++
     }
   }
-  out.distinctWithoutNames = !groupsByMetadata(grouping, without)
+  out.distinctWithoutNames = !groupsByMetadata([...keep], without)
   return out
 }

@@ -37,6 +37,7 @@ export function addInfo(base: Vector, info: Vector, matchers: readonly Matcher[]
   const { steps } = base
   const { budget } = context
   const out = startVector(steps, base.length, budget)
+  out.distinctWithoutNames = false
   const rows = new Map<string, number>()
   for (let i = 0; i < base.length; i++) {
     const labels = base.labels[i]!

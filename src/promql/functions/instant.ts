@@ -94,6 +94,7 @@ export function mapHistograms(input: Vector, context: FunctionContext, each: (hi
   if (input.histograms === null) return emptyVector(steps)
   if (!delayed) settleNames(input)
   const out = startVector(steps, 4, budget)
+  out.distinctWithoutNames = input.distinctWithoutNames
   for (let i = 0; i < input.length; i++) {
     const row = input.histograms[i]!
     if (row === null) continue

@@ -63,7 +63,12 @@ export class ClassicBuckets {
     if (observations === 0) return NaN
     let rank = phi * observations
     let b = 0
-    while (b < length - 1 && !(counts[b]! >= rank)) b++
+    // A binary search as in Prometheus, because a linear one finds another bucket if a count is NaN
+    for (let end = length - 1; b < end;) {
+      const middle = (b + end) >>> 1
+      if (counts[middle]! >= rank) end = middle
+      else b = middle + 1
+    }
     if (b === length - 1) return bounds[length - 2]!
     if (b === 0 && bounds[0]! <= 0) return bounds[0]!
     let start = 0
@@ -109,24 +114,24 @@ export class ClassicBuckets {
     if (all === 0 || lower !== lower || upper !== upper) return NaN
     if (lower >= upper) return 0
     let rank = 0
-    let lowerRank = NaN // not found yet
-    let upperRank = NaN
+    let lowerRank: number | null = null
+    let upperRank: number | null = null
     let start = bounds[0]! <= 0 ? -Infinity : 0
     for (let i = 0; i < length; i++) {
       if (i > 0) start = bounds[i - 1]!
       const end = bounds[i]!
       const count = counts[i]!
       const at = (v: number): number => (start === -Infinity ? count : rank + ((count - rank) * (v - start)) / (end - start))
-      if (lowerRank !== lowerRank && start >= lower) lowerRank = rank
-      if (upperRank !== upperRank && start >= upper) upperRank = rank
-      if (lowerRank === lowerRank && upperRank === upperRank) break
-      if (lowerRank !== lowerRank && start < lower && end > lower) lowerRank = at(lower)
-      if (upperRank !== upperRank && start < upper && end > upper) upperRank = at(upper)
-      if (lowerRank === lowerRank && upperRank === upperRank) break
+      if (lowerRank === null && start >= lower) lowerRank = rank
+      if (upperRank === null && start >= upper) upperRank = rank
+      if (lowerRank !== null && upperRank !== null) break
+      if (lowerRank === null && start < lower && end > lower) lowerRank = at(lower)
+      if (upperRank === null && start < upper && end > upper) upperRank = at(upper)
+      if (lowerRank !== null && upperRank !== null) break
       rank = count
     }
-    if (lowerRank !== lowerRank || lowerRank > all) lowerRank = all
-    if (upperRank !== upperRank || upperRank > all) upperRank = all
+    if (lowerRank === null || lowerRank > all) lowerRank = all
+    if (upperRank === null || upperRank > all) upperRank = all
     return (upperRank - lowerRank) / all
   }
 }

@@ -542,6 +542,8 @@ class PlanBuilder {
     const aggregate = leafAggregateOf(body)
     if (aggregate === null) return null
     const { op, k, without, grouping } = aggregate
+    // Series that differ only in type or unit become equal too, and topk and bottomk would return both
+    if ((op === 'topk' || op === 'bottomk') && source !== of && this.#features.typeAndUnitLabels) return null
     const same = leaf.aggregates.findIndex(
       (known) => known.op === op && known.k === k && known.without === without && labelsKey(known.grouping) === labelsKey(grouping),
     )

@@ -13,6 +13,8 @@ import {
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
 import { labelsFromObject, printLabels } from '../../../src/model/labels.ts'
+import { staleNaN } from '../../../src/model/staleness.ts'
+import type { SeriesSource } from '../../../src/model/samples.ts'
 import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
@@ -270,4 +272,110 @@ it('classic selectors find native histograms with custom buckets', () => {
   expect(ask('increase(wait_bucket{le="1.0"}[90s])')).toHaveLength(1)
   expect(ask('{__name__=~"wait_bucket"}')).toEqual([])
   expect(ask('wait_bucket', false)).toEqual([])
+})
+
+const twoSteps = { ...times, startMs: 0, endMs: 60_000, stepMs: 60_000 }
+const asClassic = { ...twoSteps, features: { nativeAsClassic: true } }
+const customBuckets = (bound: number) => parseTestHistogram(`{{schema:-53 custom_values:[${bound}] count:3 sum:5 buckets:[1 2]}}`).histogram
+const valuesOf = ({ value }: QueryResult): string[] =>
+  matrixSeries(value).map(({ labels, values }) => `${printLabels(labels)} ${values.join(' ')}`)
+const valuesFrom = (source: SeriesSource, query: string, options = twoSteps): string[] =>
+  valuesOf(runQuery(planned(query, options), source, new Budget({ samplesMax: 1e6 })))
+
+it.each([
+  ['a staleness marker', staleNaN, null],
+  ['a stale histogram', staleNaN, { ...parseTestHistogram('{{}}').histogram, sum: staleNaN }],
+  ['a change of bounds', 5, customBuckets(2)],
+])('a classic series that is made from a native histogram ends at %s', (_, value, histogram) => {
+  const storage = new MemoryStorage()
+  storage.append(['__name__', 'wait'], 0, 5, customBuckets(1))
+  storage.append(['__name__', 'wait'], 60_000, value, histogram)
+  expect(valuesFrom(storage, 'sum(wait_bucket{le="1.0"})', asClassic)).toEqual(['{} 1'])
+})
+
+it('classic selectors read the right native histograms if series are added during the query', () => {
+  const storage = new MemoryStorage()
+  storage.append(['__name__', 'wait', 'job', 'b'], 0, 5, customBuckets(1))
+  const growing: SeriesSource = {
+    select(query) {
+      const set = storage.select(query)
+      storage.append(['__name__', 'wait', 'job', 'a'], 120_000, 5, customBuckets(1))
+      return set
+    },
+  }
+  expect(valuesFrom(growing, 'sum by (job) (wait_count)', asClassic)).toEqual(['{job="b"} 3 3'])
+})
+
+it('classic selectors lose no series if only the native histograms have creation times', () => {
+  const shards = [2, 1].map((n): SeriesSource => {
+    const storage = new MemoryStorage()
+    storage.append(['__name__', 'wait_count', 'pod', `old-${n}`], 0, 3)
+    storage.append(['__name__', 'wait', 'pod', `new-${n}`], 0, 5, customBuckets(1))
+    return {
+      select: (query) => ({ ...storage.select(query), createdUs: () => (query.matchers.some(({ value }) => value === 'wait') ? n : null) }),
+    }
+  })
+  expect(mergedValues(shards, 'wait_count', asClassic)).toHaveLength(4)
+})
+
+function mergedValues(shards: readonly SeriesSource[], query: string, options = twoSteps): string[] {
+  const budget = new Budget({ samplesMax: 1e6 })
+  const evaluation = new Evaluation(planned(query, options), budget)
+  const results = shards.map((shard) => runLeaf(evaluation.leaf(0), shard, budget))
+  evaluation.provide(0, results)
+  return valuesOf(evaluation.result())
+}
+
+it.each(['min(x)', 'max(x)'])('%s ignores a shard that has only NaN', (query) => {
+  const shards = [NaN, 4, NaN].map((value, n) => {
+    const storage = new MemoryStorage()
+    storage.append(['__name__', 'x', 'n', String(n)], 0, value)
+    return storage
+  })
+  expect(mergedValues(shards, query)).toEqual(['{} 4 4'])
+})
+
+it('topk returns one series for a metric whose type has changed', () => {
+  const storage = new MemoryStorage()
+  storage.append(['__name__', 'x'], 0, 1)
+  storage.append(['__name__', 'x', '__type__', 'gauge'], 60_000, 2)
+  const options = { ...twoSteps, lookbackMs: 30_000, features: { typeAndUnitLabels: true } }
+  expect(valuesFrom(storage, 'topk(3, x * 2)', options)).toEqual(['{} 2 4'])
+})
+
+it.each([
+  ['1d', 1],
+  ['30d', 0],
+])('a subquery of %s in steps of a second sends %i scalars with its leaf', (range, count) => {
+  expect(planned(`max_over_time((x > 0)[${range}:1s])`, instant).leaves[0]!.leaf.operations!.length).toBe(count)
+})
+
+it('shares no leaf between calls or operators that differ in a scalar', () => {
+  expect(planned('quantile_over_time(0.9, x[5m]) - quantile_over_time(0.5, x[5m])').leaves).toHaveLength(2)
+  expect(planned('x / 0 or x / -0 or x / 300 or x / time() or x / 300').leaves).toHaveLength(4)
+})
+
+it.each([256, 257])('quantile_over_time follows a window that moves by %i samples', (stride) => {
+  const storage = new MemoryStorage()
+  const values = Array.from({ length: 2_000 }, (_, i) => Math.sin(i))
+  values.forEach((value, i) => storage.append(['__name__', 'x'], i, value))
+  const medians = [0, stride, 2 * stride].map((from) => values.slice(from, from + 1_001).sort((a, b) => a - b)[500])
+  const options = { ...times, startMs: 1_000, endMs: 1_000 + 2 * stride, stepMs: stride }
+  expect(valuesFrom(storage, 'quantile_over_time(0.5, x[1001ms])', options)).toEqual([`{} ${medians.join(' ')}`])
+})
+
+it('classic selectors read from no set after the next selection', () => {
+  const storage = new MemoryStorage()
+  for (let n = 0; n < 150; n++) {
+    storage.append(['__name__', 'wait_count', 'pod', `old-${n}`], 0, 3)
+    storage.append(['__name__', 'wait', 'pod', `new-${n}`], 0, 5, customBuckets(1))
+  }
+  let selections = 0
+  const strict: SeriesSource = {
+    select(query) {
+      const [set, own] = [storage.select(query), ++selections]
+      return { ...set, read: (index, into) => (own === selections ? set.read(index, into) : into.clear()) }
+    },
+  }
+  expect(valuesFrom(strict, 'wait_count[1m]', { ...asClassic, stepMs: 0 })).toHaveLength(300)
 })
