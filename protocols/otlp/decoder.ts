@@ -264,10 +264,11 @@ export class OtlpDecoder extends WriteDecoder {
     point.read(reader, end, kind, this.#copyAttribute)
     this.#key.u8(0)
     this.#keyLength = this.#key.length
+    // A refused point must not extend target_info, whose samples in the future would make the following ones out of order
+    if (point.timeMs > this.timeMaxMs) return this.refuse(tooFarAhead + this.#forMetric())
     if (point.timeMs < this.#earliestMs) this.#earliestMs = point.timeMs
     if (point.timeMs > this.#latestMs) this.#latestMs = point.timeMs
-    if (point.timeMs > this.timeMaxMs) this.refuse(tooFarAhead + this.#forMetric())
-    else if (kind === 'number') this.#addNumber()
+    if (kind === 'number') this.#addNumber()
     else if (kind === 'histogram') this.#addExplicit()
     else if (kind === 'exponential') this.#addExponential()
     else this.#addSummary()
@@ -411,7 +412,7 @@ export class OtlpDecoder extends WriteDecoder {
       if (handle < 0) return
     }
     const stepMs = this.#options.lookbackMs / 2
-    const latestMs = Math.min(this.#latestMs, this.timeMaxMs)
+    const latestMs = this.#latestMs
     const steps = Math.min(infosMax, Math.ceil((latestMs - this.#earliestMs) / stepMs))
     // if there are too many samples, the first ones are omitted
     const firstMs = Math.max(this.#earliestMs, latestMs - steps * stepMs)

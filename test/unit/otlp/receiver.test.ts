@@ -235,3 +235,9 @@ describe('OTLP', () => {
     expect(() => protobufOfJson(new TextEncoder().encode('['))).toThrow(PromhiveError)
   })
 })
+
+it('a data point that is too far ahead does not move target_info into the future', async () => {
+  const { appender, send } = open()
+  await send(requestOf(resource, [sumOf('t', [point(1), point(2, {}, { timeUnixNano: nanos(nowMs + 3_600_000) })])]))
+  expect(written(appender)).toEqual([`t_seconds_total{${id}} 1@${nowMs}`, `target_info{host_name="h", ${id}} 1@${nowMs}`])
+})
