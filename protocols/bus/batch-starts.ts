@@ -1,5 +1,5 @@
 // Start times of the samples of a write batch.
-// Gauges have none, and most counters of a target began with it: so runs of equal ones are written once.
+// Gauges have none, and most counters of a target share one start time, so the column is run-length encoded.
 //
 //   token <uvarint>   0  none   1  the last one again   else  that much later or earlier than the last one, by zigzag, + 2
 //   after 0 and 1     how many more samples are the same <uvarint>

@@ -1,4 +1,4 @@
-// Answers to OTLP senders, in the encoding of the request: an ExportMetricsServiceResponse, or a Status if nothing was accepted.
+// Responses to OTLP senders, in the encoding of the request: an ExportMetricsServiceResponse, or a Status if nothing was accepted.
 // Source: the OTLP specification, "OTLP/HTTP Response". Senders retry only after 429, 502, 503 and 504.
 import { protoFile } from '../proto-file.ts'
 

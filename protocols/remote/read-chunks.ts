@@ -1,4 +1,4 @@
-// Answers to remote read of the type STREAMED_XOR_CHUNKS: the storage's chunks, series by series, in frames.
+// Responses to remote read of the type STREAMED_XOR_CHUNKS: the storage's chunks, series by series, in frames.
 //
 //   frame                 │ size <uvarint> │ CRC32C <u32, big-endian> │ ChunkedReadResponse │
 //   ChunkedReadResponse   1 series*   2 index of the query       ChunkedSeries  1 labels*   2 chunks*
@@ -51,7 +51,7 @@ function putChunk(w: ProtoWriter, { minTime, maxTime, encoding, bytes }: ReadChu
   })
 }
 
-/** Returns all series of an answer for each query, and joins series that were split over frames. Throws PromhiveError DECODE. */
+/** Returns all series of a response for each query, and joins series that were split over frames. Throws PromhiveError DECODE. */
 export function decodeFrames(bytes: Uint8Array, queries: number, frameBytesMax: number): ChunkedSeries[][] {
   const results = Array.from({ length: queries }, (): { labels: Labels; chunks: ReadChunk[] }[] => [])
   const reader = new ProtoReader(bytes)

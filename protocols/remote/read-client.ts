@@ -11,7 +11,7 @@ import { readHistogram } from './write-histogram.ts'
 
 const kinds: Readonly<Record<MatchKind, number>> = { '=': 0, '!=': 1, '=~': 2, '!~': 3 }
 
-/** `stepMs` is the distance between the samples that are needed: a receiver may omit others. */
+/** `stepMs` is the interval between the samples that are needed: a receiver may omit others. */
 export type AskedQuery = ReadQuery & Readonly<{ stepMs: number }>
 
 const requestType = protoFile(`

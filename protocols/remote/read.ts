@@ -1,4 +1,4 @@
-// Remote read with answers of the type SAMPLES: decodes a snappy-compressed ReadRequest and encodes a compressed ReadResponse.
+// Remote read with responses of the type SAMPLES: decodes a snappy-compressed ReadRequest and encodes a compressed ReadResponse.
 //
 //   ReadRequest   1 queries*   2 accepted_response_types*        Query  1 start   2 end   3 matchers*   4 hints
 //   LabelMatcher  1 type (0 =, 1 !=, 2 =~, 3 !~)   2 name   3 value
@@ -110,7 +110,7 @@ export function withExternal(labels: Labels, external: Labels): Labels {
   return external.length === 0 ? labels : labelsFrom([...labelPairs(external), ...labelPairs(labels)])
 }
 
-/** One series of an answer, as columns. `histograms` is null if the series has none. */
+/** One series of a response, as columns. `histograms` is null if the series has none. */
 export type ReadSeries = Readonly<{
   labels: Labels
   times: Float64Array
