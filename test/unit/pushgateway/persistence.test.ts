@@ -81,3 +81,13 @@ it('a metric with the name of a property of all objects survives a restart', asy
   await (await start(disk)).push('j', 'constructor 1\n')
   expect([...(await start(disk)).store.groups[0]!.families.keys()]).toEqual(['constructor'])
 })
+
+it('a deletion that is only in the journal survives a crash', async () => {
+  const disk = await usedDisk()
+  const { store, persistence } = await start(disk)
+  const labels = new Map([['job', 'file']])
+  store.delete(labels)
+  await persistence.changed(labels, null)
+  disk.crash()
+  expect((await start(disk)).jobs()).toEqual(['journal'])
+})

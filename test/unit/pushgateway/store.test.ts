@@ -173,3 +173,10 @@ it.each([
   push(store, 'job/other', second)
   push(store, 'job/j', second, true)
 })
+
+it('the only group with a family may change its type, which then applies to other groups', () => {
+  const store = newStore()
+  push(store, 'job/j', 'a 1\n')
+  push(store, 'job/j', '# TYPE a gauge\na 1\n')
+  expect(() => push(store, 'job/k', 'a 1\n')).toThrow('is not a GAUGE')
+})
