@@ -36,6 +36,17 @@ export function valuesOf({ rest }: PushedMetric): MetricMessage {
   return readMetricMessage(rest, 0, rest.length)
 }
 
+/** Whether a valid message has a field. `valuesOf` reads a missing value as 0. */
+export function hasField(message: Uint8Array, field: number): boolean {
+  const reader = protobuf.Reader.create(message)
+  while (reader.pos < message.length) {
+    const tag = reader.uint32()
+    if (tag >>> 3 === field) return true
+    reader.skipType(tag & 7)
+  }
+  return false
+}
+
 /**
  * Reads delimited MetricFamily messages. Throws PromhiveError SCRAPE if they are invalid.
  * @param utf8Names whether metrics and labels may have names outside the legacy alphabet.

@@ -1,8 +1,7 @@
 // Finds what is wrong with a pushed family regardless of other groups. Such a family would fail every scrape, or expose wrong values.
 import { isUtf8Name, metricNameLabel, quote } from '../model/labels.ts'
-import type { FamilyType, PushedFamily, PushedMetric } from '../../protocols/exposition/families.ts'
+import { hasField, type FamilyType, type PushedFamily, type PushedMetric } from '../../protocols/exposition/families.ts'
 import { escapeName } from '../../protocols/exposition/names.ts'
-import { ProtoReader } from '../../protocols/remote/protobuf.ts'
 import { metricText } from './metric-text.ts'
 
 /** For each type: the field of the Metric message that has the value, and the label that an exposition adds. */
@@ -40,14 +39,4 @@ function metricProblem({ name, type }: PushedFamily, { labels, rest }: PushedMet
     if (i > 0 && labels[i - 2] === label) return `has two or more labels with the same name: ${label}`
   }
   return null
-}
-
-function hasField(message: Uint8Array, field: number): boolean {
-  const reader = new ProtoReader(message)
-  while (reader.at < reader.end) {
-    const tag = reader.tag()
-    if (tag >>> 3 === field) return true
-    reader.skip(tag)
-  }
-  return false
 }
