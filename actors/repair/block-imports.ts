@@ -83,9 +83,14 @@ export class BlockImports {
     const { membership, workers, clock, limitBytes } = this.#deps
     const pending = workers.losses.all.filter(({ isImport }) => isImport)
     if (pending.length === 0 || limitBytes() === 0 || clock.monotonicMs() - this.#grown.atMs > growingMs) return false
-    let bytes = (await workers.requestAll(operations.replicaSizes, null)).flat().reduce((sum, [, size]) => sum + size, 0)
-    for (const { id, shard } of pending) bytes += (this.holders(id)[0]?.block.bytes ?? 0) / modulusOf(shard, membership.table.rows.length)
-    return bytes > limitShare * limitBytes()
+    const sizes = (await workers.requestAll(operations.replicaSizes, null)).flat()
+    const { rows, nodes, copies } = membership.table
+    let bytes = sizes.reduce((sum, [, size]) => sum + size, 0)
+    for (const { id, shard } of pending) bytes += (this.holders(id)[0]?.block.bytes ?? 0) / modulusOf(shard, rows.length)
+    // The planner sees only empty replicas, and may give this node more of them.
+    const isMoving = rows.some(({ learning, verified }) => learning.length > 0 || verified !== undefined)
+    const share = isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
+    return bytes * Math.max(1, (share * rows.length) / sizes.length) > limitShare * limitBytes()
   }
 
   /** Takes note of another node's state, and returns this node's. */

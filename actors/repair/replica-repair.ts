@@ -115,7 +115,13 @@ export class ReplicaRepair {
       if (progress.isBusy || !this.#isInSync(shard)) return
       const losses = this.#lossesOf(shard).map(({ id }) => `${id} ${this.imports.holders(id).length}`)
       const isAsked = verified?.includes(membership.number) === false
-      const inputs = JSON.stringify([losses, isAsked, replicas.movesOf(shard), this.#othersOf(shard).sort((a, b) => a - b)])
+      const inputs = JSON.stringify([
+        losses,
+        isAsked,
+        losses.length > 0 && membership.table.revision,
+        replicas.movesOf(shard),
+        this.#othersOf(shard).sort((a, b) => a - b),
+      ])
       if (inputs === progress.inputs && clock.monotonicMs() < progress.dueMs) return
       if (inputs !== progress.inputs) progress.attempts = 0
       progress.inputs = inputs
@@ -157,18 +163,21 @@ export class ReplicaRepair {
       progress.scrubbedMoves = moves
       progress.isScrubbed = isAsked
     }
-    // An import that waits for room must not keep shards from moving. Its samples are safe in the foreign block.
-    const awaitsRoom = await this.imports.awaitsRoom()
-    const due = (): Loss[] => this.#lossesOf(shard).filter(({ id }) => !awaitsRoom || this.imports.holders(id).length === 0)
-    const isComplete = (): boolean => due().length === 0 && !this.imports.holdsUpDrain
-    if (!isComplete()) await this.#list(shard, false)
-    await this.#repair(shard, due())
-    for (const node of this.#othersOf(shard)) await this.#compare(shard, node, () => this.#repair(shard, due()))
-    await this.#list(shard, progress.isScrubbed && replicas.movesOf(shard) === moves && isComplete())
+    if (!(await this.#isComplete(shard))) await this.#list(shard, false)
+    await this.#repair(shard)
+    for (const node of this.#othersOf(shard)) await this.#compare(shard, node)
+    await this.#list(shard, (await this.#isComplete(shard)) && progress.isScrubbed && replicas.movesOf(shard) === moves)
+  }
+
+  /** An import that waits for room must not keep shards from moving. Its samples are safe in the foreign block. */
+  async #isComplete(shard: ShardId): Promise<boolean> {
+    const { imports } = this
+    const awaitsRoom = await imports.awaitsRoom()
+    return !imports.holdsUpDrain && this.#lossesOf(shard).every(({ id }) => awaitsRoom && imports.holders(id).length > 0)
   }
 
   /** Repairs one range after the other, so that the disk has the duplicates of only one at a time. */
-  async #compare(shard: ShardId, node: NodeId, repair: () => Promise<void>): Promise<void> {
+  async #compare(shard: ShardId, node: NodeId): Promise<void> {
     const { membership, workers, replicas, logger } = this.#deps
     const moves = replicas.movesOf(shard)
     for await (const { span, own, other } of this.#comparison.lacks(shard, node)) {
@@ -176,7 +185,7 @@ export class ReplicaRepair {
       const cause = `it has ${own} samples where ${nodeOf(membership.table, node)!.name} has ${other}`
       logger.error({ shard, range: printSpan(span), cause }, 'A replica lacks samples that another one has')
       await workers.requestOwner(shard, repairOperations.addLoss, { shard, span, cause })
-      await repair()
+      await this.#repair(shard)
     }
   }
 
@@ -192,13 +201,14 @@ export class ReplicaRepair {
   }
 
   /** Tries all sources for all losses, and then throws the last error. */
-  async #repair(shard: ShardId, losses: readonly Loss[]): Promise<void> {
+  async #repair(shard: ShardId): Promise<void> {
     const { exhausted } = this.#of(shard)
     let failure: unknown = null
-    for (const { id, isImport = false } of losses) {
+    for (const { id, isImport = false } of this.#lossesOf(shard)) {
       const tried = exhausted.get(id) ?? new Set()
       exhausted.set(id, tried)
       const isFromBlock = isImport && !this.imports.isGone(id)
+      if (isFromBlock && (await this.imports.awaitsRoom())) continue
       for (const { node, block } of isFromBlock ? this.imports.holders(id) : this.#othersOf(shard).map((node) => ({ node, block: null }))) {
         const loss = this.#lossesOf(shard).find((one) => one.id === id)
         if (loss === undefined || !this.#isInSync(shard)) break

@@ -93,7 +93,7 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
     await hive.servers.a.stop('SIGKILL')
     const server = await hive.start('a')
     expect((await (await fetch(`${server.url}/api/v1/labels`)).json()).warnings).toEqual(damaged)
-    await expect(server.api('query', { query: 'old[1d]', partial_response: 'false' })).rejects.toThrow('503')
+    await expect(server.api('query', { query: 'old[1d]', partial_response: 'false' })).rejects.toThrow('unavailable: partial response')
     expect(await countWithWarnings(server, '90m')).toEqual([40 * 130, []])
     flip()
     expect(await hive.tool('verify')).toEqual({ code: 0, log: 'this node: repaired 1 range\n' })

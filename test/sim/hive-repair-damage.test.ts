@@ -4,6 +4,10 @@ import { firstScrubMs } from '../../actors/storage-shard/worker/repair/scrub.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { every } from '../../src/ports/clock.ts'
+import { writeBlock } from '../support/tsdb/blocks.ts'
+import { filesBelow } from '../../actors/hive/replica-fetcher.ts'
 
 const complete = { missing: 0, wrong: 0, warnings: [] }
 const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))
@@ -152,4 +156,32 @@ it('a node that was down during an import gets its series', async () => {
   await hive.settle()
   expect(await hive.readReplicas()).toMatchObject(equal)
   expect(foreignOn(hive)).toEqual([])
+})
+
+it.each([0.5, 3])('a restore keeps all samples under retention by size, with nodes that start %f s apart', async (seconds) => {
+  const blocks = { retentionBytes: 0 }
+  const hive = new StoredHive(1, { shards: 4, storage: { blocks } })
+  const { world } = hive
+  onTestFinished(() => world.end())
+  world.startNode('a')
+  await hive.wait(1)
+  const rng = seededRng(1)
+  for (let i = 0; i < 8; i++) {
+    const samples = () => Array.from({ length: 50 }, (_, k) => [hive.startMs + i * windowMs + k, rng.next()])
+    const rows = Array.from({ length: 200 }, (_, id) => ({ labels: { __name__: 'old', id: `${id}` }, samples: samples() }))
+    const { ulid } = writeBlock(world.disk('a'), '/data', rows, { minTime: hive.startMs + i * windowMs })
+    // A node has half of the samples in the end
+    for (const path of filesBelow(world.disk('a'), `/data/${ulid}`)) blocks.retentionBytes += 0.7 * world.disk('a').stat(path).sizeBytes
+  }
+  await world.run(world.restartNode('a', () => {}))
+  every(world.clock, 500, () => world.nodes.forEach(({ storage }) => void storage.maintain()))
+  for (const name of 'bcd') {
+    await hive.wait(seconds)
+    world.startNode(name)
+  }
+  await hive.settle()
+  const stored = world.names.flatMap((name) =>
+    blockNames(world.disk(name), '/data').map((block) => readMeta(world.disk(name), `/data/${block}`)),
+  )
+  expect(stored.reduce((sum, { stats }) => sum + stats.numSamples, 0)).toBe(2 * 8 * 200 * 50)
 })

@@ -145,7 +145,9 @@ describe.each(kinds)('damaged $kind', ({ path: pattern, ending, mayLose }) => {
         model.differences((await world.run(readAll(again)))!).filter((line) => !before.has(line)),
         `${what}, opened again`,
       ).toEqual([])
-      if (lost.length > 0 && damaged.includes('/chunks/')) expect(await warnings(world, again), what).toHaveLength(1)
+      // Damage at the very end of the log looks like a torn write
+      if (lost.length > 0 && (damaged.includes('/chunks/') || storage.workers.recordsLost > 0))
+        expect(await warnings(world, again), what).toHaveLength(1)
       await world.run(again.close())
     }
   })

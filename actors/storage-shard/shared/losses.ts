@@ -14,19 +14,11 @@ export function spanOf({ minTime, maxTime }: Readonly<{ minTime: number; maxTime
 /** The times whose samples a request to a storage worker reads; [] for other requests, and for a query that has yet to be planned. */
 export function spansOf(operation: string, request: unknown): readonly TimeSpan[] {
   if (operation === 'runLeaves') return (request as Readonly<{ leaves: readonly TimeSpan[] }>).leaves
+  // Unlike the other ranges, a window does not include its end.
+  if (operation === 'writeWindow') return [{ ...(request as TimeSpan), endMs: (request as TimeSpan).endMs - 1 }]
   return rangeOperations.has(operation) ? [request as TimeSpan] : []
 }
-const rangeOperations = new Set([
-  'labelNames',
-  'labelValues',
-  'series',
-  'listed',
-  'latest',
-  'lastFloats',
-  'samples',
-  'chunks',
-  'writeWindow',
-])
+const rangeOperations = new Set(['labelNames', 'labelValues', 'series', 'listed', 'latest', 'lastFloats', 'samples', 'chunks'])
 
 /** The losses that make a read of these times incomplete. */
 export function affecting(losses: readonly Loss[], spans: readonly TimeSpan[]): Loss[] {

@@ -18,8 +18,8 @@ export const repairOperations = {
   extract: operation<Extraction, readonly TimeSpan[] | null>('extract'),
   extractForeign: operation<Extraction & Readonly<{ key: string }>, readonly TimeSpan[]>('extractForeign'),
   install: operation<Installation, null>('install'),
-  /** Ends the losses before a time, which retention would have removed anyway. */
-  expireLosses: operation<Readonly<{ untilMs: number }>, null>('expireLosses'),
+  /** Ends losses that no longer matter, because retention has passed them or the bucket has their samples. */
+  endLosses: operation<readonly Loss[], null>('endLosses'),
   /** Gives up the samples of a loss, and rewrites its block without what is unreadable. */
   acceptLoss: operation<Loss, null>('acceptLoss'),
   /** Makes all replicas expect these foreign blocks, and forget that they have imported the blocks with the keys in `gone`. */

@@ -20,6 +20,7 @@ import type { SnapshotSchedule } from './snapshot-schedule.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { FromWorker, ToWorker, WorkerRecord, WorkerSetup } from '../shared/worker-protocol.ts'
 import type { WorkerSnapshots } from './snapshots.ts'
+import type { Manifests } from './repair/manifests.ts'
 
 export type WorkerShardsDependencies = Readonly<{
   head: Head
@@ -33,6 +34,7 @@ export type WorkerShardsDependencies = Readonly<{
   blocks: WorkerBlocks
   cuts: HeadCuts
   deletions: BlockDeletions
+  manifests: Manifests
   snapshots: WorkerSnapshots
   schedule: SnapshotSchedule
   hinted: HintedRecords
@@ -50,9 +52,11 @@ export class WorkerShards {
   readonly #machines = new Map<number, ActorHandle<typeof storageShard>>()
   /** Shards that have replayed their log. */
   readonly #caughtUp = new Set<number>()
+  readonly #startedMs: number
 
   constructor(deps: WorkerShardsDependencies) {
     this.#deps = deps
+    this.#startedMs = deps.clock.nowMs()
     for (const shard of deps.shards.values()) this.#start(shard)
   }
 
@@ -86,6 +90,7 @@ export class WorkerShards {
         return this.#apply(given.records)
       case 'skip':
         this.#startBehindBlocks(this.#of(given.shard))
+        this.#noteSkip(this.#of(given.shard))
         this.#of(given.shard).skip(given.until)
         send({ kind: 'applied', offsets: Float64Array.of(given.shard, given.until, 0), refusals: null })
         return
@@ -121,6 +126,15 @@ export class WorkerShards {
 
   #of(id: number): Shard {
     return this.#deps.shards.get(id)!
+  }
+
+  /** The lost records may have had any sample that the shard would accept, up to now. A hive accounts for them in its table. */
+  #noteSkip({ id, minValidMs, maxTime }: Shard): void {
+    const { setup, clock, manifests } = this.#deps
+    if (setup.isInHive === true || setup.forgetsChunks === true) return
+    const span = { startMs: minValidMs, endMs: Math.ceil(Math.max(maxTime, clock.nowMs())) }
+    // One loss stands for all records that a replay skips.
+    manifests.addLoss(id, { ...span, id: `log ${this.#startedMs}`, cause: 'records of the log are damaged or missing' })
   }
 
   /** Makes a shard that has lost its state reject samples that its blocks already contain. */

@@ -90,6 +90,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     blocks,
     cuts,
     deletions,
+    manifests,
     snapshots,
     schedule,
     hinted,

@@ -5,7 +5,7 @@ import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import { uncoveredBy, type Coverage, type LocalBlock } from '../../history/coverage.ts'
 import type { HistoryStatus } from '../../history/history.ts'
-import { before, difference } from '../../history/ranges.ts'
+import { before, difference, intersection } from '../../history/ranges.ts'
 import type { ReadScope } from '../../history/reading.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { blockHints } from '../../tsdb/block/meta.ts'
@@ -50,7 +50,8 @@ async function scopeOf(coverage: Coverage, status: HistoryStatus, { storage, clo
   const localFromMs = startOf(blocks)
   if (coverage.revision === 0 && status.listedMs === null)
     return { ownUntilMs: Math.max(leavingMs, clock.nowMs() - uploadDelayMs), localFromMs, isUnrecorded: true }
-  const uncovered = [...before(leavingMs), ...uncoveredBy(coverage, blocks, status.ownBlocks)]
+  const damaged = intersection(storage.workers.losses.uncovered, before(status.uploadedUntilMs))
+  const uncovered = [...before(leavingMs), ...uncoveredBy(coverage, blocks, status.ownBlocks), ...damaged]
   // A partner may have any series of the time before this server's first scrape, whatever was backfilled there
   const scraped = blocks.filter(({ promhive, compaction }) => promhive !== undefined && !compaction.hints?.includes(blockHints.outOfOrder))
   const ownUntilMs = Math.max(startOf(scraped), largest(uncovered.map(({ endMs }) => endMs + 1)))

@@ -11,6 +11,7 @@ import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { MemberStorage } from '../hive/member-storage.ts'
 import { noticeMsMin } from '../storage/leaving-blocks.ts'
 import type { Storage } from '../storage/storage.ts'
+import { affecting, refuseLosses } from '../../../actors/storage-shard/shared/losses.ts'
 
 export type HiveWindows = Pick<MemberStorage, 'collectWindow' | 'collectedBlocks' | 'isClockDoubted'>
 export type ShippedStorageDependencies = Readonly<{
@@ -66,6 +67,9 @@ export function connectStorage({ storage, hive, disk, clock, state, status, list
     },
     async collect(window, directory) {
       if (hive !== null) return hive.collectWindow(window, directory)
+      // An operator may still restore a block. Samples that the head has lost will not come back, so the rest need not wait
+      const ofBlocks = workers.losses.all.filter(({ block }) => block !== undefined)
+      refuseLosses(affecting(ofBlocks, [{ startMs: window.startMs, endMs: window.endMs - 1 }]))
       disk.remove(directory)
       makeDurableDirectory(disk, directory)
       return (await workers.requestAll(operations.writeWindow, { ...window, directory })).filter((name) => name !== null)

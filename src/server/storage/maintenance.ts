@@ -18,6 +18,8 @@ import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { repairOperations } from '../../../actors/storage-shard/shared/repair-operations.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import { affecting } from '../../../actors/storage-shard/shared/losses.ts'
 
 /** Uploads of blocks to a bucket, which retention must wait for. */
 export interface Shipping {
@@ -48,6 +50,7 @@ export class Maintenance {
   readonly #ended: EndedHeads
   readonly #jumps: Readonly<Record<keyof typeof trustAfterMs, ClockJump>>
   #isRetentionPaused = false
+  #damagedBlocks: ReadonlySet<string> = new Set()
   /** The limit for the blocks' size, in the form in which nodes of a hive compare it. */
   #sizeLimit = ''
   /** Null if blocks are not uploaded. */
@@ -117,7 +120,11 @@ export class Maintenance {
     if (wholeBlocksDirectory !== '') {
       const present = wholeBlockNames(disk, wholeBlocksDirectory)
       const left = blocks.filter(({ ulid }) => !removed.has(ulid))
-      await this.#copyWindows(wholeBlocksDirectory, planWholeBlocks(left, { ...windows, present }))
+      const plan = planWholeBlocks(left, { ...windows, present })
+      // A copy is written only once, so it waits for a damaged block
+      const ofBlocks = workers.losses.all.filter(({ block }) => block !== undefined)
+      const missing = plan.missing.filter(({ startMs, endMs }) => affecting(ofBlocks, [{ startMs, endMs: endMs - 1 }]).length === 0)
+      await this.#copyWindows(wholeBlocksDirectory, { ...plan, missing })
     }
   }
 
@@ -150,20 +157,30 @@ export class Maintenance {
       roomFromMs,
     })
     const { shipping } = this
-    const plan =
-      shipping === null ? wanted : this.#leaving.allowed(wanted, shipping.uploaded(blocks.map(({ meta }) => meta)), shipping.noticeMs)
+    const uploaded = shipping?.uploaded(blocks.map(({ meta }) => meta)) ?? []
+    const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, uploaded, shipping.noticeMs)
     hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)
-    if (plan.beyondTime.length > 0 || plan.beyondSize.length > 0) await workers.requestAll(operations.dropBlocks, plan)
     const removed = new Set([...plan.beyondTime, ...plan.beyondSize])
+    const ends = blocks.map(({ meta }) => meta.maxTime)
+    const byTimeMs = retentionMs > 0 && !hasJumped && !this.#isClockDoubted ? Math.min(nowMs, largest(ends)) - retentionMs : -Infinity
+    const expiredMs = Math.max(byTimeMs, plan.roomFromMs, largest(ends.filter((_, i) => removed.has(blocks[i]!.meta.ulid))))
     // With a bucket, samples beyond the retention are still needed
-    if (workers.losses.all.length > 0 && shipping === null) {
-      const ends = blocks.map(({ meta }) => meta.maxTime)
-      const isByTime = retentionMs > 0 && !hasJumped && !this.#isClockDoubted
-      const byTimeMs = isByTime ? Math.min(nowMs, largest(ends)) - retentionMs : -Infinity
-      const untilMs = Math.max(byTimeMs, plan.roomFromMs, largest(ends.filter((_, i) => removed.has(blocks[i]!.meta.ulid))))
-      await workers.requestAll(repairOperations.expireLosses, { untilMs })
-    }
+    const ended = shipping === null ? workers.losses.all.filter(({ endMs }) => endMs < expiredMs) : this.#inBucket(uploaded, removed)
+    if (removed.size > 0) await workers.requestAll(operations.dropBlocks, plan)
+    if (ended.length > 0) await workers.requestAll(repairOperations.endLosses, ended)
     return removed
+  }
+
+  /**
+   * The losses of blocks that were uploaded before they were damaged. A single server sets such a block aside, and reads the bucket
+   * instead. That waits for the next run, so that running queries know of the loss. A hive prefers a repair until retention removes it.
+   */
+  #inBucket(uploaded: readonly BlockMeta[], removed: ReadonlySet<string>): Loss[] {
+    const { workers, hive } = this.#deps
+    const known = this.#damagedBlocks
+    const losses = workers.losses.all.filter(({ block }) => uploaded.some(({ ulid }) => ulid === block))
+    this.#damagedBlocks = new Set(losses.map(({ block }) => block!))
+    return losses.filter(({ block }) => removed.has(block!) || (hive === undefined && known.has(block!)))
   }
 
   async #copyWindows(directory: string, plan: WholeBlockPlan): Promise<void> {

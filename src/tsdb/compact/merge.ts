@@ -56,7 +56,9 @@ export function* compactBlocks(
       if (filter?.keeps(labels) !== false) writer.add(labels, joinChunks(chunks, undefined, false, floats, joinedBytesMax))
       if (++series % seriesPerStep === 0) yield
     }
-    const meta = yield* writer.finishing(() => description)
+    // Sources stand for samples, for example in what counts as uploaded. The rest of a damaged block must not claim to have them all
+    const compaction = sorted.some(({ isDamaged }) => isDamaged) ? { ...description.compaction, sources: [ulid] } : description.compaction
+    const meta = yield* writer.finishing(() => ({ ...description, compaction }))
     finished = true
     if (meta === null) {
       for (const block of sorted) block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, deletable: true } })

@@ -33,8 +33,8 @@ export function repairRequests(state: WorkerState): RepairHandlers {
     extract: (request) => ifHere(request.shard, (found) => extractFromReplica(state, found, request)),
     extractForeign: async (request) => ({ body: await scrub.run(extractFromForeign(state, request.key, request)) }),
     install: (request) => ifHere(request.shard, (found) => scrub.run(install(state, found, request)).then(() => null)),
-    expireLosses({ untilMs }) {
-      for (const loss of manifests.losses.filter(({ endMs }) => endMs < untilMs)) {
+    endLosses(losses) {
+      for (const loss of losses.filter(({ shard }) => shards.has(shard))) {
         manifests.expire(loss.shard, loss.endMs + 1)
         damage.end(loss)
       }
