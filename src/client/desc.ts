@@ -1,5 +1,5 @@
 // The properties that all series of a metric share. They are checked once.
-import { isLegacyLabelName, isLegacyMetricName, quote } from '../model/labels.ts'
+import { isLegacyLabelName, isLegacyMetricName, labelsKey, quote } from '../model/labels.ts'
 import type { FamilyHead, FamilyKind } from '../../protocols/exposition/family-writer.ts'
 import type { LabelValue } from './label-table.ts'
 import { MetricError } from './metric-error.ts'
@@ -90,6 +90,6 @@ export class Desc implements FamilyHead {
   }
   /** Equal for two descriptions that could have the same series. */
   get key(): string {
-    return [this.name, ...this.constLabels].join('\xff')
+    return labelsKey([this.name, ...this.constLabels])
   }
 }

@@ -1,5 +1,6 @@
 // Collects all metrics of registries at one moment. Metrics that contradict others are left out and reported as errors.
 import { messageOf } from '../base/errors.ts'
+import { labelPairs, labelsFrom, labelsKey } from '../model/labels.ts'
 import type { FamilyWriter } from '../../protocols/exposition/family-writer.ts'
 import { ConstMetric, ConstRows } from './const-metric.ts'
 import type { Desc } from './desc.ts'
@@ -34,7 +35,7 @@ export async function gather(sources: Iterable<Source>, signal: AbortSignal | nu
     errors.push(new MetricError(`cannot collect ${what}: ${messageOf(thrown)}`, { cause: thrown }))
   }
   const work: unknown[] = []
-  const late = lateness(signal)
+  const { late, release } = watchDeadline(signal)
   for (const source of sources) {
     if (isInstrument(source)) {
       instruments.push(source)
@@ -49,17 +50,20 @@ export async function gather(sources: Iterable<Source>, signal: AbortSignal | nu
   }
   // If there are no collectors, nothing is awaited, so that the values are those of this moment
   if (work.length > 0) await Promise.all(work)
+  release()
   return join(instruments, collected.flat(), errors)
 }
 
-/** Rejects when the signal aborts. Metrics that are not there by then are missing, and the others are shown. */
-function lateness(signal: AbortSignal | null): Promise<never> {
+/** `late` rejects when the signal aborts, so that slow collectors are left out. `release` removes the listener from the signal. */
+function watchDeadline(signal: AbortSignal | null): Readonly<{ late: Promise<never>; release: () => void }> {
+  let abort = (): void => {}
   const late = new Promise<never>((_, reject) => {
-    if (signal?.aborted === true) reject(new MetricError('it took too long'))
-    signal?.addEventListener('abort', () => reject(new MetricError('it took too long')), { once: true })
+    abort = () => reject(new MetricError('it took too long'))
   })
   late.catch(() => {})
-  return late
+  if (signal?.aborted === true) abort()
+  signal?.addEventListener('abort', abort)
+  return { late, release: () => signal?.removeEventListener('abort', abort) }
 }
 
 // Turns an exception of a function into a rejection
@@ -97,7 +101,7 @@ function join(instruments: readonly Instrument[], metrics: readonly ConstMetric[
   for (const metric of metrics) {
     const family = familyOf(metric.desc)
     if (family === null) continue
-    const key = `${metric.desc.name}\xff${keyOf(metric.pairs)}`
+    const key = labelsKey([metric.desc.name, ...labelsFrom(labelPairs(metric.pairs))])
     if (seen.has(key)) refuse(metric.desc.name, `the series ${shown(metric.pairs)} came twice`)
     else family.metrics.push(metric)
     seen.add(key)
@@ -120,12 +124,6 @@ function join(instruments: readonly Instrument[], metrics: readonly ConstMetric[
       }
     },
   }
-}
-
-function keyOf(pairs: readonly string[]): string {
-  const parts: string[] = []
-  for (let i = 0; i < pairs.length; i += 2) if (pairs[i + 1] !== '') parts.push(`${pairs[i]!}\xfe${pairs[i + 1]!}`)
-  return parts.sort().join('\xff')
 }
 
 function shown(pairs: readonly string[]): string {

@@ -62,6 +62,8 @@ export class NumberMetric extends Metric {
   add(row: number, by: number, exemplar: LabelObject | null): void {
     if (this.#isCounter) {
       if (!(by >= 0)) throw new MetricError(`cannot add ${by} to ${this.desc.name}: a counter only grows`)
+      // JavaScript callers may pass a text such as a Content-Length, which `+=` would concatenate
+      by = Number(by)
       if (exemplar !== null || this.context.exemplarLabels !== null) this.#remember(row, by, exemplar)
     } else if (typeof by !== 'number') throw notNumber(this.desc, by)
     this.#values[row]! += by

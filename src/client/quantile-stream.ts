@@ -11,17 +11,22 @@ export class QuantileStream {
   readonly #objectives: Objectives
   #parts: Part[] = []
   #count = 0
+  /** Kept separately, because compression keeps the larger of two values. */
+  #minimum = Infinity
   constructor(objectives: Objectives) {
-    this.#objectives = objectives
+    // The minimum and maximum are always exact
+    this.#objectives = objectives.filter(([quantile]) => quantile > 0 && quantile < 1)
   }
 
   reset(): void {
     this.#parts = []
     this.#count = 0
+    this.#minimum = Infinity
   }
 
   /** @param sorted ascending, without NaN. */
   merge(sorted: Float64Array): void {
+    this.#minimum = Math.min(this.#minimum, sorted[0] ?? Infinity)
     const merged: Part[] = []
     let rank = 0
     let at = 0
@@ -41,16 +46,19 @@ export class QuantileStream {
 
   /** NaN if there were no observations. */
   quantile(quantile: number): number {
-    const deps = this.#parts
-    if (deps.length === 0) return NaN
+    const parts = this.#parts
+    if (parts.length === 0) return NaN
+    if (quantile === 0) return this.#minimum
+    if (quantile === 1) return parts.at(-1)!.value
     let wanted = Math.ceil(quantile * this.#count)
-    wanted += Math.ceil(this.#error(wanted) / 2)
+    // Rounding the allowed error up would make 3 the median of 1, 2 and 3
+    wanted += this.#error(wanted) / 2
     let rank = 0
-    for (let i = 1; i < deps.length; i++) {
-      rank += deps[i - 1]!.width
-      if (rank + deps[i]!.width + deps[i]!.delta > wanted) return deps[i - 1]!.value
+    for (let i = 1; i < parts.length; i++) {
+      rank += parts[i - 1]!.width
+      if (rank + parts[i]!.width + parts[i]!.delta > wanted) return parts[i - 1]!.value
     }
-    return deps.at(-1)!.value
+    return parts.at(-1)!.value
   }
 
   /** Allowed number of ranks between two values at this rank. */

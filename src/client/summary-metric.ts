@@ -14,8 +14,8 @@ export type SummarySettings = Readonly<{
   objectives: Objectives
   maxAgeMs: number
   ageBuckets: number
-  /** Whether series without observations in this time are hidden. */
-  hidesEmpty?: boolean
+  /** Whether series without observations in this time are removed. */
+  removesIdle?: boolean
 }>
 
 /** Observations are collected up to this number, and then sorted together. */
@@ -73,6 +73,7 @@ export class SummaryMetric extends ObservingMetric {
   constructor(desc: Desc, context: MetricContext, settings: SummarySettings, partial = false) {
     super(desc, context, partial)
     for (const [quantile, error] of settings.objectives) {
+      if (quantile === 0 || quantile === 1) continue
       if (!(quantile > 0 && quantile < 1))
         throw new MetricError(`cannot create ${desc.name}: ${quantile} is not a quantile between 0 and 1`)
       if (!(error > 0 && error < 1))
@@ -124,7 +125,10 @@ export class SummaryMetric extends ObservingMetric {
     for (let row = 0; row < this.table.length; row++) {
       if (!this.table.has(row)) continue
       const values = this.#windows[row]?.quantiles(nowMs) ?? []
-      if (this.#settings.hidesEmpty === true && values.every(Number.isNaN)) continue
+      if (this.#settings.removesIdle === true && values.length > 0 && values.every(Number.isNaN)) {
+        this.table.removeRow(row)
+        continue
+      }
       out.summary(this.table, row, {
         quantiles: this.#quantiles,
         values,

@@ -118,7 +118,8 @@ export class Counter<T extends string = string> extends PromMetric<T, NumberMetr
     this.instrument.inc(labels as LabelObject, by, exemplarLabels)
   }
   labels(...labels: [LabelValues<T>] | (string | number)[]): { inc: (value?: number) => void } {
-    return this.instrument.labels(this.labelsOf(labels)) as { inc: (value?: number) => void }
+    const series = this.instrument.labels(this.labelsOf(labels)) as Counter.Internal
+    return { inc: (value) => series.inc(value) }
   }
 }
 
@@ -174,6 +175,11 @@ export type GaugeSeries<T extends string> = {
 }
 export type ObserverSeries<T extends string> = { observe: (value: number) => void; startTimer: () => (labels?: LabelValues<T>) => number }
 
+/** In prom-client, the methods of a series work without `this`. */
+function bound<T extends string>(series: ObserverSeries<T>): ObserverSeries<T> {
+  return { observe: (value) => series.observe(value), startTimer: () => series.startTimer() }
+}
+
 export class Histogram<T extends string = string> extends PromMetric<T, HistogramMetric> {
   readonly type = 'histogram'
   constructor(config: HistogramConfiguration<T>) {
@@ -204,7 +210,7 @@ export class Histogram<T extends string = string> extends PromMetric<T, Histogra
     this.instrument.zero(labels as LabelObject)
   }
   labels(...labels: [LabelValues<T>] | (string | number)[]): ObserverSeries<T> {
-    return this.instrument.labels(this.labelsOf(labels)) as ObserverSeries<T>
+    return bound(this.instrument.labels(this.labelsOf(labels)) as ObserverSeries<T>)
   }
 }
 
@@ -221,7 +227,7 @@ export class Summary<T extends string = string> extends PromMetric<T, SummaryMet
       objectives,
       maxAgeMs: isWindow ? maxAgeSeconds * 1000 : Infinity,
       ageBuckets: isWindow ? ageBuckets : 1,
-      hidesEmpty: pruneAgedBuckets,
+      removesIdle: pruneAgedBuckets,
     }
     super('summary', config, (desc) => new SummaryMetric(desc, context, settings, true))
   }
@@ -234,7 +240,7 @@ export class Summary<T extends string = string> extends PromMetric<T, SummaryMet
     return this.instrument.startTimer(labels as LabelObject) as (labels?: LabelValues<T>) => number
   }
   labels(...labels: [LabelValues<T>] | (string | number)[]): ObserverSeries<T> {
-    return this.instrument.labels(this.labelsOf(labels)) as ObserverSeries<T>
+    return bound(this.instrument.labels(this.labelsOf(labels)) as ObserverSeries<T>)
   }
 }
 

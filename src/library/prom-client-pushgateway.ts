@@ -12,8 +12,8 @@ export class Pushgateway {
   readonly #options: RequestOptions
   readonly #requireJobName: boolean
   readonly #registry: Registry
-  constructor(url: string, options: RequestOptions & { requireJobName?: boolean } = {}, registry: Registry = register) {
-    const { requireJobName = true, ...rest } = options
+  constructor(url: string, options: (RequestOptions & { requireJobName?: boolean }) | null = {}, registry: Registry = register) {
+    const { requireJobName = true, ...rest } = options ?? {}
     this.#url = url
     this.#options = rest
     this.#requireJobName = requireJobName

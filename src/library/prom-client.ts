@@ -7,6 +7,7 @@ import type { Counter, Gauge, Histogram, Summary } from './prom-client-metrics.t
 import {
   register,
   valuesOf,
+  type Aggregator,
   type MetricObject,
   type MetricTypeName,
   type MetricValue,
@@ -71,6 +72,14 @@ export type DefaultMetricsConfiguration<T extends RegistryContentType = Registry
   labels?: object
 }
 
+/** Default metrics whose sum or average over the workers of a cluster has no meaning. */
+const aggregators: Readonly<Record<string, Aggregator>> = {
+  process_start_time_seconds: 'omit',
+  nodejs_version_info: 'first',
+  nodejs_eventloop_lag_min_seconds: 'min',
+  nodejs_eventloop_lag_max_seconds: 'max',
+}
+
 function addDefaultMetrics<T extends RegistryContentType>(config: DefaultMetricsConfiguration<T> = {}): void {
   const { prefix = '', labels = {}, gcDurationBuckets, eventLoopMonitoringPrecision } = config
   const constLabels = Object.fromEntries(Object.entries(labels).map(([name, value]) => [name, String(value)]))
@@ -87,7 +96,7 @@ function addDefaultMetrics<T extends RegistryContentType>(config: DefaultMetrics
     const instrument = source as Instrument
     const { name, help, kind } = instrument.desc
     const type = kind as MetricTypeName
-    const aggregator = name.endsWith('_info') ? 'first' : /_eventloop_lag_/.test(name) ? 'average' : 'sum'
+    const aggregator = aggregators[name.slice(prefix.length)] ?? (name.includes('_eventloop_lag_') ? 'average' : 'sum')
     const update = (): unknown => instrument.refresh?.(null)
     ;(config.register ?? register).registerMetric({
       name,

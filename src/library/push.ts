@@ -85,7 +85,8 @@ export class Pusher {
 /** Encodes a value for a path. Values that a path cannot contain are written as base64. */
 function pathPart(name: string, value: string): string {
   if (value === '') return `/${name}@base64/=`
-  return value.includes('/') ? `/${name}@base64/${Buffer.from(value).toString('base64url')}` : `/${name}/${encodeURIComponent(value)}`
+  const changesPath = value.includes('/') || value === '.' || value === '..'
+  return changesPath ? `/${name}@base64/${Buffer.from(value).toString('base64url')}` : `/${name}/${encodeURIComponent(value)}`
 }
 
 const retriesMax = 5

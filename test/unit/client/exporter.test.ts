@@ -215,3 +215,13 @@ it('counts requests by route, also those of express and fastify', async () => {
   }
   expect(text).toContain('http_requests_in_flight 1\n')
 })
+
+it('a grouping value of dots does not address another group', async () => {
+  const paths: unknown[] = []
+  const url = await serve((request, response) => {
+    paths.push(request.url)
+    response.end()
+  })
+  for (const dir of ['.', '..']) await new Pusher(new Registry(), { url, job: 'j', grouping: { dir } }).delete()
+  expect(paths).toEqual(['/metrics/job/j/dir@base64/Lg', '/metrics/job/j/dir@base64/Li4'])
+})

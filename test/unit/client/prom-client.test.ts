@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import http from 'node:http'
 import { createRequire } from 'node:module'
 import type { AddressInfo } from 'node:net'
-import { beforeEach, expect, it } from 'vitest'
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import * as own from '../../../src/library/prom-client.ts'
 
 const require = createRequire(import.meta.url)
@@ -158,4 +158,62 @@ it('calls collect() of a subclass', async () => {
   }
   new Queue({ name: 'queue', help: 'Q.' })
   expect(await own.register.metrics()).toContain('\nqueue 5\n')
+})
+
+it('aggregates the default metrics of a cluster like prom-client', () => {
+  const [ours, original] = [own, theirs].map((client) => {
+    const register = new client.Registry()
+    client.collectDefaultMetrics({ register, prefix: 'app_' })
+    return register
+  })
+  for (const { name, aggregator } of ours!.getMetricsAsArray())
+    expect(aggregator, name).toBe(original!.getSingleMetric(name)?.aggregator ?? 'sum')
+})
+
+const clients = [
+  ['promhive', own],
+  ['prom-client', theirs],
+] as const
+
+it.each(clients)('%s: the percentiles 0 and 1 are the minimum and maximum', async (_, client) => {
+  const summary = new client.Summary({ name: 's', help: 'h', percentiles: [0, 0.5, 1], registers: [] })
+  for (let i = 0; i < 2000; i++) summary.observe(((i * 7919) % 2000) + 1)
+  const { values } = await summary.get()
+  expect([values[0]!.value, values[2]!.value]).toEqual([1, 2000])
+})
+
+it.each(clients)('%s: pruneAgedBuckets removes idle series', async (_, client) => {
+  const now = vi.spyOn(Date, 'now').mockReturnValue(1e12)
+  onTestFinished(() => now.mockRestore())
+  const summary = new client.Summary({
+    name: 's',
+    help: 'h',
+    labelNames: ['a'],
+    maxAgeSeconds: 10,
+    ageBuckets: 2,
+    pruneAgedBuckets: true,
+    registers: [],
+  })
+  const series = summary.labels('x')
+  series.observe(1)
+  now.mockReturnValue(1e12 + 60_000)
+  expect((await summary.get()).values).toEqual([])
+  series.observe(2)
+  expect((await summary.get()).values.find(({ metricName }) => metricName === 's_sum')?.value).toBe(2)
+})
+
+it.each(clients)('%s: the methods of a series can be passed as callbacks', async (_, client) => {
+  const config = { name: 'm', help: 'h', labelNames: ['a'], registers: [] }
+  const counter = new client.Counter(config)
+  const sizes = [2, 3]
+  sizes.forEach(counter.labels('x').inc)
+  expect((await counter.get()).values[0]!.value).toBe(5)
+  for (const metric of [new client.Histogram(config), new client.Summary(config)]) {
+    sizes.forEach(metric.labels('x').observe)
+    expect((await metric.get()).values.find(({ metricName }) => metricName === 'm_sum')?.value).toBe(5)
+  }
+})
+
+it.each(clients)('%s: the options of a Pushgateway may be null', (_, client) => {
+  expect(() => new client.Pushgateway('http://127.0.0.1', null, new client.Registry())).not.toThrow()
 })

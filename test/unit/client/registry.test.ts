@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import { readProtobufEntries } from '../../../protocols/exposition/protobuf.ts'
 import { checkOpenMetrics } from '../../../protocols/exposition/openmetrics-strict.ts'
@@ -241,4 +242,36 @@ mode{mode="off"} 1
 # EOF
 $`),
   )
+})
+
+it('adds a number that is given as text to a counter, instead of appending its digits', () => {
+  const counter = new Registry().counter({ name: 'bytes', help: 'B.' })
+  for (const length of ['5', '5']) counter.inc(length as unknown as number)
+  expect(counter.get()).toBe(10)
+})
+
+it.each([1, 2, 3, 10, 100, 5000])('the quantiles of %i observations are within their errors', async (count) => {
+  const registry = new Registry()
+  const objectives = { 0.5: 0.05, 0.9: 0.01, 0.99: 0.001 }
+  const summary = registry.summary({ name: 's', help: 'S.', objectives })
+  for (let i = 0; i < count; i++) summary.observe(((i * 7919) % count) + 1)
+  const samples = await registry.samples()
+  for (const [i, [quantile, error]] of Object.entries(objectives).entries())
+    expect(Math.abs(samples[i]!.value - Math.ceil(Number(quantile) * count))).toBeLessThanOrEqual(Math.round(error * count))
+})
+
+it('tells series apart whose values contain the separators of keys', async () => {
+  const registry = new Registry()
+  const desc = new Desc({ name: 'd', help: 'D.', type: 'gauge', labels: ['a', 'b'] })
+  registry.register({ collect: () => [desc.value({ a: '1ÿbþ2', b: '' }, 1), desc.value({ a: '1', b: '2' }, 2)] })
+  expect(await lines(registry)).toHaveLength(2)
+  registry.gauge({ name: 'g', help: 'G.', constLabels: { a: '1ÿbÿ2', b: '3' } })
+  registry.gauge({ name: 'g', help: 'G.', constLabels: { a: '1', b: '2ÿbÿ3' } })
+  expect(await lines(registry)).toHaveLength(4)
+})
+
+it('leaves no listener on a signal that is used for many scrapes', async () => {
+  const { signal } = new AbortController()
+  await new Registry().expose({ signal })
+  expect(getEventListeners(signal, 'abort')).toEqual([])
 })
