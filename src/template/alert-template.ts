@@ -45,7 +45,10 @@ export function labelsMap(labels: readonly string[]): MapValue {
 
 /** The value of a sample for templates. */
 export function templateValue(value: number, histogram: Histogram | null): unknown {
-  return histogram === null ? value : new PrintedValue('*histogram.FloatHistogram', printHistogram(histogram))
+  if (histogram === null) return value
+  const { count, sum, schema, zeroCount, zeroThreshold } = histogram
+  const fields = { Count: count, Sum: sum, Schema: BigInt(schema), ZeroCount: zeroCount, ZeroThreshold: zeroThreshold }
+  return new PrintedValue('*histogram.FloatHistogram', printHistogram(histogram), new Map(Object.entries(fields)))
 }
 
 /** The result of a query for templates. */

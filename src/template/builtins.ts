@@ -7,6 +7,7 @@ import {
   FunctionError,
   ListValue,
   MapValue,
+  NamedInteger,
   SafeText,
   StructValue,
   TimeValue,
@@ -75,6 +76,7 @@ function index(item: unknown, at: unknown): unknown {
   if (item === null || item === undefined) throw new FunctionError('index of nil pointer')
   if (item instanceof MapValue) {
     if (at === null || at === undefined) throw new FunctionError('value is nil; should be of type string')
+    if (at instanceof NamedInteger) return index(item, at.text)
     if (typeof at !== 'string') throw new FunctionError(`value has type ${typeName(at)}; should be string`)
     return item.entries.has(at) ? item.entries.get(at) : item.missing
   }
@@ -119,6 +121,9 @@ function basicKind(value: unknown): BasicKind {
   return stringOf(value) === null ? null : 'string'
 }
 
+const isNameAndText = (a: unknown, b: unknown): boolean =>
+  (a instanceof NamedInteger && typeof b === 'string') || (b instanceof NamedInteger && typeof a === 'string')
+
 function equalsAny(first: unknown, others: readonly unknown[]): boolean {
   if (others.length === 0) throw new FunctionError('missing argument for comparison')
   const a = withoutInterface(first)
@@ -126,6 +131,10 @@ function equalsAny(first: unknown, others: readonly unknown[]): boolean {
   for (const other of others) {
     const b = withoutInterface(other)
     if (basicKind(b) !== kind) {
+      if (isNameAndText(a, b)) {
+        if (stringOf(a) === stringOf(b)) return true
+        continue
+      }
       if (a !== undefined && b !== undefined)
         throw new FunctionError(`incompatible types for comparison: ${typeName(a)} and ${typeName(b)}`)
       continue

@@ -10,7 +10,9 @@ import {
   FunctionError,
   ListValue,
   MapValue,
+  NamedInteger,
   OmittedValue,
+  PrintedValue,
   StructValue,
   TimeValue,
   canBeNil,
@@ -425,7 +427,7 @@ export class Execution<E> {
       return this.#invoke(dot, bound, false, node, name, args, final)
     }
     const hasArguments = args.length > 1 || final !== missing
-    if (receiver instanceof StructValue && receiver.fields.has(name)) {
+    if ((receiver instanceof StructValue || receiver instanceof PrintedValue) && receiver.fields.has(name)) {
       if (hasArguments) this.#fail(`${name} has arguments but cannot be invoked as function`)
       return receiver.fields.get(name)
     }
@@ -538,6 +540,7 @@ export class Execution<E> {
       if (canBeNil(type)) return null
       return this.#fail(`invalid value; expected ${type}`)
     }
+    if (value instanceof NamedInteger && type === 'string') return value.text
     const actual = typeName(value)
     if (isAssignable(actual, type) && (value !== null || actual === type)) return value
     return this.#fail(`wrong type for value; expected ${type}; got ${actual}`)
@@ -555,6 +558,7 @@ function methodOf(value: unknown, name: string): Method<unknown> | null {
   let methods: Readonly<Record<string, Method<never>>>
   if (value instanceof TimeValue) methods = timeMethods
   else if (value instanceof DurationValue) methods = durationMethods
+  else if (value instanceof PrintedValue) methods = { String: { params: [], call: () => value.text } }
   else if (value instanceof MapValue || value instanceof ListValue || value instanceof StructValue) methods = value.methods
   else return null
   return Object.hasOwn(methods, name) ? (methods[name] as Method<unknown>) : null

@@ -39,7 +39,8 @@ function significant(size: number, count: number): Digits {
   const wanted = Math.min(count, digitsMax)
   const pad = '0'.repeat(count - wanted)
   if (size === 0) return { text: '0'.repeat(count), exponent: 0 }
-  let exponent = Number(size.toExponential().split('e')[1])
+  // The shortest form may have a larger exponent than the exact value: 1e23 is 9.99…e22
+  let exponent = Number(size.toExponential(20).split('e')[1])
   let text = scaled(size, wanted - 1 - exponent).toString()
   if (text.length > wanted) {
     // Rounding has added a digit: 9.99 → 10.0

@@ -1,5 +1,4 @@
-import { quote } from '../model/labels.ts'
-import { parseGoFloat } from '../model/number-text.ts'
+import { goFloatProblem, parseGoFloat } from '../model/number-text.ts'
 import { formatFloat } from './float-text.ts'
 import { printTime } from './time.ts'
 import { DurationValue, FunctionError, TimeValue, typeName } from './value.ts'
@@ -13,8 +12,7 @@ export function toFloat(value: unknown): number {
   if (typeof value === 'string') {
     const parsed = parseGoFloat(value)
     if (parsed !== null) return parsed
-    const why = /^[+-]?(?:[0-9_]*\.?[0-9_]+|[0-9_]+\.)(?:e[+-]?[0-9]+)?$/i.test(value) ? 'value out of range' : 'invalid syntax'
-    throw new FunctionError(`strconv.ParseFloat: parsing ${quote(value)}: ${why}`)
+    throw new FunctionError(goFloatProblem(value)!)
   }
   if (value instanceof DurationValue && !value.pointer) return Number(value.nanos) / 1e9
   throw new FunctionError(`can't convert ${value === null || value === undefined ? '<nil>' : typeName(value)} to float`)

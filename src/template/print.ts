@@ -7,6 +7,7 @@ import {
   FunctionError,
   ListValue,
   MapValue,
+  NamedInteger,
   PrintedValue,
   SafeText,
   StructValue,
@@ -178,9 +179,10 @@ function printVerb(value: unknown, flags: Flags, verb: string, depth: number): s
       return printText(value, flags, verb)
   }
   const text = flags.sharp && verb === 'v' && !(value instanceof TimeValue) ? null : stringForm(value)
-  if (text !== null && 'vsxXq'.includes(verb)) return verb === 'v' && !flags.sharp ? pad(text, flags) : printText(text, flags, verb)
+  if (text !== null && 'vsxXq'.includes(verb)) return printText(text, flags, verb)
   if (value instanceof SafeText) return printText(value.text, flags, verb)
   if (value instanceof DurationValue) return printInteger(value.nanos, flags, verb)
+  if (value instanceof NamedInteger) return printInteger(value.value, flags, verb)
   if (verb === 'p') return bad(value, verb)
   const inner = (item: unknown): string => printVerb(item, flags, verb, depth + 1)
   if (value instanceof ListValue) return `[${value.items.map(inner).join(' ')}]`

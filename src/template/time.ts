@@ -1,8 +1,8 @@
 import { calendarDay, daysOf } from '../base/calendar.ts'
-import { utc } from '../base/time-zone.ts'
+import { localZone, utc } from '../base/time-zone.ts'
 import type { TimeZone } from '../base/time-zone.ts'
 import type { Methods } from './value.ts'
-import { DurationValue, FunctionError, TimeValue } from './value.ts'
+import { DurationValue, FunctionError, NamedInteger, TimeValue } from './value.ts'
 
 /** Go's time.Time and time.Duration: how they are printed, and their methods. */
 
@@ -87,7 +87,7 @@ function printOffset(seconds: number, word: string): string {
   return `${seconds < 0 ? '-' : '+'}${parts.join(colon)}`
 }
 
-export const layoutWord = /2006|January|Jan|Monday|Mon|MST|__2|002|01|02|03|04|05|06|15|_2|Z070000|Z07:00:00|Z0700|Z07:00|Z07|-070000|-07:00:00|-0700|-07:00|-07|PM|pm|[.,]0+(?![0-9])|[.,]9+(?![0-9])|1|2|3|4|5/g // prettier-ignore
+export const layoutWord = /2006|January|Jan|Monday|Mon|MST|__2|002|01|02|03|04|05|06|15|_2(?!006)|Z070000|Z07:00:00|Z0700|Z07:00|Z07|-070000|-07:00:00|-0700|-07:00|-07|PM|pm|[.,]0+(?![0-9])|[.,]9+(?![0-9])|1|2|3|4|5/g // prettier-ignore
 
 const two = (value: number): string => String(value).padStart(2, '0')
 /** The parts of a time, by how the reference time shows them. */
@@ -163,6 +163,8 @@ function timeIn(value: unknown): bigint {
 const int = (pick: (time: CalendarTime) => number): ((time: TimeValue) => bigint) => {
   return (time) => BigInt(pick(calendarOf(localNanos(time.nanos, time.zone))))
 }
+const monthOf = ({ month }: CalendarTime): NamedInteger => new NamedInteger('time.Month', months[month - 1]!, month)
+const weekdayOf = ({ weekday }: CalendarTime): NamedInteger => new NamedInteger('time.Weekday', weekdays[weekday]!, weekday)
 const noParams: readonly string[] = []
 
 export const timeMethods: Methods<TimeValue> = {
@@ -173,14 +175,14 @@ export const timeMethods: Methods<TimeValue> = {
   Second: { params: noParams, call: int((t) => t.second) },
   Nanosecond: { params: noParams, call: int((t) => t.nanos) },
   YearDay: { params: noParams, call: int((t) => t.yearDay) },
-  Month: { params: noParams, call: (t) => months[calendarOf(localNanos(t.nanos, t.zone)).month - 1]! },
-  Weekday: { params: noParams, call: (t) => weekdays[calendarOf(localNanos(t.nanos, t.zone)).weekday]! },
+  Month: { params: noParams, call: (t) => monthOf(calendarOf(localNanos(t.nanos, t.zone))) },
+  Weekday: { params: noParams, call: (t) => weekdayOf(calendarOf(localNanos(t.nanos, t.zone))) },
   Unix: { params: noParams, call: (t) => floorDivide(t.nanos, secondNanos) },
   UnixMilli: { params: noParams, call: (t) => floorDivide(t.nanos, 1_000_000n) },
   UnixMicro: { params: noParams, call: (t) => floorDivide(t.nanos, 1_000n) },
   UnixNano: { params: noParams, call: (t) => t.nanos },
   UTC: { params: noParams, call: (t) => new TimeValue(t.nanos) },
-  Local: { params: noParams, call: (t) => new TimeValue(t.nanos) },
+  Local: { params: noParams, call: (t) => new TimeValue(t.nanos, false, localZone()) },
   String: { params: noParams, call: (t) => printTime(t.nanos, t.zone) },
   IsZero: { params: noParams, call: (t) => t.nanos === zeroTimeNanos },
   Format: { params: ['string'], call: (t, [layout]) => formatTime(t.nanos, layout as string, t.zone) },
@@ -194,6 +196,14 @@ export const timeMethods: Methods<TimeValue> = {
   After: { params: ['time.Time'], call: (t, [other]) => t.nanos > timeIn(other) },
   Equal: { params: ['time.Time'], call: (t, [other]) => t.nanos === timeIn(other) },
   Compare: { params: ['time.Time'], call: (t, [other]) => (t.nanos < timeIn(other) ? -1n : t.nanos > timeIn(other) ? 1n : 0n) },
+  Round: {
+    params: ['time.Duration'],
+    call: (t, [by]) => {
+      const unit = (by as DurationValue).nanos
+      const rest = remainder(t.nanos, unit)
+      return new TimeValue(t.nanos - rest + (unit > 0n && rest * 2n >= unit ? unit : 0n), false, t.zone)
+    },
+  },
   Truncate: {
     params: ['time.Duration'],
     call: (t, [by]) => new TimeValue(t.nanos - remainder(t.nanos, (by as DurationValue).nanos), false, t.zone),
@@ -212,10 +222,8 @@ function addDate({ nanos: moment, zone }: TimeValue, years: number, monthsMore: 
   const year = time.year + years + Math.floor(monthIndex / 12)
   const month = ((monthIndex % 12) + 12) % 12
   if (!(Math.abs(year) < 200_000) || !(Math.abs(days) < 1e8)) throw new FunctionError('date out of range')
-  const leap = year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0)
-  const before = [0, 31, leap ? 60 : 59, leap ? 91 : 90, leap ? 121 : 120, leap ? 152 : 151, leap ? 182 : 181, leap ? 213 : 212, leap ? 244 : 243, leap ? 274 : 273, leap ? 305 : 304, leap ? 335 : 334] // prettier-ignore
   const ofDay = nanos - floorDivide(nanos, BigInt(dayMs) * 1_000_000n) * BigInt(dayMs) * 1_000_000n
-  const local = BigInt(daysOf(year, 1, 1) + before[month]! + time.day - 1 + days) * BigInt(dayMs) * 1_000_000n + ofDay
+  const local = BigInt(daysOf(year, month + 1, 1) + time.day - 1 + days) * BigInt(dayMs) * 1_000_000n + ofDay
   // Uses the offset of that day. If the clocks change within the day, the offset before the change is the first guess
   const guess = local - BigInt(offsetSeconds(moment, zone)) * secondNanos
   return new TimeValue(local - BigInt(offsetSeconds(guess, zone)) * secondNanos, false, zone)

@@ -94,13 +94,26 @@ export class StructValue {
  */
 export class OmittedValue extends StructValue {}
 
-/** A value that can only be printed, such as a histogram. */
+/** A value that is printed by its String method, such as a histogram. */
 export class PrintedValue {
   readonly goType: GoType
   readonly text: string
-  constructor(goType: GoType, text: string) {
+  readonly fields: ReadonlyMap<string, unknown>
+
+  constructor(goType: GoType, text: string, fields: ReadonlyMap<string, unknown> = new Map()) {
     this.goType = goType
     this.text = text
+    this.fields = fields
+  }
+}
+
+/** An integer that is printed as a name, such as time.Month. Unlike in Go, the name is also accepted where a string is needed. */
+export class NamedInteger extends PrintedValue {
+  readonly value: bigint
+
+  constructor(goType: GoType, name: string, value: number) {
+    super(goType, name)
+    this.value = BigInt(value)
   }
 }
 
@@ -225,11 +238,12 @@ export function isTrue(value: unknown): boolean {
 
 /** The text of a value whose kind in Go is string, otherwise null. */
 export function stringOf(value: unknown): string | null {
-  return typeof value === 'string' ? value : value instanceof SafeText ? value.text : null
+  return typeof value === 'string' ? value : value instanceof SafeText || value instanceof NamedInteger ? value.text : null
 }
 
 /** The number of a value whose kind in Go is an integer, otherwise null. */
 export function integerOf(value: unknown): bigint | null {
+  if (value instanceof NamedInteger) return value.value
   return typeof value === 'bigint' ? value : value instanceof DurationValue && !value.pointer ? value.nanos : null
 }
 

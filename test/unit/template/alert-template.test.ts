@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
-import { expect, it } from 'vitest'
-import { alertTemplateData, labelsMap, parseAlertTemplate } from '../../../src/template/alert-template.ts'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
+import { alertTemplateData, labelsMap, parseAlertTemplate, templateValue } from '../../../src/template/alert-template.ts'
 import { defaultExpandLimits, expand, expandNow } from '../../../src/template/expand.ts'
 import type { Expansion } from '../../../src/template/expand.ts'
 
@@ -80,4 +81,37 @@ it('ends when time is up', async () => {
 it('says where a text is broken', () => {
   const parsed = parseAlertTemplate('X', 'a\nb {{ foo }}')
   expect(parsed).toMatchObject({ kind: 'failed', problems: [{ line: 2, column: 6, message: 'function "foo" not defined' }] })
+})
+
+it.each([
+  ['{{ $t := toTime 0 }}{{ printf "%02d %d %s %.3v" $t.Month $t.Weekday $t.Month $t.Weekday }}', '01 4 January Thu'],
+  ['{{ $t := toTime 0 }}{{ eq $t.Weekday 4 }} {{ lt $t.Month 2 }} {{ $t.Weekday.String }} {{ $t.Month }}', 'true true Thursday January'],
+  ['{{ ((toTime 90).Round 60e9).Unix }} {{ ((toTime 89).Round 60e9).Unix }}', '120 60'],
+  ['{{ (toTime 0).Format "log_2006_01" }}', 'log_1970_01'],
+  ['{{ printf "%.17g %.20e %.3g" 1e23 1e-7 1e23 }}', '9.9999999999999992e+22 9.99999999999999954748e-08 1e+23'],
+])('expands %s like Go', async (template, text) => {
+  expect(await run(template)).toEqual({ kind: 'ok', text })
+})
+
+it('months and weekdays can also be used as their names', async () => {
+  const template = '{{ $t := toTime 0 }}{{ eq $t.Weekday "Thursday" }} {{ $t.Month | toUpper }} {{ slice $t.Month 0 3 }}'
+  expect(await run(template)).toEqual({ kind: 'ok', text: 'true JANUARY Jan' })
+})
+
+it('.Local is the time zone of the machine', async () => {
+  const options = { ...new Intl.DateTimeFormat().resolvedOptions(), timeZone: 'Asia/Tokyo' }
+  const machine = vi.spyOn(Intl.DateTimeFormat.prototype, 'resolvedOptions').mockReturnValue(options)
+  onTestFinished(() => machine.mockRestore())
+  expect(await run('{{ (toTime 1e9).Local }}')).toEqual({ kind: 'ok', text: '2001-09-09 10:46:40 +0900 JST' })
+})
+
+it('a native histogram has a count and a sum', () => {
+  const sample = parseTestHistogram('{{count:3 sum:1500 buckets:[3]}}')
+  const parsed = parseAlertTemplate('X', '{{ $value.Count }} {{ $value.Sum | humanize }} {{ $value }}')
+  if (typeof sample === 'string' || parsed.kind === 'failed') throw new Error('invalid test input')
+  const alert = alertTemplateData([], labelsMap([]), '', templateValue(0, sample.histogram))
+  expect(expandNow(parsed.template, { env, data: alert, monotonicMs: () => 0 })).toEqual({
+    kind: 'ok',
+    text: '3 1.5k {count:3, sum:1500, (0.5,1]:3}',
+  })
 })
