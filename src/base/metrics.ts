@@ -13,6 +13,8 @@ interface Family {
   samples(): MetricSample[]
 }
 
+const keyOf = (values: readonly string[]): string => (values.length <= 1 ? (values[0] ?? '') : JSON.stringify(values))
+
 /** The metrics of a family by their label values. They are created when they are first used. */
 class Children<T> {
   readonly names: readonly string[]
@@ -24,7 +26,7 @@ class Children<T> {
     if (names.length === 0) this.of([])
   }
   of(values: readonly string[]): T {
-    const key = values.length === 1 ? values[0]! : values.join('\xff')
+    const key = keyOf(values)
     const known = this.#children.get(key)
     if (known !== undefined) return known.child
     if (values.length !== this.names.length) throw new Error(`BUG: ${values.length} label values for ${this.names.join()}`)
@@ -33,7 +35,7 @@ class Children<T> {
     return made.child
   }
   remove(values: readonly string[]): void {
-    this.#children.delete(values.join('\xff'))
+    this.#children.delete(keyOf(values))
   }
   clear(): void {
     this.#children.clear()

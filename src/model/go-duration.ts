@@ -8,6 +8,8 @@ export function readGoDuration(text: string): number | { problem: string } {
   if (match === null) return { problem: `time: invalid duration ${JSON.stringify(text)}` }
   let ms = 0
   for (const [, count, unit] of match[2]!.matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)) ms += Number(count) * goUnitsMs[unit!]!
+  // Removes the rounding error of the products: 1.1h would be 3960000.0000000005 ms
+  ms = Number(ms.toPrecision(15))
   if (ms > durationMsMax) return { problem: `time: invalid duration ${JSON.stringify(text)}` }
   return match[1] === '-' ? -ms : ms
 }

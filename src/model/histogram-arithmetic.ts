@@ -306,7 +306,8 @@ export function reconcileZero(
   let otherZeroCount = other.zeroCount
   let otherThreshold = other.zeroThreshold
   let otherZeroCompensation = 0
-  while (otherThreshold !== value.zeroThreshold) {
+  // A sender may give NaN as its threshold, with which a loop on `!==` would never end
+  while (Math.abs(otherThreshold - value.zeroThreshold) > 0) {
     if (value.zeroThreshold > otherThreshold) {
       const wider = zeroCountFor(other, null, value.zeroThreshold)
       otherZeroCount = wider.count

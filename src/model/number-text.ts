@@ -87,7 +87,7 @@ export function parseGoFloat(text: string): number | null {
   const value = parseHexFloat(bare)
   return value === null || !Number.isFinite(value) ? null : value
 }
-const plainDecimal = /^[+-]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][+-]?[0-9]+)?$/
+const plainDecimal = /^[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+)?$/
 
 /** Go's error for a text that `parseGoFloat` refuses, such as strconv.ParseFloat: parsing "x": invalid syntax; null if it is a number. */
 export function goFloatProblem(text: string): string | null {
@@ -128,13 +128,13 @@ function withoutUnderscores(text: string): string | null {
 
 /** Parses `0x1.8p3`. The exponent is required. The mantissa is rounded once, to even. */
 function parseHexFloat(text: string): number | null {
-  const found = /^([+-]?)0[xX]([0-9a-fA-F]*)\.?([0-9a-fA-F]*)[pP]([+-]?[0-9]+)$/.exec(text)
+  const found = /^([+-]?)0[xX]([0-9a-fA-F]*)(?:\.([0-9a-fA-F]*))?[pP]([+-]?[0-9]+)$/.exec(text)
   if (found === null) return null
-  const [, sign, whole, fraction, power] = found
-  const digits = whole! + fraction!
+  const [, sign, whole, fraction = '', power] = found
+  const digits = whole! + fraction
   if (digits === '') return null
   let value = Number(BigInt('0x' + digits))
-  let exponent = Math.max(-10_000, Math.min(10_000, Number(power))) - 4 * fraction!.length
+  let exponent = Math.max(-10_000, Math.min(10_000, Number(power))) - 4 * fraction.length
   // In steps, so that 2 ** exponent neither overflows nor becomes 0
   while (exponent !== 0 && value !== 0 && value !== Infinity) {
     const step = Math.max(-512, Math.min(512, exponent))

@@ -58,10 +58,10 @@ async function relevantAmong(
 ): Promise<StoredAlert[]> {
   const { route, inhibitRules } = routing.config
   const tree = new Route(route)
-  const groupsOf = (labels: Labels): string[] => tree.match(labels).map((one) => `${one.id}\xff${labelsKey(one.groupLabels(labels))}`)
+  const groupsOf = (labels: Labels): string[] => tree.match(labels).map((one) => labelsKey([one.id, ...one.groupLabels(labels)]))
   const inhibitionsOf = (labels: Labels, side: 'sourceMatchers' | 'targetMatchers'): string[] =>
     inhibitRules.flatMap((rule, i) =>
-      matchesAll(rule[side], labels) ? [[i, ...rule.equal.map((name) => labelValue(labels, name))].join('\xff')] : [],
+      matchesAll(rule[side], labels) ? [labelsKey([String(i), ...rule.equal.map((name) => labelValue(labels, name))])] : [],
     )
   const groups = new Set<string>()
   const targets = new Set<string>()

@@ -139,3 +139,10 @@ it('finds what is wrong with a histogram', () => {
   expect(checkHistogram(h('schema:9'))).toMatch(/invalid schema/)
   expect(checkHistogram(h('count:3 buckets:[1 2]'))).toBeNull()
 })
+
+it('adds histograms whose zero threshold is NaN, which validation accepts', () => {
+  const odd = { ...h('count:3 z_bucket:1 buckets:[2]'), zeroThreshold: NaN }
+  expect(checkHistogram(odd)).toBeNull()
+  expect(add(odd, odd)!.result.count).toBe(6)
+  expect(finishSum(addToSum(startSum(h('count:1 buckets:[1]')), odd)!.result).count).toBe(4)
+})

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { parseDuration, parseSignedDuration, printDuration } from '../../../src/model/duration.ts'
+import { readGoDuration } from '../../../src/model/go-duration.ts'
 import { formatFloatE, formatFloatF, formatFloatG, formatSampleValue, goFloatProblem, parseGoFloat, parseGoInteger } from '../../../src/model/number-text.ts' // prettier-ignore
 
 describe('numbers as Go prints them', () => {
@@ -92,4 +93,8 @@ describe('durations', () => {
   it('prints what it reads back', () => {
     fc.assert(fc.property(fc.integer({ min: 0, max: 2 ** 52 / 512 }), (ms) => parseDuration(printDuration(ms)).ms === ms))
   })
+})
+
+it('Go durations with fractions have no rounding errors', () => {
+  expect(['1.1h', '4.1m', '2.01s', '-1.5ms', '1ns'].map(readGoDuration)).toEqual([3_960_000, 246_000, 2010, -1.5, 1e-6])
 })
