@@ -225,3 +225,10 @@ it('a grouping value of dots does not address another group', async () => {
   for (const dir of ['.', '..']) await new Pusher(new Registry(), { url, job: 'j', grouping: { dir } }).delete()
   expect(paths).toEqual(['/metrics/job/j/dir@base64/Lg', '/metrics/job/j/dir@base64/Li4'])
 })
+
+it('remote write is retried after status 429', async () => {
+  let requests = 0
+  const url = await serve((_, response) => response.writeHead(++requests === 1 ? 429 : 204).end())
+  await new RemoteWriter(filled(), { url }).write()
+  expect(requests).toBe(2)
+})

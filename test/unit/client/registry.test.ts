@@ -275,3 +275,20 @@ it('leaves no listener on a signal that is used for many scrapes', async () => {
   await new Registry().expose({ signal })
   expect(getEventListeners(signal, 'abort')).toEqual([])
 })
+
+it('a new series does not inherit the sum of a removed one', () => {
+  const histogram = new Registry().histogram({ name: 'h', help: 'H.', labels: ['a'] })
+  histogram.observe({ a: 1 }, 5)
+  histogram.remove({ a: 1 })
+  histogram.observe({ a: 2 }, 3)
+  expect(histogram.get({ a: 2 })).toEqual({ count: 1, sum: 3 })
+})
+
+it('a new series does not inherit the exemplar of a removed one', async () => {
+  const registry = new Registry()
+  const counter = registry.counter({ name: 'c', help: 'C.', labels: ['a'] })
+  counter.inc({ a: 1 }, 1, { trace_id: 'x' })
+  counter.remove({ a: 1 })
+  counter.inc({ a: 2 })
+  expect(await openMetrics(registry)).not.toContain('trace_id')
+})

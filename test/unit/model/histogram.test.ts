@@ -146,3 +146,7 @@ it('adds histograms whose zero threshold is NaN, which validation accepts', () =
   expect(add(odd, odd)!.result.count).toBe(6)
   expect(finishSum(addToSum(startSum(h('count:1 buckets:[1]')), odd)!.result).count).toBe(4)
 })
+
+it('a lower zero count is a reset, even if the count has grown', () => {
+  expect(detectReset(h('count:6 z_bucket:1 buckets:[5]'), h('count:3 z_bucket:2 buckets:[1]'))).toBe(true)
+})

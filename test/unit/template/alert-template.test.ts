@@ -89,6 +89,7 @@ it.each([
   ['{{ ((toTime 90).Round 60e9).Unix }} {{ ((toTime 89).Round 60e9).Unix }}', '120 60'],
   ['{{ (toTime 0).Format "log_2006_01" }}', 'log_1970_01'],
   ['{{ printf "%.17g %.20e %.3g" 1e23 1e-7 1e23 }}', '9.9999999999999992e+22 9.99999999999999954748e-08 1e+23'],
+  ['{{ humanize 1000 }} {{ humanize1024 1024 }}', '1k 1ki'],
 ])('expands %s like Go', async (template, text) => {
   expect(await run(template)).toEqual({ kind: 'ok', text })
 })
