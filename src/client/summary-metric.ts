@@ -34,13 +34,13 @@ class Window {
     this.#endsMs = nowMs + settings.maxAgeMs / settings.ageBuckets
   }
   observe(value: number, nowMs: number): void {
-    if (nowMs >= this.#endsMs) this.#turn(nowMs)
+    if (nowMs >= this.#endsMs) this.#rotate(nowMs)
     if (this.#count === waitingMax) this.#merge()
     else if (this.#count === this.#waiting.length) this.#waiting = growTo(this.#waiting, this.#count * 2)
     this.#waiting[this.#count++] = value
   }
   quantiles(nowMs: number): number[] {
-    if (nowMs >= this.#endsMs) this.#turn(nowMs)
+    if (nowMs >= this.#endsMs) this.#rotate(nowMs)
     this.#merge()
     return this.#settings.objectives.map(([quantile]) => this.#streams[this.#oldest]!.quantile(quantile))
   }
@@ -51,7 +51,7 @@ class Window {
     this.#count = 0
   }
   /** Restarts the oldest stream, once for each period that has passed. */
-  #turn(nowMs: number): void {
+  #rotate(nowMs: number): void {
     this.#merge()
     const stepMs = this.#settings.maxAgeMs / this.#streams.length
     const steps = Math.floor((nowMs - this.#endsMs) / stepMs) + 1

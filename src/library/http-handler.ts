@@ -33,7 +33,7 @@ export type HandlerOptions = Readonly<{
   registry?: MetricRegistry
 }>
 
-/** Answers a scrape. Resolves when the answer has been passed to the socket. */
+/** Answers a scrape. Resolves when the response has been passed to the socket. */
 export type MetricsHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>
 
 const contentTypes: Readonly<Record<Format, string>> = {
@@ -41,9 +41,9 @@ const contentTypes: Readonly<Record<Format, string>> = {
   openmetrics: 'application/openmetrics-text; version=1.0.0; charset=utf-8',
   protobuf: 'application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited',
 }
-/** Time reserved for sending the answer, out of the time that Prometheus waits. */
-const travelMs = 250
-/** Smaller answers are not compressed. */
+/** Time reserved for sending the response, out of the time that Prometheus waits. */
+const sendMarginMs = 250
+/** Smaller responses are not compressed. */
 const compressBytesMin = 1_024
 
 type Compress = (body: Uint8Array) => Promise<Uint8Array>
@@ -63,8 +63,8 @@ export function metricsHandler(
 ): MetricsHandler {
   const { onFailure = 'fail', onError, compression = true, requestsMax = 0, formats = ['openmetrics', 'protobuf'] } = options
   const own = options.registry === undefined ? null : handlerMetrics(options.registry)
-  let underWay = 0
-  const answer: MetricsHandler = async (request, response) => {
+  let inFlight = 0
+  const respond: MetricsHandler = async (request, response) => {
     const format = negotiate<Format>(request.headers.accept ?? '', ['text', ...formats])
     const registry = typeof source === 'function' ? await source(request) : source
     const limit = new AbortController()
@@ -93,31 +93,31 @@ export function metricsHandler(
   }
   return async (request, response) => {
     if (own !== null) {
-      own.underWay.inc()
+      own.inFlight.inc()
       response.once('close', () => {
-        own.underWay.dec()
+        own.inFlight.dec()
         own.requests.inc({ code: response.statusCode })
       })
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') return refuse(response, 405, 'Method Not Allowed', { Allow: 'GET, HEAD' })
-    if (requestsMax > 0 && underWay >= requestsMax) {
+    if (requestsMax > 0 && inFlight >= requestsMax) {
       return refuse(response, 503, `Limit of concurrent requests reached (${requestsMax}), try again later.`)
     }
-    underWay++
+    inFlight++
     try {
-      await answer(request, response)
+      await respond(request, response)
     } catch (thrown) {
       if (onFailure === 'throw') throw thrown
       onError?.(thrown instanceof Error ? thrown : new Error(String(thrown)))
       refuse(response, 500, messageOf(thrown))
     } finally {
-      underWay--
+      inFlight--
     }
   }
 }
 
 /** Metrics that all handlers of a registry share. */
-function handlerMetrics(registry: MetricRegistry): Readonly<{ requests: Counter<'code'>; underWay: Gauge; errors: Counter<'cause'> }> {
+function handlerMetrics(registry: MetricRegistry): Readonly<{ requests: Counter<'code'>; inFlight: Gauge; errors: Counter<'cause'> }> {
   const shared = <M>(make: () => M): M => {
     try {
       return make()
@@ -142,10 +142,10 @@ function handlerMetrics(registry: MetricRegistry): Readonly<{ requests: Counter<
     }),
   )
   for (const cause of ['encoding', 'gathering']) errors.inc({ cause }, 0)
-  const underWay = shared(() =>
+  const inFlight = shared(() =>
     registry.gauge({ name: 'promhttp_metric_handler_requests_in_flight', help: 'Current number of scrapes being served.' }),
   )
-  return { requests, underWay, errors }
+  return { requests, inFlight, errors }
 }
 
 export function refuse(response: ServerResponse, status: number, message: string, headers: Readonly<Record<string, string>> = {}): void {
@@ -155,8 +155,8 @@ export function refuse(response: ServerResponse, status: number, message: string
 }
 
 function startTimer(limit: AbortController, timeoutMs: number, header: string | string[] | undefined): NodeJS.Timeout | undefined {
-  const askedMs = Number(header) * 1000 - travelMs
-  const ms = Math.min(timeoutMs > 0 ? timeoutMs : Infinity, askedMs > 0 ? askedMs : Infinity)
+  const scrapeTimeoutMs = Number(header) * 1000 - sendMarginMs
+  const ms = Math.min(timeoutMs > 0 ? timeoutMs : Infinity, scrapeTimeoutMs > 0 ? scrapeTimeoutMs : Infinity)
   return ms === Infinity ? undefined : setTimeout(() => limit.abort(), Math.min(ms, 2 ** 31 - 1))
 }
 

@@ -24,20 +24,20 @@ async function send(
 ): Promise<void> {
   const { user, timeoutMs = 10_000 } = options
   if (user !== undefined) headers['Authorization'] = `Basic ${Buffer.from(`${user.name}:${user.password}`).toString('base64')}`
-  let answer: Response
+  let response: Response
   try {
     const signal = AbortSignal.timeout(timeoutMs)
     const init: RequestInit = { method, headers: { ...headers, ...options.headers }, signal, redirect: 'error' }
-    answer = await (options.fetch ?? fetch)(url, body === null ? init : { ...init, body: new Uint8Array(body) })
+    response = await (options.fetch ?? fetch)(url, body === null ? init : { ...init, body: new Uint8Array(body) })
   } catch (thrown) {
     const cause = thrown instanceof Error && thrown.cause !== undefined ? thrown.cause : thrown
     throw new SendError(`cannot ${method} ${url}: ${messageOf(cause)}`, 0, thrown)
   }
-  const text = await answer.text().catch(() => '')
-  if (!answer.ok) throw new SendError(`cannot ${method} ${url}: ${answer.status} ${text.trim().slice(0, 500)}`, answer.status)
+  const text = await response.text().catch(() => '')
+  if (!response.ok) throw new SendError(`cannot ${method} ${url}: ${response.status} ${text.trim().slice(0, 500)}`, response.status)
 }
 
-/** `status` is 0 if there was no answer. */
+/** `status` is 0 if there was no response. */
 export class SendError extends Error {
   override readonly name = 'SendError'
   readonly status: number
@@ -126,8 +126,8 @@ export class RemoteWriter {
       try {
         return await send('POST', url, body, { ...headers }, this.#options)
       } catch (thrown) {
-        const isPassing = thrown instanceof SendError && (thrown.status === 0 || thrown.status === 429 || thrown.status >= 500)
-        if (!isPassing || tried === retriesMax) throw thrown
+        const isRetryable = thrown instanceof SendError && (thrown.status === 0 || thrown.status === 429 || thrown.status >= 500)
+        if (!isRetryable || tried === retriesMax) throw thrown
         await new Promise((resolve) => setTimeout(resolve, 100 * 2 ** tried))
       }
     }

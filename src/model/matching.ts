@@ -202,10 +202,10 @@ function globTest({ literals, gaps }: Glob): Test {
 
 /** Tests with RE2, after a test of the prefix. Caches a limited number of results, because label values repeat. */
 function slowTest(regex: Regex, prefix: string): Test {
-  const judged = new Map<string, boolean>()
+  const results = new Map<string, boolean>()
   return (text) => {
     if (prefix !== '' && !text.startsWith(prefix)) return false
-    return judged.get(text) ?? threadCaches.results.keep(judged, text, regex.test(text))
+    return results.get(text) ?? threadCaches.results.keep(results, text, regex.test(text))
   }
 }
 
