@@ -75,6 +75,11 @@ async function live(hive: StoredHive, rng) {
     await hive.wait(pick([0, 0.02, 0.1, 1]))
     if (rng.chance(0.5)) await check()
   }
+  // Moves and splits wait while a node is at its limit
+  while (world.nodes.length < world.names.length) await hive.wait(1)
+  retained()
+  for (const { storage } of world.nodes)
+    await world.run(storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, retentionBytes: 0 } }))
   await hive.settle()
   await hive.scrub()
   for (const { member } of world.nodes) await world.run(member.repair.now()).catch(() => {})

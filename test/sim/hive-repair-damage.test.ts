@@ -68,6 +68,31 @@ it('without a good copy, responses for that time warn, and no replica is dropped
   expect([before > 0, attempts()]).toEqual([true, before])
 })
 
+it('a window is collected for the bucket only after its repair', async () => {
+  const hive = await hiveOf('ab')
+  const { world, startMs } = hive
+  const collect = () => world.run(world.node('a').member.collectWindow({ startMs, endMs: startMs + windowMs }, '/window'))
+  world.network.partition('a', 'b', true)
+  world.disk('a').remove(hive.blocks('a')[0])
+  await hive.maintain()
+  await expect(collect()).rejects.toThrow('may lack samples')
+  world.network.partition('a', 'b', false)
+  await hive.settle()
+  expect((await collect()).map((path) => readMeta(world.disk('a'), `/window/${path}`).stats.numSamples)).toEqual([192])
+})
+
+it('lost tombstones bring no samples back, neither in a snapshot nor in the replica', async () => {
+  const hive = await hiveOf('ab')
+  const { world } = hive
+  await hive.delete('3')
+  await hive.wait(1)
+  world.disk('a').remove(`${hive.blocks('a')[0]}/tombstones`)
+  await expect(world.run(world.node('a').storage.workers.snapshotTo('/snapshot', true))).rejects.toThrow('tombstones')
+  await world.run(world.restartNode('a', () => {}))
+  await hive.settle()
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
 it('a comparison finds a loss that has left no trace', async () => {
   const hive = await hiveOf('ab')
   const remove = () =>

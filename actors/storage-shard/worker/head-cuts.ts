@@ -5,7 +5,7 @@ import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { finishSteps, type Steps } from '../../../src/base/steps.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
-import { linkBlock } from '../../../src/tsdb/block/directory.ts'
+import { canLink, linkBlock } from '../../../src/tsdb/block/directory.ts'
 import { headBytes } from '../../../src/tsdb/head/series-usage.ts'
 import { BlockCut } from './block-cut.ts'
 import type { BlockDeletions } from './block-deletions.ts'
@@ -15,6 +15,8 @@ import { windowSteps, type Window } from './window-block.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { WorkerJobs } from './jobs.ts'
 import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
+import { BlockReader } from '../../../src/tsdb/block/reader.ts'
+import { PageCache } from '../../../src/tsdb/block/pages.ts'
 
 /** The wait before a failed cut is tried again, for example because the disk was full. */
 const cutRetryMs = 60_000
@@ -241,7 +243,9 @@ export class HeadCuts {
       const block = this.#deps.blocks.inOrder().find(({ meta }) => !linked.has(meta.ulid))
       if (block === undefined) break
       linked.add(block.meta.ulid)
-      linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)
+      // Finds a lost file of tombstones, which a copy that belongs to no shard may lack
+      if (!block.isDamaged) BlockReader.open(this.#deps.disk, new PageCache(0), block.path).close()
+      if (canLink(this.#deps.disk, block)) linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)
       yield
     }
     this.#deps.disk.syncDirectory(directory)

@@ -469,12 +469,14 @@ export class ChunkStore {
     this.#onProblem({ shard: segment.shard, path, chunks: segment.chunks, why, lost: this.#timesOf(segment) })
   }
 
-  /** Released entries keep their places, and may widen the range. */
   #timesOf(segment: Segment): Readonly<{ startMs: number; endMs: number }> {
     const index = this.#segments.indexOf(segment)
+    // Released entries keep their places
+    const isFree = new Uint8Array(this.#count)
+    for (let link = this.#free; link !== 0; link = this.previous[link - 1]!) isFree[link - 1] = 1
     const times = { startMs: Infinity, endMs: -Infinity }
     for (let entry = 0; entry < this.#count; entry++) {
-      if (this.places[entry]! >>> 16 !== index) continue
+      if (isFree[entry] === 1 || this.places[entry]! >>> 16 !== index) continue
       times.startMs = Math.min(times.startMs, this.minTimes[entry]!)
       times.endMs = Math.max(times.endMs, this.maxTime(entry))
     }

@@ -1,7 +1,7 @@
 // Turns damaged and missing blocks into losses (docs/internals/repair.md). A damaged block stays in use without its unreadable series
 // until its loss ends. Setting it aside at once would make one flipped bit cost days of all series, where no other replica has them.
 import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
-import { messageOf } from '../../../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
 import type { Disk } from '../../../../src/ports/disk.ts'
 import { damagedFileOf } from '../../../../src/tsdb/block/corrupt.ts'
@@ -41,6 +41,7 @@ export class BlockDamage {
     const block = blocks.all().find(({ meta }) => file?.includes(`/${meta.ulid}/`))
     if (block === undefined) return false
     if (block.isDamaged) return true
+    if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND' && !this.#lacksFile(block, file!)) return false
     block.isDamaged = true
     this.found++
     log.error({ file, err: messageOf(thrown) }, 'a file of a block is damaged: reads use another replica, or get a warning')
@@ -48,6 +49,14 @@ export class BlockDamage {
     this.#lose(isForeign(meta) ? null : shardOf(meta), meta.ulid, spanOf(meta), messageOf(thrown))
     this.#save()
     return true
+  }
+
+  /** A link also fails if its target directory is gone, or if another worker has just replaced a foreign block. */
+  #lacksFile(block: BlockReader, file: string): boolean {
+    const { disk, blocks } = this.#deps
+    const { ulid } = block.meta
+    if (blocks.get(ulid) !== block && !disk.exists(block.path)) return false
+    return !disk.exists(block.path + file.slice(file.lastIndexOf(ulid) + ulid.length))
   }
 
   /** Sets a block aside in which a deletion has failed, because other queries might still find the deleted samples. */
