@@ -7,7 +7,7 @@ import { isMetricType } from '../model/metadata.ts'
 import type { NameValidation } from '../relabel/rule.ts'
 import type { RuleGroup, RuleOptions, RulePairs } from '../rules/options.ts'
 import { isNull } from '../yaml/scalar.ts'
-import { parseYaml } from '../yaml/tree.ts'
+import { parseYaml, type YamlNode } from '../yaml/tree.ts'
 import type { ConfigProblem } from '../schema/problem.ts'
 import { readText } from './config-files.ts'
 import type { ConfigFiles } from './config-files.ts'
@@ -45,6 +45,8 @@ export type RuleChecks = Readonly<{
   nameValidation?: NameValidation
   /** Accepts unknown keys. */
   ignoreUnknownFields?: boolean
+  /** Also accepts a PrometheusRule of prometheus-operator. */
+  acceptsResource?: boolean
 }>
 
 export type RuleFilesResult = Readonly<{
@@ -106,7 +108,8 @@ export function parseRuleFile(source: string, file: string, checks: RuleChecks):
   if (tree.problems.length > 0) return { groups: [], problems: tree.problems, warnings: [], files: [file] }
   const warnings =
     tree.documents > 1 ? [`${file}: Multiple document yaml rules files are not supported, only the first document is processed`] : []
-  const value = isNull(tree.root) ? ruleFile.defaults() : ruleFile.read(tree.root, reader, '')
+  const root = (checks.acceptsResource === true ? resourceSpec(tree.root) : undefined) ?? tree.root
+  const value = isNull(root) ? ruleFile.defaults() : ruleFile.read(root, reader, '')
   const names = new Set<string>()
   const groups = (value?.groups ?? []).map((written): RuleGroup => {
     if (written.name === '') reader.problemIn(written, 'name', 'Groupname must not be empty')
@@ -131,6 +134,13 @@ export function parseRuleFile(source: string, file: string, checks: RuleChecks):
   })
   const problems = reader.problems.toSorted((a, b) => a.line - b.line || a.column - b.column)
   return { groups: Object.freeze(groups), problems, warnings, files: [file] }
+}
+
+/** The `spec` of a PrometheusRule, which has the form of a rule file; undefined for any other document. */
+function resourceSpec(root: YamlNode): YamlNode | undefined {
+  if (root.kind !== 'map') return undefined
+  const [kind, spec] = ['kind', 'spec'].map((name) => root.pairs.find(({ key }) => key.text === name)?.value)
+  return kind?.kind === 'scalar' && kind.text === 'PrometheusRule' ? spec : undefined
 }
 
 function checkRule(value: RuleValue, groupName: string, index: number, checks: RuleChecks, reader: Reader): void {

@@ -43,7 +43,8 @@ type Ports = Readonly<{ http: Http; clock: Clock }>
 const statusTimeoutMs = 30_000
 
 export async function backtestFiles(files: readonly string[], flags: BacktestFlags, io: CheckIo, ports: Ports): Promise<ExitCode> {
-  const { groups, problems } = loadRuleFiles(files, { readFile: io.readFile, glob: (file) => [file], ...ruleChecks(flags.features) })
+  const checks = { ...ruleChecks(flags.features), acceptsResource: true }
+  const { groups, problems, warnings } = loadRuleFiles(files, { readFile: io.readFile, glob: (file) => [file], ...checks })
   if (problems.length > 0) throw invalid(problems)
   if (flags.lastMs <= 0) throw new PromhiveError('BAD_REQUEST', '--last must be a positive duration')
   const nowMs = ports.clock.nowMs()
@@ -54,7 +55,7 @@ export async function backtestFiles(files: readonly string[], flags: BacktestFla
     const routing = await routingOf(flags, io, ports.http)
     const options = { groups, startMs: endMs - Math.ceil(flags.lastMs), endMs, routing, evaluationsMax: backtestLimits.toolEvaluationsMax }
     const found = await backtest(options, server, new Allowance(flags.timeoutMs, () => ports.clock.monotonicMs(), new Cancel()))
-    const result = { ...found, warnings: [...notes, ...found.warnings] }
+    const result = { ...found, warnings: [...warnings, ...notes, ...found.warnings] }
     if (flags.format === 'json') io.print(JSON.stringify(result))
     else for (const line of report(result)) io.print(line)
     return exitCodeOf(result, flags.notificationsMax, io)

@@ -18,6 +18,7 @@ import type { Http, HttpResponse, HttpRequest } from '../../../src/ports/http.ts
 import { printSeries } from '../../../src/model/labels.ts'
 import { encodeProfile, type PprofProfile } from '../../../protocols/pprof/profile.ts'
 import { WriteReceiver, writeMessages } from '../../../protocols/remote/write-receiver.ts'
+import { prometheusRule, readDraft } from '../../../src/ui/pages/parts/draft-rule.ts'
 import { RecordingAppender } from '../../support/remote-write.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
@@ -183,6 +184,25 @@ describe('backtest --max-notifications=0', () => {
     const ports = { http: io.http, clock: { nowMs: () => 3_600_000, monotonicMs: () => 0 } }
     const readFile = (path: string) => bytes(JSON.stringify(files[path]))
     expect(await backtestFiles(['rules'], flags, { ...io, readFile }, ports).catch(String)).toEqual(wanted)
+  })
+})
+
+describe('backtest of a PrometheusRule', () => {
+  const exported = prometheusRule(readDraft(new URLSearchParams({ expr: 'up == 0' })))
+  it.each([
+    ['as the draft page exports it', exported, /NewAlert +0/],
+    ['with a mistake', exported.replace('for:', 'fro:'), /rules:11:11: .*fro/],
+    ['followed by another', `${exported}---\n${exported}`, /only the first document/],
+  ])('%s', async (_, text, wanted) => {
+    const body = JSON.stringify({ status: 'success', data: { resultType: 'matrix', result: [] } })
+    const { io, said } = rig(({ method }) => (method === 'GET' ? { status: 404 } : { body }))
+    const server = { url: 'http://p', httpConfigFile: '', headers: {} }
+    const { features } = memoryServer().server
+    const flags = { server, lastMs: 600_000, end: '', alertmanagerFile: 'routes', notificationsMax: Infinity, timeoutMs: 1, features }
+    const ports = { http: io.http, clock: { nowMs: () => 3_600_000, monotonicMs: () => 0 } }
+    const readFile = (path: string) => bytes(path === 'rules' ? text : '{ route: { receiver: a }, receivers: [{ name: a }] }')
+    await backtestFiles(['rules'], flags, { ...io, readFile }, ports).catch((thrown) => said.push(String(thrown)))
+    expect(said.join('\n')).toMatch(wanted)
   })
 })
 
