@@ -7,20 +7,12 @@ import { may } from '../caller.ts'
 import { nowMs } from '../clock.ts'
 import { useApi } from '../load.ts'
 import { alertmanagerPath } from '../where-alertmanagers-are.ts'
-import { matchersText, type Matcher } from '../matchers.ts'
+import { matchersText } from '../matchers.ts'
 import { Button, Chips, Filter, matches, Problem, State, stateChips } from '../parts/elements.tsx'
 import { agoText, durationText, timeText } from '../text.ts'
 import { SilenceForm, type Draft } from './parts/silence-form.tsx'
 
-export type Silence = Readonly<{
-  id: string
-  status: Readonly<{ state: 'active' | 'pending' | 'expired' }>
-  comment: string
-  createdBy: string
-  startsAt: string
-  endsAt: string
-  matchers: readonly Matcher[]
-}>
+export type Silence = Draft & Readonly<{ id: string; status: Readonly<{ state: 'active' | 'pending' | 'expired' }> }>
 type Undo = Readonly<{ text: string; run: () => Promise<unknown> }>
 
 const undoMs = 10_000
@@ -176,10 +168,11 @@ function OneSilence({ silence, muted, expire }: { silence: Silence; muted: numbe
 /** The given time, or the current time if it is in the past. */
 const laterOf = (time: string): string => new Date(Math.max(Date.parse(time), nowMs())).toISOString()
 
-const draftOf = ({ matchers, startsAt, endsAt, createdBy, comment }: Silence): Draft => ({
+const draftOf = ({ matchers, startsAt, endsAt, createdBy, comment, annotations = {} }: Silence): Draft => ({
   matchers: matchers.map(({ name, value, isRegex, isEqual }) => ({ name, value, isRegex, isEqual })),
   startsAt,
   endsAt,
   createdBy,
   comment,
+  annotations,
 })

@@ -11,9 +11,17 @@ import { matchersText, matcherText, readMatchers, type Matcher } from '../../mat
 import { Button, Labels, Problem } from '../../parts/elements.tsx'
 import { remember, remembered } from '../../remembered.ts'
 import { rankOf } from '../../severity.ts'
-import { clockText, durationText, readDuration, timeText } from '../../text.ts'
+import { clockText, durationText, readDuration, timeText, type LabelSet } from '../../text.ts'
+import { silenceTimes, timeFieldsOf, type TimeFields } from './silence-times.ts'
 
-export type Draft = Readonly<{ matchers: readonly Matcher[]; startsAt: string; endsAt: string; createdBy: string; comment: string }>
+export type Draft = Readonly<{
+  matchers: readonly Matcher[]
+  startsAt: string
+  endsAt: string
+  createdBy: string
+  comment: string
+  annotations?: LabelSet
+}>
 
 export function SilenceForm({
   edited,
@@ -32,15 +40,18 @@ export function SilenceForm({
   const draftKey = `silence ${edited?.id ?? ''} ${given}`
   const before = useMemo(() => JSON.parse(draft(draftKey) ?? '{}') as Readonly<{ text?: string; why?: string }>, [])
   const [text, setText] = useState(before.text ?? given)
-  const [span, setSpan] = useState(() => {
-    const leftMs = edited === null ? 0 : Date.parse(edited.endsAt) - nowMs()
-    return leftMs <= 0 ? '2h' : `${Math.ceil(leftMs / 60_000)}m`
-  })
+  const stored = edited?.id === '' ? null : edited
+  const [timeChanges, setTimeChanges] = useState<Partial<TimeFields>>({})
+  const { start, duration: span } = { ...timeFieldsOf(stored, nowMs()), ...timeChanges }
+  const setSpan = (duration: string): void => setTimeChanges({ ...timeChanges, duration })
+  const times = silenceTimes(stored, timeChanges, nowMs())
   const [author, setAuthor] = useState(() =>
     caller === null ? (edited?.createdBy ?? remembered('author') ?? '') : caller.name || 'anonymous',
   )
   const [why, setWhy] = useState(before.why ?? edited?.comment ?? comment)
-  useEffect(() => keepDraft(draftKey, JSON.stringify({ text, why })), [text, why])
+  // A draft of an untouched form would later replace a comment that someone else has changed
+  const isTouched = text !== given || why !== (edited?.comment ?? comment)
+  useEffect(() => keepDraft(draftKey, isTouched ? JSON.stringify({ text, why }) : null), [text, why])
   const leave = (made: string): void => {
     keepDraft(draftKey, null)
     done(made)
@@ -51,14 +62,13 @@ export function SilenceForm({
   const spanMs = readDuration(span)
   const { found, notifications } = useMatches(text, setProblem)
   const send = async (): Promise<void> => {
+    const current = silenceTimes(stored, timeChanges, nowMs())
+    if (typeof current === 'string') return setProblem('The start has passed. Leave it empty to start now.')
     setSending(true)
     try {
       remember('author', author)
-      const now = nowMs()
-      const startsAt = edited !== null && Date.parse(edited.startsAt) > now ? edited.startsAt : new Date(now).toISOString()
-      const endsAt = new Date(Math.max(now, Date.parse(startsAt)) + spanMs!).toISOString()
       const id = edited?.id ?? ''
-      const body = { ...(id !== '' && { id }), matchers, startsAt, endsAt, createdBy: author, comment: why }
+      const body = { ...(id !== '' && { id }), matchers, ...current, createdBy: author, comment: why, annotations: edited?.annotations }
       const { silenceID } = await sendChange<Readonly<{ silenceID: string }>>('POST', alertmanagerPath('api/v2/silences'), body)
       leave(id === '' ? silenceID : '')
     } catch (thrown) {
@@ -68,7 +78,8 @@ export function SilenceForm({
   }
   const missing = [
     (matchers === null || matchers.length === 0) && 'which alerts',
-    spanMs === null && 'for how long, such as 2h',
+    times === 'start' && `a start in the future, such as ${timeText(nowMs() + 86_400_000).slice(0, 16)}`,
+    times === 'duration' && 'for how long, such as 2h',
     author === '' && 'your name',
     why === '' && 'why',
   ].filter((what) => what !== false)
@@ -97,6 +108,16 @@ export function SilenceForm({
       {matchers === null && <p class="hint">Write labels as alertname="DiskFull", with =, !=, =~ or !~, and commas between them.</p>}
       <div class="bar">
         <label>
+          Start
+          <input
+            class="time"
+            value={start}
+            placeholder="now"
+            aria-invalid={times === 'start'}
+            onInput={(event) => setTimeChanges({ ...timeChanges, start: event.currentTarget.value })}
+          />
+        </label>
+        <label>
           For
           <input class="short" value={span} aria-invalid={spanMs === null} onInput={(event) => setSpan(event.currentTarget.value)} />
         </label>
@@ -107,7 +128,7 @@ export function SilenceForm({
             </Button>
           ))}
         </span>
-        {spanMs !== null && <span class="hint">until {timeText(nowMs() + spanMs).slice(0, 16)}</span>}
+        {typeof times !== 'string' && <span class="hint">until {timeText(Date.parse(times.endsAt)).slice(0, 16)}</span>}
       </div>
       <label>
         Your name
