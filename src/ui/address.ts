@@ -66,9 +66,9 @@ export function useParameter(name: string, otherwise = ''): [string, (value: str
 }
 
 /** A parameter that may occur several times, such as `state=firing&state=pending`. */
-export function useChoices(name: string): [readonly string[], (value: string) => void] {
+export function useChoices(name: string, otherwise: readonly string[] = []): [readonly string[], (value: string) => void] {
   const { page, parameters } = useAddress()
-  const chosen = parameters.getAll(name).flatMap((value) => value.split(','))
+  const chosen = parameters.has(name) ? parameters.getAll(name).flatMap((value) => value.split(',')) : otherwise
   const toggle = (value: string): void => {
     const next = new URLSearchParams(parameters)
     next.delete(name)

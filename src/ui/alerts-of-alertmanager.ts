@@ -93,12 +93,14 @@ export function lostMessages(history: HistoryResponse | undefined): ReadonlyMap<
 export function finderOf<T extends Readonly<{ labels: LabelSet }>>(sent: readonly T[]): (labels: LabelSet) => T | undefined {
   /** Alerts by their label names, then by their values. Alerts of the same rule usually have the same names. */
   const known = new Map<string, Map<string, T>>()
+  // Of several alerts that have the wanted labels, the one with the fewest others is added last, and wins
+  const sorted = sent.toSorted((a, b) => Object.keys(b.labels).length - Object.keys(a.labels).length)
   return (labels) => {
     const names = Object.keys(labels).sort()
     const keyOf = (all: LabelSet): string => JSON.stringify(names.map((name) => all[name] ?? null))
     const named = names.join('\0')
     let own = known.get(named)
-    if (own === undefined) known.set(named, (own = new Map(sent.map((alert) => [keyOf(alert.labels), alert]))))
+    if (own === undefined) known.set(named, (own = new Map(sorted.map((alert) => [keyOf(alert.labels), alert]))))
     return own.get(keyOf(labels))
   }
 }

@@ -62,7 +62,7 @@ export async function callApi<T>(path: string, parameters: Parameters = {}, sign
 export async function sendChange<T>(method: 'POST' | 'DELETE', path: string, body?: unknown): Promise<T> {
   const headers = { [ownPageHeader]: '1', ...(body !== undefined && { 'Content-Type': 'application/json' }) }
   const response = await fetch(path, { method, headers, body: body === undefined ? null : JSON.stringify(body) }).catch(() => {
-    throw new ApiFailure('unreachable', 'The server cannot be reached: nothing was changed. Try again.')
+    throw new ApiFailure('unreachable', 'The server cannot be reached: the change may not have been made.')
   })
   // The response to ending a silence is empty, too
   const parsed = response.status === 204 || (response.ok && method === 'DELETE') ? ('' as T) : await read<T>(response)

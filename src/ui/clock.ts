@@ -30,3 +30,13 @@ export function useClockOffset(): number {
   }, [])
   return shown
 }
+
+/** The time of the server, which advances in steps while the page is visible. Unlike `nowMs()`, it can be a parameter of `useApi`. */
+export function useNow(everyMs: number): number {
+  const [localMs, setLocalMs] = useState(() => Date.now())
+  useEffect(() => {
+    const timer = setInterval(() => document.hidden || setLocalMs(Date.now()), everyMs)
+    return () => clearInterval(timer)
+  }, [everyMs])
+  return localMs + useClockOffset()
+}

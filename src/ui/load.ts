@@ -17,7 +17,10 @@ async function goodMoment(signal: AbortSignal): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, 200))
 }
 
-/** A server that hangs, or whose network drops packets, causes no error. It is reported after so many refreshes without a response. */
+/**
+ * A server that hangs, or whose network drops packets, causes no error. After so many refreshes without a response, it is reported and
+ * the request is sent again. Earlier refreshes are skipped, because a slow response would never arrive if each of them cancelled it.
+ */
 const unansweredMax = 3
 
 /** @param path '' if there is nothing to request yet. @param everyMs 0: loads only once. */
@@ -26,20 +29,26 @@ export function useApi<T>(path: string, parameters: Parameters = {}, everyMs = 0
   const [problem, setProblem] = useState('')
   const [isLoading, setLoading] = useState(true)
   const under = useRef<AbortController | null>(null)
-  const unanswered = useRef(0)
+  /** Refreshes that were due since the pending request was sent; null if none is pending. */
+  const unanswered = useRef<number | null>(null)
   const key = `${path}?${formOf(parameters).toString()}`
   const load = useCallback(
     (isRefresh: boolean) => {
-      under.current?.abort()
       if (path === '') return
-      unanswered.current = isRefresh ? unanswered.current + 1 : 0
-      if (unanswered.current > unansweredMax) setProblem(unreachable)
+      if (isRefresh && unanswered.current !== null) {
+        unanswered.current++
+        if (unanswered.current <= unansweredMax) return
+        setProblem(unreachable)
+      }
+      under.current?.abort()
+      unanswered.current = 0
       const own = new AbortController()
       under.current = own
       setLoading(true)
       callApi<T>(path, parameters, own.signal).then(
         async (next) => {
-          unanswered.current = 0
+          if (own.signal.aborted) return
+          unanswered.current = null
           if (isRefresh) await goodMoment(own.signal)
           if (own.signal.aborted) return
           setAnswer(next)
@@ -48,7 +57,7 @@ export function useApi<T>(path: string, parameters: Parameters = {}, everyMs = 0
         },
         (thrown: unknown) => {
           if (own.signal.aborted) return
-          unanswered.current = 0
+          unanswered.current = null
           setProblem(thrown instanceof Error ? thrown.message : String(thrown))
           setLoading(false)
           if (isPassing(thrown)) window.setTimeout(() => own.signal.aborted || load(isRefresh), againMs)

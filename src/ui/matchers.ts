@@ -20,8 +20,10 @@ export function readMatchers(text: string): readonly Matcher[] | null {
 
 function unquoted(text: string): string | null {
   if (!text.startsWith('"')) return text
+  // As in Alertmanager, a backslash that begins no escape sequence stands for itself: `"10\.0\..*"`
+  const escaped = text.replace(/\\(["\\/bfnrtu])?/g, (whole, known?: string) => (known === undefined ? '\\\\' : whole))
   try {
-    return JSON.parse(text.replaceAll('\n', '\\n')) as string
+    return JSON.parse(escaped.replaceAll('\n', '\\n')) as string
   } catch {
     return null
   }
@@ -33,3 +35,6 @@ export function matcherText({ name, value, isRegex, isEqual }: Matcher): string 
 }
 
 export const matchersText = (matchers: readonly Matcher[]): string => matchers.map(matcherText).join(', ')
+
+export const equalMatchers = (labels: Readonly<Record<string, string>>): Matcher[] =>
+  Object.entries(labels).map(([name, value]) => ({ name, value, isRegex: false, isEqual: true }))

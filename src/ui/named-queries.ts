@@ -31,7 +31,8 @@ export function namedQueries(): readonly NamedQuery[] {
 
 /** @returns whether the browser has stored the queries. */
 function keep(all: readonly NamedQuery[]): boolean {
-  const text = JSON.stringify(all.toSorted((a, b) => a.name.localeCompare(b.name)).slice(0, namedMax))
+  if (all.length > namedMax) return false
+  const text = JSON.stringify(all.toSorted((a, b) => a.name.localeCompare(b.name)))
   remember(key, text)
   return remembered(key) === text
 }

@@ -30,20 +30,29 @@ export function newAddress(hash: string, serves: Serves): string | null {
 export function newPrometheusAddress(page: string, search: string, hash: string): string | null {
   const parameters = new URLSearchParams(search)
   const hasPools = page === 'targets' || page === 'service-discovery'
-  const pool = hasPools ? (parameters.get('scrapePool') ?? /^#(?:job|pool)-(.+)$/.exec(decodeURIComponent(hash))?.[1]) : undefined
+  const pool = hasPools ? (parameters.get('scrapePool') ?? /^#(?:job|pool)-(.+)$/.exec(decoded(hash))?.[1]) : undefined
   if (pool !== undefined) {
     parameters.delete('scrapePool')
     parameters.set('pool', pool)
     return withParameters(page, parameters)
   }
   // Links to rule groups have backslashes before special characters
-  if (page === 'rules' && hash.length > 1 && hash !== '#content') return withParameters(page, new URLSearchParams({ search: decodeURIComponent(hash.slice(1)).replaceAll('\\', '') })) // prettier-ignore
+  if (page === 'rules' && hash.length > 1 && hash !== '#content') return withParameters(page, new URLSearchParams({ search: decoded(hash.slice(1)).replaceAll('\\', '') })) // prettier-ignore
   // Alerting rules that are not firing are on the page of rules
   if (page === 'alerts' && parameters.getAll('state').join() === 'inactive') {
     parameters.delete('state')
     return withParameters('rules', parameters)
   }
   return null
+}
+
+/** Browsers leave a `%` in a fragment as it was typed, so it may not begin an escape sequence. */
+function decoded(fragment: string): string {
+  try {
+    return decodeURIComponent(fragment)
+  } catch {
+    return fragment
+  }
 }
 
 const withParameters = (page: string, parameters: URLSearchParams): string =>

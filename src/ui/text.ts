@@ -174,6 +174,8 @@ export function readTime(text: string): number | null {
   const utc = (shown: string): number => Date.parse(`${shown.replace(' ', 'T')}${shown.length === 10 ? 'T00:00' : ''}Z`)
   const wanted = utc(full)
   if (Number.isNaN(wanted)) return null
+  // `Date.parse` reads 30 February as a day in March
+  if (new Date(utc(full.slice(0, 10))).getUTCDate() !== Number(full.slice(8, 10))) return null
   // The second step corrects the result if the clocks change between both times
   const first = 2 * wanted - utc(timeText(wanted))
   return first + wanted - utc(timeText(first))

@@ -28,23 +28,25 @@ const counting = /^(count|count_values|group|changes|resets|count_over_time|pres
 /** Functions whose result has another kind of value: logarithms, parts of dates, angles. */
 const odd = /^(ln|log2|log10|exp|sqrt|deg|rad|a?(sin|cos|tan)h?|(day|days|hour|minute|month|year)(_of|_in|$).*)$/
 
-function ofName(name: string): Unit {
+/** @param isObserved for buckets, gives the unit of the observations instead of that of their count. */
+function ofName(name: string, isObserved: boolean): Unit {
   const plain = name.replace(/_(total|sum|bucket|created)$/, '')
-  if (/_(count|info)$/.test(name)) return none
-  if (/_timestamp(_seconds)?$|_time_seconds$/.test(plain) && !/_(cpu|idle|busy|process(ing)?|response|request)_time_seconds$/.test(plain)) return { of: 'time', isRate: false } // prettier-ignore
+  if (/_(count|info)$/.test(name) || (name.endsWith('_bucket') && !isObserved)) return none
+  // Counters and histograms add up durations, never timestamps
+  if (plain === name && /_timestamp(_seconds)?$|_time_seconds$/.test(plain) && !/_(cpu|idle|busy|process(ing)?|response|request)_time_seconds$/.test(plain)) return { of: 'time', isRate: false } // prettier-ignore
   return { of: words[plain.split('_').at(-1)!] ?? '', isRate: false }
 }
 
-function unitOfPart({ name, text, type, parts }: QueryPart): Unit | null {
+function unitOfPart({ name, text, type, parts }: QueryPart, isObserved = false): Unit | null {
   if (type === 'string') return null
   if (parts.length === 0) {
     if (/^\(*[-+\d.]/.test(text)) return null
     if (text === 'time()') return { of: 'time', isRate: false }
     const metric = /^([a-zA-Z_:][\w:]*)/.exec(text)?.[1] ?? /__name__="([^"]*)"/.exec(text)?.[1]
-    return metric === undefined ? none : ofName(metric)
+    return metric === undefined ? none : ofName(metric, isObserved)
   }
   const word = /^[a-z_0-9]+/i.exec(name)?.[0] ?? name
-  const units = parts.map(unitOfPart)
+  const units = parts.map((part) => unitOfPart(part))
   const known = units.filter((unit) => unit !== null)
   const first = known.at(-1) ?? none
   if (counting.test(word) || odd.test(word)) return none
@@ -73,7 +75,7 @@ function unitOfPart({ name, text, type, parts }: QueryPart): Unit | null {
 /** The unit of observations whose buckets are given as a rate. */
 function rateless(part: QueryPart): Unit {
   const leaf = (one: QueryPart): QueryPart => (one.parts.length === 0 ? one : leaf(one.parts.at(-1)!))
-  return unitOfPart(leaf(part)) ?? none
+  return unitOfPart(leaf(part), true) ?? none
 }
 
 /** The unit; '' if there is none or if it is unknown; `time` for seconds since 1970. */

@@ -53,6 +53,7 @@ async function whoLeavesNothing(part: QueryPart, time: string, signal: AbortSign
       low === high ? `the value is ${shortNumber(low ?? NaN)}` : `values are from ${shortNumber(low ?? NaN)} to ${shortNumber(high ?? NaN)}`
     return `${left.text} has ${count} series, and none is ${part.name}: ${values}.`
   }
+  if (/^unless\b/.test(part.name)) return `Every series on the left of ${part.name} has a match on the right, which removes it.`
   if (vectors.length === 2)
     return `Both sides of ${part.name} have series, but no two with the same labels. on (…) or ignoring (…) says which labels count.`
   const [matrix] = inputs

@@ -12,6 +12,7 @@ export const repetitions = (all: number): number => (isLong ? all : Math.ceil(al
 export const longTests = {
   'test/bench/!(neighbours|web-application).test.ts': 'benchmarks',
   'test/e2e/dashboard-{editing,viewing}.test.ts': 'a browser that waits for polls and outages',
+  'test/e2e/page-state.test.ts': 'a browser with a new page for each case',
   'test/peers/repair-model.test.ts': 'a model that changes only with the protocol',
   'test/e2e/hive-{repair,imports}.test.ts': 'test/sim covers these faults',
   'test/sim/soak.test.ts': 'a day of samples',

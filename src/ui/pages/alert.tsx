@@ -5,7 +5,7 @@ import type { AlertingRuleData, RulesData, SeriesData } from '../../../protocols
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
 import { go, useAddress } from '../address.ts'
 import { alertsSelector, selectorOf } from '../alerts-of-alertmanager.ts'
-import { nowMs } from '../clock.ts'
+import { useNow } from '../clock.ts'
 import { may } from '../caller.ts'
 import { setsSilences, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
@@ -22,7 +22,7 @@ import { valueText } from '../values.ts'
 import { SilenceDialog } from './parts/silence-dialog.tsx'
 import { AlertNotifications } from './parts/alert-notifications.tsx'
 import { ScrapeError, Where } from './parts/alert-where.tsx'
-import { useBegins, useLastActive } from './parts/alert-since.ts'
+import { useBegins, useLastActive, useStoredLabels } from './parts/alert-since.ts'
 import { Occurrences } from './parts/alert-occurrences.tsx'
 
 const minuteMs = 60_000
@@ -44,9 +44,11 @@ export default function AlertPage() {
     if (hasMore) go('alert', new URLSearchParams(alert.labels), true)
   }, [hasMore])
   const beganAt = useBegins(alert === undefined ? null : selectorOf(alert.labels))
-  const lastMs = useLastActive(rules.answer === null || alert !== undefined ? null : labels)
+  const stored = useStoredLabels(labels)
+  const lastMs = useLastActive(rules.answer === null || alert !== undefined ? null : stored)
   const activeMs = alert === undefined ? lastMs : beganAt(alert.labels, alert.activeAt)
-  const since = (activeMs ?? nowMs()) - (alert === undefined ? 60 * minuteMs : 0)
+  const now = useNow(30_000)
+  const since = (activeMs ?? now) - (alert === undefined ? 60 * minuteMs : 0)
   const unit = useUnit(rule === undefined ? [] : [rule.query])
   if (name === '') return <p class="empty">Choose an alert on the page Alerts.</p>
   return (
@@ -74,14 +76,14 @@ export default function AlertPage() {
       {['summary', 'description'].map((text) => alert?.annotations[text] !== undefined && <p key={text}>{alert.annotations[text]}</p>)}
       {alert !== undefined && rule !== undefined && /\bup\b/.test(rule.query) && <ScrapeError labels={alert.labels} />}
       {rules.answer !== null && rule === undefined && <p class="empty">No rule has this name any more.</p>}
-      {rule !== undefined && <Course unit={unit} rule={rule} labels={labels} sinceMs={since} />}
+      {rule !== undefined && <Course unit={unit} rule={rule} labels={stored} sinceMs={since} now={now} />}
       {rule !== undefined && <AlertDashboards expr={rule.query} labels={alert?.labels ?? labels} sinceMs={since} />}
       {alert !== undefined && <Where labels={alert.labels} siblings={all.flatMap(({ alerts }) => alerts ?? [])} />}
       <div class="columns">
         <AlertNotifications labels={labels} isFiring={alert?.state === 'firing'} />
-        {alert !== undefined && <Before sinceMs={since} labels={labels} />}
+        {alert !== undefined && <Before now={now} sinceMs={since} labels={labels} />}
       </div>
-      <Occurrences labels={labels} isFiring={alert?.state === 'firing'} />
+      <Occurrences labels={stored} isFiring={alert?.state === 'firing'} />
     </>
   )
 }
@@ -112,19 +114,30 @@ function Actions({ labels, rule, runbook }: { labels: LabelSet; rule: AlertingRu
 }
 
 /** A graph of the expression's value and the threshold it is compared with, and of the times when the alert was pending or firing. */
-function Course({ rule, labels, sinceMs, unit }: { rule: AlertingRuleData; labels: LabelSet; sinceMs: number; unit: string }) {
+function Course({
+  rule,
+  labels,
+  sinceMs,
+  unit,
+  now,
+}: {
+  rule: AlertingRuleData
+  labels: LabelSet
+  sinceMs: number
+  unit: string
+  now: number
+}) {
   const parts = useApi<QueryParts>('api/promhive/query_parts', { query: rule.query }).answer?.data
   const { startMs, endMs, stepMs } = useMemo(() => {
-    const now = nowMs()
     const from = sinceMs - Math.max(30 * minuteMs, (now - sinceMs) / 3)
     const step = Math.max(5_000, Math.ceil((now - from) / 250 / 1000) * 1000)
     return { startMs: Math.floor(from / step) * step, endMs: Math.floor(now / step) * step, stepMs: step }
-  }, [sinceMs])
+  }, [sinceMs, now])
   const range = { start: String(startMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000) }
   const comparison = parts?.comparison ?? null
   const text = comparison?.text ?? rule.query
-  const lines = useApi<SeriesData>(parts === undefined ? '' : 'api/v1/query_range', { query: text, ...range, limit: '1000' }, 30_000)
-  const states = useApi<SeriesData>('api/v1/query_range', { query: alertsSelector(labels), ...range }, 30_000).answer?.data.result
+  const lines = useApi<SeriesData>(parts === undefined ? '' : 'api/v1/query_range', { query: text, ...range, limit: '1000' })
+  const states = useApi<SeriesData>('api/v1/query_range', { query: alertsSelector(labels), ...range }).answer?.data.result
   const all = lines.answer?.data.result ?? []
   // the rule's own labels are missing in the series
   const own = all.filter(({ metric }) =>

@@ -24,6 +24,9 @@ const linesMax = 100
 
 type Range = Readonly<{ startMs: number; endMs: number }>
 
+/** The parameters `last` and `end`, which is in seconds. */
+type Time = Readonly<{ last: string; end?: number }>
+
 export default function DraftPage() {
   const { parameters } = useAddress()
   const search = parameters.toString()
@@ -39,7 +42,7 @@ export default function DraftPage() {
   const form = useRef({ search, generation: 0 })
   const ownSearch = useRef('')
   if (form.current.search !== search) form.current = { search, generation: form.current.generation + Number(search !== ownSearch.current) }
-  const show = (next: URLSearchParams, time: Readonly<{ last: string; end?: number }>): void => {
+  const show = (next: URLSearchParams, time: Time): void => {
     next.set('last', time.last)
     if (time.end !== undefined && time.end > 0) next.set('end', String(time.end))
     else next.delete('end')
@@ -47,17 +50,23 @@ export default function DraftPage() {
     setRuns(runs + 1)
     go('draft', next)
   }
+  const [isEdited, setEdited] = useState(false)
+  const chosenTime = useRef<Time | null>(null)
+  const chooseTime = (time: Time): void => {
+    const fields = document.forms.namedItem('draft')
+    if (!isEdited || fields?.checkValidity() !== true) return show(new URLSearchParams(parameters), time)
+    // The form calls `submit` before this returns
+    chosenTime.current = time
+    fields.requestSubmit()
+    chosenTime.current = null
+  }
   return (
     <>
       <div class="bar">
         <h1>Draft an alert</h1>
         <span class="tabs push" role="group" aria-label="Time of the backtest">
           {ranges.map((one) => (
-            <Button
-              key={one}
-              aria-pressed={last === one && !(end > 0)}
-              onClick={() => show(new URLSearchParams(parameters), { last: one })}
-            >
+            <Button key={one} aria-pressed={last === one && !(end > 0)} onClick={() => chooseTime({ last: one })}>
               {one}
             </Button>
           ))}
@@ -68,9 +77,11 @@ export default function DraftPage() {
         rule={rule}
         isSubmitted={parameters.has('for')}
         range={range}
-        submit={(next) => show(draftParameters(next), { last, end })}
+        submit={(next) => show(draftParameters(next), chosenTime.current ?? { last, end })}
+        isEdited={isEdited}
+        setEdited={setEdited}
         zoom={(startMs, endMs) =>
-          show(new URLSearchParams(parameters), {
+          chooseTime({
             last: `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`,
             end: Math.round(endMs / 1000),
           })
@@ -84,12 +95,15 @@ type DraftProps = Readonly<{
   rule: DraftRule
   /** False after a link from a query, which may still lack a threshold. */
   isSubmitted: boolean
+  /** Whether the form has changes that are not in `rule` yet. */
+  isEdited: boolean
+  setEdited: (isEdited: boolean) => void
   range: Range
   submit: (rule: DraftRule) => void
   zoom: (startMs: number, endMs: number) => void
 }>
 
-function Draft({ rule, isSubmitted, range, submit, zoom }: DraftProps) {
+function Draft({ rule, isSubmitted, isEdited, setEdited, range, submit, zoom }: DraftProps) {
   const isEmpty = rule.expr.trim() === ''
   const parts = useApi<QueryParts>(isEmpty ? '' : 'api/promhive/query_parts', { query: rule.expr })
   const isParsed = !isEmpty && parts.answer !== null && parts.problem === ''
@@ -109,14 +123,16 @@ function Draft({ rule, isSubmitted, range, submit, zoom }: DraftProps) {
   if (!hasForm.current) return <Problem text="" waits />
   const status = !isCondition
     ? 'Choose a threshold, and press Backtest to see when the alert would have fired. Nothing is saved or sent.'
-    : found !== undefined
-      ? `${countText(found.evaluations)} evaluations, one every ${durationText(found.intervalMs)}, as if the rule had been added ${clockText(range.startMs)}.`
-      : backtest.isLoading
-        ? 'The backtest is running …'
-        : ''
+    : isEdited
+      ? 'The rule has changed. Press Backtest to update the results and to export it.'
+      : found !== undefined
+        ? `${countText(found.evaluations)} evaluations, one every ${durationText(found.intervalMs)}, as if the rule had been added ${clockText(range.startMs)}.`
+        : backtest.isLoading
+          ? 'The backtest is running …'
+          : ''
   return (
     <>
-      <DraftForm rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} />
+      <DraftForm rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} setEdited={setEdited} />
       <Problem text={parts.problem} />
       {isParsed && <Course query={query} threshold={comparison?.threshold ?? null} {...{ range, found, unit, zoom }} />}
       <p class="hint" role="status">
@@ -143,7 +159,7 @@ function Draft({ rule, isSubmitted, range, submit, zoom }: DraftProps) {
             <Firings rule={found} firings={firings} endMs={result.endMs} unit={unit} />
             <Notifications notifications={result.notifications} />
           </div>
-          <DraftFiles rule={rule} firing={firings.at(-1)} />
+          {!isEdited && <DraftFiles rule={rule} firing={firings.at(-1)} />}
         </>
       )}
     </>

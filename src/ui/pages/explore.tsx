@@ -2,6 +2,7 @@
 import { useMemo, useState } from 'preact/hooks'
 import { go, useAddress, useParameter } from '../address.ts'
 import { useApi } from '../load.ts'
+import { equalMatchers, matchersText } from '../matchers.ts'
 import { metricsOf, expressionOf, type Metadata, type Metric } from '../metrics.ts'
 import { Button, Chips, Choice, Filter, matches, MetricName, Problem } from '../parts/elements.tsx'
 import { SmallGraph } from '../parts/small-graph.tsx'
@@ -42,6 +43,7 @@ function MetricList({ metrics }: { metrics: readonly Metric[] }) {
   const [type, setType] = useParameter('type')
   const [job, setJob] = useParameter('job')
   const jobs = useApi<readonly string[]>('api/v1/label/job/values').answer?.data ?? []
+  const filters = job === '' ? [] : equalMatchers({ job })
   const [cards, setCards] = useState(cardsStep)
   const found = metrics.filter((one) => matches(search, `${one.name} ${one.help}`))
   const ofType = found.filter((one) => type === '' || one.type === type)
@@ -76,11 +78,14 @@ function MetricList({ metrics }: { metrics: readonly Metric[] }) {
       <ul class="metrics">
         {shown.slice(0, cards).map((metric) => (
           <li key={metric.name}>
-            <a href={`explore?${new URLSearchParams({ metric: metric.name }).toString()}`} class="name">
+            <a
+              href={`explore?${new URLSearchParams({ metric: metric.name, ...(job !== '' && { filter: matchersText(filters) }) }).toString()}`}
+              class="name"
+            >
               <MetricName name={metric.name} />
             </a>
             <span class="quiet small">{metric.type}</span>
-            <SmallGraph expr={expressionOf(metric, [])} rangeMs={hourMs} />
+            <SmallGraph expr={expressionOf(metric, filters)} rangeMs={hourMs} />
             <p class="quiet small">{metric.help}</p>
           </li>
         ))}

@@ -15,14 +15,16 @@ export default function QueryPage() {
   const { parameters } = useAddress()
   const isLinked = linkedExpr !== null && parameters.get('g0.expr') === linkedExpr
   const OfAlert = useLater(isLinked, async () => (await import('./parts/query-of-alert.tsx')).OfAlert)
-  const numbers = new Set([0])
+  const numbers = new Set<number>()
   for (const name of parameters.keys()) {
     const found = /^g(\d+)\./.exec(name)
     if (found !== null) numbers.add(Number(found[1]))
   }
-  const panels = [...numbers].sort((a, b) => a - b)
+  const panels = numbers.size === 0 ? [0] : [...numbers].sort((a, b) => a - b)
   const set = (panel: number, values: PanelValues, replace = false): void => {
     const next = new URLSearchParams(location.search)
+    // The empty panel of a new page is not in the URL yet
+    if (numbers.size === 0 && panel > 0) next.set('g0.expr', '')
     for (const [name, value] of Object.entries(values)) {
       next.delete(`g${panel}.${name}`)
       if (value !== null) for (const one of typeof value === 'string' ? [value] : value) next.append(`g${panel}.${name}`, one)

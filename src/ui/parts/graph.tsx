@@ -30,7 +30,12 @@ type GraphProps = Readonly<{
 const figures = ['last', 'min', 'mean', 'max'] as const
 
 export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, unit }: GraphProps) {
-  const [only, setOnly] = useState<number | null>(null)
+  // The selection is a name, because the next result may have another series at the same index
+  const [selected, setSelected] = useState<string | null>(null)
+  const only = useMemo(() => {
+    const index = selected === null ? -1 : lines.findIndex((line) => keyOf(line) === selected)
+    return index < 0 ? null : index
+  }, [lines, selected])
   const [order, setOrder] = useState<'' | (typeof figures)[number]>('')
   /** The line whose name is under the pointer. */
   const [hovered, setHovered] = useState<number | null>(null)
@@ -46,10 +51,7 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
     [lines, data],
   )
   const lineStyles = useMemo(() => lineStylesOf(lines), [lines])
-  const rows = useMemo(
-    () => (order === '' ? named : named.toSorted((a, b) => (b[order] || -Infinity) - (a[order] || -Infinity))),
-    [named, order],
-  )
+  const rows = useMemo(() => (order === '' ? named : named.toSorted((a, b) => sortable(b[order]) - sortable(a[order]))), [named, order])
   const names = useMemo(
     () =>
       lines.map(({ metric, letter, agoMs }) =>
@@ -94,7 +96,7 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
                 class="series"
                 aria-pressed={only === index}
                 title={seriesText(metric)}
-                onClick={() => setOnly(only === index ? null : index)}
+                onClick={() => setSelected(only === index ? null : keyOf(lines[index]!))}
                 onMouseEnter={() => setHovered(index)}
                 onMouseLeave={() => setHovered(null)}
               >
@@ -120,6 +122,10 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
     </>
   )
 }
+
+const keyOf = ({ letter, agoMs, metric }: Line): string => `${letter} ${agoMs} ${seriesText(metric)}`
+
+const sortable = (value: number): number => (Number.isNaN(value) ? -Infinity : value)
 
 /** Lines for comparison have the colour of the line with the same labels. */
 function lineStylesOf(lines: readonly Line[]): LineStyle[] {

@@ -25,7 +25,7 @@ export function SavedQueries({ exprs, open, close }: Props) {
   }
   const save = (query: NamedQuery): void => {
     if (nameQuery(query)) say(`“${query.name}” is saved in this browser.`)
-    else say('', 'The browser keeps nothing for this site: the query is not saved.')
+    else say('', 'The browser has no room for it: the query is not saved.')
   }
   const take = async (): Promise<void> => {
     const chosen = file.current?.files?.[0]

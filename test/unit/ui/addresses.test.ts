@@ -53,3 +53,12 @@ it.each([
 it.each(['down', 'a=="b"', 'a="b', 'a="b" c="d"', '="b"'])('%s is no list of matchers', (typed) => {
   expect(readMatchers(typed)).toBeNull()
 })
+
+it('a percent sign in a link may stand for itself', () => {
+  expect(newPrometheusAddress('rules', '', '#99%')).toBe('rules?search=99%25')
+  expect(newPrometheusAddress('targets', '', '#pool-5%')).toBe('targets?pool=5%25')
+})
+
+it('a backslash in a regular expression need not be doubled, as in Alertmanager', () => {
+  expect(readMatchers(String.raw`a=~"10\.\d+", b=~"10\\.\"\n"`)?.map(({ value }) => value)).toEqual(['10\\.\\d+', '10\\."\n'])
+})

@@ -1,7 +1,7 @@
 // What the pages conclude from an Alertmanager's groups and history.
 import { expect, it } from 'vitest'
 import { runScript, upstreamOptions } from '../../../src/promql/promqltest/runner.ts'
-import { alertsOf, beginsQuery, deadReceivers, lostMessages } from '../../../src/ui/alerts-of-alertmanager.ts'
+import { alertsOf, beginsQuery, deadReceivers, finderOf, lostMessages } from '../../../src/ui/alerts-of-alertmanager.ts'
 
 it('an alert is muted where all its groups are', () => {
   const group = (fingerprint, ...mutedBy) => ({ alerts: [{ fingerprint, status: { mutedBy } }] })
@@ -45,4 +45,9 @@ eval instant at 31m ${beginsQuery('')}
 `
   const { evals, problem } = runScript(script, upstreamOptions)
   expect([problem, ...evals.map((one) => one.problem)]).toEqual([null, null])
+})
+
+it('does not mistake an alert for one with an additional label', () => {
+  const sent = [{ labels: { alertname: 'A', region: 'north' } }, { labels: { alertname: 'A', region: 'north', disk: 'a' } }]
+  for (const all of [sent, sent.toReversed()]) expect(finderOf(all)({ alertname: 'A' })).toBe(sent[0])
 })

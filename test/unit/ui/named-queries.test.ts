@@ -1,6 +1,6 @@
 // Queries that people name, and the file that takes them elsewhere.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { exportedQueries, forgetQuery, importQueries, namedQueries, nameQuery } from '../../../src/ui/named-queries.ts'
+import { exportedQueries, forgetQuery, importQueries, namedMax, namedQueries, nameQuery } from '../../../src/ui/named-queries.ts'
 import { noteQuery, pastQueries } from '../../../src/ui/query-history.ts'
 
 let kept: Map<string, string>
@@ -57,3 +57,11 @@ it.each(['', '[]', '{"named": 1}', '{"named": [{"name": "", "exprs": ["up"]}]}',
     expect(namedQueries()).toEqual([])
   },
 )
+
+it('refuses queries past the limit, and loses none', () => {
+  const named = Array.from({ length: namedMax }, (_, i) => ({ name: `q${i}`, exprs: ['up'] }))
+  expect(importQueries(JSON.stringify({ named }))).toBe(namedMax)
+  const before = namedQueries()
+  expect(nameQuery({ name: 'a', exprs: ['up'] })).toBe(false)
+  expect(namedQueries()).toEqual(before)
+})

@@ -24,5 +24,9 @@ it.each([
   ['count(free_bytes)', ''],
   ['topk(3, free_bytes)', 'bytes'],
   ['up', ''],
+  ['increase(node_disk_io_time_seconds_total[5m])', 's'],
+  ['histogram_quantile(0.9, rate(wait_time_seconds_bucket[5m]))', 's'],
+  ['rate(response_bytes_bucket[5m])', 'count:/s'],
+  ['took_seconds_bucket', ''],
   ['{__name__="free_bytes"}', 'bytes'],
 ])('%s is in %j', (query, unit) => expect(unitOf(queryParts(parseExpr(query, features).expr).whole)).toBe(unit))

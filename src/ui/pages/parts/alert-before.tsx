@@ -1,6 +1,5 @@
 // Events in the half hour before an alert: restarts, failed targets, reloaded configurations, and other alerts.
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
-import { nowMs } from '../../clock.ts'
 import { smallest } from '../../extremes.ts'
 import { useApi } from '../../load.ts'
 import { State } from '../../parts/elements.tsx'
@@ -18,10 +17,10 @@ const questions = [
   ['down', 'max by (job, instance) (timestamp(up == 0)) and changes(up[30m]) > 0', 'stopped answering', true],
 ] as const
 
-export function Before({ sinceMs, labels }: { sinceMs: number; labels: LabelSet }) {
+export function Before({ sinceMs, now, labels }: { sinceMs: number; now: number; labels: LabelSet }) {
   // one minute more, because the cause is often detected slightly later
   const endMs = sinceMs + 60_000
-  const time = String(Math.min(endMs, nowMs()) / 1000)
+  const time = String(Math.min(endMs, now) / 1000)
   const start = String((sinceMs - windowMs) / 1000)
   const answers = questions.map(([, query]) => useApi<Vector>('api/v1/query', { query: query.replace('START', start), time, limit: '50' }))
   const rules = useApi<RulesData>('api/v1/rules', { type: 'alert' }).answer?.data.groups ?? []

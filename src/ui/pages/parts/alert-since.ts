@@ -1,6 +1,7 @@
 // Finds the start of an alert, or its last occurrence, in the series ALERTS, because the times in rules restart with the server.
 import { useMemo } from 'preact/hooks'
 import { alertsSelector, beginsQuery, finderOf } from '../../alerts-of-alertmanager.ts'
+import { nowMs } from '../../clock.ts'
 import { useApi } from '../../load.ts'
 import type { LabelSet } from '../../text.ts'
 
@@ -18,6 +19,14 @@ export function useBegins(selector: string | null): (labels: LabelSet, activeAt:
     )
     return (labels, activeAt) => Math.min(Date.parse(activeAt), find(labels)?.beganMs ?? Infinity)
   }, [answer])
+}
+
+/** Removes the labels that ALERTS has for no alert of this name, such as the external labels in a link from an Alertmanager. */
+export function useStoredLabels(labels: LabelSet): LabelSet {
+  const match = alertsSelector({ alertname: labels['alertname'] ?? '' })
+  const start = useMemo(() => String(Math.floor(nowMs() / 1000) - 30 * 86_400), [])
+  const names = useApi<readonly string[]>('api/v1/labels', { 'match[]': match, start }).answer?.data ?? []
+  return names.length === 0 ? labels : Object.fromEntries(Object.entries(labels).filter(([name]) => names.includes(name)))
 }
 
 /**

@@ -1,5 +1,5 @@
 // The fields of a drafted rule. A comparison with a number at the end of its expression has fields of its own.
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { Button, Choice } from '../../parts/elements.tsx'
 import { Expression } from '../../parts/expression.tsx'
@@ -15,13 +15,19 @@ type Props = Readonly<{
   /** Whether the expression is a whole condition, even if it has no comparison. */
   isCondition: boolean
   submit: (rule: DraftRule) => void
+  /** Reports whether the fields differ from the rule that was last submitted. */
+  setEdited: (isEdited: boolean) => void
 }>
 
-export function DraftForm({ rule: initial, comparison, isCondition, submit }: Props) {
+export function DraftForm({ rule: initial, comparison, isCondition, submit, setEdited }: Props) {
   const [rule, setRule] = useState(initial)
   const [query, setQuery] = useState(comparison?.text ?? initial.expr)
   const [operator, setOperator] = useState(comparison?.operator ?? (isCondition ? anyResult : '>'))
   const [threshold, setThreshold] = useState(comparison === null ? '' : String(comparison.threshold))
+  const typed = { ...rule, expr: operator === anyResult ? query : compared(query, operator, threshold) }
+  const [submitted, setSubmitted] = useState(typed)
+  const isEdited = JSON.stringify(typed) !== JSON.stringify(submitted)
+  useLayoutEffect(() => setEdited(isEdited), [isEdited])
   const change = (changes: Partial<DraftRule>): void => setRule((before) => ({ ...before, ...changes }))
   const duration = (field: 'for' | 'keepFiringFor', text: string) => (
     <label>
@@ -42,7 +48,8 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit }: Pr
       class="panel draft"
       onSubmit={(event) => {
         event.preventDefault()
-        submit({ ...rule, expr: operator === anyResult ? query : compared(query, operator, threshold) })
+        setSubmitted(typed)
+        submit(typed)
       }}
     >
       <div class="ask">

@@ -13,10 +13,10 @@ const ordinary = ['sent', 'failed']
 
 export function History({ known, children }: { known: Known; children: ComponentChildren }) {
   const [search, setSearch] = useParameter('search')
-  const [chosen, choose] = useChoices('decision')
+  const [chosen, choose] = useChoices('decision', ordinary)
   const { answer, problem } = useApi<HistoryResponse>(
     alertmanagerPath('api/promhive/history'),
-    { decision: chosen.length === 0 ? ordinary : chosen, ...(search !== '' && { search }) },
+    { decision: chosen, ...(search !== '' && { search }) },
     10_000,
   )
   const decisions = answer?.data.decisions ?? []
@@ -26,11 +26,7 @@ export function History({ known, children }: { known: Known; children: Component
         <h1>Notifications</h1>
         {children}
         <Filter value={search} set={setSearch} what="by receiver, reason or labels" />
-        <Chips
-          chips={kinds.map((value) => ({ value, name: wordOf(value), count: null }))}
-          chosen={chosen.length === 0 ? ordinary : chosen}
-          choose={choose}
-        />
+        <Chips chips={kinds.map((value) => ({ value, name: wordOf(value), count: null }))} chosen={chosen} choose={choose} />
       </div>
       <Problem text={problem} waits={answer === null} />
       {answer !== null && decisions.length === 0 && (

@@ -47,7 +47,10 @@ export function useQueries(asked: Asked, isOff: boolean) {
   const offset = useClockOffset()
   useEffect(() => {
     const wanted = exprs.filter((expr) => expr.trim() !== '')
-    if (isOff || wanted.length === 0) return setState({ answers: [], problems: [] })
+    if (isOff || wanted.length === 0) {
+      setRunning(false)
+      return setState({ answers: [], problems: [] })
+    }
     const own = new AbortController()
     under.current = own
     setRunning(true)

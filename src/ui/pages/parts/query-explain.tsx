@@ -37,6 +37,8 @@ function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
   const { text, name, type, parts } = part
   useEffect(() => {
     if (type === 'scalar' || type === 'string') return
+    setFound(null)
+    setProblem('')
     const own = new AbortController()
     const vector = type === 'matrix' ? `last_over_time(${text})` : text
     const time: Readonly<Record<string, string>> = timeMs === null ? {} : { time: String(timeMs / 1000) }
