@@ -1,7 +1,7 @@
 // Alerts in an Alertmanager, and its decisions about them.
 import type { DecisionResponse, HistoryResponse } from '../../protocols/http/decision-responses.ts'
 import type { Parameters } from './api.ts'
-import { matcherText } from './matchers.ts'
+import { equalMatchers, matcherText } from './matchers.ts'
 import type { LabelSet } from './text.ts'
 
 export type SentAlert = Readonly<{
@@ -109,7 +109,7 @@ export function finderOf<T extends Readonly<{ labels: LabelSet }>>(sent: readonl
 export const alertsSelector = (labels: LabelSet, more = ''): string => `ALERTS${selectorOf(labels, more)}`
 
 export const selectorOf = (labels: LabelSet, more = ''): string =>
-  `{${[...Object.entries(labels).map(([name, value]) => matcherText({ name, value, isRegex: false, isEqual: true })), ...(more === '' ? [] : [more])].join(', ')}}` // prettier-ignore
+  `{${[...equalMatchers(labels).map(matcherText), ...(more === '' ? [] : [more])].join(', ')}}` // prettier-ignore
 
 /**
  * A query for the time, in seconds, at which each alert began that is active now and was active five minutes ago.

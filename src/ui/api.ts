@@ -1,7 +1,7 @@
 // Requests to the server of this page. Addresses are relative, so they work behind any prefix or proxy.
 import { ownPageHeader } from '../../protocols/http/own-page.ts'
 import { caller } from './caller.ts'
-import { heardTime } from './clock.ts'
+import { syncClock } from './clock.ts'
 
 export class ApiFailure extends Error {
   readonly kind: string
@@ -45,13 +45,13 @@ export async function callApi<T>(path: string, parameters: Parameters = {}, sign
     if (signal?.aborted === true) throw thrown
     throw new ApiFailure('unreachable', unreachable)
   }
-  heardTime(response.headers.get('date'))
+  syncClock(response.headers.get('date'))
   const parsed = await read<Envelope<T>>(response, signal)
   const tookMs = performance.now() - startMs
   // An Alertmanager responds with the data itself, without a status
   if (typeof parsed !== 'object' || parsed === null || !['success', 'error'].includes(parsed.status)) {
     if (response.ok) return { data: parsed as T, warnings: [], infos: [], tookMs }
-    throw new ApiFailure('error', wordsOf(parsed))
+    throw new ApiFailure('error', errorMessageOf(parsed))
   }
   if (parsed.status !== 'success')
     throw new ApiFailure(parsed.errorType ?? 'error', parsed.error ?? `The server answers ${response.status}.`)
@@ -66,7 +66,7 @@ export async function sendChange<T>(method: 'POST' | 'DELETE', path: string, bod
   })
   // The response to ending a silence is empty, too
   const parsed = response.status === 204 || (response.ok && method === 'DELETE') ? ('' as T) : await read<T>(response)
-  if (!response.ok) throw new ApiFailure('error', wordsOf(parsed))
+  if (!response.ok) throw new ApiFailure('error', errorMessageOf(parsed))
   return parsed
 }
 
@@ -84,11 +84,11 @@ export async function exchange(
   })
   if (response.ok) return new TextDecoder('utf-8', { ignoreBOM: true }).decode(await response.arrayBuffer())
   const failure = await read<Envelope<unknown>>(response)
-  throw new ApiFailure(failure.errorType ?? 'error', wordsOf(failure))
+  throw new ApiFailure(failure.errorType ?? 'error', errorMessageOf(failure))
 }
 
 /** The message in an error: Alertmanager's are a text or an object with a text, those of Prometheus' API have another name for the text. */
-function wordsOf(parsed: unknown): string {
+function errorMessageOf(parsed: unknown): string {
   if (typeof parsed === 'string') return parsed
   const { message, error } = parsed as { message?: unknown; error?: unknown }
   if (typeof error === 'string') return error
@@ -103,7 +103,7 @@ function signInAgain(): void {
 }
 const reloadAfterMs = 10_000
 
-/** The JSON of an answer. Throws ApiFailure if it is not JSON. */
+/** The JSON of a response. Throws ApiFailure if it is not JSON. */
 async function read<T>(response: Response, signal?: AbortSignal): Promise<T> {
   const isText = !response.ok && response.headers.get('content-type')?.startsWith('text/plain') === true
   let said = ''

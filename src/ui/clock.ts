@@ -1,7 +1,7 @@
 // The time of the server. With the clock of the computer, which may be wrong, the page would request the wrong samples and show wrong ages.
 import { useEffect, useState } from 'preact/hooks'
 
-/** Smaller differences may come from the time that the answer took. */
+/** Smaller differences may come from the time that the response took. */
 const toleratedMs = 10_000
 
 let offsetMs = 0
@@ -9,8 +9,8 @@ const changed = new EventTarget()
 
 export const nowMs = (): number => Date.now() + offsetMs
 
-/** @param date the `Date` header of an answer. */
-export function heardTime(date: string | null): void {
+/** @param date the `Date` header of a response. */
+export function syncClock(date: string | null): void {
   const found = date === null ? NaN : Date.parse(date) - Date.now()
   if (Number.isNaN(found)) return
   const next = Math.abs(found) < toleratedMs ? 0 : found

@@ -28,7 +28,7 @@ export function useApi<T>(path: string, parameters: Parameters = {}, everyMs = 0
   const [answer, setAnswer] = useState<ApiResponse<T> | null>(null)
   const [problem, setProblem] = useState('')
   const [isLoading, setLoading] = useState(true)
-  const under = useRef<AbortController | null>(null)
+  const request = useRef<AbortController | null>(null)
   /** Refreshes that were due since the pending request was sent; null if none is pending. */
   const unanswered = useRef<number | null>(null)
   const key = `${path}?${formOf(parameters).toString()}`
@@ -40,10 +40,10 @@ export function useApi<T>(path: string, parameters: Parameters = {}, everyMs = 0
         if (unanswered.current <= unansweredMax) return
         setProblem(unreachable)
       }
-      under.current?.abort()
+      request.current?.abort()
       unanswered.current = 0
       const own = new AbortController()
-      under.current = own
+      request.current = own
       setLoading(true)
       callApi<T>(path, parameters, own.signal).then(
         async (next) => {
@@ -72,7 +72,7 @@ export function useApi<T>(path: string, parameters: Parameters = {}, everyMs = 0
     const timer = everyMs === 0 ? 0 : window.setInterval(() => isBadMoment() || load(true), everyMs)
     return () => {
       window.clearInterval(timer)
-      under.current?.abort()
+      request.current?.abort()
     }
   }, [again, everyMs])
   return { answer, problem, isLoading, again }

@@ -2,7 +2,7 @@
 import { serves } from './address.ts'
 import { useFlags, type Flags } from './flags.ts'
 import { useApi } from './load.ts'
-import { matchersText } from './matchers.ts'
+import { equalMatchers, matchersText } from './matchers.ts'
 import type { LabelSet } from './text.ts'
 
 /** The path of a request to the Alertmanager that these pages show: this server itself, or the Alertmanager inside it. */
@@ -33,6 +33,6 @@ export function ownAlertmanager(flags: Flags): string {
  * It has the form of Alertmanager's own links, so it works for any Alertmanager.
  */
 export function silenceLink(alertmanager: string, labels: LabelSet): string {
-  const matchers = Object.entries(labels).map(([name, value]) => ({ name, value, isRegex: false, isEqual: true }))
+  const matchers = equalMatchers(labels)
   return `${alertmanager}/#/silences/new?${new URLSearchParams({ filter: `{${matchersText(matchers)}}` }).toString()}`
 }

@@ -11,7 +11,7 @@ import { may } from '../caller.ts'
 import { takesOrders, useFlags } from '../flags.ts'
 import { useApi } from '../load.ts'
 import { alertmanagerPath } from '../where-alertmanagers-are.ts'
-import { matchersText, matcherText, readMatchers } from '../matchers.ts'
+import { equalMatchers, matchersText, matcherText, readMatchers } from '../matchers.ts'
 import { DeadReceivers, DecisionList, quietText, Unreached, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { Button, Filter, Labels, matches, Problem, State, WebLink } from '../parts/elements.tsx'
 import { OrderButton } from '../parts/order-button.tsx'
@@ -231,7 +231,7 @@ function FateChip({ fate, isOn, count }: { fate: Fate; isOn: boolean; count: num
 function OneAlert({ alert, known, without }: { alert: SentAlert; known: Known; without: readonly string[] }) {
   const fate = fateOf(alert)
   const source = webLink(alert.generatorURL)
-  const own = Object.entries(alert.labels).map(([name, value]) => ({ name, value, isRegex: false, isEqual: true }))
+  const own = equalMatchers(alert.labels)
   return (
     <li class={fate === 'active' ? 'firing' : 'quieted'}>
       <State of={fate === 'active' ? 'bad' : 'off'}>{fate === 'active' ? 'firing' : fate}</State>

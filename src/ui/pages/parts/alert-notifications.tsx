@@ -7,14 +7,14 @@ import { condensed } from '../../condensed-decisions.ts'
 import { smallest } from '../../extremes.ts'
 import { showsAlertmanager, useFlags } from '../../flags.ts'
 import { useApi } from '../../load.ts'
-import { matcherText } from '../../matchers.ts'
+import { equalMatchers, matcherText } from '../../matchers.ts'
 import { DecisionList, quietText, type Known, type NamedSilence } from '../../parts/decisions.tsx'
 import { Button, Problem, State } from '../../parts/elements.tsx'
 import { durationText, type LabelSet } from '../../text.ts'
 import { useAlertmanagers } from '../../where-alertmanagers-are.ts'
 
 export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isFiring: boolean }) {
-  const filter = Object.entries(labels).map(([name, value]) => matcherText({ name, value, isRegex: false, isEqual: true }))
+  const filter = equalMatchers(labels).map(matcherText)
   const flags = useFlags()
   const isShown = showsAlertmanager(flags)
   const decided = useApi<DecisionsResponse>(isShown ? 'alertmanager/api/promhive/decisions' : '', { filter }, 10_000)

@@ -43,7 +43,7 @@ export function useQueries(asked: Asked, isOff: boolean) {
   const [state, setState] = useState<Readonly<{ answers: readonly Answered[]; problems: readonly string[] }>>({ answers: [], problems: [] })
   const [isRunning, setRunning] = useState(false)
   const [runs, setRuns] = useState(0)
-  const under = useRef<AbortController | null>(null)
+  const request = useRef<AbortController | null>(null)
   const offset = useClockOffset()
   useEffect(() => {
     const wanted = exprs.filter((expr) => expr.trim() !== '')
@@ -52,7 +52,7 @@ export function useQueries(asked: Asked, isOff: boolean) {
       return setState({ answers: [], problems: [] })
     }
     const own = new AbortController()
-    under.current = own
+    request.current = own
     setRunning(true)
     // the last point is at the end of the range, independent of the step
     const end = endMs ?? Math.floor(nowMs() / 1000) * 1000
@@ -121,7 +121,7 @@ export function useQueries(asked: Asked, isOff: boolean) {
     isRunning,
     again: () => setRuns((count) => count + 1),
     cancel: () => {
-      under.current?.abort()
+      request.current?.abort()
       setRunning(false)
     },
   }

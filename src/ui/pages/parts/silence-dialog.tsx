@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { sendChange } from '../../api.ts'
 import { useLater } from '../../later.ts'
-import { matchersText } from '../../matchers.ts'
+import { equalMatchers, matchersText } from '../../matchers.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import type { LabelSet } from '../../text.ts'
 import { alertmanagerPath } from '../../where-alertmanagers-are.ts'
@@ -13,7 +13,7 @@ export function SilenceDialog({ labels, close }: { labels: LabelSet; close: () =
   const [made, setMade] = useState('')
   const [problem, setProblem] = useState('')
   useEffect(() => dialog.current?.showModal(), [])
-  const filter = matchersText(Object.entries(labels).map(([name, value]) => ({ name, value, isRegex: false, isEqual: true })))
+  const filter = matchersText(equalMatchers(labels))
   const undo = (): void => {
     sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)).then(close, (thrown: unknown) =>
       setProblem(thrown instanceof Error ? thrown.message : String(thrown)),
