@@ -80,3 +80,8 @@ it('says in one line what became of all messages to a receiver', () => {
   expect(condensed(all)).toEqual([sent, failed])
   expect(condensed(all.slice(0, 1))).toEqual(all.slice(0, 1))
 })
+
+it('adds up decisions that were already repeated', () => {
+  const failed = { decision: 'failed', receiver: 'chat', at: '2026-01-02T03:04:00Z' }
+  expect(condensed([{ ...failed, times: 3 }, failed])).toMatchObject([{ times: 4 }])
+})

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { boundsOf, bucketsOf, columnsOf } from '../../../src/ui/histograms.ts'
+import { boundsOf, bucketsOf, columnsOf, quantileOf } from '../../../src/ui/histograms.ts'
 
 const columns = (...buckets: (readonly [rule: number, lower: string, upper: string, count: string])[]) =>
   columnsOf([{ histograms: [[1, { count: '2', sum: '3', buckets }]] }])
@@ -19,4 +19,8 @@ it('lists buckets with their bounds and their share of the fullest', () => {
     { range: '(1, 1.024k]', count: '4k', share: 1 },
   ])
   expect(bucketsOf({ count: '0', sum: '0' })).toEqual([])
+})
+
+it('a quantile between two buckets belongs to the lower one', () => {
+  expect(quantileOf(columns([0, '1', '2', '1'], [0, '2', '4', '1'])[0], 0.5)).toBe(2)
 })
