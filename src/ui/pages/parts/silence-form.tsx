@@ -43,7 +43,6 @@ export function SilenceForm({
   const stored = edited?.id === '' ? null : edited
   const [timeChanges, setTimeChanges] = useState<Partial<TimeFields>>({})
   const { start, duration: span } = { ...timeFieldsOf(stored, nowMs()), ...timeChanges }
-  const setSpan = (duration: string): void => setTimeChanges({ ...timeChanges, duration })
   const times = silenceTimes(stored, timeChanges, nowMs())
   const [author, setAuthor] = useState(() =>
     caller === null ? (edited?.createdBy ?? remembered('author') ?? '') : caller.name || 'anonymous',
@@ -106,30 +105,7 @@ export function SilenceForm({
         />
       </label>
       {matchers === null && <p class="hint">Write labels as alertname="DiskFull", with =, !=, =~ or !~, and commas between them.</p>}
-      <div class="bar">
-        <label>
-          Start
-          <input
-            class="time"
-            value={start}
-            placeholder="now"
-            aria-invalid={times === 'start'}
-            onInput={(event) => setTimeChanges({ ...timeChanges, start: event.currentTarget.value })}
-          />
-        </label>
-        <label>
-          For
-          <input class="short" value={span} aria-invalid={spanMs === null} onInput={(event) => setSpan(event.currentTarget.value)} />
-        </label>
-        <span class="chips">
-          {['1h', '4h', '1d', '1w'].map((one) => (
-            <Button key={one} aria-pressed={span === one} onClick={() => setSpan(one)}>
-              {one}
-            </Button>
-          ))}
-        </span>
-        {typeof times !== 'string' && <span class="hint">until {timeText(Date.parse(times.endsAt)).slice(0, 16)}</span>}
-      </div>
+      <TimeInputs start={start} span={span} times={times} change={(fields) => setTimeChanges({ ...timeChanges, ...fields })} />
       <label>
         Your name
         <input
@@ -159,6 +135,47 @@ export function SilenceForm({
       </div>
       <Matches found={found} notifications={notifications} />
     </form>
+  )
+}
+
+type TimeProps = Readonly<{
+  start: string
+  span: string
+  times: ReturnType<typeof silenceTimes>
+  change: (fields: Partial<TimeFields>) => void
+}>
+
+function TimeInputs({ start, span, times, change }: TimeProps) {
+  return (
+    <div class="bar">
+      <label>
+        Start
+        <input
+          class="time"
+          value={start}
+          placeholder="now"
+          aria-invalid={times === 'start'}
+          onInput={(event) => change({ start: event.currentTarget.value })}
+        />
+      </label>
+      <label>
+        For
+        <input
+          class="short"
+          value={span}
+          aria-invalid={times === 'duration'}
+          onInput={(event) => change({ duration: event.currentTarget.value })}
+        />
+      </label>
+      <span class="chips">
+        {['1h', '4h', '1d', '1w'].map((one) => (
+          <Button key={one} aria-pressed={span === one} onClick={() => change({ duration: one })}>
+            {one}
+          </Button>
+        ))}
+      </span>
+      {typeof times !== 'string' && <span class="hint">until {timeText(Date.parse(times.endsAt)).slice(0, 16)}</span>}
+    </div>
   )
 }
 
