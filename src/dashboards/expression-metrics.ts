@@ -7,8 +7,7 @@ export function metricsIn(expr: string): ReadonlySet<string> {
   const found = new Set<string>()
   for (const [, name] of expr.matchAll(/__name__\s*=\s*["']([\w:]+)["']/g)) found.add(name!)
   const bare = expr
-    .replace(/#.*$/gm, '')
-    .replace(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`/g, '""')
+    .replace(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`|#.*/g, ' ')
     .replace(/\$\{[^}]*\}|\[\[\w+\]\]/g, '0')
     .replace(/\$\w+/g, '0')
     .replace(/\{[^{}]*\}/g, ' ')

@@ -44,7 +44,7 @@ export function fieldOf(from: Json): FieldData {
     axisMin: number(custom['axisSoftMin']),
     axisMax: number(custom['axisSoftMax']),
     thresholdsStyle: text(recordOf(custom['thresholdsStyle'])['mode']),
-    isHidden: hides['viz'] === true || custom['hidden'] === true ? true : undefined,
+    isHidden: hides['viz'] === true || (typeof custom['hidden'] === 'boolean' ? custom['hidden'] : undefined),
     isOutOfLegend: hides['legend'] === true ? true : undefined,
     width: number(custom['width']),
     align: text(custom['align']),

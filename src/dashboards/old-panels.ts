@@ -230,17 +230,19 @@ function table(panel: Json): Json {
     ],
   }
   const sort = recordOf(panel['sort'])
+  // The style for all columns is a default, so the others must override it
+  const styles = recordsOf(panel['styles']).toSorted((a, b) => Number(b['pattern'] === '/.*/') - Number(a['pattern'] === '/.*/'))
   return {
     ...panel,
     transformations: transformations[transform] ?? [{ id: 'merge', options: {} }],
-    fieldConfig: { defaults: {}, overrides: recordsOf(panel['styles']).map(style) },
+    fieldConfig: { defaults: {}, overrides: styles.map(style) },
     options: { showHeader: panel['showHeader'] !== false, oldSort: sort },
   }
 }
 
 function style(from: Json): Json {
   const type = textOf(from['type'])
-  const thresholds = recordOf({ found: oldThresholds(from['thresholds'], textsOf(from['colors'])) })['found']
+  const thresholds = oldThresholds(from['thresholds'], textsOf(from['colors']))
   const colorMode = textOf(from['colorMode'])
   const pattern = textOf(from['pattern'])
   const isLink = from['link'] === true && textOf(from['linkUrl']) !== ''
@@ -248,7 +250,7 @@ function style(from: Json): Json {
     displayName: textOf(from['alias']) === '' ? undefined : from['alias'],
     unit: type === 'date' ? 'dateTimeAsIso' : type === 'number' ? from['unit'] : undefined,
     decimals: type === 'number' ? from['decimals'] : undefined,
-    'custom.hidden': type === 'hidden' ? true : undefined,
+    'custom.hidden': type === 'hidden',
     'custom.align': textOf(from['align']) === 'auto' ? undefined : from['align'],
     thresholds: colorMode === '' ? undefined : thresholds,
     'custom.cellOptions': colorMode === '' ? undefined : { type: colorMode === 'value' ? 'color-text' : 'color-background' },

@@ -73,7 +73,7 @@ const namedOptions = (saved: readonly Json[]): readonly OptionData[] =>
 const filtersOf = (saved: unknown): readonly string[] =>
   recordsOf(saved).map(({ key, operator, value, values }) =>
     [key, operator, ...(textsOf(values).length > 0 ? textsOf(values) : [value])]
-      .map((part) => textOf(part).replaceAll('|', '__gfp__'))
+      .map((part) => textOf(part).replaceAll('|', '__gfp__').replaceAll(',', '__gfc__'))
       .join('|'),
   )
 

@@ -8,9 +8,9 @@ import { arranged } from '../../src/ui/dashboard/arrange.ts'
 import { asksOf, titleOf } from '../../src/ui/dashboard/queries.ts'
 import { durationMs } from '../../src/ui/dashboard/times.ts'
 import { outcomeOf } from '../../src/ui/dashboard/patterns/outcome.ts'
-import { compile } from '../../src/ui/dashboard/patterns/patterns.ts'
-import { optionsOf, questionOf, wholePattern } from '../../src/ui/dashboard/variables/options.ts'
-import { chosenOf, inExpression, inOrder, withAuto } from '../../src/ui/dashboard/variables/variables.ts'
+import { compile, wholePattern } from '../../src/ui/dashboard/patterns/patterns.ts'
+import { optionsOf, questionOf } from '../../src/ui/dashboard/variables/options.ts'
+import { chosenOf, inExpression, inOrder, inPattern, withAuto } from '../../src/ui/dashboard/variables/variables.ts'
 import { conformanceFolder } from '../support/conformance.ts'
 
 const folder = conformanceFolder('dashboards')
@@ -37,7 +37,7 @@ describe.each(names.map((name) => name.replace('.expected.json', '')))('%s', (na
         const question = questionOf(query, given.from, given.to)
         const expected = asks.find((one) => one.variable === variable.name)
         asked.push([variable.name, query, question.path, question.parameters['match[]'] ?? question.parameters.query])
-        const pattern = variable.pattern === '' ? null : compile(wholePattern(inExpression(variable.pattern, scope)))
+        const pattern = variable.pattern === '' ? null : compile(wholePattern(inPattern(variable.pattern, scope)))
         const finds = (text) => outcomeOf({ source: pattern.source, flags: pattern.flags, text, replacement: null }).finds
         options = optionsOf(expected.answer, pattern === null ? null : expected.answer.map(finds), variable.sort)
       }

@@ -112,7 +112,19 @@ describe.skipIf(missing !== '')(`editing dashboards${missing === '' ? '' : ` (${
     await tile('Stock').getByText('in shop').waitFor()
     await button('JSON').click()
     await eventually(() => page.locator('.sheet textarea').inputValue()).toContain('"value": 5.5')
-    await page.locator('.sheet textarea').fill((await page.locator('.sheet textarea').inputValue()).replace('"Stock"', '"Items"'))
+    const json = await page.locator('.sheet textarea').inputValue()
+    // The browser refuses the first text, and the server the second
+    for (const [invalid, reason] of [
+      [`${json},`, /after JSON/],
+      ['[]', /must be an object/],
+    ]) {
+      await page.locator('.sheet textarea').fill(invalid)
+      await page.getByText(reason).waitFor()
+      await button('Save').click()
+      await page.locator('.sheet textarea:focus').waitFor()
+      expect(await page.locator('.sheet textarea').inputValue()).toBe(invalid)
+    }
+    await page.locator('.sheet textarea').fill(json.replace('"Stock"', '"Items"'))
     await tile('Items').waitFor()
     await page.reload()
     await tile('Items').waitFor()

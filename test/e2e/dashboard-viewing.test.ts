@@ -10,13 +10,19 @@ import { ServerHome } from '../support/server.ts'
 
 const missing = missingPrograms('chromium')
 
+const hostsDashboard = {
+  templating: { list: ['name', 'address'].map((name) => ({ name, type: 'query', query: `label_values(host_info, ${name})` })) },
+  panels: [{ type: 'text', title: 'Host $name' }],
+}
+
 describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${missing})`}`, { timeout: 120_000 }, () => {
   let exporter, home, server, browser, page
+  let exposed = ''
   const errors = []
   const start = async () => (server = await home.start(`--web.dashboards=${join(home.path, 'boards')}`))
 
   beforeAll(async () => {
-    exporter = await Exporter.text(() => 'stock 5\n')
+    exporter = await Exporter.text(() => `stock 5\n${exposed}`)
     const listen = `127.0.0.1:${await freePort()}`
     const jobs = Object.entries({ shop: exporter.address, self: listen })
     home = new ServerHome({
@@ -28,6 +34,7 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
       }),
       files: {
         'rules.yml': 'groups: [{ name: g, rules: [{ alert: LowStock, expr: stock < 9, labels: { severity: warning } }] }]',
+        'boards/hosts.json': JSON.stringify(hostsDashboard),
         'boards/details.json': JSON.stringify(detailedDashboard),
       },
       flags: ['--storage.workers=1'],
@@ -156,6 +163,40 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     expect(await page.getByText('No numbers').count()).toBe(0)
     await open('d/job:shop')
     expect(await page.locator('.tile h3').first().textContent()).toBe('stock')
+  })
+
+  it("finds new options of variables, and the name of an alert's host", async () => {
+    exposed = 'host_info{name="b",address="2"} 1\n'
+    await until('one host', async () => (await server.value('count(host_info)')) === 1, 60_000)
+    const wall = await browser.newPage()
+    // With the header Date, the page would correct the clock that is set below
+    await wall.route('**/api/**', async (route) => {
+      const response = await route.fetch()
+      await route.fulfill({ response, headers: { 'content-type': 'application/json' } })
+    })
+    await wall.goto(`${server.url}/d/hosts`)
+    await wall.getByRole('heading', { name: 'Host b' }).waitFor()
+    exposed += 'host_info{name="a",address="1"} 1\n'
+    await until('two hosts', async () => (await server.value('count(host_info)')) === 2, 60_000)
+    await wall.clock.setFixedTime(Date.now() + 70_000)
+    await wall.getByRole('button', { name: 'Refresh', exact: true }).click()
+    await eventually(() => wall.getByRole('combobox', { name: 'name' }).locator('option').allTextContents()).toEqual(['a', 'b'])
+    expect(await wall.getByRole('combobox', { name: 'name' }).inputValue()).toBe('b')
+    await wall.unrouteAll({ behavior: 'ignoreErrors' })
+    await wall.close()
+    await open('dashboard?uid=hosts&label-address=2')
+    await tile('Host b').waitFor()
+  })
+
+  it('shows no present values of a machine whose series have ended', async () => {
+    exposed = 'node_uname_info 1\nnode_filesystem_avail_bytes 1\nnode_filesystem_size_bytes 4\n'
+    await until('the machine', async () => (await server.value('node_uname_info')) === 1, 60_000)
+    await open('d/promhive-machine?from=now-5m&refresh=1s')
+    await tile('Fullest disk').getByText('75%').waitFor()
+    await tile('Disk full in').getByText('never').waitFor()
+    exposed = ''
+    for (const title of ['Fullest disk', 'Disk full in']) await tile(title).getByText('No data.').waitFor()
+    await screenshot(page, 'machine-down')
   })
 
   it('explains a pasted $__rate_interval', async () => {

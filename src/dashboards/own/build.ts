@@ -20,8 +20,8 @@ type Panel = Readonly<{
   worse?: readonly [number, number]
   /** Text for an empty result, which is good news in this panel. */
   nothing?: string
-  /** Whether only the newest value is queried. */
-  isInstant?: boolean
+  /** Texts that are shown instead of these values. */
+  texts?: Readonly<Record<string, string>>
 }>
 export type Row = Readonly<{ title: string; isCollapsed?: boolean; panels: readonly Panel[] }>
 
@@ -132,7 +132,7 @@ function panelOf(panel: Panel): Json {
     min,
     max,
     worse,
-    isInstant = kind === 'table',
+    texts = {},
     nothing,
   } = panel
   const isGraph = kind === 'timeseries'
@@ -149,12 +149,15 @@ function panelOf(panel: Panel): Json {
     title,
     description,
     datasource: source,
+    // Keeps $__rate_interval short in long time ranges, so that a rate is the present one
+    ...(!isGraph && { maxDataPoints: 1_000_000 }),
     targets: Object.entries(queries).map(([legend, expr], i) => ({
       refId: 'ABCDEFGHIJ'[i],
       datasource: source,
       expr,
       legendFormat: legend,
-      ...(isInstant && { instant: true, range: false }),
+      // A range query would show the last value of a series that has ended
+      ...(!isGraph && { instant: true, range: false }),
       ...(kind === 'table' && { format: 'table' }),
     })),
     fieldConfig: {
@@ -163,6 +166,7 @@ function panelOf(panel: Panel): Json {
         ...(nothing !== undefined && { noValue: nothing }),
         ...(min !== undefined && { min }),
         ...(max !== undefined && { max }),
+        mappings: Object.entries(texts).map(([value, text]) => ({ type: 'value', options: { [value]: { text } } })),
         thresholds: { mode: 'absolute', steps },
         color: { mode: isGraph ? 'palette-classic' : 'thresholds' },
         ...(isGraph && { custom }),
@@ -178,7 +182,7 @@ function panelOf(panel: Panel): Json {
         ? { showHeader: true }
         : {
             reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
-            ...(kind === 'stat' && { graphMode: 'area', colorMode: 'value' }),
+            ...(kind === 'stat' && { graphMode: 'none', colorMode: 'value' }),
             ...(kind === 'bargauge' && { orientation: 'horizontal' }),
           },
     ...(kind === 'table' && {

@@ -39,7 +39,7 @@ const trouble = (matchers: string): Row => ({
       kind: 'table',
       height: 7,
       queries: {
-        '': `sum by (namespace, deployment) (kube_deployment_status_replicas_unavailable{${matchers.replace(/container.*/, '')}}) > 0`,
+        '': `sum by (namespace, deployment) (kube_deployment_status_replicas_unavailable{${matchers}}) > 0`,
       },
     },
   ],
@@ -94,7 +94,6 @@ export const cluster = dashboard({
           min: 0,
           max: 1,
           worse: [0.8, 0.9],
-          isInstant: true,
           width: 24,
           queries: {
             '{{namespace}}/{{persistentvolumeclaim}}':

@@ -5,7 +5,8 @@ const of = 'instance="$instance"'
 const disks = `${of}, device!~"loop.*|ram.*|dm-.*|sr.*"`
 const systems = `${of}, fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660", mountpoint!~"/(run|sys|proc)($|/.*)"`
 const networks = `${of}, device!~"lo|veth.*|br-.*|docker.*|cali.*"`
-const used = `1 - node_filesystem_avail_bytes{${systems}} / node_filesystem_size_bytes{${systems}}`
+const available = `node_filesystem_avail_bytes{${systems}}`
+const used = `1 - ${available} / node_filesystem_size_bytes{${systems}}`
 const busy = `1 - avg(rate(node_cpu_seconds_total{${of}, mode="idle"}[$__rate_interval]))`
 const memory = `1 - node_memory_MemAvailable_bytes{${of}} / node_memory_MemTotal_bytes{${of}}`
 
@@ -30,11 +31,12 @@ export const machine = dashboard({
         stat('Uptime', { uptime: `time() - node_boot_time_seconds{${of}}` }, { ...tall, unit: 's' }),
         {
           ...stat('Disk full in', {
-            left: `min(node_filesystem_avail_bytes{${systems}} / (deriv(node_filesystem_avail_bytes{${systems}}[6h]) < 0) * -1)`,
+            // -1 distinguishes disks that do not fill up from a machine that is down
+            left: `min(${available} / (deriv(${available}[6h]) < 0) * -1) or -group(${available})`,
           }),
           ...tall,
           unit: 's',
-          nothing: 'no disk fills up',
+          texts: { '-1': 'never' },
           description: 'If it goes on as in the last six hours.',
         },
       ],

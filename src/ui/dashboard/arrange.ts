@@ -67,7 +67,7 @@ function copiesOf(panel: PanelData, scope: Scope, own: Scope, prefix: string, co
   const perRow = Math.min(copies.length, Math.max(1, panel.maxPerRow))
   const each = Math.floor(gridColumns / perRow)
   return copies.map((copy, i) => ({
-    key: `${panel.id}${prefix}${copy.key}`,
+    key: `${panel.id || panel.path}${prefix}${copy.key}`,
     panel,
     scope: { ...own, ...copy.scope },
     place:

@@ -34,9 +34,9 @@ export function TimeControls({ from, to, refresh, shown, set, again }: TimeProps
   const type = (name: 'from' | 'to', input: HTMLInputElement): void => {
     const text = input.value.trim()
     const ms = timeOf(text, nowMs(), name === 'to')
-    const read = text.startsWith('now') ? text : (readTime(text) ?? ms)
-    if (ms === null && read === null) return input.setAttribute('aria-invalid', 'true')
-    set({ [name]: String(read) })
+    const read = text.startsWith('now') && ms !== null ? text : (readTime(text) ?? ms)
+    input.setAttribute('aria-invalid', String(read === null))
+    if (read !== null) set({ [name]: String(read) })
   }
   const quick = to === 'now' && ranges.includes(from.replace('now-', '')) ? from.replace('now-', '') : ''
   return (

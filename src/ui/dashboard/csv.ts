@@ -1,7 +1,7 @@
 // The data of a panel as CSV, after its transformations. Numbers are not formatted, and times are in UTC.
 import { csvText } from '../download.ts'
 import type { Item } from './fields.ts'
-import { joined, type Field } from './frames.ts'
+import { isTimeSeries, joined, type Field } from './frames.ts'
 import type { Cell } from './reduce.ts'
 
 const cellText = (value: Cell | undefined, kind: Field['kind']): string =>
@@ -12,8 +12,7 @@ export function csvOf(items: readonly Item[]): string {
   const shown = items.filter(({ display }) => display.isHidden !== true)
   const tables = Map.groupBy(shown, ({ frame }) => frame)
   const frames = [...tables.keys()]
-  const isSeries = frames.every(({ fields }) => fields[0]?.kind === 'time' && fields.slice(1).every(({ kind }) => kind === 'number'))
-  if (isSeries && frames.length > 1) {
+  if (frames.every(isTimeSeries) && frames.length > 1) {
     const names = new Map(shown.map(({ field, name }) => [field, name]))
     const { times, columns, fields } = joined(frames)
     const series = fields.flatMap(({ field }, i) => (names.has(field) ? [{ name: names.get(field)!, values: columns[i]! }] : []))

@@ -3,6 +3,7 @@ import type { FieldData, MappingData, OverrideData, PanelData } from '../../../p
 import { colorOf } from '../line-colors.ts'
 import { continuous, visible, type Theme } from './colors.ts'
 import { nameOf, type Field, type Frame } from './frames.ts'
+import { ofRow } from './links.ts'
 import { tests } from './patterns/patterns.ts'
 import { reduced, type Cell } from './reduce.ts'
 import { withUnit } from './units.ts'
@@ -106,7 +107,8 @@ export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
   let [min, max] = [Infinity, -Infinity]
   for (const { kind, values } of fields) {
     if (kind !== 'number') continue
-    for (const value of values) if (typeof value === 'number') [min, max] = [Math.min(min, value), Math.max(max, value)]
+    for (const value of values)
+      if (typeof value === 'number' && Number.isFinite(value)) [min, max] = [Math.min(min, value), Math.max(max, value)]
   }
   return { min: display.min ?? (min === Infinity ? 0 : min), max: display.max ?? (max === -Infinity ? 100 : max) }
 }
@@ -119,7 +121,12 @@ export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly It
   return frames.flatMap((frame) =>
     frame.fields.flatMap((field): readonly Item[] => {
       const display = lookOf(panel, field, frame)
-      return [{ field, frame, display, name: display.displayName ?? nameOf(field, frame), index: field.kind === 'number' ? index++ : 0 }]
+      const own = nameOf(field, frame)
+      const name =
+        display.displayName === undefined
+          ? own
+          : ofRow(display.displayName, { value: '', name: own, cells: [], labels: field.labels }, String)
+      return [{ field, frame, display, name, index: field.kind === 'number' ? index++ : 0 }]
     }),
   )
 }
@@ -129,7 +136,11 @@ export type Single = Readonly<{ name: string; value: Cell; item: Item }>
 
 const singlesMax = 25
 
-export function singlesOf(panel: PanelData, frames: readonly Frame[]): Readonly<{ singles: readonly Single[]; count: number }> {
+/** `count` and `total`, the sum of positive values, include the values beyond the limit. */
+export function singlesOf(
+  panel: PanelData,
+  frames: readonly Frame[],
+): Readonly<{ singles: readonly Single[]; count: number; total: number }> {
   const { calcs = [], showsRows = false, fields = '', limit } = panel.options
   const wanted = (item: Item): boolean =>
     item.display.isHidden !== true &&
@@ -140,5 +151,6 @@ export function singlesOf(panel: PanelData, frames: readonly Frame[]): Readonly<
     const names = item.frame.fields.find(({ kind }) => kind === 'string')
     return item.field.values.slice(0, limit ?? singlesMax).map((value, i) => ({ name: String(names?.values[i] ?? item.name), value, item }))
   })
-  return { singles: all.slice(0, singlesMax), count: all.length }
+  const total = all.reduce((sum, { value }) => (typeof value === 'number' && value > 0 ? sum + value : sum), 0)
+  return { singles: all.slice(0, singlesMax), count: all.length, total }
 }

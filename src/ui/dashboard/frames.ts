@@ -18,6 +18,9 @@ export type Field = Readonly<{
 }>
 export type Frame = Readonly<{ /** Letter of its query. */ ref: string; fields: readonly Field[] }>
 
+export const isTimeSeries = ({ fields }: Frame): boolean =>
+  fields[0]?.kind === 'time' && fields.slice(1).every(({ kind }) => kind === 'number')
+
 const numberOf = (text: number | string | null): number | null =>
   text === null ? null : typeof text === 'number' ? text : Number(text.replace('Inf', 'Infinity'))
 

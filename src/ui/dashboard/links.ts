@@ -14,7 +14,8 @@ export type Row = Readonly<{
   labels: Readonly<Record<string, string>>
 }>
 
-function ofRow(template: string, { value, name, timeMs, cells, labels }: Row, escape: (text: string) => string): string {
+/** Replaces references such as `${__field.labels.pod}`. */
+export function ofRow(template: string, { value, name, timeMs, cells, labels }: Row, escape: (text: string) => string): string {
   const text = (found: string | undefined): string => escape(found ?? '')
   return template
     .replace(/\$\{__(?:series\.name|field\.name|field\.displayName)(?::\w+)?\}/g, () => text(name))

@@ -2,6 +2,8 @@
 
 export type Cell = number | string | null
 
+export const isPresent = (value: Cell): boolean => value !== null && !Number.isNaN(value)
+
 const numbersOf = (values: readonly Cell[]): number[] =>
   values.filter((value): value is number => typeof value === 'number' && !Number.isNaN(value))
 const sumOf = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0)
@@ -41,7 +43,7 @@ const ofNumbers =
 const reducers: ReadonlyMap<string, Reduce> = new Map<string, Reduce>([
   ['last', (values) => values.at(-1) ?? null],
   ['first', (values) => values[0] ?? null],
-  ['firstNotNull', (values) => values.find((value) => value !== null) ?? null],
+  ['firstNotNull', (values) => values.find(isPresent) ?? null],
   ['count', (values) => values.length],
   ['distinctCount', (values) => new Set(values).size],
   ['uniqueValues', (values) => [...new Set(values)].join(', ')],
@@ -69,5 +71,5 @@ export function reduced(values: readonly Cell[], reducer: string): Cell {
   const percentile = /^p(\d+)$/.exec(reducer)
   if (percentile !== null) return quantile(values, Number(percentile[1]) / 100)
   const reduce = reducers.get(reducer)
-  return reduce === undefined ? (values.findLast((value) => value !== null) ?? null) : reduce(values)
+  return reduce === undefined ? (values.findLast(isPresent) ?? null) : reduce(values)
 }

@@ -31,7 +31,9 @@ export function stepsOf({ rangeMs, points, panelInterval, queryInterval, factor,
   const fitting = roundStep(rangeMs / Math.max(1, points))
   const intervalMs = Math.max(fitting, durationMs(panelInterval) || scrapeMs)
   const queryMs = durationMs(queryInterval) || null
-  const stepMs = Math.max(Math.max(fitting, queryMs ?? intervalMs) * factor, roundStep(rangeMs / pointsMax))
+  const wantedMs = Math.max(Math.max(fitting, queryMs ?? intervalMs) * factor, roundStep(rangeMs / pointsMax))
+  // Rounding may have made the step too short for the limit
+  const stepMs = wantedMs * Math.max(1, Math.ceil(rangeMs / pointsMax / wantedMs))
   const sampleMs = queryMs ?? scrapeMs
   return { stepMs, interval: oneUnit(stepMs), rateMs: Math.max(intervalMs + sampleMs, 4 * sampleMs) }
 }

@@ -64,7 +64,13 @@ const monthsOf: Readonly<Record<string, number>> = { M: 1, y: 12 }
 
 function moved(ms: number, count: number, unit: string): number {
   const months = monthsOf[unit]
-  return months === undefined ? ms + count * unitMs[unit]! : onCalendar(ms, (at) => at.setUTCMonth(at.getUTCMonth() + count * months))
+  if (months === undefined) return ms + count * unitMs[unit]!
+  return onCalendar(ms, (at) => {
+    const day = at.getUTCDate()
+    at.setUTCMonth(at.getUTCMonth() + count * months)
+    // A day that the month lacks has overflowed into the next one
+    if (at.getUTCDate() !== day) at.setUTCDate(0)
+  })
 }
 
 /** Beginning or end of the minute, day, … in the chosen time zone. */

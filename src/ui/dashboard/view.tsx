@@ -20,7 +20,7 @@ import { durationMs, timeOf } from './times.ts'
 import { dependentsOf, useVariables } from './variables/state.ts'
 import { readable, type Scope } from './variables/variables.ts'
 
-function shownTime(from: string, to: string, now: number): Shown {
+export function shownTime(from: string, to: string, now: number): Shown {
   const endMs = timeOf(to, now, true) ?? now
   const startMs = timeOf(from, now, false) ?? endMs - 6 * 3_600_000
   return { startMs: Math.min(startMs, endMs - 1000), endMs, isRelative: from.startsWith('now') && to.startsWith('now') }

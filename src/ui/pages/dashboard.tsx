@@ -2,8 +2,10 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { DashboardData } from '../../../protocols/http/dashboards.ts'
 import { go, useAddress } from '../address.ts'
+import { callApi } from '../api.ts'
+import { nowMs } from '../clock.ts'
 import { valuesForLabels } from '../dashboard/variables/options.ts'
-import { Dashboard } from '../dashboard/view.tsx'
+import { Dashboard, shownTime } from '../dashboard/view.tsx'
 import { editsDashboards, useFlags } from '../flags.ts'
 import { useLater } from '../later.ts'
 import { useApi } from '../load.ts'
@@ -43,10 +45,22 @@ function Opened({ dashboard, parameters, reload }: OpenedProps) {
   useEffect(() => {
     if (!hasLabels) return
     const next = new URLSearchParams([...parameters].filter(([name]) => !name.startsWith('label-')))
-    for (const [name, value] of valuesForLabels(dashboard.variables, labels)) next.set(`var-${name}`, value)
-    go('dashboard', next, true)
+    const { startMs, endMs } = shownTime(next.get('from') ?? dashboard.from, next.get('to') ?? dashboard.to, nowMs())
+    const range = { start: String(startMs / 1000), end: String(endMs / 1000) }
+    const own = new AbortController()
+    // If this request fails, so does that for the variable's options, which shows the error
+    const labelValues = (label: string, selector: string): Promise<readonly string[]> =>
+      callApi<readonly string[]>(`api/v1/label/${label}/values`, { ...range, 'match[]': selector }, own.signal).then(
+        ({ data }) => data,
+        () => [],
+      )
+    void valuesForLabels(dashboard.variables, labels, labelValues).then((values) => {
+      for (const [name, value] of values) next.set(`var-${name}`, value)
+      if (!own.signal.aborted) go('dashboard', next, true)
+    })
+    return () => own.abort()
   }, [hasLabels])
-  return hasLabels ? null : <Editable dashboard={dashboard} parameters={parameters} reload={reload} />
+  return hasLabels ? <Problem text="" waits /> : <Editable dashboard={dashboard} parameters={parameters} reload={reload} />
 }
 
 /** Loads the editor if the URL has `edit`. */

@@ -5,6 +5,10 @@ import { documentsOf } from '../../../src/dashboards/documents.ts'
 import { metricsIn, relatedMetrics } from '../../../src/dashboards/expression-metrics.ts'
 import { ownDashboards } from '../../../src/dashboards/own/all.ts'
 import { jobDashboard } from '../../../src/dashboards/own/job.ts'
+import { arranged } from '../../../src/ui/dashboard/arrange.ts'
+import { itemsOf } from '../../../src/ui/dashboard/fields.ts'
+import { asksOf } from '../../../src/ui/dashboard/queries.ts'
+import { matchersOf } from '../../../src/ui/dashboard/variables/filters.ts'
 
 const open = (dashboard) => dashboardOf(dashboard, { uid: 'x', folder: '', isOwn: false })
 const panel = (more) => open({ panels: [{ type: 'timeseries', targets: [{ expr: 'up' }], ...more }] }).panels[0]
@@ -243,4 +247,35 @@ describe('own dashboards', () => {
     expect(exprs).toContainEqual(['a.b', 'avg by (instance) ({"a.b", job="my app", instance=~"$instance"})'])
     expect(exprs.filter(([title]) => title === 'took_seconds')).toHaveLength(2)
   })
+})
+
+it('built-in numbers and gauges show the present, however long the time range is', () => {
+  const panels = ownDashboards.flatMap(({ dashboard }) => open(dashboard).panels).filter(({ kind }) => ['stat', 'gauge'].includes(kind))
+  const queries = panels.flatMap((one) => asksOf(one, { startMs: 0, endMs: 7 * 86_400_000, isRelative: true }, 200, 15_000, {}))
+  expect(new Set(queries.map(({ kind }) => kind))).toEqual(new Set(['instant']))
+  expect(new Set(queries.flatMap(({ expr }) => /rate\(.*?\[(\w+)\]/.exec(expr)?.[1] ?? []))).toEqual(new Set(['1m']))
+})
+
+it('a saved filter keeps its commas', () => {
+  const list = [{ type: 'adhoc', name: 'f', filters: [{ key: 'l', operator: '=~', value: 'a{1,2}' }] }]
+  expect(matchersOf(open({ templating: { list } }).variables[0].current)).toBe('l=~"a{1,2}"')
+})
+
+it('a # in a string begins no comment', () => {
+  expect([...metricsIn('a{channel="#ops"} / b # c')]).toEqual(['a', 'b'])
+})
+
+it('panels without ids can be shown alone', () => {
+  const { panels } = arranged(open({ panels: [{ type: 'text' }, { type: 'text' }] }).panels, {}).sections[0]
+  expect(panels[0].key).not.toBe(panels[1].key)
+})
+
+it.each(['number', 'hidden'])('in an old table, the style of a column precedes a later %s style for all', (type) => {
+  const styles = [
+    { pattern: 'Value', type: 'number', unit: 'bytes' },
+    { pattern: '/.*/', type, unit: 'short' },
+  ]
+  const fields = [{ name: 'Value', kind: 'number', values: [1], labels: {}, legend: '' }]
+  const [{ display }] = itemsOf(panel({ type: 'table', styles }), [{ ref: 'A', fields }])
+  expect([display.unit, display.isHidden === true]).toEqual(['bytes', false])
 })

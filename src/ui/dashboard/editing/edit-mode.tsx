@@ -86,6 +86,10 @@ function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> &
   const finish = async (store: (data: DraftData) => Promise<() => void>): Promise<void> => {
     setSaving(true)
     try {
+      // Invalid text is only in its field, so saving the draft would drop it
+      const invalid = document.querySelector<HTMLElement>('.sheet .json[aria-invalid="true"]')
+      invalid?.focus()
+      if (invalid !== null) throw new Error('cannot save the dashboard: correct the JSON, or close the settings to discard it')
       if (!(await draft.settled())) return
       const next = await store(draft.data!)
       draft.discard()
@@ -188,6 +192,7 @@ function DashboardSheet({ uid, draft, data: { dashboard, text }, close }: SheetP
       <JsonField
         label="JSON of the dashboard"
         value={text}
+        hasFailed={draft.problem !== ''}
         isBusy={draft.isBusy}
         set={(json) => draft.replace(text.includes('\r\n') ? json.replace(/\r?\n/g, '\r\n') : json)}
       />

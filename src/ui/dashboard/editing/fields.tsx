@@ -40,10 +40,13 @@ export function TextField(
   )
 }
 
-/** Passes on only valid JSON. Invalid text stays in the field, with the reason. */
-export function JsonField(props: FieldProps) {
+/** Passes on only valid JSON. Invalid text stays in the field, with the reason. `hasFailed`: the last edit was not applied. */
+export function JsonField(props: FieldProps & Readonly<{ hasFailed: boolean }>) {
   const [problem, setProblem] = useState('')
+  const [isEdited, setEdited] = useState(false)
+  const isInvalid = problem !== '' || (isEdited && props.hasFailed && !props.isBusy)
   const set = (text: string): void => {
+    setEdited(true)
     try {
       JSON.parse(text.replace(/^\uFEFF/, ''))
       setProblem('')
@@ -58,9 +61,9 @@ export function JsonField(props: FieldProps) {
         {props.label}
         <textarea
           class="json"
-          {...useTyped({ ...props, set, isBusy: props.isBusy || problem !== '' })}
+          {...useTyped({ ...props, set, isBusy: props.isBusy || isInvalid })}
           spellcheck={false}
-          aria-invalid={problem !== ''}
+          aria-invalid={isInvalid}
         />
       </label>
       <Problem text={problem} />

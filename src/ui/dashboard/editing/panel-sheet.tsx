@@ -82,6 +82,7 @@ export function PanelJson({ draft, source: { path, json } }: Pick<Props, 'draft'
     <JsonField
       label="JSON of the panel"
       value={json}
+      hasFailed={draft.problem !== ''}
       isBusy={draft.isBusy}
       set={(text) => draft.type({ kind: 'json', path, json: text })}
     />

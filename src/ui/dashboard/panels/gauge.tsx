@@ -10,7 +10,7 @@ const [fromDegrees, toDegrees] = [-120, 120]
 
 export default function GaugePanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
-  const { singles } = singlesOf(panel, answer.frames)
+  const { singles, count } = singlesOf(panel, answer.frames)
   return (
     <div class="stats gauges">
       {singles.map(({ name, value, item }, i) => {
@@ -40,6 +40,7 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
           </div>
         )
       })}
+      {count > singles.length && <p class="quiet small">{count - singles.length} more</p>}
     </div>
   )
 }

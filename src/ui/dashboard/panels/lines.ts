@@ -45,7 +45,7 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
     if (item.display.stacking !== 'percent') continue
     const sums = totals.get(groupOf(item, values)) ?? new Float64Array(times.length)
     totals.set(groupOf(item, values), sums)
-    for (const [i, value] of values.entries()) if (typeof value === 'number') sums[i]! += value
+    for (const [i, value] of values.entries()) if (typeof value === 'number' && Number.isFinite(value)) sums[i]! += value
   }
   for (const { item, values } of shown) {
     const { display } = item

@@ -1,29 +1,24 @@
 // Panels that list active alerts or dashboards of this server.
+import { useLayoutEffect, useState } from 'preact/hooks'
 import type { AlertsData } from '../../../../protocols/http/prometheus-responses.ts'
 import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
 import { useApi } from '../../load.ts'
 import { Problem, State } from '../../parts/elements.tsx'
 import { agoText, alertLink, seriesText } from '../../text.ts'
+import { settlePatterns } from '../patterns/patterns.ts'
+import { matchesAlertFilter } from './alert-filter.ts'
 import type { PanelProps } from './props.ts'
 import { inExpression } from '../variables/variables.ts'
 
 const entriesMax = 100
 
-/** @returns whether labels match a text such as `job=~"a|b", severity="page"`. Any other text must be part of the alert's name. */
-function fits(labels: Readonly<Record<string, string>>, filter: string): boolean {
-  const matchers = [...filter.matchAll(/(\w+)\s*(=~|!~|!=|=)\s*"([^"]*)"/g)]
-  if (matchers.length === 0) return (labels['alertname'] ?? '').toLowerCase().includes(filter.toLowerCase())
-  return matchers.every(([, name, kind, value]) => {
-    const found = labels[name!] ?? ''
-    const isIn = kind!.endsWith('~') ? value === '.*' || (value === '.+' && found !== '') || value!.replace(/^\(|\)$/g, '').split('|').some((one) => one.replaceAll('\\', '') === found) : found === value // prettier-ignore
-    return kind!.startsWith('!') ? !isIn : isIn
-  })
-}
-
 export function AlertsPanel({ panel, scope }: PanelProps) {
   const { answer, problem } = useApi<AlertsData>('api/v1/alerts', {}, 30_000)
   const filter = inExpression(panel.options.search ?? '', scope)
-  const alerts = (answer?.data.alerts ?? []).filter(({ labels }) => filter === '' || fits(labels, filter))
+  const alerts = (answer?.data.alerts ?? []).filter(({ labels }) => matchesAlertFilter(labels, filter))
+  const [, setSettled] = useState(0)
+  // A pattern that runs in the worker has its result at the next rendering
+  useLayoutEffect(() => void settlePatterns().then((hasRun) => hasRun && setSettled((count) => count + 1)))
   return (
     <div class="listed" tabIndex={0} role="group" aria-label="Alerts">
       <Problem text={problem} waits={answer === null} />

@@ -7,14 +7,13 @@ import { usePageColors } from '../theme-colors.ts'
 
 export default function PiePanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
-  const { singles, count } = singlesOf(panel, answer.frames)
+  const { singles, count, total } = singlesOf(panel, answer.frames)
   const slices = singles.flatMap(({ name, value, item }, i) => {
     if (typeof value !== 'number' || !(value > 0)) return []
     const display = { colorMode: 'palette-classic', ...item.display }
     const { text, color } = shownValue(value, display, { min: 0, max: 100 }, i, colors.theme, 3)
     return [{ name, value, item, text, color: visible(color, colors.theme, 3) || colors.main }]
   })
-  const total = slices.reduce((sum, { value }) => sum + value, 0)
   let from = 0
   return (
     <div class="pie">

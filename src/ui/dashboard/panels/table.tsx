@@ -18,14 +18,11 @@ function asTables(frames: readonly Frame[]): readonly Frame[] {
   const isSeries = ({ fields }: Frame): boolean =>
     fields.length === 2 && fields[0]!.kind === 'time' && Object.keys(fields[1]!.labels).length > 0
   if (!frames.every(isSeries)) return frames
-  const newest = frames.map((frame) => ({
-    ...frame,
-    fields: frame.fields.map((field) => ({
-      ...field,
-      values: [field.kind === 'time' ? (field.values.at(-1) ?? null) : reduced(field.values, 'lastNotNull')],
-      ...(field.kind === 'number' && { legend: '' }),
-    })),
-  }))
+  const newest = frames.map((frame) => {
+    // A series that has ended shows the time of its last sample
+    const at = frame.fields[1]!.values.findLastIndex((value) => value !== null)
+    return { ...frame, fields: frame.fields.map((field) => ({ ...field, values: [field.values.at(at) ?? null], legend: '' })) }
+  })
   return transformations['labelsToFields']!(newest, {})
 }
 

@@ -5,19 +5,20 @@ import { outcomeOf, type Job, type Outcome } from './outcome.ts'
 /** Found parts of a text; a pattern with the flag `g` may find several. */
 export type Finds = Outcome['finds']
 
+const betweenSlashes = /^\/(.*)\/([a-z]*)$/s
 const compiled = new Map<string, RegExp | null>()
 /** Results by pattern and text. */
 const outcomes = new Map<string, Outcome>()
 const wanted = new Map<string, Job>()
 const nothing: Outcome = { finds: [], replaced: null }
 
-/** Compiles a pattern: `/a part/i` with slashes, or any other text as the whole pattern. Null if it is invalid. */
+/** Compiles a pattern: `/a part/i` with slashes, or any other text between `^` and `$`, as in Grafana. Null if it is invalid. */
 export function compile(pattern: string): RegExp | null {
   let found = compiled.get(pattern)
   if (found === undefined) {
-    const between = /^\/(.*)\/([a-z]*)$/s.exec(pattern)
+    const between = betweenSlashes.exec(pattern)
     try {
-      found = between === null ? new RegExp(pattern) : new RegExp(between[1]!, between[2]!.replace(/[^gimsu]/g, ''))
+      found = between === null ? new RegExp(`^${pattern}$`) : new RegExp(between[1]!, between[2]!.replace(/[^gimsu]/g, ''))
     } catch {
       found = null
     }
@@ -25,6 +26,11 @@ export function compile(pattern: string): RegExp | null {
   }
   return found
 }
+
+/** Makes each alternative of a pattern match the whole text, unless the pattern is between slashes. */
+export const wholePattern = (pattern: string): string => (betweenSlashes.test(pattern) ? pattern : `/^(?:${pattern})$/`)
+/** Lets a pattern match any part of a text. */
+export const partialPattern = (pattern: string): string => (betweenSlashes.test(pattern) ? pattern : `/${pattern}/`)
 
 function run(pattern: string, text: string, replacement: string | null): Outcome {
   const regex = compile(pattern)

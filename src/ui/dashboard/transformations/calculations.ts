@@ -1,5 +1,6 @@
 // Transformations that calculate: grouping of rows, and new columns.
-import { nameOf, type Field, type Frame } from '../frames.ts'
+import { isTimeSeries, nameOf, type Field, type Frame } from '../frames.ts'
+import { joinedBy } from './joins.ts'
 import { boolean, number, record, text, texts, type Options } from './options.ts'
 import { reduced, type Cell } from '../reduce.ts'
 
@@ -48,13 +49,15 @@ const operators: Readonly<Record<string, (a: number, b: number) => number>> = {
 }
 const functions: Readonly<Record<string, (value: number) => number>> = { abs: Math.abs, exp: Math.exp, ln: Math.log, floor: Math.floor, ceil: Math.ceil, round: Math.round } // prettier-ignore
 
+/** Puts all frames into one, so that calculations can combine them: series by their times, and tables by the positions of their rows. */
+function combined(frames: readonly Frame[]): readonly Frame[] {
+  if (frames.length <= 1) return frames
+  if (frames.every(isTimeSeries)) return joinedBy(frames, '', 'outer')
+  return [{ ref: '', fields: frames.flatMap(({ fields }, i) => (i === 0 ? fields : fields.filter(({ kind }) => kind !== 'time'))) }]
+}
+
 export function withCalculated(frames: readonly Frame[], options: Options): readonly Frame[] {
-  // Series of several queries are joined first, so that calculations can combine them
-  const together =
-    frames.length > 1
-      ? [{ ref: '', fields: frames.flatMap(({ fields }, i) => (i === 0 ? fields : fields.filter(({ kind }) => kind !== 'time'))) }]
-      : frames
-  return together.map((frame) => {
+  return combined(frames).map((frame) => {
     const made = calculated(frame, options)
     if (made === null) return frame
     const kept = boolean(options['replaceFields']) ? frame.fields.filter(({ kind }) => kind === 'time') : frame.fields

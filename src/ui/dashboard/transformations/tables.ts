@@ -2,8 +2,8 @@
 import type { TransformationData } from '../../../../protocols/http/dashboards.ts'
 import { compares } from '../fields.ts'
 import { nameOf, type Field, type Frame } from '../frames.ts'
-import { findsOf, replacedBy, tests } from '../patterns/patterns.ts'
-import { reduced, type Cell } from '../reduce.ts'
+import { findsOf, partialPattern, replacedBy, tests, wholePattern } from '../patterns/patterns.ts'
+import { isPresent, reduced, type Cell } from '../reduce.ts'
 import { merged, joinedBy } from './joins.ts'
 import { asMatrix, extracted } from './extraction.ts'
 import { grouped, withCalculated } from './calculations.ts'
@@ -109,7 +109,7 @@ export const transformations: Readonly<Record<string, Transform>> = {
   },
   filterByRefId: (frames, options) => {
     const wanted = text(options['include'])
-    return wanted === '' ? frames : frames.filter(({ ref }) => tests(`/^(?:${wanted})$/`, ref))
+    return wanted === '' ? frames : frames.filter(({ ref }) => tests(wholePattern(wanted), ref))
   },
   reduce(frames, options) {
     const reducers = texts(options['reducers'])
@@ -228,12 +228,17 @@ const columnOf = <T>(name: string, kind: Field['kind'], rows: readonly T[], valu
 
 export function orderOf(values: readonly Cell[], isDescending: boolean): readonly number[] {
   const compare = (a: Cell, b: Cell): number => {
-    if (a === null || b === null) return a === b ? 0 : a === null ? 1 : -1
+    if (!isPresent(a) || !isPresent(b)) return Number(isPresent(b)) - Number(isPresent(a))
     const found = typeof a === 'number' && typeof b === 'number' ? a - b : String(a).localeCompare(String(b), 'en', { numeric: true })
     return isDescending ? -found : found
   }
   return values.map((_, i) => i).sort((a, b) => compare(values[a]!, values[b]!) || a - b)
 }
+
+const contains = (value: Cell, part: string): boolean =>
+  String(value ?? '')
+    .toLowerCase()
+    .includes(part.toLowerCase())
 
 const conditions: ReadonlyMap<string, (value: Cell, options: Options) => boolean> = new Map([
   ['isNull', (value: Cell) => value === null],
@@ -243,7 +248,9 @@ const conditions: ReadonlyMap<string, (value: Cell, options: Options) => boolean
   ['lower', (value: Cell, { value: other }: Options) => compares(value, 'lt', number(other) ?? 0)],
   ['lowerOrEqual', (value: Cell, { value: other }: Options) => compares(value, 'lte', number(other) ?? 0)],
   ['between', (value: Cell, { from, to }: Options) => compares(value, 'gt', number(from) ?? 0) && compares(value, 'lt', number(to) ?? 0)],
-  ['regex', (value: Cell, { value: other }: Options) => tests(text(other), String(value ?? ''))],
+  ['regex', (value: Cell, { value: other }: Options) => tests(partialPattern(text(other)), String(value ?? ''))],
+  ['substring', (value: Cell, { value: other }: Options) => contains(value, text(other))],
+  ['notSubstring', (value: Cell, { value: other }: Options) => !contains(value, text(other))],
   ['notEqual', (value: Cell, { value: other }: Options) => String(value) !== text(other)],
 ])
 
@@ -258,7 +265,7 @@ export function transformed(frames: readonly Frame[], all: readonly Transformati
   for (const { id, options } of all) {
     // A transformation may apply only to the results of some queries
     const only = text(options['frames'])
-    const isMeant = ({ ref }: Frame): boolean => only === '' || tests(`/^(?:${only})$/`, ref)
+    const isMeant = ({ ref }: Frame): boolean => only === '' || tests(wholePattern(only), ref)
     const change = transformations[id]
     if (change !== undefined) result = [...result.filter((frame) => !isMeant(frame)), ...change(result.filter(isMeant), options)]
   }

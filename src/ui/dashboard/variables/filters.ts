@@ -1,5 +1,5 @@
 // Filters that users add to all queries of a dashboard ("ad hoc filters"). Each becomes a matcher in every selector.
-import { allFilters, type Scope } from './variables.ts'
+import { allFilters, escapedRegex, type Scope } from './variables.ts'
 
 export const operators = ['=', '!=', '=~', '!~'] as const
 export type Filter = Readonly<{ label: string; operator: (typeof operators)[number]; value: string }>
@@ -8,7 +8,6 @@ const escapes = { __gfp__: '|', __gfc__: ',', __gfh__: '#' } as const
 const decoded = (text: string): string => text.replace(/__gf[pch]__/g, (escape) => escapes[escape as keyof typeof escapes])
 /** In an address, each part between two vertical lines may have a readable text after a comma. */
 const part = (text: string): string => decoded(text.split(',')[0]!)
-const regexText = (value: string): string => value.replace(/[\\^$*+?.()|[\]{}]/g, '\\$&')
 
 /** Reads `label|=|value` from an address of Grafana; `label|=\||one|other` has several values. Null for any other text. */
 export function readFilter(text: string): Filter | null {
@@ -17,7 +16,7 @@ export function readFilter(text: string): Filter | null {
   const several = { '=|': '=~', '!=|': '!~' } as const
   const operator = operators.find((one) => one === given)
   if (operator !== undefined) return { label, operator, value: values[0]! }
-  return given in several ? { label, operator: several[given as keyof typeof several], value: values.map(regexText).join('|') } : null
+  return given in several ? { label, operator: several[given as keyof typeof several], value: values.map(escapedRegex).join('|') } : null
 }
 
 export const printFilter = ({ label, operator, value }: Filter): string =>

@@ -1,12 +1,14 @@
 // Finds the options of a variable: the request to the API, and the parts of its answer that match a pattern.
 import type { VariableData } from '../../../../protocols/http/dashboards.ts'
-import type { Finds } from '../patterns/patterns.ts'
+import { findsOf, settlePatterns, wholePattern, type Finds } from '../patterns/patterns.ts'
 import type { Option } from './variables.ts'
 
 export type Question = Readonly<{ path: string; parameters: Readonly<Record<string, string>>; read: (data: unknown) => readonly string[] }>
 
 type Labels = Readonly<Record<string, string>>
 type Vector = Readonly<{ result: readonly Readonly<{ metric: Labels; value?: readonly [number, string] }>[] | readonly [number, string] }>
+
+const labelValuesQuery = /^label_values\((?:(.+),)?\s*([a-zA-Z_$]\w*)\s*\)$/s
 
 const texts = (data: unknown): readonly string[] => data as readonly string[]
 
@@ -15,7 +17,7 @@ export function questionOf(query: string, startMs: number, endMs: number): Quest
   const text = query.trim()
   if (text === '') return null
   const range = { start: String(startMs / 1000), end: String(endMs / 1000) }
-  const values = /^label_values\((?:(.+),\s*)?([a-zA-Z_$][\w]*)\s*\)$/s.exec(text)
+  const values = labelValuesQuery.exec(text)
   if (values !== null) {
     const selector = values[1]?.trim() ?? ''
     return {
@@ -52,9 +54,6 @@ function readResult(data: unknown): readonly string[] {
   )
 }
 
-/** A pattern between slashes may match a part of the text; any other pattern must match all of it. */
-export const wholePattern = (pattern: string): string => (/^\/.*\/[a-z]*$/s.test(pattern) ? pattern : `/^(?:${pattern})$/`)
-
 /** The groups `value` and `text` of a match become value and text of an option. Without them, the first group is the option. */
 function optionsIn(finds: Finds, text: string): readonly Option[] {
   if (finds.length === 0) return []
@@ -89,18 +88,45 @@ function sorted(options: readonly Option[], sort: number): readonly Option[] {
   return sort % 2 === 0 ? up.toReversed() : up
 }
 
+/** The options that a variable's pattern finds in these texts. @param pattern '' accepts all. */
+export async function matchingOptions(values: readonly string[], pattern: string, sort: number): Promise<readonly Option[]> {
+  if (pattern === '') return optionsOf(values, null, sort)
+  for (;;) {
+    const finds = values.map((text) => findsOf(wholePattern(pattern), text))
+    if (!(await settlePatterns())) return optionsOf(values, finds, sort)
+  }
+}
+
 /**
- * Values of variables that follow from labels, for links from an alert.
- * Each variable whose options are values of one of these labels gets that value.
+ * Values of variables that follow from labels, for links from an alert. A variable that lists the values of one of these labels gets that
+ * value. One that lists another label of the same metric is looked up: an alert has a machine's `instance`, but not its `nodename`.
+ * @param labelValues returns the values of a label in the series of a selector.
  * @returns names and values for the address.
  */
-export function valuesForLabels(
+export async function valuesForLabels(
   variables: readonly VariableData[],
-  labels: Readonly<Record<string, string>>,
-): readonly (readonly [name: string, value: string])[] {
-  return variables.flatMap(({ name, kind, query }) => {
-    const asked = kind === 'query' ? /^label_values\((?:.+,)?\s*(\w+)\s*\)$/s.exec(query.trim())?.[1] : undefined
-    const value = labels[asked ?? name]
-    return value === undefined ? [] : [[name, value] as const]
+  labels: Labels,
+  labelValues: (label: string, selector: string) => Promise<readonly string[]>,
+): Promise<readonly (readonly [name: string, value: string])[]> {
+  const sources = variables.map(({ name, kind, query, pattern }) => {
+    const [, selector = '', label] = (kind === 'query' ? labelValuesQuery.exec(query.trim()) : null) ?? []
+    const metric = /^\s*([\w:]+)\s*(?:\{|$)/.exec(selector)?.[1] ?? ''
+    return { name, metric, label: label ?? name, pattern: label === undefined ? '' : pattern }
   })
+  const lookUp = async (metric: string, wanted: string): Promise<string | undefined> => {
+    const known = sources.filter((one) => one.metric === metric && one.label in labels)
+    if (metric === '' || known.length === 0) return undefined
+    const values = await labelValues(
+      wanted,
+      `${metric}{${known.map(({ label }) => `${label}=${JSON.stringify(labels[label])}`).join(',')}}`,
+    )
+    return values.length === 1 ? values[0] : undefined
+  }
+  const found = sources.map(async ({ name, metric, label, pattern }) => {
+    const value = labels[label] ?? (await lookUp(metric, label))
+    if (value === undefined) return []
+    const [option] = await matchingOptions([value], pattern, 0)
+    return [[name, option?.value ?? value] as const]
+  })
+  return (await Promise.all(found)).flat()
 }

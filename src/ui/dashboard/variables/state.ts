@@ -1,18 +1,26 @@
 // The variables of the open page. Their options are requested in the order in which they depend on each other,
 // and their values are in the address.
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
-import { callApi } from '../../api.ts'
-import { findsOf, settlePatterns } from '../patterns/patterns.ts'
+import { callApi, isPassing } from '../../api.ts'
 import type { Shown } from '../queries.ts'
 import { durationOf } from '../times.ts'
-import { optionsOf, questionOf, wholePattern } from './options.ts'
-import { chosenOf, inExpression, inOrder, needsOf, withAuto, type Held, type Option, type Scope } from './variables.ts'
+import { matchingOptions, questionOf } from './options.ts'
+import { chosenOf, inExpression, inOrder, inPattern, needsOf, withAuto, type Held, type Option, type Scope } from './variables.ts'
 
 export type VariableState = Readonly<{ scope: Scope; held: readonly Held[]; problems: readonly string[] }>
 
 /** The value of `$datasource`. */
 const ownSource: readonly Option[] = [{ text: 'Promhive', value: 'Promhive' }]
+
+/** A dashboard that refreshes requests options again this often, so that *All* includes new values. */
+const reloadEveryMs = 60_000
+
+/** The last response for each variable. Those of another `version` are outdated. */
+type OptionCache = Readonly<{
+  version: string
+  responses: Map<string, Readonly<{ query: string; version: string; values: readonly string[] }>>
+}>
 
 /** Null until all variables have their options. @param changed names of variables that depend on one that the user has just changed. */
 export function useVariables(
@@ -23,13 +31,14 @@ export function useVariables(
   changed: Readonly<{ current: ReadonlySet<string> }>,
 ): VariableState | null {
   const [state, setState] = useState<VariableState | null>(null)
-  /** Answers for this time range, by their requests. */
-  const heard = useRef<Readonly<{ range: string; answers: Map<string, readonly string[]> }>>({ range, answers: new Map() })
+  const cache = useRef<OptionCache['responses']>(new Map())
+  const loaded = useRef<Readonly<{ dashboard: DashboardData; given: string; range: string }> | null>(null)
+  const openedMs = useMemo(() => shown.endMs, [range])
+  const version = `${range} ${Math.floor((shown.endMs - openedMs) / reloadEveryMs)}`
   const given = dashboard.variables.map(({ name }) => address.getAll(`var-${name}`).join('\0')).join('\0\0')
   useEffect(() => {
     const own = new AbortController()
-    if (heard.current.range !== range) heard.current = { range, answers: new Map() }
-    const { answers } = heard.current
+    const isReload = loaded.current?.dashboard === dashboard && loaded.current.given === given && loaded.current.range === range
     const load = async (): Promise<void> => {
       const rangeMs = shown.endMs - shown.startMs
       const scope: Record<string, Held | string> = timesFor(shown)
@@ -39,24 +48,29 @@ export function useVariables(
           wave.map(async (variable) => {
             let options: readonly Option[] = []
             try {
-              options = await optionsFor(variable, scope, shown, answers, own.signal)
+              options = await optionsFor(variable, scope, shown, { version, responses: cache.current }, own.signal)
             } catch (thrown) {
               if (own.signal.aborted) throw thrown
               problems.push(`${variable.label || variable.name}: ${thrown instanceof Error ? thrown.message : String(thrown)}`)
             }
             const values = address.getAll(`var-${variable.name}`)
+            // A refresh must not switch to another machine because one has appeared or is down
+            const before = isReload && variable.kind === 'query' ? state?.held.find((one) => one.variable === variable) : undefined
+            if (before !== undefined && before.chosen.length > 0 && state?.problems.length === 0) return { ...before, options }
             const chosen = chosenOf(variable, options, values.length === 0 ? null : values, changed.current.has(variable.name))
             return withAuto({ variable, options, chosen }, rangeMs)
           }),
         )
         for (const held of found) scope[held.variable.name] = held
       }
-      if (!own.signal.aborted) setState({ scope, held: dashboard.variables.map(({ name }) => scope[name] as Held), problems })
+      if (own.signal.aborted) return
+      loaded.current = { dashboard, given, range }
+      setState({ scope, held: dashboard.variables.map(({ name }) => scope[name] as Held), problems })
     }
     load().catch(() => {})
     return () => own.abort()
-  }, [dashboard, given, range])
-  return state
+  }, [dashboard, given, version])
+  return useMemo(() => state && { ...state, scope: { ...state.scope, ...timesFor(shown) } }, [state, shown])
 }
 
 const timesFor = ({ startMs, endMs }: Shown): Record<string, string> => ({
@@ -71,22 +85,25 @@ async function optionsFor(
   variable: VariableData,
   scope: Scope,
   { startMs, endMs }: Shown,
-  answers: Map<string, readonly string[]>,
+  { version, responses }: OptionCache,
   signal: AbortSignal,
 ): Promise<readonly Option[]> {
   if (variable.kind === 'source') return ownSource
   if (variable.kind !== 'query') return variable.options
-  const question = questionOf(inExpression(variable.query, scope), startMs, endMs)
+  const query = inExpression(variable.query, scope)
+  const question = questionOf(query, startMs, endMs)
   if (question === null) return []
-  const key = `${question.path} ${JSON.stringify(question.parameters)}`
-  const answer = answers.get(key) ?? question.read((await callApi(question.path, question.parameters, signal)).data)
-  answers.set(key, answer)
-  if (variable.pattern === '') return optionsOf(answer, null, variable.sort)
-  const pattern = wholePattern(inExpression(variable.pattern, scope))
-  for (;;) {
-    const finds = answer.map((text) => findsOf(pattern, text))
-    if (!(await settlePatterns())) return optionsOf(answer, finds, variable.sort)
+  let response = responses.get(variable.name)
+  if (response?.query !== query || response.version !== version) {
+    try {
+      response = { query, version, values: question.read((await callApi(question.path, question.parameters, signal)).data) }
+      responses.set(variable.name, response)
+    } catch (thrown) {
+      // While the server cannot be reached, the previous options stay
+      if (!isPassing(thrown) || response?.query !== query) throw thrown
+    }
   }
+  return matchingOptions(response.values, inPattern(variable.pattern, scope), variable.sort)
 }
 
 /** The variables that depend on this one, directly or through others. */

@@ -99,41 +99,55 @@ export const inAddress = (text: string, scope: Scope): string =>
     typeof held === 'string' ? held : format === '' ? encodeURIComponent(held.chosen.join(',')) : formatted(held, format, scope),
   )
 
-const regexSigns = /[$^*{}[\]'+?.()|]/g
-/** Escapes a value for a pattern within a string of PromQL, in which a backslash must be doubled. */
-const escapedRegex = (value: string): string => value.replaceAll('\\', '\\\\\\\\').replace(regexSigns, '\\\\$&')
-const escapedText = (value: string): string => value.replaceAll('\\', '\\\\').replaceAll('"', '\\"')
+export const escapedRegex = (value: string): string => value.replace(/[\\^$*+?.()|[\]{}]/g, '\\$&')
+
+/** Escapes a value for a PromQL string. Outside of strings, where `quote` is '', a value may be a whole matcher and keeps its quotes. */
+function escapedText(value: string, quote: string): string {
+  if (quote === '`') return value
+  const text = value.replaceAll('\\', '\\\\')
+  return quote === '' ? text : text.replaceAll(quote, `\\${quote}`).replaceAll('\n', '\\n')
+}
 
 /** Whether a variable may have several values, so that expressions use it with `=~`. */
 const isForRegex = (held: Held): boolean => held.variable.isMulti || held.variable.hasAll
 
-function forRegex(held: Held, scope: Scope): string {
+function forRegex(held: Held, scope: Scope, quote: string): string {
   const { variable, chosen } = held
-  if (chosen[0] === allValue && variable.allValue !== '') return inExpression(variable.allValue, without(scope, variable.name))
-  const values = valuesOf(held).map(escapedRegex)
+  if (chosen[0] === allValue && variable.allValue !== '') return interpolated(variable.allValue, without(scope, variable.name), quote)
+  const values = valuesOf(held).map((value) => escapedText(escapedRegex(value), quote))
   return values.length === 1 ? values[0]! : values.length === 0 && chosen.length === 0 ? '' : `(${values.join('|')})`
 }
 
 const without = (scope: Scope, name: string): Scope => Object.fromEntries(Object.entries(scope).filter(([one]) => one !== name))
 
-/** Finds matchers with `=` whose whole value is a variable. */
-const equalMatcher = /(!?=)(\s*)(["'])(\$\w+|\$\{\w+\}|\[\[\w+\]\])\3/g
+/** Finds strings, each with the `=` or `!=` before it, comments, and variables outside of both. */
+const tokens = new RegExp(`(?:(!?=)(\\s*))?("(?:[^"\\\\]|\\\\.)*"|'(?:[^'\\\\]|\\\\.)*'|\`[^\`]*\`)|#.*|${reference.source}`, 'g')
+const onlyVariable = /^(?:\$\w+|\$\{\w+\}|\[\[\w+\]\])$/
 
 /** Replaces variables in a PromQL expression. */
 export function inExpression(text: string, scope: Scope): string {
-  const matched = text.replace(equalMatcher, (whole: string, equal: string, space: string, quote: string, name: string) => {
-    const held = scope[namesIn(name)[0] ?? '']
-    if (held === undefined || typeof held === 'string' || !isForRegex(held)) return whole
+  return text.replace(tokens, (token: string, operator: string = '', space: string = '', literal?: string) => {
+    if (literal === undefined) return interpolated(token, scope, '')
+    const [quote, content] = [literal[0]!, literal.slice(1, -1)]
+    const printed = (comparison: string, value: string): string => `${comparison}${space}${quote}${value}${quote}`
+    const held = operator !== '' && onlyVariable.test(content) ? scope[namesIn(content)[0]!] : undefined
+    if (typeof held !== 'object' || !isForRegex(held)) return printed(operator, interpolated(content, scope, quote))
     // Grafana escapes even a single value as a pattern, so it would find nothing if the value has a dot
-    if (held.chosen[0] !== allValue && held.chosen.length === 1) return `${equal}${space}${quote}${escapedText(held.chosen[0]!)}${quote}`
-    return `${equal === '=' ? '=~' : '!~'}${space}${quote}${forRegex(held, scope)}${quote}`
-  })
-  return replaced(matched, scope, (held, format) => {
-    if (typeof held === 'string') return held
-    if (format !== '') return formatted(held, format, scope)
-    return isForRegex(held) ? forRegex(held, scope) : (valuesOf(held)[0] ?? '').replaceAll('\\', '\\\\')
+    if (held.chosen[0] !== allValue && held.chosen.length === 1) return printed(operator, escapedText(held.chosen[0]!, quote))
+    return printed(operator === '=' ? '=~' : '!~', forRegex(held, scope, quote))
   })
 }
+
+/** @param quote of the PromQL string that contains the text; '' outside of strings. */
+const interpolated = (text: string, scope: Scope, quote: string): string =>
+  replaced(text, scope, (held, format) => {
+    if (typeof held === 'string') return held
+    if (format !== '') return formatted(held, format, scope)
+    return isForRegex(held) ? forRegex(held, scope, quote) : escapedText(valuesOf(held)[0] ?? '', quote)
+  })
+
+/** Replaces variables in a regular expression, in which backslashes are not doubled, as in a raw string. */
+export const inPattern = (text: string, scope: Scope): string => interpolated(text, scope, '`')
 
 function formatted(held: Held | string, format: string, scope: Scope): string {
   if (typeof held === 'string') return held

@@ -1,7 +1,7 @@
 // What a value looks like: overrides, thresholds, mappings, colours that can be read.
 import { expect, it } from 'vitest'
 import { contrast, grounds, readColor, visible } from '../../../../src/ui/dashboard/colors.ts'
-import { itemsOf, shownValue, singlesOf } from '../../../../src/ui/dashboard/fields.ts'
+import { itemsOf, rangeOf, shownValue, singlesOf } from '../../../../src/ui/dashboard/fields.ts'
 import { legendOf } from '../../../../src/ui/dashboard/frames.ts'
 import { linesOf } from '../../../../src/ui/dashboard/panels/lines.ts'
 import { isQuick } from '../../../../src/ui/dashboard/patterns/patterns.ts'
@@ -103,4 +103,38 @@ it.each([
   ['[(*+]+', 60, true],
 ])('%s on %s letters may run on the page: %s', (pattern, length, expected) => {
   expect(isQuick(pattern, length)).toBe(expected)
+})
+
+it('a pattern without slashes must match the whole name', () => {
+  const frames = [frame('eth1', [1]), frame('veth1', [2]), frame('eth10', [3])]
+  const items = itemsOf(panel({ overrides: [override('byRegexp', 'eth.', { unit: 's' })] }), frames)
+  expect(items.filter(({ display }) => display.unit === 's').map(({ name }) => name)).toEqual(['eth1'])
+  expect(singlesOf(panel({ options: { fields: 'eth1' } }), frames).count).toBe(1)
+})
+
+it('the last value that is not null is not NaN either', () => {
+  expect(singlesOf(panel(), [frame('a', [1, 2, NaN, null])]).singles[0].value).toBe(2)
+})
+
+it('the range of values ignores NaN and infinities', () => {
+  expect(rangeOf({}, frame('a', [1, NaN, Infinity, 5]).fields)).toEqual({ min: 1, max: 5 })
+})
+
+it('a NaN does not change the percentages of other lines', () => {
+  const items = itemsOf(panel({ field: { stacking: 'percent' } }), [frame('a', [1]), frame('b', [NaN]), frame('c', [3])])
+  expect(linesOf(items, 'light').lines.map(({ column }) => column[0])).toEqual([25, null, 100])
+})
+
+it('a display name may refer to labels', () => {
+  const series = frame('a', [1])
+  series.fields[1].labels = { pod: 'web' }
+  expect(itemsOf(panel({ field: { displayName: 'Pod ${__field.labels.pod}' } }), [series])[1].name).toBe('Pod web')
+})
+
+it('the total of a pie includes the slices that are not listed', () => {
+  const { singles, total } = singlesOf(
+    panel(),
+    Array.from({ length: 50 }, (_, i) => frame(`s${i}`, [2])),
+  )
+  expect([singles.length, total]).toEqual([25, 100])
 })

@@ -162,3 +162,29 @@ it.each([
 ])('%s', (_, frames, steps, expected) => {
   expect(apply(frames, ...steps)).toEqual(expected)
 })
+
+const lastColumn = (frames, id, options) => transformed(frames, [{ id, options }]).at(-1)?.fields.at(-1).values
+
+it('sorts NaN after all numbers', () => {
+  expect(lastColumn([frame({ v: [1, NaN, 3, 2] })], 'sortBy', { sort: [{ field: 'v', desc: true }] })).toEqual([3, 2, 1, NaN])
+})
+
+it('calculates with values of the same time if queries have different steps', () => {
+  const frames = [series({ l: 'a' }, [1, 2, 3], [1, 2, 3]), series({ l: 'b' }, [1, 3], [10, 30], 'B')]
+  expect(lastColumn(frames, 'calculateField', { mode: 'binary', binary: { left: 'a', right: 'b' } })).toEqual([11, null, 33])
+})
+
+it.each(['A|B', '/^(?:A|B)$/'])('selects queries by %s', (pattern) => {
+  const frames = [frame({ v: [1, 2] }), frame({ v: [3, 4] }, 'AC')]
+  expect(lastColumn(frames, 'limit', { limitField: 1, frames: pattern })).toEqual([1])
+  expect(lastColumn(frames, 'filterByRefId', { include: pattern })).toEqual([1, 2])
+})
+
+it.each([
+  ['regex', ['web-1']],
+  ['substring', ['web-1']],
+  ['notSubstring', ['db']],
+])('filters values by %s', (id, expected) => {
+  const filters = [{ fieldName: 'v', config: { id, options: { value: 'web' } } }]
+  expect(lastColumn([frame({ v: ['web-1', 'db'] })], 'filterByValue', { filters })).toEqual(expected)
+})

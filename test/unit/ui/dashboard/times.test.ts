@@ -68,3 +68,17 @@ it('a panel has a time of its own only while the page shows the present', () => 
   expect(timeOfPanel({ timeFrom: '2h', timeShift: '1h' }, page, {})).toMatchObject({ startMs: now - 3 * 3_600_000, endMs: now - 3_600_000 })
   expect(timeOfPanel({ timeFrom: '2h', timeShift: '' }, { ...page, isRelative: false }, {}).startMs).toBe(page.startMs)
 })
+
+it.each([
+  ['2026-03-31', 'now-1M', '2026-02-28'],
+  ['2028-02-29', 'now-1y', '2027-02-28'],
+  ['2026-01-31', 'now+2M', '2026-03-31'],
+])('on %s, %s stays within its month', (today, text, expected) => {
+  expect(new Date(timeOf(text, Date.parse(`${today}T12:00Z`), false)).toISOString().slice(0, 10)).toBe(expected)
+})
+
+it.each([1, 2, 7, 30, 365])('%i days have no more points than the server allows', (days) => {
+  const rangeMs = days * 86_400_000
+  const { stepMs } = stepsOf({ rangeMs, points: 50_000, panelInterval: '', queryInterval: '', factor: 1, scrapeMs: 15_000 })
+  expect(rangeMs / stepMs).toBeLessThanOrEqual(11_000)
+})

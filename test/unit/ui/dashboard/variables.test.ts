@@ -1,7 +1,7 @@
 // Which value a variable has, and how it is written where it stands.
 import { describe, expect, it } from 'vitest'
 import { optionsOf, questionOf, valuesForLabels } from '../../../../src/ui/dashboard/variables/options.ts'
-import { chosenOf, inExpression, inOrder, readable } from '../../../../src/ui/dashboard/variables/variables.ts'
+import { chosenOf, inExpression, inOrder, inPattern, readable } from '../../../../src/ui/dashboard/variables/variables.ts'
 
 const variable = (more = {}) => ({
   name: 'x',
@@ -33,6 +33,14 @@ describe('in an expression', () => {
     ['a part of a value', 'm{l=~"$x-.*"}', ['b'], { isMulti: true }, 'm{l=~"b-.*"}'],
     ['the old form', 'm{l="[[x]]"}', ['b'], {}, 'm{l="b"}'],
     ['a format', 'm{l=~"${x:pipe}"} ${x:csv}', ['b', 'c'], { isMulti: true }, 'm{l=~"b|c"} b,c'],
+    ['a quote', 'm{l="$x"}', ['c"d'], {}, 'm{l="c\\"d"}'],
+    ['a quote in a pattern', 'm{l=~"$x"}', ['c"d', 'b'], { isMulti: true }, 'm{l=~"(c\\"d|b)"}'],
+    ['single quotes', "m{l='$x', k=~'$x'}", ["c'd"], { isMulti: true }, "m{l='c\\'d', k=~'c\\'d'}"],
+    ['a line break', 'm{l="$x"}', ['c\nd'], {}, 'm{l="c\\nd"}'],
+    ['a raw string', 'm{l=~`$x`}', ['a.1'], { isMulti: true }, 'm{l=~`a\\.1`}'],
+    ['a backslash', 'm{l="$x", k=~"$x"}', ['C:\\'], { isMulti: true }, 'm{l="C:\\\\", k=~"C:\\\\\\\\"}'],
+    ['a value that looks like a variable', 'm{l="$x"}', ['a$x'], { isMulti: true }, 'm{l="a$x"}'],
+    ['a whole matcher', 'm{k="1", $x, j="2"}', ['l="b"'], {}, 'm{k="1", l="b", j="2"}'],
     ['no value', 'm{l="$x"}', [], {}, 'm{l=""}'],
     ['what nobody knows', 'm{l="$y"}[$z]', ['b'], {}, 'm{l="$y"}[$z]'],
   ])('%s', (_, text, chosen, more, expected) => {
@@ -87,10 +95,33 @@ it('are loaded after those that they ask for, also in a circle', () => {
   expect(inOrder([c, variable({ name: 'b' })]).map((wave) => wave.map(({ name }) => name))).toEqual([['b'], ['c']])
 })
 
-it('take the labels of an alert by what they ask for', () => {
-  const found = valuesForLabels(
+it('take the labels of an alert by what they ask for', async () => {
+  const found = await valuesForLabels(
     [variable({ name: 'node', query: 'label_values(up{a="b"}, instance)' }), variable({ name: 'job', query: 'label_values(job)' })],
     { instance: 'h:9', other: 'x' },
   )
   expect(found).toEqual([['node', 'h:9']])
+})
+
+it.each([
+  [['db'], { job: 'node', name: 'db', node: 'h' }],
+  [['db', 'web'], { job: 'node', node: 'h' }],
+])('look up a label that an alert lacks, and use it if %j is one value', async (names, expected) => {
+  const variables = [
+    variable({ name: 'job', query: 'label_values(info, job)' }),
+    variable({ name: 'name', query: 'label_values(info{job="$job"}, nodename)' }),
+    variable({ name: 'node', query: 'label_values(info{job="$job", nodename="$name"}, instance)', pattern: '/([^:]+):.*/' }),
+  ]
+  const requests = []
+  const found = await valuesForLabels(
+    variables,
+    { job: 'node', instance: 'h:9', severity: 'page' },
+    async (...request) => (requests.push(request), names),
+  )
+  expect(Object.fromEntries(found)).toEqual(expected)
+  expect(requests).toEqual([['nodename', 'info{job="node",instance="h:9"}']])
+})
+
+it('are escaped once in the pattern of another variable', () => {
+  expect(inPattern('/l="$x"/', held(['a.1', 'b'], { isMulti: true }))).toBe('/l="(a\\.1|b)"/')
 })
