@@ -146,3 +146,8 @@ it('fills a new dashboard from left to right', () => {
   expect(drawn(text)).toEqual(['a 0,0,12,8; b 12,0,12,8; c 0,8,12,8'])
   expect(JSON.parse(text).panels[2]).toMatchObject({ id: 3, datasource: { type: 'prometheus', uid: '${datasource}' } })
 })
+
+it('moves later rows down when a row grows', () => {
+  const { text } = edited({ text: JSON.stringify(classic), edits: [{ kind: 'place', path: 'panels/1', place: [0, 0, 12, 11] }], path: '' })
+  expect(JSON.parse(text).panels[3].gridPos.y).toBe(12)
+})

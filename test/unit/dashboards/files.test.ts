@@ -279,3 +279,7 @@ it.each(['number', 'hidden'])('in an old table, the style of a column precedes a
   const [{ display }] = itemsOf(panel({ type: 'table', styles }), [{ ref: 'A', fields }])
   expect([display.unit, display.isHidden === true]).toEqual(['bytes', false])
 })
+
+it('skips disabled transformations', () => {
+  expect(panel({ transformations: [{ id: 'limit', disabled: true }, { id: 'merge' }] }).transformations).toMatchObject([{ id: 'merge' }])
+})

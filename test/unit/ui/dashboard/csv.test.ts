@@ -21,3 +21,8 @@ it('writes a table as it is, except for formulas', () => {
   const table = { ref: 'A', fields: [field('pod', 'string', ['=1+1', 'b']), field('Value', 'number', [1, 2])] }
   expect(csv(table)).toEqual(['"pod","Value"', `"'=1+1","1"`, '"b","2"', ''])
 })
+
+it('leaves out hidden columns', () => {
+  const overrides = [{ matcher: 'byName', match: ['Time'], field: { isHidden: true } }]
+  expect(csvOf(itemsOf({ field: {}, overrides }, [series('a', [0], [1])]))).toBe('"a"\r\n"1"\r\n')
+})

@@ -138,3 +138,7 @@ it('the total of a pie includes the slices that are not listed', () => {
   )
   expect([singles.length, total]).toEqual([25, 100])
 })
+
+it('the delta of a counter includes its increase after a reset', () => {
+  expect(singlesOf(panel({ options: { calcs: ['delta'] } }), [frame('a', [5, 8, 2, 3])]).singles[0].value).toBe(6)
+})

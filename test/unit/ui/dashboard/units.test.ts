@@ -41,3 +41,7 @@ it.each([
 ])('%s in %s with %s decimals is %s', (value, unit, decimals, text) => {
   expect(withUnit(value, unit, decimals).replace(/\s+/g, ' ')).toBe(text)
 })
+
+it('scales negative values', () => {
+  expect(withUnit(-2048, 'bytes')).toBe('-2 KiB')
+})

@@ -57,6 +57,7 @@ it.each([
   ['the address', { current: ['b'] }, ['a.1'], false, ['a.1']],
   ['the address, also where it is no option', {}, ['gone'], false, ['gone']],
   ['an option, once another variable was changed', {}, ['gone'], true, ['a.1']],
+  ['the first in the address, if only one is allowed', {}, ['b', 'a.1'], false, ['b']],
   ['what was saved', { current: ['b'] }, null, false, ['b']],
   ['all, where what was saved has gone', { current: ['gone'], hasAll: true }, null, false, ['$__all']],
   ['the first option', { current: ['gone'] }, null, false, ['a.1']],
