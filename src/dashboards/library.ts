@@ -44,7 +44,7 @@ export interface Jobs {
   metrics(job: string): Promise<Readonly<{ names: readonly string[]; types: MetricTypes }>>
 }
 
-const lookEveryMs = 5_000
+const checkEveryMs = 5_000
 const { dashboardBytesMax: fileBytesMax, dashboardFilesMax: filesMax } = limits
 const builtIn = 'it is built in'
 const jobsMax = 200
@@ -68,8 +68,8 @@ export class DashboardLibrary {
   readonly #jobs: Jobs
   /** By the name of the source and the path. */
   #known = new Map<string, FileEntry>()
-  #looked: Promise<void> | null = null
-  #lookedMs = -Infinity
+  #runningCheck: Promise<void> | null = null
+  #checkedMs = -Infinity
   #isOutdated = false
   /** Documents of the last opened file, because users often open several dashboards of one file. */
   #opened: Readonly<{ file: FileEntry; documents: readonly Document[] }> | null = null
@@ -189,14 +189,14 @@ export class DashboardLibrary {
 
   /** Reads files that have changed since the last check, unless that was a moment ago. */
   async refresh(): Promise<void> {
-    while (this.#looked !== null) await this.#looked
-    if (!this.#isOutdated && this.#clock.monotonicMs() - this.#lookedMs < lookEveryMs) return
+    while (this.#runningCheck !== null) await this.#runningCheck
+    if (!this.#isOutdated && this.#clock.monotonicMs() - this.#checkedMs < checkEveryMs) return
     this.#isOutdated = false
-    this.#looked = this.#readChanged().finally(() => {
-      this.#looked = null
-      this.#lookedMs = this.#clock.monotonicMs()
+    this.#runningCheck = this.#readChanged().finally(() => {
+      this.#runningCheck = null
+      this.#checkedMs = this.#clock.monotonicMs()
     })
-    await this.#looked
+    await this.#runningCheck
   }
 
   async #readChanged(): Promise<void> {

@@ -2,7 +2,7 @@
 import { numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 
 /** Converts a panel of an old kind; returns other panels unchanged. */
-export function todaysPanel(panel: Json): Json {
+export function migratedPanel(panel: Json): Json {
   const type = textOf(panel['type'])
   const isNew = 'fieldConfig' in panel
   if (type === 'graph') return graph(panel)

@@ -10,7 +10,7 @@ import {
 } from '../../protocols/http/dashboards.ts'
 import { fieldOf, linkOf, overrideOf, unknownMatchers } from './fields.ts'
 import { defined, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
-import { todaysPanel } from './old-panels.ts'
+import { migratedPanel } from './old-panels.ts'
 import { pathOf } from './panel-paths.ts'
 import type { SourceOf } from './sources.ts'
 
@@ -42,7 +42,7 @@ export const knownTransformations: ReadonlySet<string> = new Set([
 ]) // prettier-ignore
 
 export function panelOf(given: Json, sourceOf: SourceOf, byId: ReadonlyMap<number, Json>): PanelData {
-  const panel = todaysPanel(given)
+  const panel = migratedPanel(given)
   const type = textOf(panel['type'])
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])

@@ -5,11 +5,11 @@ import { describe, expect, it } from 'vitest'
 import { dashboardOf } from '../../src/dashboards/dashboard.ts'
 import { documentsOf } from '../../src/dashboards/documents.ts'
 import { arranged } from '../../src/ui/dashboard/arrange.ts'
-import { asksOf, titleOf } from '../../src/ui/dashboard/queries.ts'
+import { requestsOf, titleOf } from '../../src/ui/dashboard/queries.ts'
 import { durationMs } from '../../src/ui/dashboard/times.ts'
 import { outcomeOf } from '../../src/ui/dashboard/patterns/outcome.ts'
 import { compile, wholePattern } from '../../src/ui/dashboard/patterns/patterns.ts'
-import { optionsOf, questionOf } from '../../src/ui/dashboard/variables/options.ts'
+import { optionsOf, optionsRequestOf } from '../../src/ui/dashboard/variables/options.ts'
 import { chosenOf, inExpression, inOrder, inPattern, withAuto } from '../../src/ui/dashboard/variables/variables.ts'
 import { conformanceFolder } from '../support/conformance.ts'
 
@@ -34,7 +34,7 @@ describe.each(names.map((name) => name.replace('.expected.json', '')))('%s', (na
       let options = variable.kind === 'source' ? [{ text: 'Promhive', value: 'Promhive' }] : variable.options
       if (variable.kind === 'query') {
         const query = inExpression(variable.query, scope)
-        const question = questionOf(query, given.from, given.to)
+        const question = optionsRequestOf(query, given.from, given.to)
         const expected = asks.find((one) => one.variable === variable.name)
         asked.push([variable.name, query, question.path, question.parameters['match[]'] ?? question.parameters.query])
         const pattern = variable.pattern === '' ? null : compile(wholePattern(inPattern(variable.pattern, scope)))
@@ -69,7 +69,7 @@ describe.each(names.map((name) => name.replace('.expected.json', '')))('%s', (na
         id: panel.id || null,
         title: titleOf(panel, time, given.width, scrapeMs, all),
         ...(expected?.place !== undefined && { place }),
-        queries: (borrows(panel.id) ? [] : asksOf(panel, time, given.width, scrapeMs, all))
+        queries: (borrows(panel.id) ? [] : requestsOf(panel, time, given.width, scrapeMs, all))
           .filter(({ kind, query }) => !(kind === 'instant' && query.isRange))
           .map(({ kind, expr, startMs, endMs, stepMs, legend }) => ({
             expr: normal(expr),

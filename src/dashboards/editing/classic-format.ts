@@ -1,7 +1,7 @@
 // Edits Grafana's classic format. Its oldest variant, with `rows`, has no positions, and is converted when an edit needs them.
 import { compacted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
-import { todaysPanel } from '../old-panels.ts'
+import { migratedPanel } from '../old-panels.ts'
 import { pathOf } from '../panel-paths.ts'
 import { allPanels } from '../rows.ts'
 import { sourcesOf } from '../sources.ts'
@@ -166,7 +166,7 @@ class ClassicPanel implements EditablePanel {
   }
 
   get type(): string {
-    return textOf(todaysPanel(this.json)['type'])
+    return textOf(migratedPanel(this.json)['type'])
   }
 
   set type(type: string) {
@@ -205,6 +205,6 @@ class ClassicPanel implements EditablePanel {
 
   /** The old options stay, and are ignored. */
   #convertKind(): void {
-    Object.assign(this.json, todaysPanel(this.json))
+    Object.assign(this.json, migratedPanel(this.json))
   }
 }

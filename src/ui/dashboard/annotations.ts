@@ -50,19 +50,19 @@ export function useAnnotations(
 ): readonly AnnotationMarks[] {
   const [found, setFound] = useState<readonly AnnotationMarks[]>([])
   const rangeMs = shown.endMs - shown.startMs
-  const questions = annotations.filter(isOn).map((annotation) => {
+  const requests = annotations.filter(isOn).map((annotation) => {
     const queryInterval = inExpression(annotation.interval, scope) || '1m'
     const steps = stepsOf({ rangeMs, points, panelInterval: '', queryInterval, factor: 1, scrapeMs })
     const expr = filtered(inExpression(annotation.expr, { ...scope, ...stepVariables(steps, rangeMs) }), scope)
     const [start, end] = [shown.startMs, shown.endMs].map((ms) => Math.floor(ms / steps.stepMs) * steps.stepMs) as [number, number]
     return { annotation, stepMs: steps.stepMs, parameters: { query: expr, start: String(start / 1000), end: String(end / 1000), step: String(steps.stepMs / 1000), limit: String(marksMax) } } // prettier-ignore
   })
-  const key = JSON.stringify(questions.map(({ parameters }) => parameters))
+  const key = JSON.stringify(requests.map(({ parameters }) => parameters))
   useEffect(() => {
-    if (questions.length === 0) return setFound([])
+    if (requests.length === 0) return setFound([])
     const own = new AbortController()
     void Promise.all(
-      questions.map(async ({ annotation, stepMs, parameters }): Promise<AnnotationMarks> => {
+      requests.map(async ({ annotation, stepMs, parameters }): Promise<AnnotationMarks> => {
         try {
           const { data } = await callApi<SeriesData>('api/v1/query_range', parameters, own.signal)
           const words = { ...annotation, title: readable(annotation.title, scope), text: readable(annotation.text, scope) }

@@ -38,7 +38,7 @@ export function compares(value: Cell, op: string, other: number): boolean {
   return found ?? { '>': value > other, '>=': value >= other, '<': value < other, '<=': value <= other, '=': value === other, '==': value === other, '!=': value !== other }[op] ?? false // prettier-ignore
 }
 
-export function lookOf({ field: all, overrides }: Pick<PanelData, 'field' | 'overrides'>, field: Field, frame: Frame): FieldData {
+export function displayOf({ field: all, overrides }: Pick<PanelData, 'field' | 'overrides'>, field: Field, frame: Frame): FieldData {
   const own = overrides.filter((one) => isMeant(one, field, frame))
   return own.reduce((merged, one) => ({ ...merged, ...one.field }), all)
 }
@@ -120,7 +120,7 @@ export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly It
   let index = 0
   return frames.flatMap((frame) =>
     frame.fields.flatMap((field): readonly Item[] => {
-      const display = lookOf(panel, field, frame)
+      const display = displayOf(panel, field, frame)
       const own = nameOf(field, frame)
       const name =
         display.displayName === undefined

@@ -3,7 +3,7 @@ import type { QueryData, WireSample, WireSeries } from '../../../protocols/http/
 import { timesOf } from '../columns.ts'
 import type { LabelSet } from '../text.ts'
 import { seriesText } from '../text.ts'
-import type { Ask } from './queries.ts'
+import type { PanelRequest } from './queries.ts'
 import type { Cell } from './reduce.ts'
 
 export type Field = Readonly<{
@@ -25,18 +25,19 @@ const numberOf = (text: number | string | null): number | null =>
   text === null ? null : typeof text === 'number' ? text : Number(text.replace('Inf', 'Infinity'))
 
 /** @param hasSeveral true if several queries of the panel are shown as tables, so that their value columns need different names. */
-export function framesOf(ask: Ask, answer: QueryData, hasSeveral: boolean): readonly Frame[] {
+export function framesOf(request: PanelRequest, answer: QueryData, hasSeveral: boolean): readonly Frame[] {
   const series =
     Array.isArray(answer.result[0]) || typeof answer.result[0] !== 'number'
       ? (answer.result as readonly WireSeries[])
       : [{ metric: {}, value: answer.result as WireSample }]
-  const { query } = ask
-  const times = ask.kind === 'range' ? timesOf(ask.startMs, ask.endMs, ask.stepMs).map((time) => Math.round(time * 1000)) : []
-  if (query.format === 'table') return [tableOf(ask, series, times, hasSeveral ? `Value #${query.ref}` : 'Value')]
+  const { query } = request
+  const times =
+    request.kind === 'range' ? timesOf(request.startMs, request.endMs, request.stepMs).map((time) => Math.round(time * 1000)) : []
+  if (query.format === 'table') return [tableOf(request, series, times, hasSeveral ? `Value #${query.ref}` : 'Value')]
   const onlyLabel = singleLabel(series)
-  if (series.some(({ histograms }) => histograms !== undefined)) return bucketsOf(series, ask, times)
+  if (series.some(({ histograms }) => histograms !== undefined)) return bucketsOf(series, request, times)
   return series.map((one) => {
-    const legend = legendOf(ask, one.metric, onlyLabel)
+    const legend = legendOf(request, one.metric, onlyLabel)
     const [when, values] = pointsOf(one, times)
     return {
       ref: query.ref,
@@ -49,7 +50,7 @@ export function framesOf(ask: Ask, answer: QueryData, hasSeveral: boolean): read
 }
 
 /** Converts native histograms of all series to a frame for each bucket, with the upper bound as its name. */
-function bucketsOf(series: readonly WireSeries[], { query }: Ask, times: readonly number[]): readonly Frame[] {
+function bucketsOf(series: readonly WireSeries[], { query }: PanelRequest, times: readonly number[]): readonly Frame[] {
   const places = new Map(times.map((time, i) => [time, i]))
   const columns = new Map<string, number[]>()
   for (const { histograms = [] } of series) {
@@ -78,7 +79,7 @@ function pointsOf(
 }
 
 /** A table with a row for each sample, and a column for each label. */
-function tableOf({ query }: Ask, series: readonly WireSeries[], times: readonly number[], valueName: string): Frame {
+function tableOf({ query }: PanelRequest, series: readonly WireSeries[], times: readonly number[], valueName: string): Frame {
   const labels = [...new Set(series.flatMap(({ metric }) => Object.keys(metric)))].sort()
   const [when, values]: [Cell[], Cell[]] = [[], []]
   const columns = labels.map((): Cell[] => [])
@@ -114,7 +115,7 @@ function singleLabel(series: readonly WireSeries[]): string {
   return names.size === 1 ? [...names][0]! : ''
 }
 
-export function legendOf({ expr, legend }: Pick<Ask, 'expr' | 'legend'>, metric: LabelSet, onlyLabel: string): string {
+export function legendOf({ expr, legend }: Pick<PanelRequest, 'expr' | 'legend'>, metric: LabelSet, onlyLabel: string): string {
   if (legend !== '' && legend !== '__auto') return legend.replace(/\{\{\s*([^}]+?)\s*\}\}/g, (_, name: string) => metric[name] ?? '')
   if (Object.keys(metric).length === 0) return expr
   if (legend === '__auto' && onlyLabel !== '' && metric[onlyLabel] !== undefined) return metric[onlyLabel]

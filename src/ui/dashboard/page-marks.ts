@@ -7,7 +7,7 @@ import { callApi } from '../api.ts'
 import { levelOf, rankOf } from '../severity.ts'
 import type { LabelSet } from '../text.ts'
 import type { Mark } from './marks.ts'
-import type { Ask, Shown } from './queries.ts'
+import type { PanelRequest, Shown } from './queries.ts'
 
 export type PageMark = Mark & Readonly<{ labels: LabelSet }>
 export type PageMarks = readonly PageMark[]
@@ -100,9 +100,9 @@ export type PanelMarks = Readonly<{
 }>
 
 /** The marks for the jobs, instances, namespaces and clusters in the expressions of a panel. */
-export function marksFor(marks: PageMarks, asks: readonly Ask[], kind: PanelKind): PanelMarks {
+export function marksFor(marks: PageMarks, requests: readonly PanelRequest[], kind: PanelKind): PanelMarks {
   if (kind !== 'graph' || marks.length === 0) return none
-  const key = asks.map(({ expr }) => expr).join('\0')
+  const key = requests.map(({ expr }) => expr).join('\0')
   const before = known.get(key)
   if (before?.of === marks) return before.own
   const wanted = placeLabels.flatMap((label) => {

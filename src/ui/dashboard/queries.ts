@@ -7,7 +7,7 @@ import { inExpression, readable, type Scope } from './variables/variables.ts'
 
 /** `isRelative`: the range ends now, and moves with the time. */
 export type Shown = Readonly<{ startMs: number; endMs: number; isRelative: boolean }>
-export type Ask = Readonly<{
+export type PanelRequest = Readonly<{
   query: QueryData
   expr: string
   legend: string
@@ -33,12 +33,12 @@ export function timeOfPanel({ timeFrom, timeShift }: Pick<PanelData, 'timeFrom' 
   return { startMs: length === null || length <= 0 ? page.startMs - shift : endMs - length, endMs, isRelative: page.isRelative }
 }
 
-export function asksOf(panel: PanelData, page: Shown, widthPx: number, scrapeMs: number, scope: Scope): readonly Ask[] {
+export function requestsOf(panel: PanelData, page: Shown, widthPx: number, scrapeMs: number, scope: Scope): readonly PanelRequest[] {
   const { startMs, endMs } = timeOfPanel(panel, page, scope)
   const rangeMs = endMs - startMs
   return panel.queries
     .filter(({ isHidden }) => !isHidden)
-    .flatMap((query): readonly Ask[] => {
+    .flatMap((query): readonly PanelRequest[] => {
       const steps = stepsOf({
         rangeMs,
         points: panel.maxPoints > 0 ? panel.maxPoints : widthPx,
@@ -49,11 +49,13 @@ export function asksOf(panel: PanelData, page: Shown, widthPx: number, scrapeMs:
       })
       const { stepMs } = steps
       const all = { ...scope, ...stepVariables(steps, rangeMs) }
-      const ask = { query, expr: filtered(inExpression(query.expr, all), scope), legend: readable(query.legend, all) }
+      const request = { query, expr: filtered(inExpression(query.expr, all), scope), legend: readable(query.legend, all) }
       const start = Math.floor(startMs / stepMs) * stepMs
       return [
-        ...(query.isRange ? [{ ...ask, kind: 'range' as const, startMs: start, endMs: Math.floor(endMs / stepMs) * stepMs, stepMs }] : []),
-        ...(query.isInstant ? [{ ...ask, kind: 'instant' as const, startMs: endMs, endMs, stepMs }] : []),
+        ...(query.isRange
+          ? [{ ...request, kind: 'range' as const, startMs: start, endMs: Math.floor(endMs / stepMs) * stepMs, stepMs }]
+          : []),
+        ...(query.isInstant ? [{ ...request, kind: 'instant' as const, startMs: endMs, endMs, stepMs }] : []),
       ]
     })
 }

@@ -26,7 +26,7 @@ function growth(values: readonly number[]): number {
   return sum
 }
 
-function deviation(values: readonly number[]): number {
+function variance(values: readonly number[]): number {
   const mean = sumOf(values) / values.length
   return sumOf(values.map((value) => (value - mean) ** 2)) / values.length
 }
@@ -62,8 +62,8 @@ const reducers: ReadonlyMap<string, Reduce> = new Map<string, Reduce>([
   ['step', ofNumbers((numbers) => least(numbers.slice(1).map((value, i) => value - numbers[i]!)))],
   ['diff', ofNumbers((numbers) => numbers.at(-1)! - numbers[0]!)],
   ['diffperc', ofNumbers((numbers) => (numbers.at(-1)! - numbers[0]!) / numbers[0]!)],
-  ['variance', ofNumbers(deviation)],
-  ['stdDev', ofNumbers((numbers) => Math.sqrt(deviation(numbers)))],
+  ['variance', ofNumbers(variance)],
+  ['stdDev', ofNumbers((numbers) => Math.sqrt(variance(numbers)))],
 ])
 
 /** An unknown reducer gives the last value. */

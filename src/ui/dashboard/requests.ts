@@ -1,9 +1,9 @@
 // Sends the queries of all panels: at most six at a time, equal ones only once. Queries that no panel needs any more are cancelled.
 import { callApi, type Parameters } from '../api.ts'
-import type { Ask } from './queries.ts'
+import type { PanelRequest } from './queries.ts'
 import type { QueryData } from '../../../protocols/http/prometheus-responses.ts'
 
-export type Answered = Readonly<{ data: QueryData; warnings: readonly string[] }>
+export type QueryResponse = Readonly<{ data: QueryData; warnings: readonly string[] }>
 
 type Request = {
   key: string
@@ -11,7 +11,7 @@ type Request = {
   parameters: Parameters
   users: number
   own: AbortController
-  answer: Promise<Answered>
+  answer: Promise<QueryResponse>
   start: () => void
 }
 
@@ -27,8 +27,8 @@ let running = 0
 const linesMax = '1000'
 const rowsMax = '5000'
 
-export function answerOf(question: Ask, signal: AbortSignal): Promise<Answered> {
-  const { kind, expr, startMs, endMs, stepMs } = question
+export function responseOf(request: PanelRequest, signal: AbortSignal): Promise<QueryResponse> {
+  const { kind, expr, startMs, endMs, stepMs } = request
   const seconds = (ms: number): string => String(ms / 1000)
   return kind === 'range'
     ? shared(
@@ -39,7 +39,7 @@ export function answerOf(question: Ask, signal: AbortSignal): Promise<Answered> 
     : shared('api/v1/query', { query: expr, time: seconds(endMs), limit: rowsMax }, signal)
 }
 
-function shared(path: string, parameters: Parameters, signal: AbortSignal): Promise<Answered> {
+function shared(path: string, parameters: Parameters, signal: AbortSignal): Promise<QueryResponse> {
   const key = `${path} ${JSON.stringify(parameters)}`
   const request = requests.get(key) ?? begin(key, path, parameters)
   request.users++
@@ -64,7 +64,7 @@ function end(request: Request): void {
 
 function begin(key: string, path: string, parameters: Parameters): Request {
   const own = new AbortController()
-  const { promise, resolve, reject } = Promise.withResolvers<Answered>()
+  const { promise, resolve, reject } = Promise.withResolvers<QueryResponse>()
   // Each waiting panel gets the error
   promise.catch(() => {})
   const start = (): void => {

@@ -7,7 +7,7 @@ import { ownDashboards } from '../../../src/dashboards/own/all.ts'
 import { jobDashboard } from '../../../src/dashboards/own/job.ts'
 import { arranged } from '../../../src/ui/dashboard/arrange.ts'
 import { itemsOf } from '../../../src/ui/dashboard/fields.ts'
-import { asksOf } from '../../../src/ui/dashboard/queries.ts'
+import { requestsOf } from '../../../src/ui/dashboard/queries.ts'
 import { matchersOf } from '../../../src/ui/dashboard/variables/filters.ts'
 
 const open = (dashboard) => dashboardOf(dashboard, { uid: 'x', folder: '', isOwn: false })
@@ -251,7 +251,7 @@ describe('own dashboards', () => {
 
 it('built-in numbers and gauges show the present, however long the time range is', () => {
   const panels = ownDashboards.flatMap(({ dashboard }) => open(dashboard).panels).filter(({ kind }) => ['stat', 'gauge'].includes(kind))
-  const queries = panels.flatMap((one) => asksOf(one, { startMs: 0, endMs: 7 * 86_400_000, isRelative: true }, 200, 15_000, {}))
+  const queries = panels.flatMap((one) => requestsOf(one, { startMs: 0, endMs: 7 * 86_400_000, isRelative: true }, 200, 15_000, {}))
   expect(new Set(queries.map(({ kind }) => kind))).toEqual(new Set(['instant']))
   expect(new Set(queries.flatMap(({ expr }) => /rate\(.*?\[(\w+)\]/.exec(expr)?.[1] ?? []))).toEqual(new Set(['1m']))
 })

@@ -51,7 +51,7 @@ export function useBody(kind: PanelKind, isWanted: boolean): Body | null {
 }
 
 /** Kinds of panels without queries. */
-export const asksNothing = (kind: PanelKind): boolean => ['text', 'alerts', 'dashboards', 'none', 'row'].includes(kind)
+export const hasNoQueries = (kind: PanelKind): boolean => ['text', 'alerts', 'dashboards', 'none', 'row'].includes(kind)
 
 /** Whether all values are NaN, as for ratios of rates that are zero, so that there is nothing to draw. */
 export const hasNoNumbers = ({ items }: PanelAnswer): boolean => {
@@ -68,7 +68,7 @@ export const isEmpty = ({ frames }: PanelAnswer): boolean => !hasRows(frames)
 /** Explains why the first expression has no result, like the page /query. */
 export function WhyEmpty({ answer, shown }: { answer: PanelAnswer; shown: Shown }) {
   const [reason, setReason] = useState('')
-  const expr = answer.asks[0]?.expr ?? ''
+  const expr = answer.requests[0]?.expr ?? ''
   useEffect(() => {
     const own = new AbortController()
     const explain = async (): Promise<void> => {

@@ -6,13 +6,13 @@ import { nowMs } from '../../clock.ts'
 import { framesOf, type Frame } from '../frames.ts'
 import { itemsOf, type Item } from '../fields.ts'
 import { settlePatterns } from '../patterns/patterns.ts'
-import { asksOf, type Ask, type Shown } from '../queries.ts'
-import { answerOf, type Answered } from '../requests.ts'
+import { requestsOf, type PanelRequest, type Shown } from '../queries.ts'
+import { responseOf, type QueryResponse } from '../requests.ts'
 import { transformed } from '../transformations/tables.ts'
 import type { Scope } from '../variables/variables.ts'
 
 export type PanelAnswer = Readonly<{
-  asks: readonly Ask[]
+  requests: readonly PanelRequest[]
   frames: readonly Frame[]
   items: readonly Item[]
   problems: readonly string[]
@@ -36,24 +36,25 @@ export function usePanelAnswer(
   const [tries, setTries] = useState(0)
   /** Identifies the request whose answer is shown. */
   const known = useRef('')
-  const asks = asksOf(panel, shown, widthPx, scrapeMs, scope)
+  const requests = requestsOf(panel, shown, widthPx, scrapeMs, scope)
   // An answer depends on these settings, too, and they change with the file
   const settings = useMemo(
     () => JSON.stringify([panel.kind, panel.queries, panel.transformations, panel.field, panel.overrides, panel.options]),
     [panel],
   )
   const key =
-    settings + JSON.stringify(asks.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs]))
+    settings +
+    JSON.stringify(requests.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs]))
   useEffect(() => {
     if (!isInView || known.current === key) return
     const own = new AbortController()
     setLoading(true)
-    void Promise.allSettled(asks.map((one) => answerOf(one, own.signal))).then(async (results) => {
+    void Promise.allSettled(requests.map((one) => responseOf(one, own.signal))).then(async (results) => {
       if (own.signal.aborted) return
       const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
       if (failures.some(isPassing)) window.setTimeout(() => own.signal.aborted || setTries((count) => count + 1), againMs)
       else known.current = key
-      const next = await prepared(panel, asks, results)
+      const next = await prepared(panel, requests, results)
       if (own.signal.aborted) return
       // While the server cannot be reached, the previous data stays
       setStale(failures.some(isPassing))
@@ -72,17 +73,17 @@ export function usePanelAnswer(
 
 async function prepared(
   panel: PanelData,
-  asks: readonly Ask[],
-  results: readonly PromiseSettledResult<Answered>[],
+  requests: readonly PanelRequest[],
+  results: readonly PromiseSettledResult<QueryResponse>[],
 ): Promise<Omit<PanelAnswer, 'problems'>> {
-  const hasSeveral = asks.filter(({ query }) => query.format === 'table').length > 1
-  const answers = results.flatMap((result, i) => (result.status === 'fulfilled' ? [{ ask: asks[i]!, ...result.value }] : []))
-  const raw = answers.flatMap(({ ask, data }) => framesOf(ask, data, hasSeveral))
+  const hasSeveral = requests.filter(({ query }) => query.format === 'table').length > 1
+  const answers = results.flatMap((result, i) => (result.status === 'fulfilled' ? [{ request: requests[i]!, ...result.value }] : []))
+  const raw = answers.flatMap(({ request, data }) => framesOf(request, data, hasSeveral))
   const isCut = answers.some(({ warnings }) => warnings.some((text) => text.includes('truncated')))
   for (;;) {
     const frames = transformed(raw, panel.transformations)
     const items = itemsOf(panel, frames)
     // A pattern that runs in the worker may not have its result yet
-    if (!(await settlePatterns())) return { asks, frames, items, isCut }
+    if (!(await settlePatterns())) return { requests, frames, items, isCut }
   }
 }

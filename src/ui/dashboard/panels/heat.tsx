@@ -36,11 +36,11 @@ function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>): Heat {
     const isSorted = rows.every(({ edge }) => !Number.isNaN(edge))
     if (isSorted) rows.sort((a, b) => a.edge - b.edge)
     // Buckets of Prometheus are cumulative
-    const isWhole =
+    const isCumulative =
       isSorted && fields.every(({ field }) => 'le' in field.labels) && panel.queries.some(({ format }) => format === 'heatmap')
     const own = rows.map(({ edge, name, counts }, at) => ({
       name: isSorted && Number.isFinite(edge) ? withUnit(edge, unit) : name,
-      counts: isWhole && at > 0 ? counts.map((count, i) => Math.max(0, count - rows[at - 1]!.counts[i]!)) : counts,
+      counts: isCumulative && at > 0 ? counts.map((count, i) => Math.max(0, count - rows[at - 1]!.counts[i]!)) : counts,
     }))
     return { times: seconds, rows: own }
   }

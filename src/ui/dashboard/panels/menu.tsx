@@ -37,7 +37,7 @@ export function MenuItems({
   isAlone,
   close,
 }: MenuProps & Readonly<{ close: () => void }>) {
-  const exprs = [...new Set((answer?.asks ?? []).map(({ expr }) => expr.trim()))]
+  const exprs = [...new Set((answer?.requests ?? []).map(({ expr }) => expr.trim()))]
   const items = answer?.items ?? []
   return (
     <span class="choices">
@@ -46,7 +46,7 @@ export function MenuItems({
       )}
       {exprs.slice(0, draftsMax).map((expr) => (
         <a key={expr} href={`draft?${new URLSearchParams({ expr }).toString()}`} title={expr.slice(0, 500)}>
-          Draft an alert{exprs.length > 1 && ` from ${answer!.asks.find((one) => one.expr.trim() === expr)!.query.ref}`}
+          Draft an alert{exprs.length > 1 && ` from ${answer!.requests.find((one) => one.expr.trim() === expr)!.query.ref}`}
         </a>
       ))}
       {view !== null && <Button onClick={() => (close(), view())}>{isAlone ? 'Show all panels' : 'Show alone'}</Button>}

@@ -6,7 +6,7 @@ import { useAway } from '../../parts/away.ts'
 import { clockText } from '../../text.ts'
 import { ChosenLinks, type LinkChoice } from './data-links.tsx'
 import type { MenuProps } from './menu.tsx'
-import { asksNothing, hasNoNumbers, isEmpty, useBody, WhyEmpty } from './body.tsx'
+import { hasNoQueries, hasNoNumbers, isEmpty, useBody, WhyEmpty } from './body.tsx'
 import type { PanelProps } from './props.ts'
 import { useInView } from '../in-view.ts'
 import { usePanelAnswer, type PanelAnswer } from './data.ts'
@@ -39,7 +39,7 @@ type Props = Readonly<{
   tools?: ComponentChildren
 }>
 
-const nothing: PanelAnswer = { asks: [], frames: [], items: [], problems: [], isCut: false }
+const nothing: PanelAnswer = { requests: [], frames: [], items: [], problems: [], isCut: false }
 
 export function Panel(props: Props) {
   const { placed, shown, scope: page, scrapeMs, pageWidthPx, zoom, marks, annotations, time, view, link, isOffline, isAlone } = props
@@ -56,8 +56,8 @@ export function Panel(props: Props) {
   const Body = useBody(panel.kind, wasSeen.current)
   const own = timeOfPanel(panel, shown, scope)
   const title = titleOf(panel, shown, widthPx, scrapeMs, scope)
-  const found = asksNothing(panel.kind) ? nothing : answer
-  const happened = marksFor(marks, found?.asks ?? [], panel.kind)
+  const found = hasNoQueries(panel.kind) ? nothing : answer
+  const happened = marksFor(marks, found?.requests ?? [], panel.kind)
   const allMarks = useMarksOfPanel(annotations, panel.id, happened.marks)
   const [x, y, width, height] = place
   const style = { '--x': String(x + 1), '--y': String(y + 1), '--w': String(width), '--h': String(height) }
@@ -99,7 +99,7 @@ export function Panel(props: Props) {
       {found?.isCut === true && <p class="remark">The first 1,000 series are shown.</p>}
       {panel.kind === 'none' ? null : found === null || Body === null ? (
         <p class="quiet late">{wasSeen.current ? 'Loading …' : ''}</p>
-      ) : !asksNothing(panel.kind) && isEmpty(found) ? (
+      ) : !hasNoQueries(panel.kind) && isEmpty(found) ? (
         found.problems.length === 0 &&
         (panel.queries.length === 0 ? (
           <p class="nothing">It has no query.</p>

@@ -49,7 +49,7 @@ function Stat({ single, panel, linking, isAlone, colors }: StatProps) {
         </Linked>
       </b>
       {graphMode === 'area' && !isFilled && item.field.values.length > 2 && (
-        <Course values={item.field.values} color={color || colors.main} />
+        <Sparkline values={item.field.values} color={color || colors.main} />
       )}
     </div>
   )
@@ -57,7 +57,7 @@ function Stat({ single, panel, linking, isAlone, colors }: StatProps) {
 
 const [width, height] = [100, 30]
 
-function Course({ values, color }: { values: Single['item']['field']['values']; color: string }) {
+function Sparkline({ values, color }: { values: Single['item']['field']['values']; color: string }) {
   const numbers = values.flatMap((value, i) => (typeof value === 'number' && Number.isFinite(value) ? [[i, value] as const] : []))
   if (numbers.length < 2) return null
   let [low, high] = [Infinity, -Infinity]

@@ -1,7 +1,7 @@
 // Runs regular expressions in a worker, which can be stopped. This file is both the code of the worker and that which starts it.
 import { outcomeOf, type Job, type Outcome } from './outcome.ts'
 
-const patienceMs = 1_000
+const timeoutMs = 1_000
 
 /** Results in the order of the jobs; null if a pattern took too long. */
 export async function runAll(jobs: readonly Job[]): Promise<readonly (Outcome | null)[]> {
@@ -35,13 +35,13 @@ function runSome(jobs: readonly Job[], done: (outcome: Outcome) => void): Promis
     }
     worker.onerror = end
     worker.onmessage = ({ data }: MessageEvent<Outcome | 'ready'>) => {
-      wait(patienceMs)
+      wait(timeoutMs)
       if (data === 'ready') return worker.postMessage(jobs)
       done(data)
       if (++count === jobs.length) end()
     }
     // Loading the worker takes time as well
-    wait(10 * patienceMs)
+    wait(10 * timeoutMs)
   })
 }
 

@@ -3,7 +3,11 @@ import type { VariableData } from '../../../../protocols/http/dashboards.ts'
 import { findsOf, settlePatterns, wholePattern, type Finds } from '../patterns/patterns.ts'
 import type { Option } from './variables.ts'
 
-export type Question = Readonly<{ path: string; parameters: Readonly<Record<string, string>>; read: (data: unknown) => readonly string[] }>
+export type OptionsRequest = Readonly<{
+  path: string
+  parameters: Readonly<Record<string, string>>
+  read: (data: unknown) => readonly string[]
+}>
 
 type Labels = Readonly<Record<string, string>>
 type Vector = Readonly<{ result: readonly Readonly<{ metric: Labels; value?: readonly [number, string] }>[] | readonly [number, string] }>
@@ -13,7 +17,7 @@ const labelValuesQuery = /^label_values\((?:(.+),)?\s*([a-zA-Z_$]\w*)\s*\)$/s
 const texts = (data: unknown): readonly string[] => data as readonly string[]
 
 /** @param query text with all variables replaced. Null if no request is needed. */
-export function questionOf(query: string, startMs: number, endMs: number): Question | null {
+export function optionsRequestOf(query: string, startMs: number, endMs: number): OptionsRequest | null {
   const text = query.trim()
   if (text === '') return null
   const range = { start: String(startMs / 1000), end: String(endMs / 1000) }

@@ -5,7 +5,7 @@ import type { DashboardData, VariableData } from '../../../../protocols/http/das
 import { callApi, isPassing } from '../../api.ts'
 import type { Shown } from '../queries.ts'
 import { durationOf } from '../times.ts'
-import { matchingOptions, questionOf } from './options.ts'
+import { matchingOptions, optionsRequestOf } from './options.ts'
 import { chosenOf, inExpression, inOrder, inPattern, needsOf, withAuto, type Held, type Option, type Scope } from './variables.ts'
 
 export type VariableState = Readonly<{ scope: Scope; held: readonly Held[]; problems: readonly string[] }>
@@ -91,12 +91,12 @@ async function optionsFor(
   if (variable.kind === 'source') return ownSource
   if (variable.kind !== 'query') return variable.options
   const query = inExpression(variable.query, scope)
-  const question = questionOf(query, startMs, endMs)
-  if (question === null) return []
+  const request = optionsRequestOf(query, startMs, endMs)
+  if (request === null) return []
   let response = responses.get(variable.name)
   if (response?.query !== query || response.version !== version) {
     try {
-      response = { query, version, values: question.read((await callApi(question.path, question.parameters, signal)).data) }
+      response = { query, version, values: request.read((await callApi(request.path, request.parameters, signal)).data) }
       responses.set(variable.name, response)
     } catch (thrown) {
       // While the server cannot be reached, the previous options stay

@@ -1,6 +1,6 @@
 // Which value a variable has, and how it is written where it stands.
 import { describe, expect, it } from 'vitest'
-import { optionsOf, questionOf, valuesForLabels } from '../../../../src/ui/dashboard/variables/options.ts'
+import { optionsOf, optionsRequestOf, valuesForLabels } from '../../../../src/ui/dashboard/variables/options.ts'
 import { chosenOf, inExpression, inOrder, inPattern, readable } from '../../../../src/ui/dashboard/variables/variables.ts'
 
 const variable = (more = {}) => ({
@@ -72,7 +72,7 @@ it.each([
   ['metrics(node_)', 'api/v1/label/__name__/values', '{__name__=~".*(?:node_).*"}'],
   ['up{a="b"}', 'api/v1/series', 'up{a="b"}'],
 ])('%s asks %s', (query, path, match) => {
-  const question = questionOf(query, 1000, 2000)
+  const question = optionsRequestOf(query, 1000, 2000)
   expect([question.path, question.parameters['match[]']]).toEqual([path, match])
 })
 
