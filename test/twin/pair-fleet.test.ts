@@ -86,7 +86,7 @@ async function store(flags: (listen: string) => string[], hasRules = true) {
   const rule_files = hasRules ? ['join.yml', ...(env['RULES'] ? [resolve(env['RULES'], '*.yaml')] : [])] : []
   const files = { 'join.yml': JSON.stringify({ groups: [{ name: 'join', interval: '2s', rules: [{ record: 'pods', expr: perPod[0] }] }] }) }
   const home = new ServerHome({
-    config: JSON.stringify({ global: { evaluation_interval: '15s' }, rule_files }),
+    config: JSON.stringify({ global: { evaluation_interval: '15s', external_labels: { cluster: 'store' } }, rule_files }),
     files,
     listen,
     flags: flags(listen),
@@ -139,7 +139,13 @@ it.skipIf(env['TWIN'] !== '1' || referenceMissing || natsMissing)('a pair is as 
   }
   const sendersMs = await pass(0)
   console.log('rule evaluations:', await ruleTotals('evaluations'), 'failures:', await ruleTotals('evaluation_failures'))
-  expect.soft(await ruleTotals('evaluation_failures')).toEqual(failuresAtStart)
+  const logged = stores.flatMap(({ server }) =>
+    server.log
+      .split('\n')
+      .filter((line) => /rule.*err=/.test(line))
+      .slice(-8),
+  )
+  expect.soft(await ruleTotals('evaluation_failures'), logged.join('\n')).toEqual(failuresAtStart)
 
   // A server that restarts while the stores are down has no backlog
   await Promise.all(stores.map(({ server }) => server.process.stop('SIGKILL')))
