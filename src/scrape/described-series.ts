@@ -6,7 +6,7 @@ import type { MetadataRelabeling } from '../relabel/relabel.ts'
 import { mergePairs, overrideLabels } from '../model/label-changes.ts'
 import type { FamilyMetadata } from './series-cache.ts'
 import type { SampleLabels } from './sample-labels.ts'
-import { familyOf } from './stored-names.ts'
+import { familyOf, isOfFamily } from './stored-names.ts'
 
 const unknown: Metadata = { type: 'unknown', unit: '', help: '' }
 type Exposed = Readonly<{ key: string; labels: Labels }>
@@ -34,7 +34,7 @@ export class DescribedSeries {
   }
 
   #metadataOf(name: string): Metadata {
-    return name === this.#family || name.startsWith(`${this.#family}_`) ? this.#metadata : unknown
+    return isOfFamily(name, this.#family) ? this.#metadata : unknown
   }
 
   /** The key of a series. The same labels with other metadata are another series. */
@@ -52,7 +52,7 @@ export class DescribedSeries {
     const said = this.#isLabelled ? mergePairs([metricTypeLabel, type === 'unknown' ? '' : type, metricUnitLabel, unit]) : []
     const labels = this.#labels.checked(said.length === 0 ? made.labels : overrideLabels(made.labels, said))
     if (labels === null) return null
-    const suffix = this.#family !== '' && name.startsWith(`${this.#family}_`) ? name.slice(this.#family.length) : ''
+    const suffix = this.#family !== '' && isOfFamily(name, this.#family) ? name.slice(this.#family.length) : ''
     this.#kept.set(key, { family: familyOf(metricName(labels), suffix === '' ? name : this.#family, suffix), ...made.metadata })
     return labels
   }

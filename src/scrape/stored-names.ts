@@ -38,6 +38,10 @@ export class StoredNames {
   }
 }
 
+export function isOfFamily(name: string, family: string): boolean {
+  return name.startsWith(family) && suffixes.includes(name.slice(family.length))
+}
+
 /** The family name that belongs to a stored name, if the exposed name was `family` with `suffix`. */
 export function familyOf(stored: string, family: string, suffix: string): string {
   if (stored === family + suffix) return family

@@ -21,7 +21,7 @@ export function readMatchers(text: string): readonly Matcher[] | null {
 function unquoted(text: string): string | null {
   if (!text.startsWith('"')) return text
   // As in Alertmanager, a backslash that begins no escape sequence stands for itself: `"10\.0\..*"`
-  const escaped = text.replace(/\\(["\\/bfnrtu])?/g, (whole, known?: string) => (known === undefined ? '\\\\' : whole))
+  const escaped = text.replace(/\\(["\\/bfnrt]|u[\da-fA-F]{4})?/g, (whole, known?: string) => (known === undefined ? '\\\\' : whole))
   try {
     return JSON.parse(escaped.replaceAll('\n', '\\n')) as string
   } catch {

@@ -113,7 +113,7 @@ function unescapeQuery(text: string): string {
 
 function decodeBase64(text: string): string {
   const packed = text.replace(/[\r\n]/g, '')
-  const bad = packed.search(/[^A-Za-z0-9_=-]|=(?=[^=])/)
+  const bad = packed.search(/[^A-Za-z0-9_=-]|=(?=[^=]|==)/)
   if (bad >= 0 || packed.length % 4 !== 0)
     throw new FunctionError(`illegal base64 data at input byte ${bad >= 0 ? bad : packed.length - (packed.length % 4)}`)
   return decode(Uint8Array.from(atob(packed.replaceAll('-', '+').replaceAll('_', '/')), (char) => char.charCodeAt(0)))

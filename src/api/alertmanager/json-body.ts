@@ -78,9 +78,9 @@ export class JsonObject {
   time(name: string): Moment | null {
     const text = this.text(name)
     if (text === '') return null
-    // Alertmanager also accepts a space for the T, a time without seconds, and one without a time zone, which is UTC
+    // Alertmanager also accepts a date alone, a space for the T, a time without seconds, and one without a time zone, which is UTC
     const full = text.replace(' ', 'T').replace(/(T\d\d:\d\d)(Z?)$/, '$1:00$2')
-    const moment = parseMoment(full) ?? parseMoment(`${full}Z`)
+    const moment = parseMoment(full) ?? parseMoment(`${full}Z`) ?? parseMoment(`${full}T00:00:00Z`)
     if (moment === null) throw wrongType(this.#path + name, 'date-time', text)
     return moment
   }

@@ -5,6 +5,7 @@ import { globalUrl } from '../../../src/api/edge/global-url.ts'
 import { Form } from '../../../src/api/edge/form.ts'
 import { booleanOf, durationOf, integerOf, parseTime } from '../../../src/api/prometheus/parameters.ts'
 import { timeText } from '../../../src/api/prometheus/time-text.ts'
+import { JsonObject } from '../../../src/api/alertmanager/json-body.ts'
 
 describe('times', () => {
   const rows: readonly (readonly [string, number | null])[] = [
@@ -145,4 +146,8 @@ describe('global URLs', () => {
   it('keeps the brackets of an external IPv6 address', () => {
     expect(globalUrl('http://localhost:8000/', ':9090', 'http://[2001:db8::1]:9090')).toBe('http://[2001:db8::1]:8000/')
   })
+})
+
+it('a date in a body for Alertmanager means midnight in UTC', () => {
+  expect(new JsonObject({ endsAt: '2030-01-02' }, 'silence', '').time('endsAt')?.ms).toBe(Date.UTC(2030, 0, 2))
 })

@@ -115,3 +115,9 @@ it('samples keep their timestamps when a batch is appended in parts', () => {
   Array.from(appendSteps(appender, batch, []))
   expect(appender.batches[1]).toMatchObject([{ value: 32_768, timeMs: 32_768 }])
 })
+
+it('with metadata-relabeling, a longer name does not get the metadata of the family before it', async () => {
+  const rig = rigOf({}, { metadataRelabeling: true })
+  await rig.scrape('# TYPE jobs counter\njobs 1\njobs_waiting 1\n')
+  expect(rig.state.metadata().map(({ family, type }) => `${family} ${type}`)).toEqual(['jobs counter', 'jobs_waiting unknown'])
+})

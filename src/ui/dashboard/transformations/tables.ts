@@ -17,6 +17,8 @@ const each = (frames: readonly Frame[], change: (frame: Frame) => readonly Field
 /** Options are `true` or, in some files, an empty object with the same meaning. */
 const isOn = (value: unknown): boolean => value !== undefined && value !== null && value !== false
 
+/** As in Grafana, a long number is in milliseconds; four digits are a year. */
+const timeOfText = (value: string): number => (/^\d{5,}$/.test(value) ? Number(value) : Date.parse(value))
 const named = (field: Field, legend: string): Field => ({ ...field, name: legend, legend })
 
 export const transformations: Readonly<Record<string, Transform>> = {
@@ -39,26 +41,22 @@ export const transformations: Readonly<Record<string, Transform>> = {
   seriesToColumns: (frames, options) => joinedBy(frames, text(options['byField']), 'outer'),
   joinByLabels(frames, options) {
     const value = text(options['value'])
-    const rows = frames.flatMap((frame) =>
-      frame.fields
-        .filter(({ labels }) => value in labels)
-        .map((field) => ({ ...field.labels, [value]: field.labels[value]!, at: reduced(field.values, 'lastNotNull') })),
-    )
+    const rows = frames.flatMap((frame) => frame.fields.filter(({ labels }) => value in labels))
     const by = texts(options['join'])
     const labels =
-      by.length > 0 ? by : [...new Set(rows.flatMap((row) => Object.keys(row)))].filter((name) => !['at', value, '__name__'].includes(name))
-    const groups = Map.groupBy(rows, (row) => JSON.stringify(labels.map((label) => (row as Record<string, unknown>)[label])))
-    const columns = [...new Set(rows.map((row) => String((row as Record<string, unknown>)[value])))]
+      by.length > 0
+        ? by
+        : [...new Set(rows.flatMap((row) => Object.keys(row.labels)))].filter((name) => ![value, '__name__'].includes(name))
+    const groups = Map.groupBy(rows, (row) => JSON.stringify(labels.map((label) => row.labels[label])))
+    const columns = [...new Set(rows.map((row) => row.labels[value]!))]
     const all = [...groups.values()]
     return [
       {
         ref: '',
         fields: [
-          ...labels.map((label) =>
-            columnOf(label, 'string', all, ([row]) => String((row as unknown as Record<string, unknown>)[label] ?? '')),
-          ),
+          ...labels.map((label) => columnOf(label, 'string', all, ([row]) => row!.labels[label] ?? '')),
           ...columns.map((name) =>
-            columnOf(name, 'number', all, (some) => some.find((row) => (row as Record<string, unknown>)[value] === name)?.at ?? null),
+            columnOf(name, 'number', all, (some) => reduced(some.find((row) => row.labels[value] === name)?.values ?? [], 'lastNotNull')),
           ),
         ],
       },
@@ -188,7 +186,7 @@ export const transformations: Readonly<Record<string, Transform>> = {
         if (kind === 'number')
           return { ...field, kind, values: field.values.map((value) => (value === null || value === '' ? null : Number(value))) }
         if (kind === 'time')
-          return { ...field, kind, values: field.values.map((value) => (typeof value === 'string' ? Date.parse(value) : value)) }
+          return { ...field, kind, values: field.values.map((value) => (typeof value === 'string' ? timeOfText(value) : value)) }
         return kind === 'string' ? { ...field, kind, values: field.values.map((value) => (value === null ? null : String(value))) } : field
       }),
     )

@@ -135,3 +135,8 @@ it('Markdown has lists', () => {
     text: `\n\n# Alerts Firing:\n${one}\n\n\n`,
   })
 })
+
+it('base64 with too much padding is an error of the template', () => {
+  const result = templates.text('{{ base64decode "A===" }}', templateData(notification({ alerts: [notifiedAlert()] })))
+  expect(JSON.stringify(result)).toContain('illegal base64 data at input byte 1')
+})

@@ -188,3 +188,15 @@ it.each([
   const filters = [{ fieldName: 'v', config: { id, options: { value: 'web' } } }]
   expect(lastColumn([frame({ v: ['web-1', 'db'] })], 'filterByValue', { filters })).toEqual(expected)
 })
+
+it('converts a label with milliseconds to a time', () => {
+  const conversions = [{ targetField: 'built', destinationType: 'time' }]
+  expect(apply([frame({ built: ['1700000000000', '2023-11-14T22:13:20Z'] })], ['convertFieldType', { conversions }])).toEqual([
+    { built: [1.7e12, 1.7e12] },
+  ])
+})
+
+it('joins by a label that is named "at"', () => {
+  const frames = [series({ at: 'x', mode: 'idle' }, [1], [1]), series({ at: 'y', mode: 'idle' }, [1], [2])]
+  expect(apply(frames, ['joinByLabels', { value: 'mode' }])).toEqual([{ at: ['x', 'y'], idle: [1, 2] }])
+})
