@@ -49,6 +49,8 @@ const pushedDown = [
   'count(label_replace(last_over_time(http_requests_total[1h]), "code", "", "code", ".*"))',
   'count(last_over_time(http_requests_total[1h]) * on () group_left (path) vector(1))',
 ]
+/** Series that begin and end, at steps for which a bucket has downsampled points. These do not show when a series has ended. */
+const atLongSteps = ['count by (job) (pod_info)', 'sum by (zone) (duration_seconds_sum * on (pod) group_left (version) pod_info)']
 
 export function matching(series: readonly Series[], selector: string): Series[] {
   const matchers = compileMatchers(parseMetricSelector(selector).matchers)
@@ -120,6 +122,9 @@ export class Questions {
       ...some(drawn * 4, () => this.#promql(randomQuery)),
       ...pushedDown.map((text) => instant(text, this.#time())),
       ...pushedDown.slice(0, 3).map((text) => this.#promql(() => text)),
+      ...atLongSteps.map((text) =>
+        query({ query: text, ...requests.rangeForm({ startMs: this.#startMs, endMs: this.#endMs }), step: '1801' }),
+      ),
       ...histogramsIn2.map((text) => instant(text, this.#time())),
       ...(isVersion3 ? some(drawn * 2, () => this.#promql(randomHistogramQuery)) : []),
       ...['labels', 'label/__name__/values', 'label/pod/values'].map((path) => this.#list(path, null)),

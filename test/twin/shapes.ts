@@ -9,6 +9,7 @@ import { freePort, until } from '../support/processes.ts'
 import { node as runtime, program, ServerHome, type Server } from '../support/server.ts'
 import { hour } from './history.ts'
 import { commonFlags } from './reference.ts'
+import { downsample } from './downsampling.ts'
 
 export type Files = Readonly<Record<string, string>>
 /** Launchers of the program that is tested, and of the one that runs until the upgrade. */
@@ -257,16 +258,17 @@ class WithBucket extends Shape {
     return -Infinity
   }
 
-  /** Uploads all blocks, and removes them from the data directory, as its retention would after a minute. */
+  /** Uploads and downsamples all blocks, and removes them from the data directory, as its retention would after a minute. */
   override async upload(newestMs: number): Promise<void> {
     const [node] = this.nodes
     if (this.#bucket === null) mkdirSync((this.#bucket = join(node.home.path, 'bucket')))
     const wantedMs = Math.floor((newestMs - 3.5 * hour) / (2 * hour)) * 2 * hour
     const uploadedMs = async (): Promise<number> => 1000 * (await node.server.metric('promhive_history_uploaded_until_timestamp_seconds'))
+    const isUploaded = async () => (await uploadedMs()) >= wantedMs && (await node.server.metric('promhive_history_uploads_waiting')) === 0
     // The first upload comes three seconds after a start, so another restart is quicker than waiting half a minute for the next one
     const restartAndUpload = async (): Promise<boolean> => {
       await this.restart()
-      return until('blocks are uploaded', async () => (await uploadedMs()) >= wantedMs, 6_000, 200)
+      return until('blocks are uploaded', isUploaded, 6_000, 200)
     }
     await until('blocks are uploaded', restartAndUpload, waitMs)
     const untilMs = await uploadedMs()
@@ -274,6 +276,7 @@ class WithBucket extends Shape {
     const uploaded = node.blocks().filter(({ maxTime }) => maxTime <= untilMs)
     if (uploaded.length === 0) throw new Error('no block was uploaded')
     for (const { ulid } of uploaded) rmSync(join(node.home.dataDirectory, ulid), { recursive: true })
+    await downsample(this.#bucket)
     this.localFromMs = untilMs
     await this.start(node)
   }

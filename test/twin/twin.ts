@@ -64,7 +64,6 @@ class Twin {
   readonly #all: Shape[]
   /** Shapes whose events have all succeeded. */
   #running: Shape[]
-  #hasBucket = false
   #event = 'start'
 
   constructor(plan: Plan, reference, targets: Targets) {
@@ -91,7 +90,6 @@ class Twin {
     await this.#apply(['upgrade'])
     await this.#ask([...this.#historyQuestions(), ...(isEarly ? [statusQuestion()] : [])])
     const [early, late] = this.#plan.isThorough ? shuffled(rng, ['restart', 'kill']) : ['kill']
-    // Deletions do not reach the bucket, so the one that changes blocks comes before the first upload
     const others = this.#plan.isThorough
       ? [['compaction', 'join', 'upload'], ...shuffled(rng, [['restore'], ['deletion']]), ['drain', 'upload', late]]
       : [['compaction', 'join', 'upload', 'drain']]
@@ -190,7 +188,6 @@ class Twin {
     this.#event = `${events.join(', ')} at hour ${(history.sentUntilMs - history.startMs) / hour}`
     if (events.includes('deletion')) await this.#delete()
     if (events.includes('restore')) this.#past.exemplarsFromMs = history.sentUntilMs
-    this.#hasBucket ||= events.includes('upload')
     await this.#each(async (shape) => {
       for (const event of events) if (event !== 'deletion') await shape[event](history.sentUntilMs)
     })
@@ -204,7 +201,7 @@ class Twin {
     ]
     // Prometheus does not delete samples that arrived out of order, and version 2 fails on deleted native histograms
     const selector = `{${chosen},__name__!~"queue_length${isVersion3 ? '' : '|.*latency|sizes'}"}`
-    const spanMs = this.#hasBucket ? 50 * minute : history.sentUntilMs - history.startMs
+    const spanMs = history.sentUntilMs - history.startMs
     const [endMs, startMs] = [0.3 * rng.next(), 0.3 + 0.7 * rng.next()].map((part) => history.sentUntilMs - Math.ceil(part * spanMs))
     for (const series of matching(history.series, selector)) if (series.isSent) deleted.add(series)
     const form = { 'match[]': selector, start: String(startMs / 1000), end: String(endMs / 1000) }
