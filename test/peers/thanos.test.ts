@@ -174,7 +174,8 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     const reader = await startThanos(config, join(path, 'store changed'))
     onTestFinished(() => reader.close())
     for (const resolution of ['0s', '5m', '1h']) {
-      const days = async (query) => Object.values(await ask(reader.url, query, day, { max_source_resolution: resolution }))[0]
+      const days = async (query) =>
+        Object.values(await ask(reader.url, query, day, { max_source_resolution: resolution }))[0].filter((_, i) => i % 2 === 1)
       expect(await days('max_over_time(late[1d])')).toEqual([1])
       const steps = (host) => days(`max_over_time(requests_total{instance="${host}"}[10h] offset 13h)`)
       expect(await steps('host-1')).toHaveLength((await steps('host-0')).length - 1)
