@@ -23,6 +23,8 @@ type About<F extends Fields> = Readonly<{
   goType?: string
   /** The type in messages about unknown keys. Default: `plain` of the same package. */
   plainType?: string
+  /** The server holds each request until something changes, so `refresh_interval` may be 0. */
+  usesLongPolling?: true
   fields: F
   check: (value: FieldsValue<F>, report: Report) => FieldsValue<F> | void
 }>
@@ -35,11 +37,16 @@ export function discoverySection<K extends string, F extends Fields, O extends o
   const key = `${kind}_sd_configs`
   const goType = about.goType ?? `${kind}.SDConfig`
   const schema = struct(about.plainType ?? `${goType.split('.')[0]}.plain`, about.fields, { check: about.check })
+  // An interval of 0 would poll without pause, so it stands for the default.
+  const withInterval = (value: object): object =>
+    'refresh_interval' in value && value.refresh_interval === 0 && about.usesLongPolling !== true
+      ? { ...value, refresh_interval: about.fields['refresh_interval']?.initial() }
+      : value
   return {
     kind,
     key,
     list: list(schema, `[]*${goType}`, `empty or null section in ${key}`),
-    toOptions: (values) => values.map((value) => Object.freeze({ kind, ...about.options(value as FieldsValue<F>) })),
+    toOptions: (values) => values.map((value) => Object.freeze({ kind, ...about.options(withInterval(value) as FieldsValue<F>) })),
   }
 }
 

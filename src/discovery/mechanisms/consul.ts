@@ -19,6 +19,7 @@ import type { HttpClient } from '../../ports/http.ts'
 import { pause } from '../../ports/pause.ts'
 
 const section = httpSection('consul', {
+  usesLongPolling: true,
   fields: withHttp(
     {
       server: field(address(), 'localhost:8500'),

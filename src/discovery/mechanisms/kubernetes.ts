@@ -52,6 +52,8 @@ const kinds: { readonly [K in Kind]: Readonly<{ api: string; name: string; metad
 
 /** The wait for further changes, because a rollout or the failure of a node changes many objects. */
 const settleMs = 50
+/** How long the first groups wait for the lists of other namespaces. */
+const firstListsMs = 10_000
 
 export const kubernetesDiscovery = { ...section, open }
 
@@ -70,6 +72,8 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
   const changed = new WorkQueue(clock, metrics.kubernetes.queue(role))
   /** The number of lists that have neither succeeded nor failed yet. At 0, the first groups are emitted together. */
   let waitingFor = 0
+  /** Ends the wait for these lists; null once the wait is over. */
+  let firstListsTimer: Timer | null = null
   /**
    * The number of unread lists by namespace, '' for the whole cluster. Groups of a namespace are only emitted when all its lists are read.
    */
@@ -104,7 +108,9 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
   }
 
   const flush = (): void => {
-    timer = null
+    timer?.cancel()
+    firstListsTimer?.cancel()
+    timer = firstListsTimer = null
     const groups: TargetGroup[] = []
     changed.work(isKnown, (key) => groups.push({ source: `${role}/${key}`, ...groupOf(options, key, get) }))
     // without a first result, even an empty one, the job's discovery counts as failing
@@ -122,7 +128,7 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
     const waited = (): void => {
       if (isWaited) waitingFor--
       isWaited = false
-      if (waitingFor === 0) flush()
+      if (waitingFor === 0 || firstListsTimer === null) flush()
     }
     unread.set(namespace, (unread.get(namespace) ?? 0) + 1)
     const wanted = {
@@ -140,9 +146,9 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
         if (kind === role || kind === 'service') metrics.kubernetes.events.labels(kind, change).inc()
         link(kind, key, before, now)
         touch(`${kind}/${key}`)
-        // a namespace's labels apply to all its objects; before all lists are read, these are all in the queue anyway
-        if (kind === 'namespace' && waitingFor === 0) for (const one of inNamespace(key)) changed.add(one)
-        if (waitingFor === 0) timer ??= clock.after(settleMs, flush)
+        // a namespace's labels apply to all its objects; before the first flush, these are all in the queue anyway
+        if (kind === 'namespace' && firstListsTimer === null) for (const one of inNamespace(key)) changed.add(one)
+        if (firstListsTimer === null) timer ??= clock.after(settleMs, flush)
       },
       synced() {
         unread.set(namespace, unread.get(namespace)! - 1)
@@ -164,12 +170,14 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
   return {
     start(to) {
       emit = to
+      firstListsTimer = clock.after(firstListsMs, flush)
       for (const [kind, wanted, scope] of watched(options))
         if (wanted) for (const one of scope === 'cluster' ? [''] : everywhere) watch(kind, one)
       for (const collection of collections.values()) collection.start()
     },
     stop() {
       timer?.cancel()
+      firstListsTimer?.cancel()
       changed.clear()
       for (const collection of collections.values()) collection.stop()
     },

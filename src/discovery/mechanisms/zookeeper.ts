@@ -121,6 +121,12 @@ function zookeeperDiscovery(
       changed.add(path)
       wake()
     })
+    // One callback for all waits: racing each wait against `ended` would keep memory until the connection ends.
+    let hasEnded = false
+    void connection.ended.then(() => {
+      hasEnded = true
+      wake()
+    })
     const leave = (): void => connection.close()
     stopped.signal.addEventListener('abort', leave)
     if (stopped.signal.aborted) leave()
@@ -139,7 +145,7 @@ function zookeeperDiscovery(
           else if (found.has(path)) failed(`path ${path}`, `path ${path} does not exist`, 'Error reading ZooKeeper')
         }
         if (groups.length > 0 || found === first) emit(groups)
-        if (changed.size === 0) await Promise.race([connection.ended, new Promise<void>((resolve) => (wake = resolve))])
+        if (changed.size === 0 && !hasEnded) await new Promise<void>((resolve) => (wake = resolve))
         const next = [...changed]
         changed.clear()
         if (next.length === 0) throw await connection.ended

@@ -4,6 +4,8 @@ import type { TargetGroup } from '../../../src/model/target-group.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import type { ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
 import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery/discovery.ts'
+import { parseConfig } from '../../../src/config/prometheus-config.ts'
+import { memoryFiles } from '../../support/config-files.ts'
 
 const url = 'http://sd:8080/targets'
 const json = (value: unknown, type = 'application/json'): ServedResponse => ({
@@ -136,4 +138,14 @@ it('stopped in the middle of a refresh: nothing more is said, asked or counted',
   expect(bench.logged).toEqual([])
   expect(await bench.metric('prometheus_sd_refresh_duration_seconds_count', 'http', 'job')).toBe(0)
   expect(bench.clock.pending).toBe(0)
+})
+
+it.each([
+  ['http', `url: "${url}"`, 60_000],
+  ['file', 'files: [a.json]', 300_000],
+  ['consul', 'server: "127.0.0.1:8500"', 0],
+])('a refresh interval of 0s does not poll without pause: %s', (kind, keys, intervalMs) => {
+  const text = `scrape_configs: [{job_name: j, ${kind}_sd_configs: [{${keys}, refresh_interval: 0s}]}]`
+  const { config } = parseConfig(text, 'p.yml', memoryFiles({}))
+  expect(JSON.stringify(config)).toMatch(new RegExp(`"refreshIntervalMs":${intervalMs}\\b`))
 })

@@ -451,3 +451,25 @@ it('an endpoint keeps its namespace if its pod is in another one', async () => {
   expect(targets()).toEqual([expect.stringMatching(/_namespace=shop,.*_pod_name=a,/)])
   mechanism.stop()
 })
+
+it('a namespace whose list hangs delays the others by ten seconds at most', async () => {
+  const { promise, resolve } = Promise.withResolvers()
+  const { bench, api, addresses, mechanism } = await world({ namespaces: { ownNamespace: false, names: ['shop', 'bank'] } }, (fill) => {
+    fill.put('pods', pod('a', '10.0.0.1'))
+    fill.put('pods', pod('b', '10.0.0.2', { namespace: 'bank' }))
+    const { handler } = fill
+    Object.assign(fill, {
+      handler: (request) => (request.url.pathname.includes('/bank/') ? promise.then(() => handler(request)) : handler(request)),
+    })
+  })
+  expect(addresses()).toEqual([])
+  await bench.clock.advance(10_000)
+  expect(addresses()).toEqual(['10.0.0.1:80'])
+  api.put('pods', pod('a', '10.0.0.3'))
+  await bench.clock.advance(500)
+  expect(addresses()).toEqual(['10.0.0.3:80'])
+  resolve(null)
+  await bench.clock.advance(500)
+  expect(addresses().sort()).toEqual(['10.0.0.2:80', '10.0.0.3:80'])
+  mechanism.stop()
+})
