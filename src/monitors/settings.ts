@@ -115,7 +115,7 @@ export function globalSection(spec: PrometheusSpec): Section {
   return given({
     scrape_interval: spec.scrapeInterval ?? '30s',
     ...sameFields(spec, 'scrapeTimeout', 'scrapeProtocols', 'scrapeNativeHistograms'),
-    body_size_limit: spec.bodySizeLimit ?? spec.enforcedBodySizeLimit,
+    body_size_limit: bodySizeLimit(spec.bodySizeLimit, spec),
     ...Object.fromEntries(limits),
     ...nameSchemes(spec),
     convert_classic_histograms_to_nhcb: spec.convertClassicHistogramsToNHCB,
@@ -149,14 +149,19 @@ export function limitSection(own: Limits, spec: PrometheusSpec): Section {
     const most = enforced(spec, key as LimitKey)
     if (value > 0) section[name] = most > 0 ? Math.min(value, most) : value
   }
-  const [size, most] = [own.bodySizeLimit ?? '', spec.enforcedBodySizeLimit ?? '']
-  section['body_size_limit'] = size === '' || (most !== '' && bytesOf(size) > bytesOf(most)) ? most : size
+  section['body_size_limit'] = bodySizeLimit(own.bodySizeLimit, spec)
   return given(section)
 }
 
-function bytesOf(text: string): number {
+/** The lower of a size and the enforced one; 0 means no limit. An invalid size is kept, so that it is reported. */
+function bodySizeLimit(own: string | undefined, spec: PrometheusSpec): string {
+  const [size, most] = [own ?? '', spec.enforcedBodySizeLimit ?? '']
+  return size === '' || limitBytes(size) > limitBytes(most) ? most : size
+}
+
+function limitBytes(text: string): number {
   const size = readSize(text)
-  return typeof size === 'number' ? size : 0
+  return typeof size === 'number' ? size || Infinity : NaN
 }
 
 export function histogramSection(own: Histograms): Section {
