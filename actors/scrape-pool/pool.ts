@@ -3,13 +3,14 @@
 //
 // Many new targets are relabelled and started in steps. Otherwise scrapes would wait for seconds, and so would the node's heartbeats, so
 // that the hive would give its work to other nodes, which then would stall too.
+import { assert } from '../../src/base/assert.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import { labelOfInterval } from '../../src/scrape/metrics.ts'
 import { TargetScrape, type JobSupplies, type ScrapeSupplies } from '../../src/scrape/target-scrape.ts'
-import { slotOffset, type Target } from '../../src/scrape/target.ts'
+import { keyWithoutTiming, slotOffset, type Target } from '../../src/scrape/target.ts'
 import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
@@ -25,6 +26,8 @@ type Member = {
   ended: Cancel
   /** Whether the last sync had this target. */
   present: boolean
+  /** Identifies the target in a hive; computed on demand. */
+  item: WorkItem | null
 }
 
 /** What all pools of a process share to decide which targets to scrape, and when. */
@@ -104,6 +107,7 @@ export class ScrapePool {
     }
     for (const target of this.#unstarted.values().take(targetsPerStep)) {
       this.#unstarted.delete(target.key)
+      assert(!this.#active.has(target.key), 'a target is started twice')
       this.#active.set(target.key, this.#start(target))
     }
     this.#supplies.metrics.poolTargets.labels(this.#job.options.jobName).set(this.#active.size)
@@ -142,6 +146,7 @@ export class ScrapePool {
       for (const target of group.own) this.#keep(target)
     }
     if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
+    this.#keepRescheduled()
     for (const [key, member] of this.#active) if (!member.present) this.#leave(key, member)
     this.#applyTargetLimit(share === null ? this.#active.size + this.#unstarted.size : this.#countOfHive(targets))
     const seconds = (clock.monotonicMs() - startMs) / 1000
@@ -281,20 +286,39 @@ export class ScrapePool {
       this.#leaving.delete(target.key)
       this.#active.set(target.key, leaving)
       leaving.present = true
-      const { intervalMs } = leaving.scrape.target
       leaving.scrape.reconfigure(this.#job, target)
-      if (intervalMs !== target.intervalMs) leaving.actor.send({ type: 'slots', slots: this.#slots(target) })
       leaving.actor.send({ type: 'return' })
       return
     }
     if (!this.#unstarted.has(target.key)) this.#unstarted.set(target.key, target)
   }
 
+  /**
+   * Continues the targets whose key has changed only by interval or timeout. If they were replaced, the staleness markers of the old
+   * target would interrupt the series, and make later samples with lagging timestamps out of order.
+   */
+  #keepRescheduled(): void {
+    if (this.#unstarted.size === 0) return
+    const missing = new Map<string, Member>()
+    for (const member of this.#active.values()) if (!member.present) missing.set(keyWithoutTiming(member.scrape.target), member)
+    if (missing.size === 0) return
+    for (const target of this.#unstarted.values()) {
+      const member = missing.get(keyWithoutTiming(target))
+      if (member === undefined || member.present) continue
+      this.#unstarted.delete(target.key)
+      this.#active.delete(member.scrape.target.key)
+      this.#active.set(target.key, member)
+      member.present = true
+      member.item = null
+      this.#reconfigure(member, target)
+    }
+  }
+
   #reconfigure(member: Member, target: Target): void {
     const before = member.scrape.target
     if (before === target) return
     member.scrape.reconfigure(this.#job, target)
-    if (before.intervalMs !== target.intervalMs) member.actor.send({ type: 'slots', slots: this.#slots(target) })
+    if (before.key !== target.key) member.actor.send({ type: 'slots', slots: this.#slots(target) })
   }
 
   #slots(target: Target): Slots {
@@ -306,7 +330,7 @@ export class ScrapePool {
   #start(target: Target): Member {
     const scrape = new TargetScrape(this.#supplies, this.#job, target)
     scrape.forceError(this.#limitError)
-    const member: Omit<Member, 'actor'> & Partial<Member> = { scrape, ended: new Cancel(), present: true }
+    const member: Omit<Member, 'actor'> & Partial<Member> = { scrape, ended: new Cancel(), present: true, item: null }
     const work = {
       scrape: (slotMs: number) =>
         this.#slotting.pausedUntilMs(this.#job.options.jobName, member.scrape.target.url) > 0
@@ -315,8 +339,7 @@ export class ScrapePool {
       end: (timeMs: number) => member.scrape.end(timeMs),
     }
     const { timers, share } = this.#slotting
-    let known: WorkItem | undefined
-    const item = (): WorkItem => (known ??= targetItem(this.#job.options.jobName, target))
+    const item = (): WorkItem => (member.item ??= targetItem(this.#job.options.jobName, member.scrape.target))
     if (share !== null) scrape.isMoving = () => share.isMoving?.(item()) === true
     const actor = this.#runtime.start({
       id: target.url,
@@ -330,7 +353,8 @@ export class ScrapePool {
       }),
       onFailure: (thrown) => this.#renew(member as Member, thrown),
       onEnd: () => {
-        if (this.#leaving.get(target.key) === member) this.#leaving.delete(target.key)
+        const { key } = member.scrape.target
+        if (this.#leaving.get(key) === member) this.#leaving.delete(key)
         member.scrape.release()
       },
     })

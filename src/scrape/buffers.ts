@@ -1,6 +1,7 @@
 // The memory that a scrape needs from reading the response to the append: columns for the samples, and room to compare lines.
 // A scrape usually returns it before another one needs it, so all targets share one set.
 // A scrape that lets others run in between, because it has very many new series, keeps its set until it ends.
+import { assert } from '../base/assert.ts'
 import { threadCaches } from '../base/thread-caches.ts'
 import { Serial } from '../base/serial.ts'
 import { freeColumn } from '../base/short-lived-columns.ts'
@@ -63,6 +64,7 @@ export class BufferPool {
   }
 
   give(buffers: ScrapeBuffers): void {
+    assert(!this.#free.includes(buffers), 'scrape buffers are returned twice, so two scrapes would share a batch')
     if (this.#free.length >= keptMax) return
     buffers.scratch.trim()
     this.#free.push(buffers)

@@ -475,3 +475,25 @@ describe('many new targets', () => {
     expect(rig.appends()).toEqual(['a 1', 'a 1', 'a 1'])
   })
 })
+
+it.each([
+  [{ intervalMs: 60_000 }, 2],
+  [{ intervalMs: 5_000 }, 24],
+  [{ timeoutMs: 1_000 }, 12],
+])('a target keeps its series when a reload sets %j', async (change, scrapes) => {
+  const rig = new Rig()
+  rig.manager.applyConfig([rig.job()])
+  rig.manager.updateTargets('j', [group('h:1')])
+  await rig.clock.advance(2 * intervalMs)
+  rig.appends()
+  rig.manager.applyConfig([rig.job(change)])
+  await rig.clock.advance(120_000)
+  expect(rig.appends()).toEqual(Array(scrapes).fill('a 1'))
+  rig.manager.updateTargets('j', [])
+  await rig.clock.advance(180_000)
+  expect(rig.appends().at(-1)).toBe('a stale')
+  expect(rig.appender.open_.size).toBe(0)
+  rig.manager.updateTargets('j', [group('h:1')])
+  await rig.clock.advance(70_000)
+  expect(rig.appends()).toContain('a 1')
+})
