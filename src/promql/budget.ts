@@ -75,6 +75,11 @@ export class Budget {
   reserve(bytes: number): void {
     this.#options.memory?.reserve(bytes)
   }
+  /** Reserves and allocates a number for each step. A subquery may have millions of steps, even without any series. */
+  stepColumn(steps: number): Float64Array {
+    this.reserve(steps * Float64Array.BYTES_PER_ELEMENT)
+    return new Float64Array(steps)
+  }
   /** Like `reserve`, for an estimate of what the following calls of `reserve` add up to. */
   expect(bytes: number): void {
     this.#options.memory?.expect(bytes)

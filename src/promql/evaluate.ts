@@ -31,7 +31,7 @@ import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { countValues, groupQuantile, keepExtremes, keepFirst, keepRatio } from './ranking.ts'
 import { applyOperation, seriesOperationOf, withDistinctSeries, type Operand, type SeriesOperation } from './series-operations.ts'
 import { finished, type Steps } from './steps.ts'
-import { columnsOfRow, mergeSubqueryRead } from './subquery.ts'
+import { columnsOfRow, mergeSubqueryRead, rowBytesPerStep } from './subquery.ts'
 import { rowSeries, sortedRows, type QueryResult, type QueryValue } from './result.ts'
 import {
   dropsName,
@@ -145,10 +145,15 @@ export class Evaluation {
   settleMemory(): void {
     this.#budget.settle(() => {
       const live = new LiveMemory()
-      for (const { result } of this.#leafResults.values()) live.addLeaf(result)
-      for (const { value } of this.#evaluated.values()) {
+      for (const { result } of this.#leafResults.values()) {
+        live.addLeaf(result)
+        live.addColumns(result.stats.samples, result.stats.read)
+      }
+      for (const { value, stats } of this.#evaluated.values()) {
+        live.addColumns(stats.samples, stats.read)
         if (value.kind === 'vector') live.addVector(value.vector)
         else if (value.kind === 'raw') live.addRaw(value.series)
+        else if (value.kind === 'scalar') live.addColumns(value.values)
       }
       return live.bytes
     })
@@ -261,7 +266,7 @@ export class Evaluation {
     const known = this.#evaluated.get(node)
     if (known !== undefined) return known
     this.#budget.tick(64)
-    const stats: StepStats = { samples: new Float64Array(node.grid.steps), read: new Float64Array(node.grid.steps) }
+    const stats: StepStats = { samples: this.#budget.stepColumn(node.grid.steps), read: this.#budget.stepColumn(node.grid.steps) }
     const value = this.#compute(node, stats)
     const samples = value.kind === 'vector' ? vectorSamples(value.vector) : value.kind === 'scalar' ? value.values.length : 0
     this.#budget.take(samples)
@@ -304,9 +309,9 @@ export class Evaluation {
     if (operation !== null) return { kind: 'vector', vector: this.#applied(node, operation, stats) }
     switch (node.kind) {
       case 'number':
-        return { kind: 'scalar', values: new Float64Array(grid.steps).fill(node.value) }
+        return { kind: 'scalar', values: this.#budget.stepColumn(grid.steps).fill(node.value) }
       case 'time': {
-        const values = new Float64Array(grid.steps)
+        const values = this.#budget.stepColumn(grid.steps)
         for (let k = 0; k < values.length; k++) values[k] = (grid.startMs + k * grid.stepMs) / 1000
         return { kind: 'scalar', values }
       }
@@ -367,7 +372,7 @@ export class Evaluation {
     if (stats.read.length > 0) stats.read[0] = inner.stats.read[0] ?? 0
     const value = this.#use(node.of, null)
     const { steps } = node.grid
-    if (value.kind === 'scalar') return { kind: 'scalar', values: new Float64Array(steps).fill(value.values[0]!) }
+    if (value.kind === 'scalar') return { kind: 'scalar', values: this.#budget.stepColumn(steps).fill(value.values[0]!) }
     if (value.kind !== 'vector') return value
     return { kind: 'vector', vector: repeated(value.vector, steps, this.#budget) }
   }
@@ -398,7 +403,8 @@ export class Evaluation {
     const out = startVector(own.steps, input.length, this.#budget)
     out.namesPending = drops && !delayedNameRemoval
     out.distinctWithoutNames = input.distinctWithoutNames
-    const columns = new SampleColumns(Math.max(16, input.steps))
+    if (input.length > 0) this.#budget.reserve(input.steps * rowBytesPerStep)
+    const columns = new SampleColumns(16)
     for (let i = 0; i < input.length; i++) {
       columnsOfRow(input, i, node.of.grid, columns)
       const base = nextRow(out, this.#budget)
@@ -484,7 +490,7 @@ export class Evaluation {
     const { func, args } = node
     const context = this.#context()
     if (func === 'scalar') return { kind: 'scalar', values: toScalar(this.#vector(args[0]!, stats)) }
-    if (func === 'pi') return { kind: 'scalar', values: new Float64Array(node.grid.steps).fill(Math.PI) }
+    if (func === 'pi') return { kind: 'scalar', values: this.#budget.stepColumn(node.grid.steps).fill(Math.PI) }
     if (func === 'max_of' || func === 'min_of') {
       const a = this.#scalar(args[0]!, stats)
       const b = this.#scalar(args[1]!, stats)

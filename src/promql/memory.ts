@@ -17,6 +17,10 @@ export class LiveMemory {
     this.#addLabels(labels)
   }
 
+  addColumns(...columns: Float64Array[]): void {
+    for (const column of columns) if (this.#isNew(column)) this.bytes += column.byteLength
+  }
+
   addRaw(series: readonly RawSeries[]): void {
     if (this.#isNew(series)) this.bytes += listBytes(series, rawSeriesBytes)
   }

@@ -4,6 +4,9 @@ import { withCounterReset } from '../model/histogram-arithmetic.ts'
 import type { SampleColumns } from '../model/samples.ts'
 import { floatSample, histogramSample, type Vector } from './vector.ts'
 
+/** Memory for one step of the row that a range function works on: 16 bytes for the sample, and 24 of the function's scratch space. */
+export const rowBytesPerStep = 40
+
 /**
  * Returns a row of a subquery's result as samples.
  * Removes hints about counter resets, because samples in between may be missing or repeated.

@@ -140,6 +140,7 @@ export class RangeRunner {
     this.#readsAgain = traits.readsWindowsAgain === true
     this.#floatsOnly = traits.floatsOnly === true
     const frame = this.#frame
+    budget.reserve(2 * times.steps * Uint32Array.BYTES_PER_ELEMENT) // the bounds of the windows
     frame.setSteps(times.steps)
     frame.firstEndMs = times.firstEndMs
     frame.stepMs = times.stepMs
@@ -147,8 +148,8 @@ export class RangeRunner {
     frame.evalStartMs = times.evalStartMs
     frame.evalStepMs = times.evalStepMs
     frame.params = call.params
-    this.samples = new Float64Array(times.steps)
-    this.read = new Float64Array(times.steps)
+    this.samples = budget.stepColumn(times.steps)
+    this.read = budget.stepColumn(times.steps)
     if (func === 'quantile_over_time') this.#badParams = call.params[0]!.some((phi) => !(phi >= 0 && phi <= 1))
     else if (func === 'integral' && call.params.length > 0) this.#badParams = call.params[0]!.some((rule) => !isIntegralRule(rule))
   }

@@ -111,7 +111,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   budget.poll()
   const annotations = new Annotations()
   const { steps } = leaf.grid
-  const stats: LeafStats = { samples: new Float64Array(steps), read: new Float64Array(steps), peak: 0, series: 0 }
+  const stats: LeafStats = { samples: budget.stepColumn(steps), read: budget.stepColumn(steps), peak: 0, series: 0 }
   const result: LeafResult = { vector: null, parts: [], kept: [], raw: null, annotations: annotations.entries, stats }
   const { matchers, startMs, endMs, work } = leaf
   const newestOnly = work.kind === 'lookback' && work.mode !== 'smoothed' && (steps === 1 || leaf.fixedMs !== null)
@@ -223,6 +223,7 @@ class LeafRows {
     const { firstMs, stepMs } = lookTimes(leaf)
     this.#first = firstMs
     this.#step = stepMs
+    budget.reserve(grid.steps * Int32Array.BYTES_PER_ELEMENT)
     this.#at = new Int32Array(grid.steps)
     this.#changes = operations.map((operation) => rowChangeOf(operation, annotations))
     this.#dropsName =

@@ -12,7 +12,7 @@ export function mergeLeafResults(leaf: Leaf, results: readonly LeafResult[], bud
   if (results.length === 1) return results[0]!
   const { steps } = leaf.grid
   const annotations = new Annotations()
-  const stats: LeafStats = { samples: new Float64Array(steps), read: new Float64Array(steps), peak: 0, series: 0 }
+  const stats: LeafStats = { samples: budget.stepColumn(steps), read: budget.stepColumn(steps), peak: 0, series: 0 }
   for (const result of results) {
     for (const annotation of result.annotations) annotations.add(annotation)
     addTo(stats.samples, result.stats.samples)

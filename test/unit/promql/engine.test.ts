@@ -19,6 +19,7 @@ import { parseTestHistogram } from '../../../src/promql/promqltest/series-descri
 import { seededRng } from '../../../src/base/rng.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { encodeQueryValue, runQuerySharded } from '../../support/promql/query-results.ts'
+import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 
 const rng = seededRng(11)
 
@@ -378,4 +379,14 @@ it('classic selectors read from no set after the next selection', () => {
     },
   }
   expect(valuesFrom(strict, 'wait_count[1m]', { ...asClassic, stepMs: 0 })).toHaveLength(300)
+})
+
+it.each(['missing', 'rate(missing[1m])', '(missing + time())'])('the steps of a subquery need memory even without series: %s', (inner) => {
+  const runWithin1MiB = (range) => {
+    let free = 1 << 20
+    const pool = { charge: (_, bytes) => (free -= bytes) >= 0, discharge: (_, bytes) => (free += bytes) }
+    return run(`max_over_time(${inner}[${range}:1ms])`, instant, { samplesMax: 1e6, memory: new ThreadMemory(pool).open(1) })
+  }
+  expect(() => runWithin1MiB('1s')).not.toThrow()
+  expect(() => runWithin1MiB('50s')).toThrow('not enough memory')
 })
