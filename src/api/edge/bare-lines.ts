@@ -4,6 +4,7 @@
 // can't be interpreted as another request.
 import type { RequestListener, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
+import type { EdgeClock } from './routes.ts'
 
 type ParserError = Error & Readonly<{ code?: string; rawPacket?: Buffer; bytesParsed?: number }>
 
@@ -48,6 +49,21 @@ export function takeBareLines(
       socket.write(`HTTP/1.1 ${badStatus[code] ?? '400 Bad Request'}\r\nConnection: close\r\n\r\n`)
     socket.destroySoon()
   })
+}
+
+/** Ends requests whose body does not arrive in time. Node does this only for servers that listen on a port. */
+export function withReadTimeout(onRequest: RequestListener, clock: EdgeClock, timeoutMs: number): RequestListener {
+  if (timeoutMs === 0) return onRequest
+  return (request, response) => {
+    const { socket } = request
+    const timer = clock.after(timeoutMs, () => {
+      if (request.complete) return
+      if (!response.headersSent) socket.write('HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n')
+      socket.destroy()
+    })
+    socket.once('close', () => timer.cancel())
+    onRequest(request, response)
+  }
 }
 
 /** Returns the request with CRLF line ends; null if its head is incomplete, or already has them. */

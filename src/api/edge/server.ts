@@ -15,7 +15,7 @@ import { noteWork } from '../../base/work.ts'
 import { trustAnyOf } from '../../model/tls-as-in-go.ts'
 import type { AccessSource } from './access/options.ts'
 import { ResponseMemory } from './response-memory.ts'
-import { takeBareLines } from './bare-lines.ts'
+import { takeBareLines, withReadTimeout } from './bare-lines.ts'
 import { Connections, type ListenerCounts } from './connections.ts'
 import { hostPort } from './global-url.ts'
 import { http2Limits, Http2Sessions, http2WithoutTls, type OnRequest } from './http-two.ts'
@@ -96,6 +96,7 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
     app.routing(request, response)
   }
   const takeHttp2 = options.http2WithoutTls === true ? http2WithoutTls(headerBytesMax, onRequest, sessions) : undefined
+  const onBareRequest = withReadTimeout(onRequest, clock, options.readTimeoutMs)
   const servers: Server[] = []
   try {
     const addresses: string[] = []
@@ -103,7 +104,7 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
       const server = makeServer(options, file, onRequest, logger, sessions)
       connections.watch(server)
       const isSecure = 'setSecureContext' in server
-      takeBareLines(server, onRequest, (socket) => connections.lastResponse(socket), isSecure ? undefined : takeHttp2)
+      takeBareLines(server, onBareRequest, (socket) => connections.lastResponse(socket), isSecure ? undefined : takeHttp2)
       servers.push(server)
       addresses.push(await listen(server, address))
       logger.info({ address: addresses.at(-1), tls: isSecure }, 'Listening on')

@@ -211,6 +211,11 @@ describe('clients', () => {
     withRig({}, async ({ api }) => expect(await talk(api, parts)).toMatch(answer)),
   )
 
+  it('a request with bare line feeds is ended if its body does not arrive', () =>
+    withRig({ readTimeoutMs: 100 }, async ({ api }) => {
+      expect(await talk(api, [`POST /api/v1/query HTTP/1.1\nHost: x\n${form}\nContent-Length: 8\n\nquery`])).toMatch(/^HTTP\/1\.1 408 /)
+    }))
+
   it('a request behind another one is not taken for one with bare line feeds', () =>
     withRig({}, async ({ api }) => {
       const text = await talk(api, ['GET /-/healthy HTTP/1.1\r\nHost: x\r\n\r\nGET /-/ready HTTP/1.1\n\n'])
