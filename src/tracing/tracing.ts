@@ -12,6 +12,8 @@ const closeMs = 5_000
 export class Tracing implements Tracer {
   readonly #deps: TracingDependencies
   #applied = 'null'
+  /** Counts calls of `close`, which cancel an `apply` that is still loading its modules. */
+  #generation = 0
   #exporter: SpanExporter | null = null
   #tracer: Tracer | null = null
 
@@ -34,7 +36,9 @@ export class Tracing implements Tracer {
     this.#applied = text
     void this.close() // a reload must not wait for an unreachable collector
     if (options === null) return
+    const generation = this.#generation
     const [{ SpanExporter }, { RecordingTracer }] = await Promise.all([import('./exporter.ts'), import('./tracer.ts')])
+    if (generation !== this.#generation) return
     const { clock, random, logger } = this.#deps
     const exporter = new SpanExporter(options, this.#deps)
     this.#exporter = exporter
@@ -44,6 +48,7 @@ export class Tracing implements Tracer {
 
   /** Sends the remaining spans. */
   async close(): Promise<void> {
+    this.#generation++
     const exporter = this.#exporter
     this.#exporter = null
     this.#tracer = null
