@@ -4,7 +4,7 @@ import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.t
 import type { BuildInfoData, RuntimeInfoData, TsdbStatusData } from '../../../protocols/http/prometheus-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
-import type { Labels } from '../../model/labels.ts'
+import { labelsKey, type Labels } from '../../model/labels.ts'
 import { compileRegex } from '../../model/regex.ts'
 import { success, successText } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
@@ -320,7 +320,7 @@ function protoJson(family: MetricFamily): unknown {
   const metrics = new Map<string, Record<string, unknown>>()
   for (const { suffix, labels, value } of family.samples) {
     const own = labels.filter((_, i) => !isExtra(labels[i - (i % 2)]!, suffix, family.kind))
-    const key = own.join('\xff')
+    const key = labelsKey(own)
     let metric = metrics.get(key)
     if (metric === undefined) {
       const label: { name: string; value: string }[] = []

@@ -10,7 +10,7 @@ import type {
 } from '../../../protocols/bus/status.ts'
 import type { DiscoveryTroublesData, MetadataData, TargetMetadataData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { compareText, type Labels, labelsFrom, labelsToObject, labelValue } from '../../model/labels.ts'
+import { compareText, labelsFrom, labelsKey, labelsToObject, labelValue, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers } from '../../model/matching.ts'
 import { success, successText } from '../edge/envelope.ts'
@@ -81,7 +81,7 @@ function metadataRoute({ backend: { targets } }: Edge): ApiRoute {
           let known = byMetric.get(name)
           if (perMetric > 0 && known !== undefined && known.size >= perMetric) continue
           if (known === undefined) byMetric.set(name, (known = new Map()))
-          known.set(`${type}\xff${unit}\xff${help}`, { type, help, unit })
+          known.set(labelsKey([type, unit, help]), { type, help, unit })
         }
       }
       const parts: string[] = []

@@ -37,7 +37,7 @@ export function countTargets(targets: readonly ActiveTarget[], { movingHashes = 
   for (const target of targets.filter(targetTest(filter))) {
     const { scrapePool, health, lastError, lastScrapeMs } = target
     const kind = { scrapePool, health, reason: health === 'down' ? reasonOf(lastError) : '' }
-    const key = `${scrapePool}\xff${health}\xff${kind.reason}`
+    const key = labelsKey([scrapePool, health, kind.reason])
     const isMoving = target.isMoving === true || (hashes.size > 0 && hashes.has(shortHash(targetKey(target))))
     if (isMoving) moving.push({ ...kind, count: 1, moving: { key: targetKey(target), lastScrapeMs } })
     else counts.set(key, { ...kind, count: (counts.get(key)?.count ?? 0) + 1 })

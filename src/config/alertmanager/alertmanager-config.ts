@@ -3,7 +3,7 @@ import type { EventOutputOptions } from '../../alerting/events/output.ts'
 import type { InhibitRuleOptions } from '../../alerting/muting/inhibition.ts'
 import type { TimeInterval } from '../../alerting/muting/time-intervals.ts'
 import { Route, type RouteOptions } from '../../alerting/routing/route.ts'
-import { quote } from '../../model/labels.ts'
+import { labelsKey, quote } from '../../model/labels.ts'
 import { printYaml } from '../../schema/dump.ts'
 import type { ConfigProblem } from '../../schema/problem.ts'
 import { directoryOf, readText } from '../config-files.ts'
@@ -152,7 +152,7 @@ function routeWarnings(value: RouteValue, options: RouteOptions, reader: Reader)
       warn(`notifications repeat every ${seconds(realMs)}, not every ${seconds(repeatIntervalMs)}: groups are looked at once in a group_interval of ${seconds(groupIntervalMs)}`) // prettier-ignore
     }
     if (written.routes.length === 0) {
-      const name = `${route.key}\xff${route.receiver}`
+      const name = labelsKey([route.key, route.receiver])
       const other = logEntries.get(name)
       if (other !== undefined) {
         warn(`this route and another have the same matchers ${route.key} and receiver ${quote(route.receiver)}: they share one entry in the notification log, and one of them may stay silent`) // prettier-ignore

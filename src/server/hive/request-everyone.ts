@@ -4,7 +4,7 @@ import { targetKey } from '../../api/prometheus/target-selection.ts'
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { compareText } from '../../model/labels.ts'
+import { compareText, labelsKey } from '../../model/labels.ts'
 import type { Bus, BusMessage } from '../../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../../protocols/bus/control.ts'
 import { encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
@@ -71,7 +71,7 @@ function groupsOfAll(responses: Parameters<Combine>[0]): RuleGroupStatus[] {
 function keyed(groups: readonly RuleGroupStatus[]): { key: string; group: RuleGroupStatus }[] {
   const seen = new Map<string, number>()
   return groups.map((group) => {
-    const name = `${group.file.slice(group.file.lastIndexOf('/') + 1)}\xff${group.name}`
+    const name = labelsKey([group.file.slice(group.file.lastIndexOf('/') + 1), group.name])
     const nth = seen.get(name) ?? 0
     seen.set(name, nth + 1)
     return { key: `${name}\xff${nth}`, group }

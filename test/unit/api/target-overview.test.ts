@@ -56,3 +56,7 @@ it('keeps each entry of metadata once for each job', () => {
   const found = metadataOfJobs([of('a', 1, entry('x', 'X'), entry('y', 'Y')), of('a', 2, entry('x', 'X'), entry('y', 'Why')), of('b', 3, entry('x', 'X'))]) // prettier-ignore
   expect(found.map(({ target: labels, entries }) => `${labels.join('=')} ${entries[0].help}`)).toEqual(['job=a X', 'job=a Y', 'job=a Why', 'job=b X']) // prettier-ignore
 })
+
+it('counts pools separately whose names contain U+00FF', () => {
+  expect(countTargets([target('aÿdownÿb', 1, 'down', 'c'), target('a', 2, 'down', 'bÿdownÿc')], {})).toHaveLength(2)
+})
