@@ -1,6 +1,7 @@
 // Numbers and times as people read and type them.
 import { expect, it } from 'vitest'
 import { countText, durationText, readTime, seriesText, shortNumber, tickTexts, timeText } from '../../../src/ui/text.ts'
+import { valueText } from '../../../src/ui/pages/parts/query-value.ts'
 
 it.each([
   [0, '0'],
@@ -33,4 +34,8 @@ it('reads the times it writes', () => {
   expect(readTime(timeText(summer).slice(0, 16))).toBe(summer - 56_000)
   expect(readTime('12:30')).not.toBeNull()
   for (const text of ['', 'soon', '2026-02-30', '2026-04-31 10:00', '2026-13-01 00:00', '25 h']) expect(readTime(text)).toBeNull()
+})
+
+it('a range in the table has floats and native histograms in the order of time', () => {
+  expect(valueText({ metric: {}, values: [[2, '7']], histograms: [[1, { count: '3', sum: '4' }]] })).toBe('count 3, sum 4 @1  7 @2')
 })

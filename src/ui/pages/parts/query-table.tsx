@@ -4,6 +4,7 @@ import { csvText, download } from '../../download.ts'
 import { Button, CommonLabels, Filter, matches } from '../../parts/elements.tsx'
 import { fewRows, LongTable } from '../../parts/long-table.tsx'
 import { commonLabels, seriesText, tellingLabels, type LabelSet } from '../../text.ts'
+import { valueText } from './query-value.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 
 /** Names of series, which are formatted on demand: of ten thousand rows, forty are visible. */
@@ -77,12 +78,6 @@ function sorted(rows: readonly WireSeries[], order: '' | 'name' | 'up' | 'down')
   return rows.toSorted((a, b) => sign * (numberOf(valueText(a)) - numberOf(valueText(b))))
 }
 const numberOf = (text: string): number => Number(text.replace('Inf', 'Infinity')) || 0
-
-function valueText({ value, values, histogram }: WireSeries): string {
-  if (value !== undefined) return value[1]
-  if (histogram !== undefined) return `count ${histogram[1].count}, sum ${histogram[1].sum}`
-  return (values ?? []).map(([time, text]) => `${text} @${time}`).join('  ')
-}
 
 /** CSV with a column for each label. */
 function csvOf(rows: readonly WireSeries[]): string {

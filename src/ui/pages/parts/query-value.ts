@@ -1,0 +1,15 @@
+// Formats the samples of a series for a cell of the result table.
+import type { WireHistogram, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
+
+export function valueText({ value, histogram, values = [], histograms = [] }: WireSeries): string {
+  const only = value ?? histogram
+  if (only !== undefined) return sampleText(only[1])
+  return [...values, ...histograms]
+    .sort(([a], [b]) => a - b)
+    .map(([time, sample]) => `${sampleText(sample)} @${time}`)
+    .join('  ')
+}
+
+function sampleText(sample: string | WireHistogram): string {
+  return typeof sample === 'string' ? sample : `count ${sample.count}, sum ${sample.sum}`
+}
