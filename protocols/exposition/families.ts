@@ -206,26 +206,23 @@ function restOf(type: FamilyType, { value, count, sum, parts, timeMs }: Gathered
   else if (type === 'UNTYPED') out.uint32(42).fork().uint32(9).double(value).ldelim()
   else {
     out.uint32(type === 'SUMMARY' ? 34 : 58).fork()
-    out
-      .uint32(8)
-      .uint64(Math.max(0, Math.trunc(count)) || 0)
-      .uint32(17)
-      .double(sum)
+    putCount(out, count, type).uint32(17).double(sum)
     for (const [bound, part] of parts) {
       out.uint32(26).fork()
       if (type === 'SUMMARY') out.uint32(9).double(bound).uint32(17).double(part)
-      else
-        out
-          .uint32(8)
-          .uint64(Math.max(0, Math.trunc(part)) || 0)
-          .uint32(17)
-          .double(bound)
+      else putCount(out, part, type).uint32(17).double(bound)
       out.ldelim()
     }
     out.ldelim()
   }
   if (timeMs !== null) out.uint32(48).int64(timeMs)
   return out.finish()
+}
+
+/** Histograms and their buckets have a second field for a fractional count, which overrides the integer. Summaries have none. */
+function putCount(out: Writer, count: number, type: FamilyType): Writer {
+  out.uint32(8).uint64(Math.max(0, Math.trunc(count)) || 0)
+  return type !== 'SUMMARY' && count % 1 > 0 ? out.uint32(33).double(count) : out
 }
 
 /** Writes one MetricFamily message. */

@@ -273,7 +273,8 @@ function isNative(histogram: HistogramMessage): boolean {
   return positiveSpans.length > 0 || negativeSpans.length > 0 || zeroThreshold > 0 || zeroCount > 0 || zeroCountFloat > 0
 }
 
-function toHistogram(message: HistogramMessage, wireType: WireType, name: string): Histogram {
+/** Throws RangeError if spans and buckets do not match. */
+export function toHistogram(message: HistogramMessage, wireType: WireType, name: string): Histogram {
   // a float histogram without observations also has float buckets
   const hasFloats = message.positiveCounts.length + message.negativeCounts.length > 0
   const isFloat = message.countFloat > 0 || message.zeroCountFloat > 0 || hasFloats

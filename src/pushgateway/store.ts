@@ -113,8 +113,8 @@ export class PushStore {
     }
     for (const group of this.#groups.values()) {
       for (const timed of group.families.values()) if (!this.#malformed.has(timed)) add(timed)
-      for (const family of timesOf(group)) add({ family, timeMs: 0 })
     }
+    for (const family of distinctTimes(this.groups)) add({ family, timeMs: 0 })
     return Array.from(byName.values(), ({ latest: { family }, metrics }) => ({
       ...family,
       metrics: metrics.sort((a, b) => compareLabels(a.labels, b.labels)),
@@ -144,22 +144,28 @@ export class PushStore {
     }
   }
 
-  /** Throws if the `_sum` or `_count` of a histogram or summary is also a series of another family. Scrapers would drop one of them. */
+  /** Throws if a series of a histogram or summary is also a series of another family. Scrapers would drop one of them. */
   #checkSuffixes(family: PushedFamily, key: string, groupFamilies: Group['families']): void {
     const { name, type, metrics } = family
-    const related = hasSumAndCount(type) ? [`${name}_sum`, `${name}_count`] : (/^.+(?=_(?:sum|count)$)/.exec(name) ?? [])
+    const related = hasSumAndCount(type) ? suffixedNames(family) : (/^.+(?=_(?:sum|count|bucket)$)/.exec(name) ?? [])
     for (const otherName of related) {
-      const sibling = groupFamilies.get(otherName)?.family
-      const known = this.#known.get(otherName)
-      const otherType = sibling?.type ?? known?.type
-      if (otherType === undefined || hasSumAndCount(otherType) === hasSumAndCount(type)) continue
-      const siblingSeries = new Set(sibling?.metrics.map(({ labels }) => labelsKey(labels)))
-      for (const metric of metrics) {
-        const series = labelsKey(metric.labels)
-        if (siblingSeries.has(series) || (known?.series.get(series) ?? key) !== key)
-          refuse(`${describeMetric(family, metric)} collides with the metric named ${quote(otherName)}`)
-      }
+      const others = this.#familiesNamed(otherName, key, groupFamilies).filter((other) =>
+        hasSumAndCount(type) ? !hasSumAndCount(other.type) : suffixedNames(other).includes(name),
+      )
+      if (others.length === 0) continue
+      // A further bucket corrupts a histogram, whatever its bound is.
+      const isBucket = name === `${otherName}_bucket` || otherName === `${name}_bucket`
+      const seriesOf = ({ labels }: PushedMetric): string => labelsKey(isBucket ? withoutLabels(labels, boundLabel) : labels)
+      const taken = new Set(others.flatMap((other) => other.metrics.map(seriesOf)))
+      const colliding = metrics.find((metric) => taken.has(seriesOf(metric)))
+      if (colliding !== undefined) refuse(`${describeMetric(family, colliding)} collides with the metric named ${quote(otherName)}`)
     }
+  }
+
+  /** The families of this name in all groups, if the group `key` had `groupFamilies`. */
+  #familiesNamed(name: string, key: string, groupFamilies: Group['families']): PushedFamily[] {
+    const holders = new Set(this.#known.get(name)?.series.values()).add(key)
+    return [...holders].flatMap((holder) => (holder === key ? groupFamilies : this.#groups.get(holder)?.families)?.get(name)?.family ?? [])
   }
 
   /** Throws if a family contradicts itself or other groups. */
@@ -183,6 +189,24 @@ export class PushStore {
 }
 
 const hasSumAndCount = (type: FamilyType): boolean => type === 'SUMMARY' || type === 'HISTOGRAM' || type === 'GAUGE_HISTOGRAM'
+
+const boundLabel: ReadonlySet<string> = new Set(['le'])
+
+function suffixedNames({ name, type }: PushedFamily): string[] {
+  if (!hasSumAndCount(type)) return []
+  return [`${name}_sum`, `${name}_count`, ...(type === 'SUMMARY' ? [] : [`${name}_bucket`])]
+}
+
+/** The push times of all groups. Groups that differ only by empty labels have the same series, which gets the latest time. */
+function distinctTimes(groups: readonly Group[]): PushedFamily[] {
+  const bySeries = new Map<string, Group>()
+  for (const group of groups) {
+    const key = labelsKey([...group.labels].filter(([, value]) => value !== '').flat())
+    const first = bySeries.get(key) ?? group
+    bySeries.set(key, { ...first, pushedMs: Math.max(first.pushedMs, group.pushedMs), failedMs: Math.max(first.failedMs, group.failedMs) })
+  }
+  return [...bySeries.values()].flatMap(timesOf)
+}
 
 function refuse(why: string): never {
   throw new PromhiveError('BAD_REQUEST', `pushed metrics are invalid or inconsistent with existing metrics: ${why}`)

@@ -1,7 +1,11 @@
 // A group in the format of /api/v1/metrics.
+import { BucketList } from '../../model/histogram-buckets.ts'
 import { labelsToObject } from '../../model/labels.ts'
 import { formatFloatG } from '../../model/number-text.ts'
 import { valuesOf, type FamilyType, type PushedFamily, type PushedMetric } from '../../../protocols/exposition/families.ts'
+import type { HistogramMessage } from '../../../protocols/exposition/protobuf-messages.ts'
+import { toHistogram } from '../../../protocols/exposition/protobuf.ts'
+import type { WireBucket } from '../../../protocols/http/prometheus-responses.ts'
 
 export type GroupView = Readonly<{
   labels: Readonly<Record<string, string>>
@@ -33,8 +37,28 @@ export function metricJson(type: FamilyType, metric: PushedMetric): Record<strin
     return { count: String(summary.count), labels, quantiles, sum: formatFloatG(summary.sum) }
   }
   if (histogram !== null) {
-    const buckets = Object.fromEntries(histogram.buckets.map(({ upperBound, count }) => [formatFloatG(upperBound), String(count)]))
+    const classic = histogram.buckets.map(({ upperBound, count }) => [formatFloatG(upperBound), String(count)] as const)
+    const native = classic.length === 0 ? nativeBuckets(histogram) : []
+    const buckets = native.length > 0 ? native : Object.fromEntries(classic)
     return { buckets, count: String(histogram.countFloat || histogram.count), labels, sum: formatFloatG(histogram.sum) }
   }
   return { labels, value: formatFloatG(type === 'COUNTER' ? values.counter : type === 'GAUGE' ? values.gauge : values.untyped) }
+}
+
+/** The native buckets that have observations. A malformed histogram gives none, so that the other metrics can still be listed. */
+function nativeBuckets(message: HistogramMessage): WireBucket[] {
+  if (message.schema < -4 || message.schema > 8) return []
+  const list = new BucketList()
+  try {
+    list.fill(toHistogram(message, 'histogram', ''))
+  } catch (thrown) {
+    if (thrown instanceof RangeError) return []
+    throw thrown
+  }
+  const buckets: WireBucket[] = []
+  for (let i = 0; i < list.length; i++) {
+    if (list.counts[i] !== 0)
+      buckets.push([list.inclusive[i]!, formatFloatG(list.lower[i]!), formatFloatG(list.upper[i]!), String(list.counts[i])])
+  }
+  return buckets
 }

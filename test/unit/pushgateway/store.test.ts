@@ -7,6 +7,7 @@ import { Persistence } from '../../../src/pushgateway/persistence.ts'
 import { PushStore } from '../../../src/pushgateway/store.ts'
 import { readPushedProtobuf, readPushedText, writePushedProtobuf, writePushedText } from '../../../protocols/exposition/families.ts'
 import { readGob } from '../../../protocols/gob/gob-read.ts'
+import { metricJson } from '../../../src/api/pushgateway/group-json.ts'
 
 const bytes = (text) => new TextEncoder().encode(text)
 const text = (families) => new TextDecoder().decode(writePushedText(families))
@@ -179,4 +180,37 @@ it('the only group with a family may change its type, which then applies to othe
   push(store, 'job/j', 'a 1\n')
   push(store, 'job/j', '# TYPE a gauge\na 1\n')
   expect(() => push(store, 'job/k', 'a 1\n')).toThrow('is not a GAUGE')
+})
+
+it('keeps fractional counts of a histogram', () => {
+  const body = '# TYPE h histogram\nh_bucket{le="1"} 0.5\nh_bucket{le="2"} 2\nh_bucket{le="+Inf"} 2.5\nh_sum 4\nh_count 2.5\n'
+  expect(text(readPushedText(bytes(body)))).toBe(body)
+})
+
+it.each(['job/a', 'job/a/x/1'])('refuses a series that is also a bucket of a histogram: %s', (path) => {
+  const bodies = ['# TYPE h histogram\nh_bucket{x="1",le="1"} 1\nh_sum{x="1"} 1\nh_count{x="1"} 1\n', 'h_bucket{x="1",le="1"} 7\n']
+  for (const [first, second] of [bodies, bodies.toReversed()]) {
+    const store = newStore()
+    push(store, 'job/a', first)
+    expect(() => push(store, path, second)).toThrow('collides')
+    expect(() => push(store, 'job/b', second)).not.toThrow()
+    expect(() => push(store, 'job/a', second, true)).not.toThrow()
+  }
+})
+
+it.each(['instance', 'zone'])('groups that differ only by an empty %s have one push time, the latest', (name) => {
+  const store = newStore()
+  push(store, 'job/a', 'a 1\n', false, 1000)
+  push(store, `job/a/${name}@base64/=`, 'b 1\n', false, 2000)
+  expect(text(store.gather()).match(/^push_time.*/gm)).toEqual(['push_time_seconds{instance="",job="a"} 2'])
+})
+
+it('the JSON of a native histogram has its buckets, unless they contradict its spans', () => {
+  // Metric {histogram {sample_count: 5, positive_span {offset: 1, length}, positive_delta: [2, 1]}}
+  const metric = (length) => ({ labels: [], rest: Uint8Array.of(58, 12, 8, 5, 98, 4, 8, 2, 16, length, 104, 4, 104, 2) })
+  expect(metricJson('HISTOGRAM', metric(2)).buckets).toEqual([
+    [0, '1', '2', '2'],
+    [0, '2', '4', '3'],
+  ])
+  expect(metricJson('HISTOGRAM', metric(3)).buckets).toEqual({})
 })
