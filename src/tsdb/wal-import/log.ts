@@ -41,12 +41,14 @@ export function logSegments(disk: Disk, directory: string): string[] {
   return [...segmentPaths(disk, `${directory}/${name}`), ...segmentPaths(disk, directory, last + 1)]
 }
 
-/** Reports each gap in the numbers of a directory's segments. */
+/** Reports each gap in the numbers of a directory's segments. Checkpoint N is followed by segment N + 1. */
 export function missingSegments(segments: readonly string[]): LogDamage[] {
   return segments.slice(1).flatMap((path, i) => {
-    const expected = segments[i]!.replace(/\d+$/, (name) => String(Number(name) + 1).padStart(name.length, '0'))
-    const followsCheckpoint = path.lastIndexOf('/') < expected.lastIndexOf('/')
-    return path !== expected && !followsCheckpoint ? [corrupt(expected, 0, 'the segment is missing')] : []
+    const previous = segments[i]!
+    const followsCheckpoint = path.lastIndexOf('/') < previous.lastIndexOf('/')
+    const number = Number((followsCheckpoint ? /(\d+)\/\d+$/ : /(\d+)$/).exec(previous)![1])
+    const expected = path.replace(/\d+$/, (name) => String(number + 1).padStart(name.length, '0'))
+    return path !== expected ? [corrupt(expected, 0, 'the segment is missing')] : []
   })
 }
 

@@ -1,7 +1,7 @@
 // Segments of the log of a Prometheus that were cut off.
 import { expect, it } from 'vitest'
 import { crc32c } from '../../../src/base/crc32c.ts'
-import { readLog } from '../../../src/tsdb/wal-import/log.ts'
+import { missingSegments, readLog } from '../../../src/tsdb/wal-import/log.ts'
 
 function segment(...body) {
   const bytes = Uint8Array.of(1, 0, body.length, 0, 0, 0, 0, ...body)
@@ -19,4 +19,13 @@ it.each([
   let step = entries.next()
   for (; !step.done; step = entries.next()) found.push([...step.value.bytes])
   expect([found, step.value?.message]).toEqual([records, expect.stringContaining('the segment ends within a record')])
+})
+
+it.each([
+  ['checkpoint.00000004', '00000005', []],
+  ['checkpoint.000004', '00000005', []],
+  ['checkpoint.00000004', '00000006', [expect.stringContaining('/wal/00000005')]],
+])('finds missing segments between %s and %s', (checkpoint, next, missing) => {
+  const segments = [`/wal/${checkpoint}/00000000`, `/wal/${checkpoint}/00000001`, `/wal/${next}`]
+  expect(missingSegments(segments).map(({ message }) => message)).toEqual(missing)
 })
