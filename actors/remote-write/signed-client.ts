@@ -41,7 +41,7 @@ export function sendingClient(options: RemoteWriteOptions, http: Http, ports: Lo
 
 /** Wraps a client so that it signs its requests with AWS SigV4. */
 export function awsClient(client: HttpClient, sigv4: SigV4Options, http: Http, ports: LoginPorts, userAgent: string): HttpClient {
-  const account = new AwsAccount(sigv4, ports)
+  const account = AwsAccount.forSigning(sigv4, ports)
   return signed(
     client,
     http,

@@ -39,6 +39,8 @@ export class AwsAccount {
   readonly #access: Access
   readonly #ports: AwsPorts
   #region = ''
+  /** A profile whose region comes before that of the default profile. */
+  #regionProfile = ''
   #session: Session | null = null
   /** The login in progress, which concurrent requests share. */
   #login: Promise<Session> | null = null
@@ -48,9 +50,17 @@ export class AwsAccount {
     this.#ports = ports
   }
 
+  /** The account of a `sigv4` section. As in Prometheus, its profile also gives the region, which that of a discovery section does not. */
+  static forSigning(access: Access, ports: AwsPorts): AwsAccount {
+    const account = new AwsAccount(access, ports)
+    account.#regionProfile = access.profile
+    return account
+  }
+
   async region(api: Api): Promise<string> {
     const { region } = this.#access
-    this.#region ||= region || this.#env('AWS_REGION') || this.#env('AWS_DEFAULT_REGION') || (this.#profile('').get('region') ?? '')
+    this.#region ||= region || this.#env('AWS_REGION') || this.#env('AWS_DEFAULT_REGION')
+    for (const profile of [this.#regionProfile, '']) this.#region ||= this.#profile(profile).get('region') ?? ''
     if (this.#region === '') this.#region = await this.#instance(api, 'meta-data/placement/region')
     return this.#region
   }

@@ -17,6 +17,7 @@ writeFileSync(
   config,
   '[default]\nregion = eu-west-1\n\n[profile base]\naws_access_key_id = BASE\r\naws_secret_access_key = s\n[profile  role]\n# a role\nrole_arn=arn:x\nsource_profile=base\n' +
     '[profile self]\nrole_arn=arn:x\nsource_profile=self\naws_access_key_id=SELF\naws_secret_access_key=s\n' +
+    '[profile north]\nregion = eu-north-1\n' +
     '[profile commented]\naws_access_key_id = A#1 # rotated in May\naws_secret_access_key = s\n' +
     '[profile quoted]\naws_access_key_id = "QUOTED"\t; old\naws_secret_access_key = s\n',
 )
@@ -192,4 +193,12 @@ it.each([
   state.response = { status: 429, headers: { 'retry-after': seconds } }
   expect(await call()).toContain('answered 429')
   expect(state.calls).toBe(calls)
+})
+
+it('signing uses the region of a named profile, and discovery does not, as in Prometheus', async () => {
+  const ports = { ...discoveryBench().ports, environment: { AWS_CONFIG_FILE: config, HOME: home, AWS_EC2_METADATA_DISABLED: 'true' } }
+  const access = { ...section, profile: 'north' }
+  expect(await AwsAccount.forSigning(access, ports).region(null)).toBe('eu-north-1')
+  expect(await AwsAccount.forSigning({ ...access, profile: 'base' }, ports).region(null)).toBe('eu-west-1')
+  expect(await new AwsAccount(access, ports).region(null)).toBe('eu-west-1')
 })

@@ -73,7 +73,7 @@ function subjectOf(text: string): string {
 }
 
 function open(options: SnsOptions, { client, clock, files, environment }: IntegrationDependencies): Send {
-  const account = new AwsAccount(toSigV4Options(options.sigv4), { clock, disk: files, environment })
+  const account = AwsAccount.forSigning(toSigV4Options(options.sigv4), { clock, disk: files, environment })
 
   return async ({ notification, texts, signal }) => {
     const endpoint = texts.fill(options.api_url)
