@@ -186,7 +186,10 @@ function take(
   if (isPart && suffix === 'count') metric.count = value
   else if (isPart && suffix === 'sum') metric.sum = value
   else if (by === undefined) metric.value = value
-  else metric.parts.push([parseGoFloat(labelValue(labels, by)) ?? NaN, value])
+  else {
+    const bound = parseGoFloat(labelValue(labels, by)) ?? NaN
+    if (!Number.isNaN(bound)) metric.parts.push([bound, value])
+  }
 }
 
 function finished({ name, help, type, metrics }: Gathered): PushedFamily {

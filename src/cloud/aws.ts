@@ -241,10 +241,14 @@ export class AwsAccount {
     for (const [path, section] of files) {
       if (!this.#ports.disk.exists(path)) continue
       let inside = false
+      // Indented lines after a key without a value, such as `s3 =`, belong to that key
+      let isNested = false
       for (const line of decodeText(this.#ports.disk.read(path)).split(/\r\n?|\n/)) {
         const header = /^\s*\[\s*(.*?)\s*\]/.exec(line)
         if (header !== null) inside = header[1]!.replace(/\s+/g, ' ') === section
-        const pair = /^([^#;=\s][^=]*?)\s*=\s*(.*?)\s*$/.exec(line)
+        if (header === null && isNested && /^\s/.test(line)) continue
+        const pair = /^\s*([^#;=\s][^=]*?)\s*=\s*(.*?)\s*$/.exec(line)
+        if (header !== null || pair !== null) isNested = pair?.[2] === ''
         if (inside && header === null && pair !== null) keys.set(pair[1]!.toLowerCase(), profileValue(pair[2]!))
       }
     }

@@ -19,6 +19,7 @@ writeFileSync(
     '[profile self]\nrole_arn=arn:x\nsource_profile=self\naws_access_key_id=SELF\naws_secret_access_key=s\n' +
     '[profile north]\nregion = eu-north-1\n' +
     '[profile commented]\naws_access_key_id = A#1 # rotated in May\naws_secret_access_key = s\n' +
+    '[profile indented]\n  aws_access_key_id = INDENTED\n  aws_secret_access_key = s\ns3 =\n  aws_access_key_id = NESTED\n' +
     '[profile quoted]\naws_access_key_id = "QUOTED"\t; old\naws_secret_access_key = s\n',
 )
 writeFileSync(join(home, 'token'), 'web-token\n')
@@ -40,6 +41,7 @@ const rows: [what: string, access: Partial<typeof section>, environment: Record<
   ['role of a profile', { profile: 'role' }, {}, 'AssumeRole'],
   ['role of a profile that is its own source', { profile: 'self' }, {}, 'AssumeRole'],
   ['a value before a comment', { profile: 'commented' }, {}, 'A#1'],
+  ['indented keys', { profile: 'indented' }, {}, 'INDENTED'],
   ['a value in quotes', { profile: 'quoted' }, {}, 'QUOTED'],
   ['role of the section', { profile: 'base', roleArn: 'arn:y' }, {}, 'AssumeRole'],
   ['web identity', {}, { AWS_ROLE_ARN: 'arn:z', AWS_WEB_IDENTITY_TOKEN_FILE: join(home, 'token') }, 'AssumeRoleWithWebIdentity'],

@@ -16,3 +16,8 @@ it('an explicit +Inf bucket in protobuf is scraped once', () => {
   const body = writePushedProtobuf(readPushedText(Buffer.from('# TYPE x histogram\nx_bucket{le="+Inf"} 2\n')))
   expect([...readEntries(body, 'protobuf', plainReading)].filter(({ labels }) => labels?.includes('+Inf'))).toHaveLength(1)
 })
+
+it.each(['summary\nx 1', 'histogram\nx_bucket 1'])('a line without its bound makes no quantile or bucket: %j', (rest) => {
+  const written = writePushedText(readPushedText(Buffer.from(`# TYPE x ${rest}\nx_sum 3\nx_count 2\n`)))
+  expect(Buffer.from(written).toString()).not.toContain('NaN')
+})
