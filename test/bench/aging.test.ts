@@ -15,7 +15,7 @@ import { seriesOf, seriesOfNode } from '../support/tsdb/weeks.ts'
 import { cpuOf, mebibytesOf } from '../support/usage.ts'
 
 const { BENCH, SERIES = 100_000, HOURS = 12, LIMIT_MIB, WORKERS = '1,7' } = process.env
-const retentionHours = 4
+const retentionHours = 7
 
 /** Hours, and the query. */
 const dashboard = [
@@ -91,7 +91,8 @@ it.skipIf(BENCH !== '1')('an aging server (skipped unless BENCH=1: it takes minu
   }
   const settle = () => measure(servers, 'writes, CPU s', () => Promise.all(servers.map(untilIdle)))
 
-  const startMs = Math.floor((Date.now() - HOURS * hourMs - sliceMs) / (6 * hourMs)) * 6 * hourMs
+  // The first block ends a range of compaction and is deleted after hour 11, when the next three are merged
+  const startMs = Math.floor((Date.now() - HOURS * hourMs - sliceMs) / (6 * hourMs)) * 6 * hourMs - 2 * hourMs
   let compactionLevel = 0
   for (let timeMs = startMs; timeMs <= startMs + HOURS * hourMs; timeMs += sliceMs) {
     const hour = (timeMs - startMs) / hourMs
