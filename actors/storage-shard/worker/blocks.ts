@@ -8,7 +8,7 @@ import { utf8Text } from '../../../src/base/bytes.ts'
 import type { CompiledMatcher } from '../../../src/model/matching.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import { canLink, deleteBlock, setAsideBlock, visitBlocks } from '../../../src/tsdb/block/directory.ts'
-import { encodeMeta, readMeta, repairHint, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
+import { encodeMeta, isOfStaleSeries, readMeta, repairHint, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import { repairIndexVersion } from '../../../src/tsdb/block/repair.ts'
@@ -135,6 +135,7 @@ export class WorkerBlocks {
         block,
         minTime: block.meta.minTime,
         maxTime: block.meta.maxTime - 1,
+        isRetired: isOfStaleSeries(block.meta),
         select: (matchers, startMs, endMs, hints) => block.selectCompiled(matchers, startMs, endMs, hints),
       }))
     const { shardsTotal } = this.#setup

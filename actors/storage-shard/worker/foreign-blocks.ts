@@ -108,8 +108,8 @@ export function passes({ total, isMeant }: HashFilter, labels: Labels): boolean 
 }
 
 /** Limits a part to the series that pass a filter. */
-export function filteredPart({ block, minTime, maxTime }: BlockPart, filter: HashFilter): SeriesPart {
+export function filteredPart({ block, minTime, maxTime, isRetired = false }: BlockPart, filter: HashFilter): SeriesPart {
   const select: SeriesPart['select'] = (matchers, startMs, endMs, hints) =>
     block.selectCompiled(matchers, startMs, endMs, hints).filtered((ref) => passes(filter, block.labelsOf(ref)))
-  return { minTime, maxTime, select }
+  return { minTime, maxTime, isRetired, select }
 }

@@ -65,12 +65,18 @@ export function isPartOfWindow({ compaction }: BlockMeta): boolean {
   return Object.values(blockHints).some((hint) => compaction.hints.includes(hint))
 }
 
+/** True if the block has series that left the head before their window was cut. */
+export function isOfStaleSeries({ compaction }: BlockMeta): boolean {
+  return compaction.hints.includes(blockHints.staleSeries)
+}
+
 /**
- * Sorts blocks by which of them counts where they have samples with the same time: one with all samples of its time comes before late
- * samples, and late samples come in the order of their arrival. Queries and compactions use the same order, and the answer does not change
- * when blocks are compacted.
+ * Sorts blocks by which of them counts where they have samples with the same time. That is the order of arrival: series that left the head
+ * early, the rest of their window, late samples. Queries and compactions use the same order, so compaction changes no result.
  */
 export function byPrecedence(a: BlockMeta, b: BlockMeta): number {
+  if (isOfStaleSeries(a) !== isOfStaleSeries(b)) return isOfStaleSeries(a) ? -1 : 1
+  if (isOfStaleSeries(a)) return b.minTime - a.minTime || a.maxTime - b.maxTime || (a.ulid > b.ulid ? -1 : 1)
   const [rank, other] = [arrivalOf(a), arrivalOf(b)]
   if (rank !== other) return rank < other ? -1 : 1
   return b.minTime - a.minTime || (a.ulid > b.ulid ? -1 : 1)

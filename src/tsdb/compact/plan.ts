@@ -1,7 +1,7 @@
 // Plans which blocks are compacted next, and which are deleted. Takes descriptions of blocks and returns names.
 // Source: prometheus tsdb/compact.go, tsdb/db.go.
 import { largest, smallest } from '../../base/extremes.ts'
-import { type BlockMeta, blockHints } from '../block/meta.ts'
+import { type BlockMeta, blockHints, isOfStaleSeries } from '../block/meta.ts'
 
 /** Lengths of blocks: the shortest, then each three times as long as the previous one, up to the longest allowed. */
 export function blockRanges(minRangeMs: number, maxRangeMs: number): number[] {
@@ -31,7 +31,7 @@ export function blockGroups(metas: readonly BlockMeta[]): BlockMeta[][] {
  * @param overlapping false: does not compact blocks because they overlap.
  */
 export function planCompaction(group: readonly BlockMeta[], ranges: readonly number[], overlapping = true): BlockMeta[] {
-  const stale = group.filter(({ compaction }) => compaction.hints.includes(blockHints.staleSeries))
+  const stale = group.filter(isOfStaleSeries)
   const selected = group.filter((meta) => !stale.includes(meta) && meta.compaction.hints.includes(blockHints.selectedSeries))
   const rest = group.filter((meta) => !stale.includes(meta) && !selected.includes(meta))
   for (const part of [rest, stale, selected]) {
@@ -160,7 +160,13 @@ export function planRetention(
   blocks: readonly Readonly<{ meta: BlockMeta; sizeBytes: number }>[],
   limits: RetentionLimits,
 ): { deletable: string[]; beyondTime: string[]; beyondSize: string[]; roomFromMs: number } {
-  const sorted = [...blocks].sort((a, b) => b.meta.maxTime - a.meta.maxTime || (a.meta.ulid < b.meta.ulid ? -1 : 1))
+  const byShard = Map.groupBy(
+    blocks.map(({ meta }) => meta),
+    ({ shard }) => shard?.shard,
+  )
+  const sorted = blocks
+    .map(({ meta, sizeBytes }) => ({ meta: { ...meta, maxTime: retainedEnd(meta, byShard.get(meta.shard?.shard)!) }, sizeBytes }))
+    .sort((a, b) => b.meta.maxTime - a.meta.maxTime || (a.meta.ulid < b.meta.ulid ? -1 : 1))
   const deletable = sorted.filter(({ meta }) => meta.compaction.deletable).map(({ meta }) => meta.ulid)
   const { retentionMs, nowMs, maxBytes, headBytes } = limits
   const newest = Math.min(nowMs, sorted[0]?.meta.maxTime ?? 0)
@@ -176,6 +182,12 @@ export function planRetention(
   }
   const beyondSize = sorted.filter(({ meta }) => meta.maxTime <= roomFromMs).map(({ meta }) => meta.ulid)
   return { deletable, beyondTime, beyondSize, roomFromMs }
+}
+
+/** The end by which retention judges a block. Stale series stay as long as the other series of their time, or sums would lack them. */
+function retainedEnd(meta: BlockMeta, ofShard: readonly BlockMeta[]): number {
+  if (!isOfStaleSeries(meta)) return meta.maxTime
+  return ofShard.reduce((end, { minTime, maxTime }) => (minTime < meta.maxTime ? Math.max(end, maxTime) : end), meta.maxTime)
 }
 
 /** The limit in bytes. `retention.percentage` wins over `retention.size` if it is set. */

@@ -25,6 +25,8 @@ export interface SeriesPart {
   readonly isElsewhere?: boolean
   /** True for samples that the storage has yet to receive. Any stored sample with the same time counts instead. */
   readonly isPending?: boolean
+  /** True for series that left the head early. If one returns with a time that it had before, its first sample counts. */
+  readonly isRetired?: boolean
   select(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints?: SelectHints): PartSet
 }
 
@@ -135,10 +137,13 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     // Samples of several parts may have the same times, and then count once
     const hints = query.countsOnly === true && others.length > 0 ? { ...query, countsOnly: false } : query
     // Later parts win, so they are in the reverse order of their arrival: samples in blocks came before late samples
-    const [pending, stored] = [others.filter(({ isPending }) => isPending === true), others.filter(({ isPending }) => isPending !== true)]
+    const pending = others.filter(({ isPending }) => isPending === true)
+    const retired = others.filter(({ isRetired }) => isRetired === true)
+    const stored = others.filter(({ isPending, isRetired }) => isPending !== true && isRetired !== true)
     for (const part of [
       ...pending,
       ...(stored.length > 0 && head.outOfOrder.size > 0 ? [late, ...stored, timely] : [...stored, ...whole]),
+      ...retired,
     ]) {
       const startMs = startOf(part)
       if (part.minTime > endMs || part.maxTime < startMs) continue
