@@ -29,6 +29,11 @@ export function boundsOf(batch: WriteBatch, { maxTime, minValidMs }: Readonly<{ 
   }
 }
 
+/** Whether the settings or the senders of a record allow any late samples. */
+export function mayHaveLate(batch: WriteBatch, { setBackToMs }: Bounds): boolean {
+  return batch.outOfOrderWindowMs > 0 || setBackToMs < Infinity || batch.origins !== null
+}
+
 /** Whether an entry may be part of the backlog of a tenant or an HA pair. The bound follows the clock, which other senders cannot move. */
 export function mayBeBacklog({ origins, appendedMs }: WriteBatch, entry: number, timeMs: number, { minValidMs }: Bounds): boolean {
   if (origins === null || origins[entry] === origin.plain || origins[entry] === origin.startZero) return false

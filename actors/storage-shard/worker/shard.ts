@@ -24,7 +24,7 @@ import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
 import { BatchColumns, decodeWriteBatch, isClockCheck, modulusOfRecord, wasSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
-import { boundsOf, mayBeBacklog, setBackMsMax, type Bounds } from '../shared/record-bounds.ts'
+import { boundsOf, mayBeBacklog, mayHaveLate, setBackMsMax, type Bounds } from '../shared/record-bounds.ts'
 import { fillsGap } from './replica-gaps.ts'
 import { judgeRecord, setReplica, type PublisherRefs } from '../shared/replica-verdicts.ts'
 import { counted, countsLength } from '../shared/counts.ts'
@@ -442,7 +442,7 @@ export class Shard {
       return true
     }
     if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
-    if (batch.outOfOrderWindowMs > 0 || bounds.setBackToMs < Infinity || batch.origins !== null) {
+    if (mayHaveLate(batch, bounds) || this.limiter.usage.mayBeRemoved(series)) {
       const given = { high: bits[i * 2 + 1]!, low: bits[i * 2]!, histogram: null }
       result = this.#late(result, { entry: i, series, time, given }, applying)
       if (hasStarts && result === outcome.appended) head.starts.insert(series, time, startTimes?.[i] ?? 0)
@@ -474,7 +474,7 @@ export class Shard {
       return
     }
     if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
-    if (batch.outOfOrderWindowMs > 0 || bounds.setBackToMs < Infinity || batch.origins !== null) {
+    if (mayHaveLate(batch, bounds) || this.limiter.usage.mayBeRemoved(series)) {
       result = this.#late(result, { entry: batch.length + index, series, time, given: { high: 0, low: 0, histogram } }, applying)
       if (result === outcome.appended) {
         this.histogramsAppended++
@@ -516,7 +516,8 @@ export class Shard {
     if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax)) return refused
     const { head } = this
     const isMissing = time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
-    const isAccepted = time >= bounds.oldestMs || (isMissing && mayBeBacklog(batch, entry, time, bounds))
+    const isReturning = refused === outcome.outOfOrder && this.limiter.usage.mayBeRemoved(series)
+    const isAccepted = time >= bounds.oldestMs || isReturning || (isMissing && mayBeBacklog(batch, entry, time, bounds))
     if (!isAccepted && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
     if (!head.outOfOrder.insert(this.id, series, time, given)) return outcome.unchanged
     counts[counted.appendedOutOfOrder]!++

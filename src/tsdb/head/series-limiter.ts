@@ -187,6 +187,7 @@ export class SeriesLimiter {
   hold(series: number, labelBytes: number): void {
     const { usage } = this
     const { holders, labelLists } = this.#head
+    if (holders[series] === 0 && usage.mayBeRemoved(series)) this.#head.replicas.clear(series)
     if (!usage.isActive(series)) usage.change(series, 1)
     if (!usage.isKept(series)) this.#memory?.add(SeriesUsage.bytesAtMost(labelLists.page(series)[labelLists.start(series)]!, labelBytes))
     holders[series]!++

@@ -110,6 +110,15 @@ export class SeriesUsage {
     return newestMs > -Infinity && this.#endsBefore(series, newestMs, retirement)
   }
 
+  /**
+   * Whether a series ends with a retired sample, even if it has a ref again. Other replicas, or a replay, may have removed it and take it
+   * for a new one. So its past must not decide which samples it accepts.
+   */
+  mayBeRemoved(series: number): boolean {
+    const newestMs = this.#head.xor.times[series]!
+    return this.accounting > 1 && newestMs > -Infinity && this.#endsBefore(series, newestMs, this.retirement)
+  }
+
   /** The series that count for the memory now, and would not after this retirement. Takes a pass over the head. */
   retirable(retirement: Retirement): number[] {
     const { alive, shards, count } = this.#head

@@ -1,9 +1,12 @@
 // Replicas of one shard get the same records, but cut their heads and restart at different moments.
 import { expect, it } from 'vitest'
+import { ByteWriter } from '../../../src/base/bytes.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
+import { writeReplicaTag } from '../../../src/model/senders/replica-tag.ts'
+import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { shardShare, sourceOf } from '../../../src/model/series-limits.ts'
 import { staleNaN } from '../../../src/model/staleness.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
@@ -143,6 +146,45 @@ it.each([1, 2, 3, 4])('so they do with histograms of any size, and ended series 
   history(rng, { headBytesMax: 18_000, accounting: 2 }, apply, addSample)
   expect(refused).toBeGreaterThan(20)
   expect(uncut.shard.limiter.state().memory.retiredBytes).toBeGreaterThan(0)
+})
+
+it.each([
+  ['an older sample', 0, origin.plain, 30],
+  ['an older sample of the other server of its pair', 1, origin.elected, 30],
+  ['a sample of the standby', 1, origin.standby, 3000],
+])('a retired series returns with %s alike, whether it has left the head or not', (_, firstReplica, role, seconds) => {
+  const replicas = [new Replica(), new Replica()]
+  const builder = new WriteBatchBuilder()
+  const announce = (replica) => {
+    const labels = new ByteWriter(64)
+    if (firstReplica !== 0) writeReplicaTag(replica, labels)
+    labels.raw(labelBytes(['__name__', 'm']))
+    builder.announce(0, labels.written())
+  }
+  const apply = () => {
+    const record = builder.encode(3_000_000, 0, limitsOf({ headBytesMax: 8_000, accounting: 2 }))
+    return replicas.map((replica) => [replica.apply(record), ...replica.shard.totals.slice(0, 1)])
+  }
+  announce(1)
+  if (firstReplica !== 0) builder.setOrigin(origin.elected)
+  for (const timeMs of [5_000, 20_000, 35_000]) builder.add(0, timeMs, 1)
+  apply()
+  builder.release(0)
+  apply()
+  for (let ref = 1; ref < 24; ref++) {
+    builder.announce(ref, labelBytes(['__name__', `m${ref}`]))
+    builder.add(ref, 1_000_000, staleNaN)
+    apply()
+    builder.release(ref)
+    apply()
+  }
+  expect(replicas[0].shard.limiter.usage.isRetired(0)).toBe(true)
+  replicas[1].cut()
+  announce(2)
+  builder.setOrigin(role)
+  builder.add(0, seconds * 1000, 1)
+  const [kept, left] = apply()
+  expect(kept).toEqual(left)
 })
 
 it.each([10, 160, 2000])('histograms of %d buckets are admitted as far as their memory fits', (buckets) => {
