@@ -110,6 +110,47 @@ it.each([1, 2, 3])('crashes and deletions during rollouts lose and revive nothin
   expect(world.errors).toEqual([])
 })
 
+it('a replay that is interrupted does not revive deleted series', async () => {
+  const world = worldOf({ shards: 1 })
+  const storage = await world.open()
+  const sender = new Sender(world, storage)
+  await sender.send(0, 1, staleNaN)
+  await sender.send(1, 9)
+  await world.clock.advance(1000)
+  await sender.send(9, 11)
+  // The deletion overtakes the retirement, so only a replay could write a block
+  await world.run(storage.appender.deleteSeries(everything.matchers, 0, Infinity))
+  await world.clock.advance(100)
+  world.crash()
+  const disks = [world.disk]
+  world.disk.onOperation = () => disks.push(world.disk.copy(seededRng(disks.length)))
+  await world.open()
+  world.disk.onOperation = () => {}
+  for (const disk of disks) {
+    const after = new StorageWorld(disk, world.clock.nowMs(), world.options)
+    after.crash()
+    expect((await after.run(readAll(await after.open()))).get('m0')?.size ?? 0).toBe(0)
+  }
+})
+
+it.each(['in order', 'late'])('a retired sample wins over a later one with its time that is %s, also after a cut', async (kind) => {
+  const world = worldOf({ shards: 1, outOfOrderTimeWindowMs: 60_000 })
+  const storage = await world.open()
+  const sender = new Sender(world, storage)
+  const timeMs = Math.round(world.clock.nowMs())
+  await sender.send(0, 7, 1, timeMs)
+  for (let pod = 0; pod < 7; pod++) await sender.replace(pod)
+  if (kind === 'late') await sender.send(0, 1)
+  await sender.send(0, 1, 2, timeMs)
+  const value = async () => (await world.run(readAll(storage))).get('m0').get(timeMs)
+  expect(await value()).toBe(1)
+  await sender.send(0, 1)
+  await world.clock.advance(2 * chunkRangeMs)
+  await sender.send(0, 1)
+  await world.clock.advance(1000)
+  expect(await value()).toBe(1)
+})
+
 it('a flood whose series end at once is refused after ten to twenty times the memory, until some minutes have passed', async () => {
   const world = worldOf({ shards: 1 })
   const sender = new Sender(world, await world.open())

@@ -87,6 +87,11 @@ export class BlockDeletions {
     if (this.#ofOthers.length > 0) this.#deps.log.error({}, 'cannot write tombstones of foreign blocks: it is tried again in a minute')
   }
 
+  /** Whether a replay at this offset has yet to reach deletions that count as done. A block written now could miss them after a crash. */
+  areAhead(shard: number, applied: number): boolean {
+    return this.#offset(shard) > applied + 1
+  }
+
   /** Whether the tombstones of all deletions are durable. */
   get areWritten(): boolean {
     return this.#ofOthers.length === 0 && [...this.#waiting.values()].every((waiting) => waiting.every(({ isWritten }) => isWritten))

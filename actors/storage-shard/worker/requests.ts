@@ -382,12 +382,6 @@ function sizeOf(head: Head, shards: Uint8Array): Pick<WorkerStatus, 'series' | '
 
 function status(state: WorkerState): WorkerStatus {
   const { head, exemplars: ring, shards, blocks } = state
-  const totals: number[] = []
-  let histogramsAppended = 0
-  for (const shard of shards.values()) {
-    shard.totals.forEach((value, i) => (totals[i] = (totals[i] ?? 0) + value))
-    histogramsAppended += shard.histogramsAppended
-  }
   return {
     series: head.live,
     seriesCreated: head.seriesCreated,
@@ -400,9 +394,7 @@ function status(state: WorkerState): WorkerStatus {
     minTime: smallest(Array.from(shards.values(), (shard) => shard.minTime)),
     blocksFromMs: smallest(blocks.parts().map((part) => part.minTime)),
     maxTime: head.maxTime,
-    totals,
-    histogramsAppended,
-    replicaDuplicates: [...shards.values()].reduce((sum, shard) => sum + shard.replicaDuplicates, 0),
+    ...state.counters,
     replicaChanges: head.replicas.changes,
     headMemory: head.memory,
     chunkBytes: head.chunks.chunkBytes,

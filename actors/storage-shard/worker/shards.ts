@@ -52,6 +52,8 @@ export class WorkerShards {
   readonly #machines = new Map<number, ActorHandle<typeof storageShard>>()
   /** Shards that have replayed their log. */
   readonly #caughtUp = new Set<number>()
+  /** What this worker has applied. A sum over the shards would jump when one is loaded, and fall when one moves to another node. */
+  readonly counters = { totals: new Array<number>(countsLength).fill(0), histogramsAppended: 0, replicaDuplicates: 0 }
   readonly #startedMs: number
 
   constructor(deps: WorkerShardsDependencies) {
@@ -206,7 +208,10 @@ export class WorkerShards {
       refusals.length = 0
       const before = sum(counts)
       const created = shard.head.seriesCreated
+      const { histogramsAppended, replicaDuplicates } = shard
       shard.apply(record.offset, record.publisher, record.sequence, record.bytes, counts, refusals)
+      this.counters.histogramsAppended += shard.histogramsAppended - histogramsAppended
+      this.counters.replicaDuplicates += shard.replicaDuplicates - replicaDuplicates
       schedule.applied(record.shard, sum(counts) - before, shard.head.seriesCreated - created)
       hinted.applied(shard)
       offsets[i * 3] = record.shard
@@ -217,8 +222,10 @@ export class WorkerShards {
         this.#machines.get(record.shard)!.send({ type: 'windowPassed' })
         cuts.catchUp(shard)
       }
-      if (shard.limiter.hasManyUnused) cuts.removeUnused(shard, !this.#caughtUp.has(shard.id))
+      if (shard.limiter.hasManyUnused && !this.#deps.deletions.areAhead(shard.id, shard.applied))
+        cuts.removeUnused(shard, !this.#caughtUp.has(shard.id))
     })
+    for (let i = 0; i < countsLength; i++) this.counters.totals[i]! += counts[i]!
     send({ kind: 'applied', offsets, refusals: refused, headBytes: headBytes(this.#deps.head) })
   }
 }

@@ -2,7 +2,7 @@
 import type { MetricFamily } from '../../../src/base/metrics.ts'
 import type { Steps } from '../../../src/promql/steps.ts'
 import type { ResponseOf, Operations, RequestOf } from '../shared/operations.ts'
-import type { WorkerSetup } from '../shared/worker-protocol.ts'
+import type { WorkerSetup, WorkerStatus } from '../shared/worker-protocol.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { SharedPages } from '../../../src/base/shared-pages.ts'
 import type { Shard } from './shard.ts'
@@ -51,6 +51,7 @@ export type WorkerState = Readonly<{
   manifests: Manifests
   damage: BlockDamage
   scrub: Scrub
+  counters: Pick<WorkerStatus, 'totals' | 'histogramsAppended' | 'replicaDuplicates'>
   /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
   save: (shard: Shard) => boolean
   /** Metrics of the head's files, and of the shards' actors. */

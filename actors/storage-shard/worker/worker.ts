@@ -118,6 +118,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     manifests,
     damage,
     scrub,
+    counters: open.counters,
     save: (shard) => open.save(shard),
     families: () => [...headFamilies(chunks, loader.snapshotsDamaged, snapshots), ...metrics.families()],
   }
