@@ -113,3 +113,12 @@ describe('a damaged record of the takeover', () => {
     }
   })
 })
+
+it('series limits do not apply', async () => {
+  const { world, warnings, take } = rig(seededRng(1))
+  const storage = await world.open()
+  storage.appender.limits.current = () => ({ seriesMax: 0, labels: [], shards: 1, headBytesMax: 1 })
+  await take(storage)
+  expect(directory.differences(await world.run(readAll(storage)), null)).toEqual({ wrong: [], lost: 0 })
+  expect(warnings).toEqual([])
+})

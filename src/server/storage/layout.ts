@@ -31,8 +31,15 @@ export function shardsOf(disk: Disk, dataDirectory: string): number | null {
 /**
  * Reads the layout. If it is damaged, renames it and determines the number of shards from their directories.
  * Throws STORAGE_CORRUPT if these are incomplete.
+ * @param isInHive the node has only some of the directories, and `shardsWanted` comes from the hive's table.
  */
-export function openLayout(disk: Disk, own: string, shardsWanted: number, logger: Logger): Readonly<{ layout: Layout; damaged: boolean }> {
+export function openLayout(
+  disk: Disk,
+  own: string,
+  shardsWanted: number,
+  logger: Logger,
+  isInHive = false,
+): Readonly<{ layout: Layout; damaged: boolean }> {
   const path = `${own}/layout.json`
   const problem = disk.exists(path) ? readLayout(disk, path) : 'the file is missing'
   if (typeof problem !== 'string') return { layout: problem, damaged: false }
@@ -41,13 +48,14 @@ export function openLayout(disk: Disk, own: string, shardsWanted: number, logger
   if (found.length === 0 && !written) return { layout: { ...newLayout, shards: shardsWanted, clean: true }, damaged: false }
   const numbers = new Set(found.map(Number))
   const whole = found.length > 0 && (found.length & (found.length - 1)) === 0 && found.every((_, shard) => numbers.has(shard))
-  if (!whole)
+  if (!whole && !isInHive)
     throw new PromhiveError('STORAGE_CORRUPT', `cannot open ${path}: ${problem}, and ${own}/shards has ${found.length} directories`, {
       path,
     })
-  logger.error({ path, problem, shards: found.length }, 'the layout is damaged: the number of shards is taken from their directories')
+  const [shards, source] = isInHive ? [shardsWanted, 'the hive'] : [found.length, 'their directories']
+  logger.error({ path, problem, shards }, `the layout is damaged: the number of shards is taken from ${source}`)
   if (disk.exists(path)) disk.rename(path, `${own}/damaged-layout.json`)
-  return { layout: { ...newLayout, shards: found.length, clean: false }, damaged: true }
+  return { layout: { ...newLayout, shards, clean: false }, damaged: true }
 }
 
 /** Returns the layout, or the problem with the file. */

@@ -249,9 +249,8 @@ function beginLayout(
 ): ReturnType<typeof openLayout> {
   const own = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, own)
-  const found = openLayout(disk, own, shards, logger)
-  // The directories of a hive's node do not show how many shards the hive was founded with
-  const known = found.damaged && hive !== undefined ? { ...found.layout, shards } : found.layout
+  const found = openLayout(disk, own, shards, logger, hive !== undefined)
+  const known = found.layout
   const layout = replicaTags === true ? { ...known, version: layoutVersion } : known
   if (hive !== undefined && layout.shards !== shards)
     throw new PromhiveError('CONFIG_INVALID', `cannot open ${dataDirectory}: it has ${layout.shards} shards, and the hive has ${shards}`)
@@ -313,7 +312,7 @@ function newWorkers(
       memory,
       workers,
       ...(options.headSegmentBytes !== undefined && { headSegmentBytes: options.headSegmentBytes }),
-      exemplarsMax: Math.floor(options.exemplarsMax / options.workers),
+      exemplarsMax: Math.floor(options.exemplarsMax / workers),
       snapshotEveryMs: options.snapshotEveryMs ?? snapshotEveryMs,
       snapshotTailUs: options.snapshotTailUs ?? (hive === undefined ? snapshotTailUs : hiveSnapshotTailUs),
       snapshotQuietMs: hive === undefined ? snapshotQuietMs : hiveSnapshotQuietMs,
