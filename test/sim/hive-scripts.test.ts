@@ -36,6 +36,11 @@ describe('the language', () => {
     ])
   })
 
+  it('reports an expectation that cannot be checked', async () => {
+    const broken = await brokenBy(parseScript('start a; crash a; expect rules run; advance 1s; start a; advance 12s'))
+    expect(broken).toContain('expect rules run, at 15: no node is running')
+  })
+
   it('checks the promises without being asked', async () => {
     expect(await brokenBy(parseScript('start a b c; advance 10s'), mistakes['queries read both copies'])).not.toEqual([])
   })
@@ -58,5 +63,8 @@ describe('the language', () => {
     ['start a b c; crash a for=5s', 'unknown option "for"'],
     ['start a b c; crash x', 'there is no node x'],
     ['start a b c; stall the stream of shard 4', 'there is no shard 4'],
-  ])('refuses %j', (text, message) => expect(() => parseScript(text)).toThrow(message))
+    ['start a b c shards=3', 'a power of two'],
+    ['start a b c blocks=0s', 'must be above 0'],
+    ['# one\nstart a b c\n=== two\nstart a b', 'line 2: a script must follow'],
+  ])('refuses %j', (text, message) => expect(() => parseScripts(text)).toThrow(message))
 })

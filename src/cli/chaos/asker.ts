@@ -3,13 +3,12 @@
 // request, except for those that a node which is partitioned keeps on its disk.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { smallest } from '../../base/extremes.ts'
-import { clientMetric, seriesOfClient, type Client } from './client.ts'
+import { clientMetric, seriesOfClient, writtenRange, type Client } from './client.ts'
 import { clusterStatus, valuesBy } from './node-api.ts'
 import type { Program } from './program.ts'
 import type { Timeline } from './timeline.ts'
 
 const everyMs = 500
-const query = `sum by (client) (count_over_time(${clientMetric}[1h]))`
 
 export class Asker {
   /** Number of answers that lacked samples without saying so. */
@@ -73,6 +72,7 @@ export class Asker {
       const stored = acknowledged.filter((sample) => sample.timeMs <= timeMs && sample.ackedMs < (this.#storedMs.get(sample.by) ?? 0))
       return [name, stored.length * seriesOfClient] as const
     })
+    const query = `sum by (client) (count_over_time(${clientMetric}[${writtenRange(this.#clients)}]))`
     const { values, isPartial } = await valuesBy(node.url, 'client', query, timeMs)
     if (isPartial) this.partial++
     const missing = counts.reduce((sum, [name, count]) => sum + Math.max(0, count - (values.get(name) ?? 0)), 0)

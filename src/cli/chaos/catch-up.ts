@@ -1,13 +1,13 @@
 // Waits until a hive has recovered: all nodes give complete answers, and each shard has its replicas.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../base/errors.ts'
-import { clientMetric, type Client } from './client.ts'
+import { clientMetric, writtenRange, type Client } from './client.ts'
 import { clusterStatus, values } from './node-api.ts'
 
 /** A node as it is seen from outside. */
 export type Asked = Readonly<{ name: string; url: string; isRunning: boolean }>
 
-const catchUpMsMax = 120_000
+export const catchUpMsMax = 120_000
 export const askEveryMs = 250
 
 /** Whether all running nodes agree that every shard has its replicas. */
@@ -22,7 +22,7 @@ export async function catchUp(nodes: readonly Asked[], clients: readonly Client[
   const counts = new Map(clients.map((client) => [client, client.acknowledged.length]))
   const isAll = async (url: string): Promise<boolean> => {
     for (const [{ name }, count] of counts) {
-      const [found = 0] = await values(url, `min(count_over_time(${clientMetric}{client="${name}"}[1h]))`)
+      const [found = 0] = await values(url, `min(count_over_time(${clientMetric}{client="${name}"}[${writtenRange(clients)}]))`)
       if (found < count) return false
     }
     return true

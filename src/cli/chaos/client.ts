@@ -83,6 +83,12 @@ export class Client {
   }
 }
 
+/** A range for queries that reaches back to the first sample of the clients, with an hour to spare for wrong clocks. */
+export function writtenRange(clients: readonly Client[]): string {
+  const firstMs = clients.reduce((first, { written }) => Math.min(first, written[0]?.timeMs ?? first), Date.now())
+  return `${Math.ceil((Date.now() - firstMs) / 1000) + 3_600}s`
+}
+
 async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<{ status: number; text: string }> {
   const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
   try {

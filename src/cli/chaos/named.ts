@@ -5,7 +5,7 @@ import { basename } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
-import { catchUp, isSettled, until } from './catch-up.ts'
+import { catchUp, catchUpMsMax, isSettled, until } from './catch-up.ts'
 import { Client, seriesOfClient } from './client.ts'
 import { checkSamples, type Figures } from './findings.ts'
 import type { Result } from './scenario.ts'
@@ -68,6 +68,7 @@ export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }:
       await sleep(restMs)
     }
     const catchUpSeconds = await catchUp(nodes, clients)
+    if (catchUpSeconds * 1000 >= catchUpMsMax) broken.push('the hive has not recovered: see promhive cluster status')
     await Promise.all(clients.map((client) => client.stop()))
     const range = `${Math.ceil((Date.now() - timeline.startMs) / 1000) + 5}s`
     const checked = []

@@ -1,4 +1,5 @@
 // The statements of a script that check something at one moment. They see only what users see: responses, acks, pages and the status.
+import { messageOf } from '../../base/errors.ts'
 import { Cancel } from '../../base/cancel.ts'
 import { evaluationMs, ruleSeries } from './configuration.ts'
 import type { HiveWorld } from './hive-world.ts'
@@ -31,6 +32,7 @@ const acksWrites: Check = async ({ clock }, { written }) => {
 
 /** A rule that has just moved may be one interval behind. */
 const recordsRules: Check = async ({ clock, nodes }) => {
+  if (nodes.length === 0) return 'no node is running'
   const late: string[] = []
   for (const name of ruleSeries) {
     const { values } = await nodes[0]!.roles.queries.ruleQuery(
@@ -102,7 +104,10 @@ export function scheduleExpectations(
     world.clock.after(one.atMs, () => {
       // The second timer runs after the faults that end at the same moment
       world.clock.after(0, () => {
-        void one.check(world, workload).then((problem) => (problem === null ? problems.delete(one) : problems.set(one, problem)))
+        void one
+          .check(world, workload)
+          .catch(messageOf)
+          .then((problem) => (problem === null ? problems.delete(one) : problems.set(one, problem)))
       })
     })
   return problems

@@ -127,6 +127,9 @@ class Script {
         snapshots: (text) => ({ snapshotEveryMs: durationOf(text) }),
       }),
     }
+    const { shards, chunkRangeMs, snapshotEveryMs } = this.#start
+    if (shards < 1 || shards > 256 || !Number.isInteger(Math.log2(shards))) throw new Error('shards must be a power of two up to 256')
+    if (chunkRangeMs === 0 || snapshotEveryMs === 0) throw new Error('durations must be above 0')
   }
 
   add(statement: string): void {
@@ -214,6 +217,8 @@ export function parseScripts(text: string): Readonly<{ title: string; plan: Hive
   const lines = text.split('\n')
   const titles = [...lines.keys()].filter((at) => lines[at]!.startsWith('==='))
   if (titles.length === 0) return [{ title: 'script', plan: parseScript(text) }]
+  const untitled = lines.slice(0, titles[0]).findIndex((line) => !/^\s*(#|$)/.test(line))
+  if (untitled >= 0) throw new Error(`line ${untitled + 1}: a script must follow a line "=== title" if the file has several`)
   return titles.map((at, i) => ({
     title: lines[at]!.slice(3).trim(),
     plan: parseScript(lines.slice(at + 1, titles[i + 1]).join('\n'), at + 2),
