@@ -54,3 +54,11 @@ it('a node that gives away replicas keeps its counters, and starts with a damage
   expect(world.node('a')).not.toBeNull()
   world.end()
 })
+
+it('does not believe a layout whose number of shards has changed', async () => {
+  const world = worldOf()
+  await world.run((await world.open()).close())
+  const path = '/data/promhive/layout.json'
+  world.disk.write(path, Buffer.from(Buffer.from(world.disk.read(path)).toString().replace('"shards":2', '"shards":4')))
+  expect(await world.open()).toMatchObject({ shards: 2, filesDamaged: 1 })
+})

@@ -27,7 +27,7 @@ export const longTests = {
 export const faultTests = [
   'test/sim/hive{,-availability,-ending,-gone,-history,-kept,-losses,-moved,-partial,-scripts}.test.ts',
   'test/sim/{alertmanager-cluster,clock-*,ha-pair*,membership,remote-write,series-limits,shipping}.test.ts',
-  'test/sim/{ended-series,old-counters}.test.ts',
+  'test/sim/{ended-series,old-counters,storage-start}.test.ts',
   'test/sim/{dump,head-files,snapshot-recovery,storage-deletion,storage-full,storage-life,worker-snapshot}.test.ts',
   'test/{sim,peers}/*-{crash,crash-late,damage,faults}.test.ts',
   'test/e2e/{alertmanager-storage,bad-input,chaos,disk-full,hive-fencing,hostile-query,kill}.test.ts',

@@ -18,7 +18,7 @@ it.each([
   ['retention has removed more from one shard', [[0, 0, 54], [1, 0, 18], [1, 18, 36], [1, 36, 54], [0, 54, 90], [1, 54, 90]], 40],
 ])('%s', async (_, written, untilHour) => {
   const blocks = written.map(([shard, from, to], i) => ({
-    meta: { ulid: String(i), minTime: from * hour, maxTime: to * hour, compaction: {}, promhive: { shard } },
+    meta: { ulid: String(i), minTime: from * hour, maxTime: to * hour, compaction: { hints: [] }, promhive: { shard } },
     sizeBytes: 1,
   }))
   const { beyondTime } = planRetention(blocks as never, { retentionMs: 50 * hour, nowMs: 100 * hour, maxBytes: 0, headBytes: 0 })

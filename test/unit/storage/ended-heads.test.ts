@@ -56,10 +56,14 @@ it('a copy has the samples that a shard has cut after its blocks were listed', a
   const disk = simulatedDisk(seededRng(1))
   for (const path of [directory, '/waiting']) disk.makeDirectory(path)
   const heads = [live, [360, 400]].map(([fromMs, newestMs], shard) => ({ shard, fromMs: fromMs * minute, newestMs: newestMs * minute }))
-  const block = (ulid) => ({ meta: { ulid, minTime: 360 * minute, maxTime: 480 * minute, compaction: {} }, sizeBytes: 1 })
+  const block = (ulid) => ({
+    meta: { ulid, minTime: 360 * minute, maxTime: 480 * minute, shard: { shard: 0 }, compaction: { hints: [] } },
+    sizeBytes: 1,
+  })
   let blocks = [block('others')]
   const plans = []
   const workers = {
+    losses: { all: [] },
     requestAll: async ({ name }) => {
       if (name === 'maintain') return [{ heads, blocks, headBytes: 0, series: 9, staleSeries: 0, cutIsNear: false }]
       // the head is empty meanwhile

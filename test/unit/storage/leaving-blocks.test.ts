@@ -28,3 +28,11 @@ it('removes only what is in the bucket, some time after queries have begun to re
   nowMs += noticeMs
   expect(allowed(['b10', 'b20'], ['b30', 'b40'], 30)).toBe('b10,b20 b30')
 })
+
+it('a merged block waits for the notice of its newest source', () => {
+  let nowMs = 0
+  const leaving = new LeavingBlocks({ monotonicMs: () => (nowMs += noticeMs) })
+  const allowed = (...sources) =>
+    leaving.allowed({ beyondTime: ['b'], beyondSize: [] }, [{ ulid: 'b', maxTime: 1, compaction: { sources } }], noticeMs).beyondTime
+  expect([allowed('old'), allowed('old', 'late'), allowed('old', 'late')]).toEqual([[], [], ['b']])
+})

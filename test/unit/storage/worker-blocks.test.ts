@@ -4,6 +4,8 @@ import { BlockCompaction } from '../../../actors/storage-shard/worker/block-comp
 import { BlockDeletions } from '../../../actors/storage-shard/worker/block-deletions.ts'
 import { BlockMetrics } from '../../../actors/storage-shard/worker/block-metrics.ts'
 import { WorkerBlocks } from '../../../actors/storage-shard/worker/blocks.ts'
+import { BlockDamage } from '../../../actors/storage-shard/worker/repair/block-damage.ts'
+import { Manifests } from '../../../actors/storage-shard/worker/repair/manifests.ts'
 import { WorkerJobs } from '../../../actors/storage-shard/worker/jobs.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { deleteBlock, linkBlock } from '../../../src/tsdb/block/directory.ts'
@@ -40,11 +42,13 @@ function worker(shards, files, number = 0) {
   const open = new Map(shards.map((shard) => [shard, { id: shard, modulus: 1 }]))
   const metrics = new BlockMetrics()
   const jobs = new WorkerJobs(clock, 0)
-  const common = { disk, clock, jobs, setup, log, metrics }
+  const manifests = new Manifests({ disk, setup, log, onLosses: () => {} })
+  const common = { disk, clock, jobs, setup, log, metrics, manifests, onReload: () => {} }
   const blocks = new WorkerBlocks({ ...common, views: { beforeRemoval: () => {} }, shards: open, onChange: () => {} })
   blocks.reload()
-  const deletions = new BlockDeletions({ disk, dataDirectory: '/data', log, blocks, hasCutsAhead: () => false })
-  const compaction = new BlockCompaction({ ...common, blocks, deletions, isReplaying: () => false })
+  const damage = new BlockDamage({ ...common, shards: open, blocks })
+  const deletions = new BlockDeletions({ ...common, dataDirectory: '/data', blocks, damage, hasCutsAhead: () => false })
+  const compaction = new BlockCompaction({ ...common, blocks, deletions, damage, isReplaying: () => false })
   const read = () =>
     blocks
       .parts()
@@ -53,7 +57,7 @@ function worker(shards, files, number = 0) {
       .sort()
   const served = () => blocks.inOrder().map(({ meta }) => names.get(meta.ulid) ?? `${meta.minTime / range}-${meta.maxTime / range}`)
   const present = () => [...names].flatMap(([ulid, name]) => (disk.exists(`/data/${ulid}`) ? [name] : []))
-  return { blocks, compaction, deletions, disk, clock, lines, metrics, open, write, served, present, read }
+  return { blocks, compaction, deletions, disk, clock, lines, manifests, metrics, open, write, served, present, read }
 }
 
 it.each([
@@ -91,7 +95,7 @@ it('deletes what a crash has left beside the block that it was merged into', () 
 })
 
 it('leaves a damaged block alone, names it once, and cuts it anew', () => {
-  const { blocks, disk, lines, served, write } = worker([0], [['good', 0], ['bad', 0, 1]]) // prettier-ignore
+  const { blocks, disk, lines, manifests, served, write } = worker([0], [['good', 0], ['bad', 0, 1]]) // prettier-ignore
   const ulid = ulidOf('bad')
   disk.write(`/data/${ulid}/index`, new Uint8Array(3))
   disk.remove(`/data/${ulidOf('good')}`)
@@ -99,6 +103,7 @@ it('leaves a damaged block alone, names it once, and cuts it anew', () => {
   // the block that is open already goes on being served
   expect(served()).toEqual(['bad'])
   const again = new WorkerBlocks({
+    manifests, onReload: () => {},
     disk, setup: { dataDirectory: '/data', shardsTotal: 2, worker: 0 }, shards: new Map([[0, {}]]), metrics: new BlockMetrics(),
     views: { beforeRemoval: () => {} }, onChange: () => {}, log: { error: (_, line) => lines.push(line) },
   }) // prettier-ignore
