@@ -114,6 +114,6 @@ for (const shape of shapes) {
     if (large)
       console.log(`${shape.name}: first round ${(micros[0]! * 1000).toFixed(0)} ns/sample, then ${(steady * 1000).toFixed(0)} ns/sample`)
     expect(steady).toBeLessThan(10) // µs; far above the figure, so that a busy machine does not fail it
-    receiver.close()
+    await receiver.close()
   })
 }

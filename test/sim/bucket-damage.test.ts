@@ -23,7 +23,10 @@ it.each(['by itself', 'when the loss is accepted'])('the bucket takes its place 
     await world.clock.advance(hour / 2)
   }
   const count = async () => {
-    const query = [...'abcd'].map((name) => `count_over_time(${name}[1d])`).join('+')
+    const query = 'abcd'
+      .split('')
+      .map((name) => `count_over_time(${name}[1d])`)
+      .join('+')
     const input = { query, timeMs: world.clock.nowMs(), timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', cost: null, origin: {} }
     const { data, warnings } = await world.run(queries.instant({ ...input, useStartTimestamps: null }, new Cancel()))
     return [Number(JSON.parse(Buffer.concat(data).toString()).result[0].value[1]), warnings.length]

@@ -14,7 +14,7 @@ const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))
 const damaged = [expect.stringContaining('files are damaged')]
 
 async function hiveOf(names: string, options = {}) {
-  const hive = await new StoredHive(1, { shards: 1, ...options }).start(...names)
+  const hive = await new StoredHive(1, { shards: 1, ...options }).start(...names.split(''))
   onTestFinished(() => hive.world.end())
   await hive.write(3)
   await hive.wait(11)

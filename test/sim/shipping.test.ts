@@ -182,7 +182,7 @@ it('late samples reach the bucket even if their shard never cuts a block', async
   const { world, storage, bucket } = opened
   const model = new StorageModel()
   const used = new Set((await appendUntil(opened, model, startMs + 4 * rangeMs)).values().map((handle) => handle % 32))
-  const idle = [...openSeries(storage, [...'abcdefgh'])].find(([, handle]) => !used.has(handle % 32))
+  const idle = [...openSeries(storage, 'abcdefgh'.split(''))].find(([, handle]) => !used.has(handle % 32))
   for (const timeMs of [startMs + 2 * rangeMs, startMs + 7]) await model.appendLate(world, storage, idle, timeMs)
   await appendUntil(opened, model, startMs + 5 * rangeMs)
   const { blocks } = await new CatalogReader(withPatches(bucket), world.clock).read()

@@ -1,7 +1,7 @@
 // An HTTP server that answers scrapes as a test wants it to, well or badly.
 import { createServer, type IncomingMessage, type Server as HttpServer, type ServerResponse } from 'node:http'
 
-export type Handler = (request: IncomingMessage, response: ServerResponse) => void
+export type Handler = (request: IncomingMessage, response: ServerResponse) => unknown
 
 export class Exporter {
   readonly #server: HttpServer

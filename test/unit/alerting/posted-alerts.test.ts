@@ -29,7 +29,7 @@ it.each(['post', 'postInTurns'])('alerts that %s resolves during a large request
 
 it('a small request does not overtake one that is still being decoded, also after an invalid one', async () => {
   let nowMs = 0
-  const slowClock = { monotonicMs: () => (nowMs += 100), after: (_, task) => setImmediate(task) }
+  const slowClock = { monotonicMs: () => (nowMs += 100), after: (_, task) => setImmediate(() => task()) }
   const sizes = []
   const backend = { post: async (alerts) => (sizes.push(alerts.length), []) }
   const { handler } = alertRoutes(backend, slowClock).find(({ methods }) => methods.includes('POST'))

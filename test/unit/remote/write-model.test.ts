@@ -41,7 +41,7 @@ it.each([
       wanted,
     )
   }
-  receiver.close()
+  await receiver.close()
   expect(appender.open_.size).toBe(0)
 })
 

@@ -425,7 +425,7 @@ describe('remote write 1.x', () => {
       ] as const
       expect(await receiver.receive(v1, compressed(encodeV1([{ ...up, labels }, up])))).toEqual(ok)
     }
-    receiver.close()
+    await receiver.close()
     expect(new Set(appender.released).size).toBe(appender.released.length)
     expect(appender.released.length).toBe(appender.opens)
   })
