@@ -181,10 +181,14 @@ it.each(
   await write('a')
   for (const name of wrong) world.machine(name).skewMs = year
   await world.clock.advance(10)
-  await write('b')
+  await expect(write('b')).rejects.toThrow('the clock of this node is 1y ahead of the hive')
+  // Clocks that are all wrong agree again with the next heartbeats
+  const areAllWrong = wrong.length === 3
+  await world.clock.advance(2_000)
+  if (areAllWrong) await write('b')
   await world.clock.advance(70_000)
   if (isCorrected) for (const name of wrong) world.machine(name).skewMs = 0
-  // a node that has not seen a jump finds out by a rejected sample
+  await world.clock.advance(2_000)
   await write('a')
   await world.clock.advance(35_000)
   expect(await write('a')).toMatchObject({ appended: 12, pending: false })
@@ -199,7 +203,7 @@ it.each(
   for (const [first, second] of replicas.values()) {
     expect(second).toEqual(first)
     expect(first.length).toBeGreaterThanOrEqual(3)
-    expect(first.at(-1)).toBeGreaterThan(startMs + year)
+    expect(first.at(-1) > startMs + year).toBe(areAllWrong)
   }
   const upAt = async () =>
     (
