@@ -5,6 +5,7 @@
 //
 // A label is added only where something above needs it, because it costs time for each series.
 // Series that have the label already, such as those of other servers, keep theirs.
+import { PromhiveError } from '../base/errors.ts'
 import { escapeRegex } from '../base/escapes.ts'
 import { labelPairs, labelsFrom, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
@@ -135,7 +136,15 @@ function storedMatcher(matcher: Matcher, own: string | undefined): Matcher[] {
   if (isAbsent) return [matcher, { name, kind: '!=', value: '' }]
   if (!compiled.isNegative) return [{ name, kind: '=~', value: `(?:${kind === '=' ? escapeRegex(value) : value})|` }]
   // an absent label is excluded, and must not be any more
-  const excluded = compiled.setMatches?.filter((text) => text !== '').map(escapeRegex)
-  if (excluded === undefined) return [matcher]
+  const excluded = compiled.setMatches?.filter((text) => text !== '').map(escapeRegex) ?? withoutEmpty(name, value)
   return excluded.length === 0 ? [] : [{ name, kind: '!~', value: excluded.join('|') }]
+}
+
+/** Alternatives that match all that a pattern matches, except the empty text. RE2 has no operator for that, so other patterns throw. */
+function withoutEmpty(name: string, pattern: string): string[] {
+  const inner = /^\((?:\?:)?([^()?][^()]*)\)\??$/s.exec(pattern)?.[1] ?? pattern
+  const others = inner.replace(/^\|+|(?<!\\)\|+$/g, '')
+  if (!compileMatcher({ name, kind: '=~', value: others }).matches('')) return [others]
+  const why = `its pattern also matches the empty text. Use one that does not, and add ${name}!=""`
+  throw new PromhiveError('BAD_REQUEST', `cannot apply !~ to the external label ${name}: ${why}`)
 }

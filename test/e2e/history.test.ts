@@ -52,7 +52,10 @@ it('answers from the bucket what is older than its own samples', async () => {
   renameSync(directory, `${directory}-away`)
   // Without a record, as after an upgrade, the local samples are still shown
   rmSync(join(home.dataDirectory, 'promhive/history/coverage.json'))
-  const again = await home.start(bucketFlag, '--query.external-labels')
+  const again = await home.start(bucketFlag, '--query.external-labels', '--enable-feature=search-api')
+  onTestFinished(async () => void (await again.stop()))
+  const search = async (isPartial) => (await fetch(`${again.url}/api/v1/search/metric_names?start=0&partial_response=${isPartial}`)).status
+  expect([await search(true), await search(false)]).toEqual([200, 500])
   const query = new URLSearchParams({ query: 'sum(up)', start: String(oldMs / 1000), end: String(Date.now() / 1000), step: '10' })
   const answer = (await (await fetch(`${again.url}/api/v1/query_range?${query}`)).json()) as {
     warnings: string[]
@@ -77,7 +80,6 @@ it('answers from the bucket what is older than its own samples', async () => {
   expect(await again.api('series', { 'match[]': 'up{cluster="eu"}' })).toEqual([here])
   expect(await again.api('label/cluster/values')).toEqual(['eu'])
   expect(await again.api('labels', { 'match[]': 'up' })).toEqual(['__name__', 'cluster', 'instance', 'job'])
-  await again.stop()
 })
 
 it("fills its own gap from its partner's blocks, takes Thanos' parameters, and reports a damaged block", async () => {

@@ -7,7 +7,7 @@ import type { Edge } from './backend.ts'
 import { defaultRange } from './default-range.ts'
 import { type ApiRoute, matchParameter, type Parameter, parameter, timeParameter } from './openapi-operation.ts'
 import { flag, integer, listOf, oneOfTexts, text } from './openapi-schemas.ts'
-import { booleanOf, integerOf, timeOr } from './parameters.ts'
+import { booleanOf, bucketParametersOf, integerOf, partialResponseOf, timeOr } from './parameters.ts'
 import type { Found } from './query-routes.ts'
 import { expressionScorer, parseSearchExpression } from './search-expression.ts'
 import { MetadataByName } from './search-metadata.ts'
@@ -194,7 +194,7 @@ function searchOf({ options, backend, clock }: Edge, form: Form, endpoint: strin
   const byScore = (a: Result, b: Result): number => b.score - a.score || byValue(a, b)
   const how = { algorithm, threshold: threshold / 100, caseSensitive }
   return {
-    query: { matchers, startMs, endMs, limit: 0 },
+    query: { matchers, startMs, endMs, limit: 0, partialResponse: partialResponseOf(form), ...bucketParametersOf(form) },
     warnings,
     score: expression === null ? scorerOf({ terms, ...how }) : expressionScorer(expression, how),
     compare: sortBy === 'score' ? byScore : sortDir === 'dsc' ? (a, b) => byValue(b, a) : byValue,

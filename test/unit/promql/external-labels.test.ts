@@ -14,6 +14,8 @@ it.each([
   ['up{cluster!=""}', labelled('up')],
   ['up{cluster!~"us|"}', labelled('up{cluster!~"us"}')],
   ['{cluster="e$u"}', labelled('{__name__=~".+",cluster=~"(?:e\\\\$u)|"}')],
+  ['up{cluster!~"|us.*"}', labelled('up{cluster!~"us.*"}')],
+  ['up{cluster!~"(us.*|asia.+)?"}', labelled('up{cluster!~"us.*|asia.+"}')],
   // nothing above looks at the label
   ['sum by (job) (rate(up[5m]))', 'sum by (job) (rate(up[5m]))'],
   ['sum by (cluster) (rate(up[5m]))', `sum by (cluster) (${labelled('rate(up[5m])')})`],
@@ -28,4 +30,9 @@ it.each([
 ])('%s', (query, wanted) => {
   const { expr } = parseExpr(query, promqlFeatures(new Set()))
   expect(printExpr(withExternalLabels(expr!, ['cluster', 'e$u']))).toBe(wanted)
+})
+
+it('refuses a pattern that would silently exclude the own series', () => {
+  const { expr } = parseExpr('up{cluster!~"a*b*"}', promqlFeatures(new Set()))
+  expect(() => withExternalLabels(expr!, ['cluster', 'eu'])).toThrow('also matches the empty text')
 })
