@@ -9,6 +9,7 @@ import { settlePatterns } from '../patterns/patterns.ts'
 import { requestsOf, type PanelRequest, type Shown } from '../queries.ts'
 import { responseOf, type QueryResponse } from '../requests.ts'
 import { transformed } from '../transformations/tables.ts'
+import { timesFor } from '../variables/state.ts'
 import type { Scope } from '../variables/variables.ts'
 
 export type PanelAnswer = Readonly<{
@@ -19,14 +20,18 @@ export type PanelAnswer = Readonly<{
   /** Whether there are more series than a panel shows. */
   isCut: boolean
 }>
-export type PanelInput = Readonly<{ panel: PanelData; shown: Shown; widthPx: number; scrapeMs: number; scope: Scope }>
+/** `time` is the range as the user chose it, which a refresh does not change. */
+export type PanelInput = Readonly<{ panel: PanelData; shown: Shown; time: string; widthPx: number; scrapeMs: number; scope: Scope }>
+
+/** A little more than the default query timeout. After it, a refresh replaces a pending query, whose connection may be dead. */
+const pendingMsMax = 130_000
 
 /**
  * `answer` is null until the first one. It is stale if a refresh has failed; `answeredMs` is when it arrived, 0 if never.
  * @param isInView panels that are not in view send no queries.
  */
 export function usePanelAnswer(
-  { panel, shown, widthPx, scrapeMs, scope }: PanelInput,
+  { panel, shown, time, widthPx, scrapeMs, scope }: PanelInput,
   isInView: boolean,
 ): Readonly<{ answer: PanelAnswer | null; isLoading: boolean; isStale: boolean; answeredMs: number }> {
   const [answer, setAnswer] = useState<PanelAnswer | null>(null)
@@ -36,7 +41,11 @@ export function usePanelAnswer(
   const [tries, setTries] = useState(0)
   /** Identifies the request whose answer is shown. */
   const known = useRef('')
-  const requests = requestsOf(panel, shown, widthPx, scrapeMs, scope)
+  const pending = useRef<Readonly<{ time: string; range: Shown }> | null>(null)
+  // A refresh waits for pending queries, because a slow response would never arrive if each refresh cancelled it
+  const range =
+    pending.current?.time === time && Math.abs(shown.endMs - pending.current.range.endMs) <= pendingMsMax ? pending.current.range : shown
+  const requests = requestsOf(panel, range, widthPx, scrapeMs, { ...scope, ...timesFor(range) })
   // An answer depends on these settings, too, and they change with the file
   const settings = useMemo(
     () => JSON.stringify([panel.kind, panel.queries, panel.transformations, panel.field, panel.overrides, panel.options]),
@@ -46,16 +55,18 @@ export function usePanelAnswer(
     settings +
     JSON.stringify(requests.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs]))
   useEffect(() => {
-    if (!isInView || known.current === key) return
+    if (!isInView || known.current === key) return setLoading(false)
+    pending.current = { time, range }
     const own = new AbortController()
     setLoading(true)
     void Promise.allSettled(requests.map((one) => responseOf(one, own.signal))).then(async (results) => {
       if (own.signal.aborted) return
       const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
       if (failures.some(isPassing)) window.setTimeout(() => own.signal.aborted || setTries((count) => count + 1), againMs)
-      else known.current = key
       const next = await prepared(panel, requests, results)
       if (own.signal.aborted) return
+      pending.current = null
+      if (!failures.some(isPassing)) known.current = key
       // While the server cannot be reached, the previous data stays
       setStale(failures.some(isPassing))
       if (!failures.some(isPassing)) answeredMs.current = nowMs()
@@ -66,7 +77,10 @@ export function usePanelAnswer(
       )
       setLoading(false)
     })
-    return () => own.abort()
+    return () => {
+      pending.current = null
+      own.abort()
+    }
   }, [key, isInView, tries])
   return { answer, isLoading, isStale, answeredMs: answeredMs.current }
 }

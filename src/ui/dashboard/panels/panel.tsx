@@ -49,7 +49,7 @@ export function Panel(props: Props) {
   const wasSeen = useRef(false)
   wasSeen.current ||= isInView
   const widthPx = Math.max(100, Math.round(isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * place[2]) / 24) - 24)
-  const { answer, isLoading, isStale: hasFailed, answeredMs } = usePanelAnswer({ panel, shown, widthPx, scrapeMs, scope }, isInView)
+  const { answer, isLoading, isStale: hasFailed, answeredMs } = usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }, isInView)
   const isStale = (hasFailed || isOffline) && answeredMs > 0 && panel.queries.length > 0
   const [chosenLinks, choose] = useState<LinkChoice | null>(null)
   const linking = { scope, time, choose }

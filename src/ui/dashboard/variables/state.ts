@@ -73,7 +73,8 @@ export function useVariables(
   return useMemo(() => state && { ...state, scope: { ...state.scope, ...timesFor(shown) } }, [state, shown])
 }
 
-const timesFor = ({ startMs, endMs }: Shown): Record<string, string> => ({
+/** The variables that follow from the time range. */
+export const timesFor = ({ startMs, endMs }: Shown): Record<string, string> => ({
   __from: String(startMs),
   __to: String(endMs),
   __range: durationOf(Math.round((endMs - startMs) / 1000) * 1000),
