@@ -8,17 +8,35 @@ export async function loadUnits(): Promise<void> {
   print ??= (await import('./dashboard/units.ts')).withUnit
 }
 
+const isTimestamp = (seconds: number): boolean => seconds > 0 && seconds < 1e11
+
 /** @param unit Grafana's name; '' if there is none; `time` for seconds since 1970. */
 export function valueText(value: number, unit: string): string {
-  if (unit === 'time' && value > 0 && value < 1e11) return timeText(value * 1000)
+  if (unit === 'time' && isTimestamp(value)) return timeText(value * 1000)
   return unit === '' || unit === 'time' || print === null ? shortNumber(value) : print(value, unit)
+}
+
+/** Uses the first part of the timestamps that distinguishes them: day and minute, time with seconds, date, or fraction of a second. */
+function timestampTicks(ticks: readonly number[]): string[] {
+  for (const [start, end] of [
+    [5, 16],
+    [11, 19],
+    [0, 10],
+    [14, 23],
+  ]) {
+    const texts = ticks.map((tick) =>
+      isTimestamp(tick) ? (timeText(tick * 1000) + tick.toFixed(3).slice(-4)).slice(start, end) : shortNumber(tick),
+    )
+    if (new Set(texts).size === ticks.length) return texts
+  }
+  return tickTexts(ticks)
 }
 
 /** Labels of an axis, with as many decimals as are needed to distinguish them. */
 export function ticksWithUnit(ticks: readonly number[], unit: string): string[] {
   const printed = print
   if (unit === '' || printed === null) return tickTexts(ticks)
-  if (unit === 'time') return ticks.map((tick) => valueText(tick, unit).slice(5, 16))
+  if (unit === 'time') return timestampTicks(ticks)
   for (let decimals = 0; decimals <= 6; decimals++) {
     const texts = ticks.map((tick) => printed(tick, unit, decimals === 0 ? undefined : decimals))
     if (new Set(texts).size === ticks.length) return texts

@@ -144,7 +144,7 @@ export function joined(frames: readonly Frame[]): Readonly<{
   const first = parts[0]?.times ?? []
   const fields = parts.map(({ field, frame }) => ({ field, frame }))
   const isSame = (times: readonly number[]): boolean =>
-    times === first || (times.length === first.length && times[0] === first[0] && times.at(-1) === first.at(-1))
+    times === first || (times.length === first.length && times.every((time, i) => time === first[i]))
   if (parts.every(({ times }) => isSame(times))) return { times: first, columns: parts.map(({ field }) => field.values), fields }
   const times = [...new Set(parts.flatMap((part) => part.times))].sort((a, b) => a - b)
   const places = new Map(times.map((time, i) => [time, i]))

@@ -39,19 +39,24 @@ const ofNumbers =
     const numbers = numbersOf(values)
     return numbers.length === 0 ? null : reduce(numbers)
   }
+/** Leaves out the nulls with which a series is padded at steps without a sample. */
+const ofSamples =
+  (reduce: Reduce): Reduce =>
+  (values) =>
+    reduce(values.filter((value) => value !== null))
 
 const reducers: ReadonlyMap<string, Reduce> = new Map<string, Reduce>([
   ['last', (values) => values.at(-1) ?? null],
   ['first', (values) => values[0] ?? null],
   ['firstNotNull', (values) => values.find(isPresent) ?? null],
-  ['count', (values) => values.length],
-  ['distinctCount', (values) => new Set(values).size],
-  ['uniqueValues', (values) => [...new Set(values)].join(', ')],
-  ['allValues', (values) => values.join(', ')],
+  ['count', ofSamples((values) => values.length)],
+  ['distinctCount', ofSamples((values) => new Set(values).size)],
+  ['uniqueValues', ofSamples((values) => [...new Set(values)].join(', '))],
+  ['allValues', ofSamples((values) => values.join(', '))],
   ['median', (values) => quantile(values, 0.5)],
   ['allIsNull', (values) => Number(values.every((value) => value === null))],
-  ['allIsZero', (values) => Number(values.every((value) => value === 0))],
-  ['changeCount', (values) => values.filter((value, i) => i > 0 && value !== values[i - 1]).length],
+  ['allIsZero', ofSamples((values) => Number(values.length > 0 && values.every((value) => value === 0)))],
+  ['changeCount', ofSamples((values) => values.filter((value, i) => i > 0 && !Object.is(value, values[i - 1])).length)],
   ['min', ofNumbers(least)],
   ['max', ofNumbers(most)],
   ['logmin', ofNumbers((numbers) => least(numbers.filter((value) => value > 0)))],

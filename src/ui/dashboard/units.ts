@@ -98,7 +98,7 @@ const clock =
 const words =
   (yes: string, no: string): Format =>
   (value) => ({ text: value === 0 ? no : yes, suffix: '' })
-const date: Format = (value) => ({ text: timeText(value), suffix: '' })
+const date: Format = (value) => ({ text: Number.isNaN(new Date(value).getTime()) ? digits(value, 0) : timeText(value), suffix: '' })
 const grouped: Format = (value, decimals) => {
   const [whole, rest] = digits(value, decimals ?? (Number.isInteger(value) ? 0 : undefined)).split('.') as [string, string?]
   return { text: whole.replace(/\B(?=(\d{3})+$)/g, ',') + (rest === undefined ? '' : `.${rest}`), suffix: '' }

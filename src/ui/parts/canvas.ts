@@ -16,7 +16,14 @@ export const timeTicks = (_plot: uPlot, times: number[], _axis: number, _space: 
 function timeTick(time: number, stepSeconds: number, isFirst: boolean): string {
   const [day, clock] = timeText(time * 1000).split(' ') as [string, string]
   if (stepSeconds >= 86_400) return day
-  const short = stepSeconds < 60 ? clock : clock.slice(0, 5)
+  const fraction =
+    stepSeconds < 1
+      ? time
+          .toFixed(3)
+          .slice(-4)
+          .replace(/0{1,2}$/, '')
+      : ''
+  const short = stepSeconds < 60 ? clock + fraction : clock.slice(0, 5)
   return isFirst || clock === '00:00:00' ? `${short}\n${day}` : short
 }
 

@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import { countText, durationText, readTime, seriesText, shortNumber, tickTexts, timeText } from '../../../src/ui/text.ts'
 import { valueText } from '../../../src/ui/pages/parts/query-value.ts'
+import { ticksWithUnit, loadUnits } from '../../../src/ui/values.ts'
 
 it.each([
   [0, '0'],
@@ -38,4 +39,10 @@ it('reads the times it writes', () => {
 
 it('a range in the table has floats and native histograms in the order of time', () => {
   expect(valueText({ metric: {}, values: [[2, '7']], histograms: [[1, { count: '3', sum: '4' }]] })).toBe('count 3, sum 4 @1  7 @2')
+})
+
+it.each([0.2, 10, 3600, 365 * 86_400])('timestamps on an axis that are %s s apart have different labels', async (step) => {
+  await loadUnits()
+  const ticks = [0, 1, 2].map((i) => 1_610_000_040 + i * step)
+  expect(new Set(ticksWithUnit(ticks, 'time')).size).toBe(3)
 })

@@ -16,13 +16,16 @@ import { withUnit } from '../units.ts'
 const powersOfTwo = Array.from({ length: 60 }, (_, i) => 2 ** i)
 const isBinary = (unit = ''): boolean => /^([kmgtp]?(bytes|bits)|bin[Bb]ps)$/.test(unit)
 
+const keyOf = ({ item: { frame, field, name } }: Line): string => JSON.stringify([frame.ref, field.name, field.labels, name])
+
 const spreadOf = (count: number): number => (count > 50 ? 0.6 : 1)
 
 export default function GraphPanel({ panel, answer, shown, zoom, marks, linking, widthPx }: PanelProps) {
   const colors = usePageColors()
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | null>(null)
-  const [only, setOnly] = useState<number | null>(null)
+  // The selection is a key, because the next result may have another series at the same index
+  const [selected, setSelected] = useState<string | null>(null)
   const latest = useRef({ zoom, marks, linking })
   latest.current = { zoom, marks, linking }
   /** Position of the pointer, because a new graph does not know it. */
@@ -30,6 +33,10 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
   const [pointed, setPointed] = useState<Readonly<{ at: number; left: number; top: number; near: number | null }> | null>(null)
   const drawn = useMemo(() => linesOf(answer.items, colors.theme), [answer, colors.theme])
   const { times, lines } = drawn
+  const only = useMemo(() => {
+    const index = selected === null ? -1 : lines.findIndex((line) => keyOf(line) === selected)
+    return index < 0 ? null : index
+  }, [lines, selected])
   useEffect(() => {
     const box = place.current
     if (box === null) return
@@ -74,7 +81,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
       // Setting even an unchanged line would redraw the graph
       if (made.series[i + 1]!.show !== show) made.setSeries(i + 1, { show })
     }
-  }, [only, drawn])
+  }, [only, drawn, shown.startMs, shown.endMs, colors])
   return (
     <div class={`with-legend ${isBeside(panel.options.legend, widthPx) ? 'beside' : ''}`}>
       <div
@@ -99,7 +106,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
         lines={lines}
         options={panel.options.legend}
         only={only}
-        choose={(index) => setOnly(only === index ? null : index)}
+        choose={(index) => setSelected(only === index ? null : keyOf(lines[index]!))}
       />
     </div>
   )

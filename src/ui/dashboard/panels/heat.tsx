@@ -1,60 +1,13 @@
 // Draws the distribution of values over time: the colour of a cell shows how many values it has.
-// Cells are the buckets in the result, or are counted here.
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
 import { largest } from '../../extremes.ts'
 import { drawCells, fitted, inChosenZone, timeTicks, zoomBy } from '../../parts/canvas.ts'
-import type { Item } from '../fields.ts'
-import { joined } from '../frames.ts'
 import { useHeatScale } from './heat-colors.ts'
+import { heatOf } from './heat-rows.ts'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
-
-type Heat = Readonly<{
-  times: readonly number[]
-  /** From bottom to top. */ rows: readonly Readonly<{ name: string; counts: readonly number[] }>[]
-}>
-
-const spans = 24
-
-const edgeOf = (name: string): number => (/inf/i.test(name) ? Infinity : Number.parseFloat(name))
-
-function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>): Heat {
-  const items = answer.items.filter(({ field }) => field.kind === 'number')
-  const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
-  const number = (value: unknown): number => (typeof value === 'number' && Number.isFinite(value) ? value : 0)
-  const seconds = times.map((ms) => ms / 1000)
-  const unit = panel.options.yUnit ?? items[0]?.display.unit
-  if (panel.options.countsItself !== true) {
-    const nameOf = new Map(items.map((item): [Item['field'], string] => [item.field, item.name]))
-    const rows = fields.map(({ field }, i) => ({
-      edge: edgeOf(field.labels['le'] ?? nameOf.get(field) ?? ''),
-      name: nameOf.get(field) ?? '',
-      counts: columns[i]!.map(number),
-    }))
-    const isSorted = rows.every(({ edge }) => !Number.isNaN(edge))
-    if (isSorted) rows.sort((a, b) => a.edge - b.edge)
-    // Buckets of Prometheus are cumulative
-    const isCumulative =
-      isSorted && fields.every(({ field }) => 'le' in field.labels) && panel.queries.some(({ format }) => format === 'heatmap')
-    const own = rows.map(({ edge, name, counts }, at) => ({
-      name: isSorted && Number.isFinite(edge) ? withUnit(edge, unit) : name,
-      counts: isCumulative && at > 0 ? counts.map((count, i) => Math.max(0, count - rows[at - 1]!.counts[i]!)) : counts,
-    }))
-    return { times: seconds, rows: own }
-  }
-  let [low, high] = [Infinity, -Infinity]
-  for (const column of columns)
-    for (const value of column)
-      if (typeof value === 'number' && Number.isFinite(value)) [low, high] = [Math.min(low, value), Math.max(high, value)]
-  const step = (high - low) / spans || 1
-  const counts = Array.from({ length: spans }, () => new Array<number>(times.length).fill(0))
-  for (const column of columns)
-    for (const [i, value] of column.entries())
-      if (typeof value === 'number' && Number.isFinite(value)) counts[Math.min(spans - 1, Math.floor((value - low) / step))]![i]!++
-  return { times: seconds, rows: counts.map((own, at) => ({ name: withUnit(low + at * step, unit), counts: own })) }
-}
 
 export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
   const colors = usePageColors()

@@ -40,9 +40,8 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
   /** Texts that cells must contain, by the names of their columns. */
   const [filters, setFilters] = useState<ReadonlyMap<string, string>>(new Map())
   const colors = usePageColors()
-  const by = sort.name.startsWith('#')
-    ? items[Number(sort.name.slice(1))]
-    : items.find(({ name, field }) => name === sort.name || field.name === sort.name)
+  // Old table panels are sorted by a position, such as `#2`
+  const by = items.find(({ name }) => name === sort.name) ?? items.find(({ field }, i) => field.name === sort.name || `#${i}` === sort.name)
   const count = items[0]?.field.values.length ?? 0
   const sorted = useMemo(
     () => (by === undefined ? Array.from({ length: count }, (_, i) => i) : orderOf(by.field.values, sort.isDescending)),

@@ -3,7 +3,7 @@ import { inkOn, type Theme } from '../colors.ts'
 import { rangeOf, shownValue, type Item } from '../fields.ts'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
-import { clockText } from '../../text.ts'
+import { clockText, timeText } from '../../text.ts'
 
 const rowsMax = 60
 
@@ -42,7 +42,7 @@ export default function TimelinePanel({ panel, answer, shown }: PanelProps) {
         <span />
         <span class="ticks">
           {ticks.map((ms) => (
-            <span key={ms}>{clockText(ms)}</span>
+            <span key={ms}>{lengthMs / 4 < 60_000 ? timeText(ms).slice(11) : clockText(ms)}</span>
           ))}
         </span>
       </div>

@@ -174,7 +174,7 @@ export const transformations: Readonly<Record<string, Transform>> = {
         .filter(({ kind }) => kind === 'number')
         .flatMap((field) => field.values.map((value, i) => ({ time: time?.values[i] ?? null, metric: nameOf(field, frame), value })))
     })
-    const sorted = rows.toSorted((a, b) => Number(b.time) - Number(a.time))
+    const sorted = rows.filter(({ value }) => value !== null).sort((a, b) => Number(b.time) - Number(a.time))
     return [{ ref: '', fields: [plain('Time', 'time', sorted.map(({ time }) => time)), plain('Metric', 'string', sorted.map(({ metric }) => metric)), plain('Value', 'number', sorted.map(({ value }) => value))] }] // prettier-ignore
   },
   convertFieldType(frames, options) {

@@ -78,12 +78,18 @@ export const namesIn = (text: string): readonly string[] => Array.from(text.matc
 
 type Written = (held: Held | string, format: string, field: string) => string
 
+function formattedTime(ms: string, format = ''): string {
+  if (format === 'date:seconds') return String(Math.floor(Number(ms) / 1000))
+  return format === 'date' || format === 'date:iso' ? (new Date(Number(ms)).toJSON() ?? ms) : ms
+}
+
 /** Replaces variables. Unknown ones stay unchanged. */
 function replaced(text: string, scope: Scope, written: Written): string {
   return text.replace(
     reference,
     (whole: string, a?: string, b?: string, format1?: string, c?: string, field?: string, format2?: string) => {
       const held = scope[(a ?? b ?? c)!]
+      if ((c === '__from' || c === '__to') && typeof held === 'string') return formattedTime(held, format2)
       return held === undefined ? whole : written(held, format1 ?? format2 ?? '', field ?? '')
     },
   )

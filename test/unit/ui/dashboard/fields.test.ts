@@ -2,7 +2,8 @@
 import { expect, it } from 'vitest'
 import { contrast, grounds, readColor, visible } from '../../../../src/ui/dashboard/colors.ts'
 import { itemsOf, rangeOf, shownValue, singlesOf } from '../../../../src/ui/dashboard/fields.ts'
-import { legendOf } from '../../../../src/ui/dashboard/frames.ts'
+import { joined, legendOf } from '../../../../src/ui/dashboard/frames.ts'
+import { heatOf } from '../../../../src/ui/dashboard/panels/heat-rows.ts'
 import { linesOf } from '../../../../src/ui/dashboard/panels/lines.ts'
 import { isQuick } from '../../../../src/ui/dashboard/patterns/patterns.ts'
 
@@ -141,4 +142,41 @@ it('the total of a pie includes the slices that are not listed', () => {
 
 it('the delta of a counter includes its increase after a reset', () => {
   expect(singlesOf(panel({ options: { calcs: ['delta'] } }), [frame('a', [5, 8, 2, 3])]).singles[0].value).toBe(6)
+})
+
+it.each([
+  ['count', [null, 1, null, 1, 2, null], 3],
+  ['changeCount', [null, 1, null, 1, 2, null], 1],
+  ['changeCount', [NaN, NaN, 1], 1],
+  ['distinctCount', [null, 1, 1, 2], 2],
+  ['uniqueValues', [null, 1, 1, 2], '1, 2'],
+  ['allValues', [null, 1, 1], '1, 1'],
+  ['allIsZero', [null, 0], 1],
+  ['allIsZero', [null], 0],
+])('%s of %s ignores steps without a sample', (calc, values, expected) => {
+  expect(singlesOf(panel({ options: { calcs: [calc] } }), [frame('a', values)]).singles[0].value).toBe(expected)
+})
+
+it('joins series whose times differ only in the middle', () => {
+  const other = frame('b', [4, 5, 6])
+  other.fields[0].values = [0, 1500, 2000]
+  expect(joined([frame('a', [1, 2, 3]), other]).columns).toEqual([[1, 2, undefined, 3], [4, undefined, 5, 6]]) // prettier-ignore
+})
+
+function bucket(pod, le, ...values) {
+  const series = frame(le, values)
+  series.fields[1].labels = { pod, le }
+  return series
+}
+
+it.each([
+  ['several histograms', [bucket('a', '+Inf', 12), bucket('a', '1', 10), bucket('b', '+Inf', 4), bucket('b', '1', 1)], '1: 11; +Inf: 5'],
+  ['different bounds', [bucket('a', '1', 10), bucket('a', '5', 12), bucket('b', '2', 1), bucket('b', '5', 4)], '1: 10; 2: 1; 5: 5'],
+  ['a new bucket', [bucket('a', '1', 3, 3), bucket('a', '2', null, 4), bucket('a', '5', 6, 6)], '1: 3,3; 2: 0,1; 5: 3,2'],
+  ['two spellings of a bound', [bucket('a', '1', 3, 3), bucket('a', '1.0', null, 2), bucket('a', '+Inf', 4, 7)], '1: 3,5; +Inf: 1,2'],
+  ['names that begin with a number', [frame('10.0.0.1', [1]), frame('2xx', [2])], '2xx: 2; 10.0.0.1: 1'],
+])('a heat map of %s', (_, frames, expected) => {
+  const heat = panel({ queries: [{ format: 'heatmap' }] })
+  const { rows } = heatOf({ panel: heat, answer: { items: itemsOf(heat, frames) } })
+  expect(rows.map(({ name, counts }) => `${name}: ${counts.join()}`).join('; ')).toBe(expected)
 })

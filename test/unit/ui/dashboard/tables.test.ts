@@ -200,3 +200,7 @@ it('joins by a label that is named "at"', () => {
   const frames = [series({ at: 'x', mode: 'idle' }, [1], [1]), series({ at: 'y', mode: 'idle' }, [1], [2])]
   expect(apply(frames, ['joinByLabels', { value: 'mode' }])).toEqual([{ at: ['x', 'y'], idle: [1, 2] }])
 })
+
+it('seriesToRows has no rows for steps without a sample', () => {
+  expect(apply([series({ pod: 'a' }, [1, 2], [5, null])], ['seriesToRows'])).toEqual([{ Time: [1], Metric: ['a'], Value: [5] }])
+})

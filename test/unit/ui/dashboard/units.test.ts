@@ -45,3 +45,7 @@ it.each([
 it('scales negative values', () => {
   expect(withUnit(-2048, 'bytes')).toBe('-2 KiB')
 })
+
+it('shows a number that is too large for a date as a number', () => {
+  expect(withUnit(1.7e18, 'dateTimeAsIso')).toBe('1700000000000000000')
+})

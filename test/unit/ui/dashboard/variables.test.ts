@@ -126,3 +126,9 @@ it.each([
 it('are escaped once in the pattern of another variable', () => {
   expect(inPattern('/l="$x"/', held(['a.1', 'b'], { isMulti: true }))).toBe('/l="(a\\.1|b)"/')
 })
+
+it('formats the ends of the time range as dates', () => {
+  const range = { __from: '1594671549254', __to: '1594672349254' }
+  expect(inExpression('up @ ${__to:date:seconds} > $__from', range)).toBe('up @ 1594672349 > 1594671549254')
+  expect(inExpression('${__from:date} ${__to:date:iso}', range)).toBe('2020-07-13T20:19:09.254Z 2020-07-13T20:32:29.254Z')
+})

@@ -1,0 +1,75 @@
+// The rows of a heat map: the buckets in the result, or ranges in which its values are counted.
+import type { Item } from '../fields.ts'
+import { joined } from '../frames.ts'
+import { withUnit } from '../units.ts'
+import type { PanelProps } from './props.ts'
+
+type Heat = Readonly<{
+  times: readonly number[]
+  /** From bottom to top. */ rows: readonly Readonly<{ name: string; counts: readonly number[] }>[]
+}>
+
+/** `isNumeric`: the edge is a whole text, not the beginning of a name such as `2xx`. */
+type Bucket = Readonly<{ edge: number; isNumeric: boolean; name: string; histogram: string; counts: readonly number[] }>
+
+const spans = 24
+
+const edgeOf = (name: string): number => (/inf/i.test(name) ? Infinity : Number.parseFloat(name))
+const countOf = (value: unknown): number => (typeof value === 'number' && Number.isFinite(value) ? value : 0)
+const byEdge = (a: Bucket, b: Bucket): number => a.edge - b.edge
+
+const summedByEdge = (buckets: readonly Bucket[]): Bucket[] =>
+  Array.from(Map.groupBy(buckets, ({ edge }) => edge).values(), (same) =>
+    same.reduce((sum, { counts }) => ({ ...sum, counts: sum.counts.map((count, i) => count + counts[i]!) })),
+  ).sort(byEdge)
+
+/** Subtracts the lower buckets within each histogram before the histograms are added, because their bounds may differ. */
+function nonCumulative(buckets: readonly Bucket[]): readonly Bucket[] {
+  const all: Bucket[] = []
+  for (const own of Map.groupBy(buckets, ({ histogram }) => histogram).values()) {
+    let below = own[0]!.counts.map(() => 0)
+    // One bound may be written as both `1` and `1.0`
+    for (const bucket of summedByEdge(own)) {
+      // A bucket without a sample adds nothing to those below it
+      const totals = bucket.counts.map((count, i) => Math.max(count, below[i]!))
+      all.push({ ...bucket, counts: totals.map((total, i) => total - below[i]!) })
+      below = totals
+    }
+  }
+  return summedByEdge(all)
+}
+
+export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>): Heat {
+  const items = answer.items.filter(({ field }) => field.kind === 'number')
+  const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
+  const seconds = times.map((ms) => ms / 1000)
+  const unit = panel.options.yUnit ?? items[0]?.display.unit
+  if (panel.options.countsItself !== true) {
+    const nameOf = new Map(items.map((item): [Item['field'], string] => [item.field, item.name]))
+    const rows = fields.map(({ field, frame }, i): Bucket => {
+      const { le, ...labels } = field.labels
+      const name = nameOf.get(field) ?? ''
+      const histogram = JSON.stringify([frame.ref, labels])
+      return { edge: edgeOf(le ?? name), isNumeric: Number.isFinite(Number(le ?? name)), name, histogram, counts: columns[i]!.map(countOf) }
+    })
+    const isSorted = rows.every(({ edge }) => !Number.isNaN(edge))
+    if (isSorted) rows.sort(byEdge)
+    const isCumulative =
+      isSorted && fields.every(({ field }) => 'le' in field.labels) && panel.queries.some(({ format }) => format === 'heatmap')
+    const own = (isCumulative ? nonCumulative(rows) : rows).map(({ edge, isNumeric, name, counts }) => ({
+      name: isSorted && isNumeric ? withUnit(edge, unit) : name,
+      counts,
+    }))
+    return { times: seconds, rows: own }
+  }
+  let [low, high] = [Infinity, -Infinity]
+  for (const column of columns)
+    for (const value of column)
+      if (typeof value === 'number' && Number.isFinite(value)) [low, high] = [Math.min(low, value), Math.max(high, value)]
+  const step = (high - low) / spans || 1
+  const counts = Array.from({ length: spans }, () => new Array<number>(times.length).fill(0))
+  for (const column of columns)
+    for (const [i, value] of column.entries())
+      if (typeof value === 'number' && Number.isFinite(value)) counts[Math.min(spans - 1, Math.floor((value - low) / step))]![i]!++
+  return { times: seconds, rows: counts.map((own, at) => ({ name: withUnit(low + at * step, unit), counts: own })) }
+}
