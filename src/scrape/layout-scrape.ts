@@ -119,7 +119,7 @@ export class LayoutScrape implements SeriesCache {
     let good = false
     let isChanged = false
     try {
-      let state = this.#aligned(batch)
+      let state = this.#dialect === this.#layoutDialect ? this.#aligned(batch) : aligned.changed
       while (state === aligned.more) {
         yield
         state = this.#aligned(batch)
@@ -472,12 +472,14 @@ export class LayoutScrape implements SeriesCache {
     const end = this.#end
     const reader = readers[this.#dialect]
     const stop = Math.min(count, at.entry + copiedEntries)
+    // Comments are read again in another format, because `# EOF` is an ordinary one in the text format
+    const readAgain = flag.duplicate | (this.#dialect === this.#layoutDialect ? flag.eof : flag.text)
     let k = at.entry
     let position = at.line
     for (; k < stop; k++) {
       const f = flags[k]!
       const prefixEnd = position + starts[k + 1]! - starts[k]!
-      if ((f & (flag.duplicate | flag.eof)) !== 0 || seen[k] === 1 || prefixEnd > end) break
+      if ((f & readAgain) !== 0 || seen[k] === 1 || prefixEnd > end) break
       if (!prefixEquals(before, k, this.#view, position, prefixEnd)) break
       if ((f & flag.text) !== 0) position = prefixEnd
       else {

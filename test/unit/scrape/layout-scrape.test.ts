@@ -342,3 +342,14 @@ it('property: OpenMetrics with exemplars', () => {
     { numRuns: repetitions(300) },
   )
 })
+
+it.each(['', 'b 1\n'])('reads OpenMetrics that was served as text before, with new lines %j', (added) => {
+  const side = new Side('layout')
+  const body = '# TYPE a gauge\na 1\n# EOF\n'
+  side.scrape(body, 1000, 'text')
+  for (const [i, format] of (['openmetrics', 'openmetrics', 'text'] as const).entries()) {
+    const { error, samples } = side.scrape(added + body, 2000 + i, format)
+    expect(error).toBe('')
+    expect(samples.filter((line) => line.startsWith('a'))).toEqual([`a{${labelText}} 1@${2000 + i}`])
+  }
+})
