@@ -219,7 +219,10 @@ export class GroupState {
     this.#clockLeadMs = leadMs
     if (Math.abs(byMs) < clockSetMs) return
     this.#logger.warn({ seconds: byMs / 1000 }, 'The clock was set: the durations of alerts are not affected')
-    for (const { alerting } of this.#rules) alerting?.clockWasSet(byMs)
+    for (const rule of this.#rules) {
+      rule.lackedMs += byMs
+      rule.alerting?.clockWasSet(byMs)
+    }
   }
 
   missed(iterations: number): void {

@@ -71,3 +71,11 @@ it('a failed write releases the handles that it opened', async () => {
   await rig.evaluate(one)
   expect([appender.opened, appender.open_.size]).toEqual([2, 0])
 })
+
+it('alerts resolve when the clock is set back to before samples were missing', async () => {
+  const rig = rigOf([alert])
+  await rig.evaluate({ ...none, lacks: ['a shard is down'] }, one, one, one)
+  rig.startMs -= 60 * minute
+  await rig.evaluate(none)
+  expect(rig.sent.at(-1).state).toBe('inactive')
+})
