@@ -136,19 +136,31 @@ export function readPushedText(body: Uint8Array, utf8Names = true): PushedFamily
     return family
   }
   try {
-    for (const entry of readTextEntries(body, 'text', plainReading)) {
+    for (const entry of readTextEntries(normalizeMetadata(body), 'text', plainReading)) {
       if (entry.kind === 'type') familyOf(entry.family).type = textTypes[entry.type] ?? 'UNTYPED'
       else if (entry.kind === 'help') familyOf(entry.family).help = entry.help
       else if (entry.kind === 'sample') take(gathered, familyOf, entry.labels, entry.value, entry.timeMs)
     }
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError)) throw thrown
-    const line = Number(/line (\d+)/.exec(thrown.message)?.[1] ?? 1)
+    const line = Number(/\(line (\d+), offset /.exec(thrown.message)?.[1] ?? 1)
     refuse(line, thrown.message)
   }
   const problem = checkText(body, utf8Names)
   if (problem !== null) refuse(problem.line, problem.message)
   return Array.from(gathered.values(), finished).filter(({ metrics }) => metrics.length > 0)
+}
+
+const metadataLine = /(?<=^|\n)[ \t]*#[ \t]*(HELP|TYPE)[ \t]+("(?:[^"\\\n]|\\.)*"|[\w:]+)(?=[ \t\n])[ \t]*([^\n]*)/g
+
+/** The Pushgateway accepts metadata that the scrape's parser does not: any spacing, and types that are in upper case or missing. */
+function normalizeMetadata(body: Uint8Array): Uint8Array {
+  const pushed = Buffer.from(body.buffer, body.byteOffset, body.length).toString('latin1')
+  const normal = pushed.replace(metadataLine, (_, keyword: string, name: string, rest: string) => {
+    if (rest === '') return '#'
+    return `# ${keyword} ${name} ${keyword === 'TYPE' ? rest.replace(/^\w+$/, (type) => type.toLowerCase()) : rest}`
+  })
+  return normal === pushed ? body : Buffer.from(normal, 'latin1')
 }
 
 type GatheredMetric = { labels: Labels; value: number; count: number; sum: number; parts: [number, number][]; timeMs: number | null }

@@ -21,3 +21,16 @@ it.each(['summary\nx 1', 'histogram\nx_bucket 1'])('a line without its bound mak
   const written = writePushedText(readPushedText(Buffer.from(`# TYPE x ${rest}\nx_sum 3\nx_count 2\n`)))
   expect(Buffer.from(written).toString()).not.toContain('NaN')
 })
+
+it.each([
+  ['# TYPE x Gauge', '# TYPE x gauge'],
+  ['# TYPE x  gauge', '# TYPE x gauge'],
+  ['#TYPE x counter\n#HELP x  Größe', '# HELP x Größe\n# TYPE x counter'],
+  ['# TYPE x', '# TYPE x untyped'],
+])('metadata is read as the Pushgateway reads it: %j', (pushed, shown) => {
+  expect(Buffer.from(writePushedText(readPushedText(Buffer.from(`${pushed}\nx 1\n`)))).toString()).toBe(`${shown}\nx 1\n`)
+})
+
+it('the line of an error is not taken from a label value', () => {
+  expect(() => readPushedText(Buffer.from('x 1\ny{at="line 7"} z\n'))).toThrow('parsing error in line 2:')
+})
