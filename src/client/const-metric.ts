@@ -41,7 +41,8 @@ export class ConstMetric {
     this.desc = desc
     this.pairs = [...desc.constLabels, ...desc.labelNames.flatMap((name) => [name, String(labels[name]).toWellFormed()])]
     this.data = data
-    this.timeMs = timeMs
+    // A fraction, as in the `mtimeMs` of a file, would make the whole exposition invalid in the text format
+    this.timeMs = Math.trunc(timeMs)
   }
 }
 

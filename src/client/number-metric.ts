@@ -25,7 +25,7 @@ export class NumberMetric extends Metric {
       this.#values = growTo(this.#values, this.table.capacity)
       if (this.#created !== null) this.#created = growTo(this.#created, this.table.capacity)
     }
-    this.#values[row] = 0
+    this.#values[row] = this.desc.kind === 'info' ? 1 : 0
     if (this.#created !== null) this.#created[row] = this.context.nowMs()
     this.#exemplars?.delete(row)
   }

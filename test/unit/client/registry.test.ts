@@ -292,3 +292,16 @@ it('a new series does not inherit the exemplar of a removed one', async () => {
   counter.inc({ a: 2 })
   expect(await openMetrics(registry)).not.toContain('trace_id')
 })
+
+it('an info with only constant labels is 1 from the start', async () => {
+  const registry = new Registry()
+  registry.info({ name: 'build', help: 'B.', constLabels: { version: '1' } })
+  expect(await openMetrics(registry)).toContain('build_info{version="1"} 1\n')
+})
+
+it('the time of a collected value is written in whole milliseconds', async () => {
+  const registry = new Registry()
+  const desc = new Desc({ name: 'x', help: 'X.', type: 'gauge' })
+  registry.register({ collect: () => [desc.value(1, 1_700_000_000_123.456)] })
+  expect(await lines(registry)).toEqual(['x 1 1700000000123'])
+})
