@@ -137,8 +137,12 @@ export class AwsAccount {
     const [key, secret] = [this.#env('AWS_ACCESS_KEY_ID'), this.#env('AWS_SECRET_ACCESS_KEY')]
     if (key !== '' && secret !== '') return lasting(key, secret, this.#env('AWS_SESSION_TOKEN'))
     const [tokenFile, role] = [this.#env('AWS_WEB_IDENTITY_TOKEN_FILE'), this.#env('AWS_ROLE_ARN')]
-    if (tokenFile !== '' && role !== '') return this.#webIdentity(api, role, tokenFile)
+    if (tokenFile !== '' && role !== '') return this.#webIdentity(api, role, tokenFile, this.#env('AWS_ROLE_SESSION_NAME'))
     if (this.#profile('').size > 0 && !lacksCredentials(this.#profile(''))) return this.#ofProfile(api, '')
+    return this.#ofHost(api)
+  }
+
+  async #ofHost(api: Api): Promise<Session> {
     return (await this.#container(api)) ?? (await this.#ofInstance(api))
   }
 
@@ -150,15 +154,18 @@ export class AwsAccount {
     const own =
       key('aws_access_key_id') === '' ? null : lasting(key('aws_access_key_id'), key('aws_secret_access_key'), key('aws_session_token'))
     if (key('role_arn') !== '') {
-      if (key('web_identity_token_file') !== '') return this.#webIdentity(api, key('role_arn'), key('web_identity_token_file'))
+      const sessionName = key('role_session_name')
+      if (key('web_identity_token_file') !== '') return this.#webIdentity(api, key('role_arn'), key('web_identity_token_file'), sessionName)
       const source = key('source_profile')
-      if (source === shown && own !== null) return this.#assume(api, key('role_arn'), key('external_id'), own.credentials)
+      if ((source === shown || source === '') && own !== null)
+        return this.#assume(api, key('role_arn'), key('external_id'), own.credentials, sessionName)
       if (source !== '' && source !== shown && depth < 5) {
         const { credentials } = await this.#ofProfile(api, source, depth + 1)
-        return this.#assume(api, key('role_arn'), key('external_id'), credentials)
+        return this.#assume(api, key('role_arn'), key('external_id'), credentials, sessionName)
       }
     }
     if (own !== null) return own
+    if (depth === 0 && lacksCredentials(keys)) return this.#ofHost(api)
     throw new PromhiveError(
       'DISCOVERY',
       `profile ${shown} has no keys and no role with a source_profile: other ways to log in are not supported`,
@@ -194,9 +201,14 @@ export class AwsAccount {
     return sessionOf(readXml(response, 'AssumeRoleResponse').get('AssumeRoleResult', 'Credentials'))
   }
 
-  async #webIdentity(api: Api, role: string, tokenFile: string): Promise<Session> {
+  async #webIdentity(api: Api, role: string, tokenFile: string, sessionName: string): Promise<Session> {
     const WebIdentityToken = decodeText(this.#ports.disk.read(tokenFile)).trim()
-    const form = { Action: 'AssumeRoleWithWebIdentity', Version: '2011-06-15', RoleArn: role, RoleSessionName: this.#sessionName() }
+    const form = {
+      Action: 'AssumeRoleWithWebIdentity',
+      Version: '2011-06-15',
+      RoleArn: role,
+      RoleSessionName: sessionName || this.#sessionName(),
+    }
     const body = new TextEncoder().encode(new URLSearchParams({ ...form, WebIdentityToken }).toString())
     await this.region(api)
     const response = await api.request(`${this.#serviceUrl('sts').replace(/\/+$/, '')}/`, { method: 'POST', headers: formHeaders, body })
@@ -234,18 +246,18 @@ export class AwsAccount {
     const profile = name || this.#env('AWS_PROFILE') || 'default'
     const home = `${this.#env('HOME')}/.aws`
     const keys = new Map<string, string>()
-    const files: [string, string][] = [
-      [this.#env('AWS_CONFIG_FILE') || `${home}/config`, profile === 'default' ? 'default' : `profile ${profile}`],
-      [this.#env('AWS_SHARED_CREDENTIALS_FILE') || `${home}/credentials`, profile],
+    const files: [string, string[]][] = [
+      [this.#env('AWS_CONFIG_FILE') || `${home}/config`, [`profile ${profile}`, ...(profile === 'default' ? [profile] : [])]],
+      [this.#env('AWS_SHARED_CREDENTIALS_FILE') || `${home}/credentials`, [profile]],
     ]
-    for (const [path, section] of files) {
+    for (const [path, sections] of files) {
       if (!this.#ports.disk.exists(path)) continue
       let inside = false
       // Indented lines after a key without a value, such as `s3 =`, belong to that key
       let isNested = false
       for (const line of decodeText(this.#ports.disk.read(path)).split(/\r\n?|\n/)) {
         const header = /^\s*\[\s*(.*?)\s*\]/.exec(line)
-        if (header !== null) inside = header[1]!.replace(/\s+/g, ' ') === section
+        if (header !== null) inside = sections.includes(header[1]!.replace(/\s+/g, ' '))
         if (header === null && isNested && /^\s/.test(line)) continue
         const pair = /^\s*([^#;=\s][^=]*?)\s*=\s*(.*?)\s*$/.exec(line)
         if (header !== null || pair !== null) isNested = pair?.[2] === ''

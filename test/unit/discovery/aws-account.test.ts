@@ -17,11 +17,14 @@ writeFileSync(
   config,
   '[default]\nregion = eu-west-1\n\n[profile base]\naws_access_key_id = BASE\r\naws_secret_access_key = s\n[profile  role]\n# a role\nrole_arn=arn:x\nsource_profile=base\n' +
     '[profile self]\nrole_arn=arn:x\nsource_profile=self\naws_access_key_id=SELF\naws_secret_access_key=s\n' +
+    '[profile keyed]\nrole_arn=arn:x\nrole_session_name=mine\naws_access_key_id=KEYED\naws_secret_access_key=s\n' +
     '[profile north]\nregion = eu-north-1\n' +
     '[profile commented]\naws_access_key_id = A#1 # rotated in May\naws_secret_access_key = s\n' +
     '[profile indented]\n  aws_access_key_id = INDENTED\n  aws_secret_access_key = s\ns3 =\n  aws_access_key_id = NESTED\n' +
     '[profile quoted]\naws_access_key_id = "QUOTED"\t; old\naws_secret_access_key = s\n',
 )
+const prefixed = join(home, 'prefixed')
+writeFileSync(prefixed, '[profile default]\nregion = eu-west-1\naws_access_key_id = PREFIXED\naws_secret_access_key = s\n')
 writeFileSync(join(home, 'token'), 'web-token\n')
 
 const section = { region: '', accessKey: '', secretKey: new Secret(''), profile: '', roleArn: '', externalId: '' }
@@ -40,6 +43,9 @@ const rows: [what: string, access: Partial<typeof section>, environment: Record<
   ['profile', { profile: 'base' }, { AWS_ACCESS_KEY_ID: 'ENV', AWS_SECRET_ACCESS_KEY: 's' }, 'BASE'],
   ['role of a profile', { profile: 'role' }, {}, 'AssumeRole'],
   ['role of a profile that is its own source', { profile: 'self' }, {}, 'AssumeRole'],
+  ['role of a profile with keys and no source', { profile: 'keyed' }, {}, 'AssumeRole'],
+  ['[profile default]', {}, { AWS_CONFIG_FILE: prefixed }, 'PREFIXED'],
+  ['a profile with only a region', { profile: 'north' }, { AWS_CONTAINER_CREDENTIALS_FULL_URI: 'http://agent:8080/' }, 'CONTAINER'],
   ['a value before a comment', { profile: 'commented' }, {}, 'A#1'],
   ['indented keys', { profile: 'indented' }, {}, 'INDENTED'],
   ['a value in quotes', { profile: 'quoted' }, {}, 'QUOTED'],
@@ -62,7 +68,7 @@ it.each(rows)('signs with: %s', async (_, access, environment, key) => {
   })
   const account = new AwsAccount(
     { ...section, ...access },
-    { ...ports, environment: { AWS_CONFIG_FILE: config, HOME: home, ...environment } },
+    { ...ports, environment: { AWS_CONFIG_FILE: config, HOME: home, AWS_EC2_METADATA_DISABLED: 'true', ...environment } },
   )
   const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
   const call = async () => {
@@ -203,4 +209,23 @@ it('signing uses the region of a named profile, and discovery does not, as in Pr
   expect(await AwsAccount.forSigning(access, ports).region(null)).toBe('eu-north-1')
   expect(await AwsAccount.forSigning({ ...access, profile: 'base' }, ports).region(null)).toBe('eu-west-1')
   expect(await new AwsAccount(access, ports).region(null)).toBe('eu-west-1')
+})
+
+it.each([
+  ['keyed', {}],
+  ['', { AWS_ROLE_ARN: 'arn:z', AWS_WEB_IDENTITY_TOKEN_FILE: join(home, 'token'), AWS_ROLE_SESSION_NAME: 'mine' }],
+])('uses the session name of the profile "%s" or the environment', async (profile, environment) => {
+  const { network, ports, clock } = discoveryBench()
+  let form = new URLSearchParams()
+  network.serve('sts.eu-west-1.amazonaws.com', ({ body }) => {
+    form = new URLSearchParams(new TextDecoder().decode(body))
+    return { status: 200, body: new TextEncoder().encode(sts(form.get('Action')!)) }
+  })
+  const account = new AwsAccount(
+    { ...section, profile },
+    { ...ports, environment: { AWS_CONFIG_FILE: config, HOME: home, ...environment } },
+  )
+  const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
+  await Promise.all([account.credentials(api), clock.advance(1_000)])
+  expect(form.get('RoleSessionName')).toBe('mine')
 })
