@@ -119,7 +119,8 @@ export class NotificationStore implements NotificationLog, GossipedState {
     const key = notificationKey(groupKey, receiver)
     const before = this.#entries.get(key)
     if (before !== undefined && !this.#replaces(sentAtNs, before.sentAtNs)) return null
-    const bytes = whole.slice()
+    // `slice` would not copy a Buffer, and the entry would keep the peer's whole message in memory
+    const bytes = new Uint8Array(whole)
     this.#entries.set(key, { bytes, sentAtNs, expiresAtMs })
     return bytes
   }

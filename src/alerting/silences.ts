@@ -290,7 +290,7 @@ export class SilenceStore implements Silences, GossipedState {
     const rememberNs = olderNs > latestNs ? latestNs : olderNs
     const isLonger = rememberNs > mesh.expiresAtNs && rememberNs > mesh.rememberNs
     const kept = isLonger ? { ...mesh, rememberNs } : mesh
-    const bytes = isLonger ? encodeSilence(kept) : encoded.slice()
+    const bytes = isLonger ? encodeSilence(kept) : new Uint8Array(encoded)
     this.#versions.set(silence.id, { mesh: kept, bytes, expiresAtMs: nsToMs(mesh.expiresAtNs) })
     try {
       this.#index.put(silence)

@@ -11,6 +11,7 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Http, HttpClient } from '../../ports/http.ts'
 import type { EventOutput, WebhookOutputOptions } from './output.ts'
 
+/** Most events that wait, unless one batch takes more. */
 const waitingMax = 1_024
 const retryMsMax = 30_000
 /** How long `close` waits for events that have not been delivered. */
@@ -41,7 +42,7 @@ export class WebhookOutput implements EventOutput {
   }
 
   write(event: string): boolean {
-    if (this.#waiting.length >= waitingMax) return false
+    if (this.#waiting.length >= Math.max(waitingMax, this.#options.batch?.eventsMax ?? 0)) return false
     this.#waiting.push(event)
     this.#next()
     return true

@@ -1,4 +1,4 @@
-// Records every decision about notifying alerts, to response the question "why was I paged, and why not?".
+// Records every decision about notifying alerts, to answer the question "why was I paged, and why not?".
 import type { AlertIdentity } from '../alerts/alert.ts'
 
 export type DecisionKind =
@@ -41,7 +41,10 @@ export class Decisions {
     const decisions = known ?? []
     this.#groups.set(groupKey, decisions)
     if (this.#groups.size > groupsMax) this.#groups.delete(this.#groups.keys().next().value!)
-    const at = decisions.findLastIndex((one) => one.kind === kind && one.receiver === receiver)
+    // A flush has a decision for each silence and inhibiting alert, so the previous one is found by its reason or first alert.
+    const isPartial = kind === 'silenced' || kind === 'inhibited'
+    const isPrevious = (one: Decision): boolean => !isPartial || one.why === why || one.alerts[0]?.key === alerts[0]?.key
+    const at = decisions.findLastIndex((one) => one.kind === kind && one.receiver === receiver && isPrevious(one))
     const last = decisions[at]
     if (last !== undefined && last.why === why && sameAlerts(last.alerts, alerts) && !this.#hasChangedSince(decisions, at, kind)) {
       decisions[at] = { ...last, lastAtMs: atMs, times: last.times + 1 }

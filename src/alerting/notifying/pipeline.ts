@@ -92,6 +92,7 @@ export class Pipeline {
     await this.#ending.orLeaving(peer.settled)
     if (this.#ending.isLeaving) return
     const first = this.#snapshot(group)
+    this.#reportSuppressed(first)
     let second = first
     if (first.notifiable.length > 0 && peer.position() > 0) {
       const identities = first.notifiable.map(({ identity }) => identity)
@@ -150,7 +151,7 @@ export class Pipeline {
 
   /** Takes a snapshot of the group, and records which alerts are muted and why. */
   #snapshot(group: AlertGroup): GroupSnapshot {
-    const { clock, decisions, events, metrics } = this.#deps
+    const { clock, decisions } = this.#deps
     const snapshot = snapshotOf(group, this.#options, clock.nowMs())
     const noteEach = (kind: 'inhibited' | 'silenced', pairs: readonly (readonly [AlertIdentity, string])[]): void => {
       for (const [why, same] of Map.groupBy(pairs, (pair) => pair[1])) {
@@ -160,6 +161,14 @@ export class Pipeline {
     noteEach('inhibited', snapshot.inhibited.map(({ alert, by }) => [alert, by.source.fingerprint])) // prettier-ignore
     noteEach('silenced', snapshot.silenced.map(({ alert, by }) => [alert, by.join(', ')])) // prettier-ignore
     if (snapshot.muted.length > 0) decisions.note(group.key, 'muted', snapshot.atMs, snapshot.muted, snapshot.mutedBy.join(', '))
+    const quiet = [...snapshot.inhibited.map(({ alert }) => alert), ...snapshot.silenced.map(({ alert }) => alert), ...snapshot.muted]
+    group.processed(new Set(quiet), snapshot.mutedBy)
+    return snapshot
+  }
+
+  /** Called once per flush, however many snapshots it takes. */
+  #reportSuppressed(snapshot: GroupSnapshot): void {
+    const { events, metrics } = this.#deps
     if (events !== null) {
       for (const { alert, by } of snapshot.inhibited) events.record(inhibitionMutedAlert(by, alert))
       for (const { alert, by } of snapshot.silenced) {
@@ -170,8 +179,5 @@ export class Pipeline {
     metrics.suppressed('inhibition', snapshot.inhibited.length)
     metrics.suppressed('silence', snapshot.silenced.length)
     metrics.suppressed(snapshot.muteReason, snapshot.muted.length)
-    const quiet = [...snapshot.inhibited.map(({ alert }) => alert), ...snapshot.silenced.map(({ alert }) => alert), ...snapshot.muted]
-    group.processed(new Set(quiet), snapshot.mutedBy)
-    return snapshot
   }
 }

@@ -65,7 +65,10 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       .replaceAll(post.url, '<redacted>')
       .replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"')
     const status = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined
-    if (typeof status === 'number') return new ReceiverResponse(status, {}, new SendFailure(`cannot read the answer: ${why}`, true))
+    if (typeof status === 'number') {
+      const failure = new SendFailure(`cannot read the answer: ${why}`, true, 'other', { unsure: status < 300 })
+      return new ReceiverResponse(status, {}, failure)
+    }
     const isUnsure = !neverSent.test(why)
     if (signal.aborted) throw new SendFailure(why, true, 'contextCanceled', { unsure: isUnsure })
     const late = thrown instanceof PromhiveError && thrown.code === 'QUERY_TIMEOUT' && timeoutMs > 0

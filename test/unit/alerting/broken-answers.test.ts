@@ -67,3 +67,8 @@ it('where the answer says whether it was taken, half of it is no success', async
     message: expect.stringMatching(/^cannot read the answer: .*unexpected EOF$/),
   })
 })
+
+it('a message with status 200 and half a body may have arrived, so its end must be sent', async () => {
+  const slack = { slack_configs: [{ api_url: await serve(`${ok}Content-Length: 10\r\n\r\nok`) }] }
+  expect(await send(slack)).toMatchObject({ kind: 'failed', unsure: true })
+})

@@ -47,3 +47,16 @@ it.each([
   decisions.note('storm', 'sent', 2, Array.from({ length: count }).fill(down('b')))
   expect(decodeDecisions(encodeDecisions(decisions)).map(([group]) => group)).toEqual(saved)
 })
+
+it.each(['silenced', 'inhibited'])('alerts that stay %s for different reasons do not displace older decisions', (kind) => {
+  const decisions = new Decisions()
+  decisions.note('g', 'sent', 0, [down('a'), down('b')])
+  for (let flush = 1; flush <= 40; flush++) for (const name of ['a', 'b']) decisions.note('g', kind, flush, [down(name)], name)
+  expect(decisions.ofGroup('g')).toMatchObject([{ kind: 'sent' }, { why: 'a', times: 40 }, { why: 'b', times: 40 }])
+})
+
+it('an inhibition that returns after another one is a new decision', () => {
+  const decisions = new Decisions()
+  for (const [flush, source] of ['x', 'y', 'x'].entries()) decisions.note('g', 'inhibited', flush, [down('a')], source)
+  expect(decisions.ofGroup('g').map(({ why }) => why)).toEqual(['x', 'y', 'x'])
+})

@@ -140,3 +140,24 @@ it.each([
   await clock.advance(2_000)
   expect(requests).toHaveLength(count)
 })
+
+it('a batch may be larger than the usual queue', async () => {
+  const { clock, requests, parts } = serviceWorld([{ status: 200 }], ['svc'])
+  const { events } = recorder(clock, parts.http)
+  const sending = { timeoutMs: 1_000, workers: 1, attemptsMax: 1, retryMs: 1, batch: { eventsMax: 1_030, bytesMax: 1 << 20, waitMs: 100 } }
+  events.apply({ ...noEventOutputs, webhooks: [{ name: '', url: 'http://svc/', http: defaultHttpClientOptions, ...sending }] })
+  for (let i = 0; i < 1_040; i++) events.record({ note: {} })
+  await clock.advance(2_000)
+  expect(requests.map(({ body }) => JSON.parse(body).length)).toEqual([1_030, 10])
+})
+
+it.each([0, 1])('peer %i reports a silenced alert once per flush', async (position) => {
+  const world = paging()
+  const { events, printed } = recorder(world.clock)
+  events.apply({ ...noEventOutputs, stdouts: [''] })
+  const silence = { id: 's', matcherSets: [], startsAtMs: 0, endsAtMs: 2e12, updatedAtMs: 0, createdBy: '', comment: '', annotations: {} }
+  const { post } = peer(world, { events, position, silences: (labels) => (labels.includes('b') ? [] : [silence]) })
+  for (const host of ['a', 'b']) post('Down', { host })
+  await world.clock.advance(60_000)
+  expect(printed.map(kindOf)).toEqual(['alertGrouped', 'alertGrouped', 'silenceMutedAlert', 'notification'])
+})

@@ -333,3 +333,8 @@ it('SNS: a profile that is not there', async () => {
     message: 'cannot log in to AWS: failed to get shared config profile, d',
   })
 })
+
+it('VictorOps: the whole routing key is part of the path', async () => {
+  const { requests } = await send({ victorops_configs: [{ api_key: 'k', api_url: 'http://svc/', routing_key: '#ops?' }] }, [good])
+  expect(requests[0]!.line).toContain('/k/%23ops%3F')
+})

@@ -81,3 +81,16 @@ it('a start removes an unfinished message from the end of the file', async () =>
   openSilences(clock, { disk })
   expect([...disk.read('/data/silences')]).toEqual(complete)
 })
+
+it.each([
+  ['silences', openSilences, (state, clock) => state.set(draft(clock))],
+  ['notifications', openNotifications, (state) => state.record(notification('a'), hourMs)],
+])('%s keep no view of the buffer that they were read from', async (_, open, add) => {
+  const clock = simulatedClock(1e12)
+  const [here, there] = [open(clock), open(clock)]
+  await add(there, clock)
+  const received = Buffer.from(there.encode())
+  here.merge(received, false)
+  received.fill(0)
+  expect(here.encode()).toEqual(there.encode())
+})

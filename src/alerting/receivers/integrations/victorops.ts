@@ -59,7 +59,7 @@ function inherit(entry: VictorOpsOptions, global: ReceiverGlobals, report: Repor
 function open(options: VictorOpsOptions, { client, files }: IntegrationDependencies): Send {
   return async ({ notification, texts, signal }) => {
     const key = secretOf(options.api_key, options.api_key_file, files, 'api_key_file')
-    const url = `${options.api_url}${encodeURI(`${key}/${texts.fill(options.routing_key)}`)}`
+    const url = `${options.api_url}${encodeURI(`${key}/${texts.fill(options.routing_key)}`).replace(/[?#]/g, encodeURIComponent)}`
     const type = texts.extra(options.message_type)
     const isResolved = statusOf(notification.alerts) === 'resolved'
     const custom = Object.entries(options.custom_fields).map(([name, value]) => [name, texts.say(value)])
