@@ -112,7 +112,7 @@ it('passes questions on to the Alertmanager inside, where there is one', async (
 
 it('counts nodes of a hive that cannot be heard, but not those that left', async () => {
   const nodes = [{ state: 'member', alive: true }, { state: 'member', alive: false }, { state: 'left', alive: false }] // prettier-ignore
-  const hive = await startRig({}, (backend) => (backend.cluster = { status: () => ({ nodes }) }))
+  const hive = await startRig({}, (backend) => (backend.cluster = { status: () => ({ nodes }), whyNotReady: () => null }))
   const { data } = await (await fetch(`${hive.url}/api/promhive/alert_counts`)).json()
   expect(data.nodesSilent).toBe(1)
   await hive.api.close(0)

@@ -22,6 +22,7 @@ it.each([
     ports: { clock: { monotonicMs: () => nowMs }, nextTurn: (turn) => turns.push(turn) },
     memory: new ThreadMemory(pool),
     send: () => {},
+    damage: { found: 0 },
     takeMessages: () => port.splice(0).forEach((request) => dispatcher.take(request, true)),
   })
   while (port.length > 0) dispatcher.take(port.shift(), false)
