@@ -71,7 +71,9 @@ export function chooseRuns(preferred: Points, other: Points, range: TimeRange, o
     let from = -1
     let to = -1
     for (; next < others.length && others.times[next]! < nextMs; next++) {
-      const isDue = length === 0 || (others.times[next]! > afterMs && others.times[next]! <= beforeMs && isInOutage(outages, other, next))
+      const standsIn = others.times[next]! > afterMs && others.times[next]! <= beforeMs && isInOutage(outages, other, next)
+      // The results of rules have the labels of a target too, but continue while it cannot be reached
+      const isDue = length === 0 || (standsIn && (i > previous + 1 || nextMs - afterMs > intervalAt(others, next) * gapIntervals))
       if (!isDue && !fillsGap(other, next, afterMs, beforeMs, range)) continue
       if (from < 0) from = next
       to = next + 1

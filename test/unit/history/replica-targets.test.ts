@@ -80,3 +80,14 @@ it('a series that only the second server has is shown', async () => {
   const [a, b] = [scraped(0, []).filter(({ labels }) => labels.__name__ !== 'read_ms'), scraped(20_000, [])]
   expect(differences((await (await pair('eu', a, b)).query('read_ms', range)).answer, truth(b, 'read_ms', range))).toEqual([])
 })
+
+it.each([5_000, 19_000])('results of rules are not doubled while the first server cannot reach their target (%i)', async (offsetMs) => {
+  const recorded = (firstMs: number): Series => ({
+    labels: { __name__: 'recorded', job: 'app', instance: 'pod' },
+    samples: Array.from({ length: endMs / stepMs - 4 }, (_, i) => [firstMs + i * stepMs, 1]),
+  })
+  const a = [...scraped(0, [], (timeMs) => (timeMs > 600_000 && timeMs < 1_800_000 ? 'blind' : '')), recorded(5_000)]
+  const world = await pair('us', a, [...scraped(10_000, []), recorded(offsetMs)])
+  const query = 'sum(count_over_time(recorded[5m]))'
+  expect(differences((await world.query(query, range)).answer, truth(a, query, range))).toEqual([])
+})
