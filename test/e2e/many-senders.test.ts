@@ -92,6 +92,12 @@ describe.each(natsMissing ? [1] : [1, 2])('%i nodes', { timeout: 120_000 }, (nod
     expect(tenants.map(({ metric, value }) => `${metric.tenant_id ?? '-'} ${value}`).sort()).toEqual(['- 100', '7 100', '7:2 100'])
   })
 
+  it("a backlog on the path for several tenants is a tenant's backlog", async () => {
+    const send = (name: string, minutesAgo: number) => post('/insert/multitenant/prometheus', samples(name, minutesAgo))
+    expect([await send('online', 0), await send('offline', 90)]).toEqual([204, 204])
+    expect(await servers.at(-1).value('sum(count_over_time(offline[2h]))')).toBe(100)
+  })
+
   it('metadata of all protocols is kept for its tenant', async () => {
     const help = 'Long. '.repeat(100)
     await post(

@@ -38,7 +38,8 @@ export class RequestScopes {
     const path = tenantOfPath(request.parameters['account'])
     if (path !== null && caller !== null && caller.scopeLabel !== '') tenants = chosen(caller, path.name, tenants)
     else if (path !== null) filters.push(equals('vm_account_id', path.account), equals('vm_project_id', path.project))
-    if (tenants === null && filters.length === 0) return null
+    // Series that name their own tenants get a scope without conditions, so that their backlogs are accepted like those of other tenants
+    if (tenants === null && filters.length === 0 && request.parameters['account'] !== 'multitenant') return null
     const scope = new Scope(tenants === null ? filters : [matcherOfValues(caller!.scopeLabel, tenants), ...filters])
     if (forTenants === true) return scope
     throw new PromhiveError('FORBIDDEN', `this route concerns the whole server, but the request is restricted to ${scope.text}`)
