@@ -1,7 +1,7 @@
 // Lets one node of a hive run the elections of HA pairs (protocols/remote/pairs/), because their requests arrive at any node. It is the
 // living node with the lowest number. A node that cannot reach it elects on its own, so that writes never depend on NATS.
 import type { Bus } from '../../cluster/ports.ts'
-import { Elections, type Elect } from '../../protocols/remote/pairs/elections.ts'
+import { electedTargetsMax, Elections, type Elect } from '../../protocols/remote/pairs/elections.ts'
 import type { Claim } from '../../protocols/remote/pairs/target-election.ts'
 import type { Timeline } from '../../protocols/remote/pairs/terms.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -15,9 +15,9 @@ const skipMs = 3_000
 
 const subjectOf = (node: number): string => `pairs.${node}`
 
-/** Serves the other nodes until the bus is closed. @param hive null for a lone node. */
-export function pairElections(clock: Clock, hive: Hive | null): Elect {
-  const elections = new Elections()
+/** Serves the other nodes until the bus is closed. @param hive null for a lone node. @param headBytes the memory for series. */
+export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infinity): Elect {
+  const elections = new Elections(electedTargetsMax(headBytes))
   const electHere = (claims: readonly Claim[]): Timeline[] => elections.elect(claims, clock.monotonicMs())
   if (hive === null) return async (claims) => electHere(claims)
 

@@ -17,6 +17,15 @@ const partnersMax = 16
 /** A new target does not wait for a server that is so far behind. */
 const behindMsMax = 300_000
 
+/** An election takes about 1,300 bytes in each of two generations, also for a target whose series a limit refuses. */
+const headBytesPerTarget = 16 << 10
+const targetsLeast = 5_000
+
+/** The number of targets whose elections are kept. @param headBytes the memory for series. */
+export function electedTargetsMax(headBytes: number): number {
+  return Math.min(limits.pairTargetsMax, Math.max(targetsLeast, Math.floor(headBytes / headBytesPerTarget)))
+}
+
 export class Elections {
   /** Different pairs may have targets with equal labels, and each has its own election. */
   readonly #targets: RecentMap<TargetElection[]>

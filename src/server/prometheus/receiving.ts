@@ -16,13 +16,13 @@ export class Receiving {
   readonly pairs: ApiBackend['pairs']
   readonly #allRead: (format: number) => boolean
 
-  /** @param hive null for a lone node. */
-  constructor(clock: Clock, hive: Pick<Hive, 'bus' | 'membership'> | null) {
+  /** @param hive null for a lone node. @param headBytes the memory for series. */
+  constructor(clock: Clock, hive: Pick<Hive, 'bus' | 'membership'> | null, headBytes = Infinity) {
     this.#allRead = (format) => hive === null || allRead(hive.membership.table, format)
     this.pairs = {
       isSupported: () => this.#allRead(recordFormats.replicaTags),
       isElecting: () => this.#allRead(recordFormats.origins),
-      elect: pairElections(clock, hive),
+      elect: pairElections(clock, hive, headBytes),
     }
   }
 

@@ -130,7 +130,7 @@ export class Server {
     this.#logger = logger
     this.#deps = deps
     const [clock, metrics] = [this.#clock, this.#metrics]
-    this.#receiving = new Receiving(clock, deps.member?.hive ?? null)
+    this.#receiving = new Receiving(clock, deps.member?.hive ?? null, settings.memory.headBytes)
     this.#watch = new LoopWatch(logger)
     this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http: this.#http, metrics, logger })
     this.#notifications = new Notifications(() => clock.nowMs(), settings.flags['web.max-notifications-subscribers'], metrics)

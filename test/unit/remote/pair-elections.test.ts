@@ -21,6 +21,15 @@ it.each([
   expect(roleOfSample(elections.elect([claim('b', [7_000], { tenant })], 0)[0], 'b', 7_000)).toBe(role)
 })
 
+it.each([
+  [80, 'elected'],
+  [200, 'standby'],
+])('with %i MiB for series and after 12,000 other targets, a covered sample is %s', async (mebibytes, role) => {
+  const { elect } = new Receiving(simulatedClock(), null, mebibytes << 20).pairs
+  for (const first of [0, 6_000]) await elect(Array.from({ length: 6_000 }, (_, i) => claim('a', [0, 15_000], { target: first + i })))
+  expect(roleOfSample((await elect([claim('b', [7_000])]))[0], 'b', 7_000)).toBe(role)
+})
+
 it('a backlog with more gaps than the terms that are kept is elected as a whole', () => {
   const elections = new Elections()
   const times = Array.from({ length: 400 }, (_, i) => (i >> 2) * 600_000 + (i % 4) * 15_000)
