@@ -2,6 +2,7 @@
 // (src/model/senders/replica-tag.ts), so that both servers of an HA pair write to one series. Their samples pass an election (pairs/).
 import { ByteWriter } from '../../src/base/bytes.ts'
 import type { Appender } from '../../src/model/appender.ts'
+import type { Scope } from '../../src/model/scope.ts'
 import { ReplicaLabels } from '../../src/model/senders/replica-tag.ts'
 import { origin } from '../../src/model/senders/sample-origin.ts'
 import { PairWriter, type PairWriterDependencies } from './pairs/pair-writer.ts'
@@ -24,7 +25,7 @@ const commonLabels = new ReplicaLabels(['__replica__', 'prometheus_replica'])
 
 export class ReplicaAppender implements Appender {
   /** The scope of the request whose series are being opened. Tenants have separate elections. */
-  tenant = ''
+  scope: Scope | null = null
   readonly #sources: Sources
   readonly #writer: PairWriter
   readonly #appender: Appender
@@ -60,7 +61,7 @@ export class ReplicaAppender implements Appender {
     if (!this.#isTagging || !this.#labels.replace(labels, this.#tagged)) return this.#appender.openBytes(labels)
     const tagged = this.#tagged.written()
     const handle = this.#appender.openBytes(tagged)
-    this.#sources.add(handle, this.tenant, labels, tagged)
+    this.#sources.add(handle, this.scope, labels, tagged)
     return handle
   }
   open: Appender['open'] = (labels) => this.#appender.open(labels)

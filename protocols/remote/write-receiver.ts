@@ -164,7 +164,7 @@ export class WriteReceiver {
 
   #restrict(decoder: WriteDecoder, scope: Scope | null): void {
     decoder.restrictTo(scope)
-    if (this.#replicas !== null) this.#replicas.tenant = scope?.text ?? ''
+    if (this.#replicas !== null) this.#replicas.scope = scope
   }
 
   #countInvalid({ invalidLabels, firstInvalid }: WriteDecoder): void {

@@ -7,6 +7,8 @@ import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
 import { silentLogger as logger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'
+import { equals } from '../../src/model/matcher.ts'
+import { matcherOfValues, Scope } from '../../src/model/scope.ts'
 import { promisesOnly, simulatedClock } from '../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { isLong } from '../support/long-tests.ts'
@@ -42,7 +44,8 @@ async function stored(events, { nodes = 1, rng = seededRng(1), ...more } = {}): 
   for (const event of events.toSorted((a, b) => a.atMs - b.atMs)) {
     await world.clock.advance(Math.max(0, startMs + event.atMs - world.clock.nowMs()))
     if (event.restart === undefined) {
-      const receiving = receivers[rng.below(nodes)].receive('prometheus.WriteRequest', fleetBody(event, startMs, event.labels))
+      const body = fleetBody(event, startMs, event.labels)
+      const receiving = receivers[rng.below(nodes)].receive('prometheus.WriteRequest', body, event.scope)
       expect(await world.run(receiving)).toMatchObject({ status: 204, message: '' })
       continue
     }
@@ -175,4 +178,34 @@ it.each([
   const rng = seededRng(1)
   const faults = [{ replica: 1, kind: 'down', fromMs: 200_000, toMs: Infinity }]
   expectCounters(await stored(fleetRequests(rng, { stepMs: 15_000, endMs: 400_000, queues: 2, faults }), { cacheEntriesMax }), gapMsMax)
+})
+
+it('a pair that sets its replica label with extra_label has one election', async () => {
+  const events = [...scrapes(1, 0, 300), ...scrapes(2, 7, 292)]
+  const samples = await stored(events.map((one) => ({ ...one, scope: new Scope([equals('__replica__', `r${one.replica}`)]) })))
+  expect(samples).toEqual(request(1, 0, 300).samples)
+})
+
+it.each([
+  ['team', new Scope([matcherOfValues('team', ['x', 'y'])])],
+  ['vm_account_id', null],
+])('tenants that are named by the label %s of their series have separate elections', async (name, scope) => {
+  const [x, y] = [{ labels: { [name]: 'x' } }, { labels: { [name]: 'y' } }]
+  const events = [...scrapes(1, 0, 600, x), ...scrapes(2, 7, 607, x), ...scrapes(1, 3, 303, y), ...scrapes(2, 11, 611, y)]
+  const samples = await stored([...events, ...scrapes(2, 401, 416, { ...y, series: 'brief p0' })].map((one) => ({ ...one, scope })))
+  expect(flawsOf(of(samples, 'depth p0 y')).gapMs).toBe(15_000)
+  expect(of(samples, 'brief p0 y')).toHaveLength(2)
+})
+
+it.each([600, 5_400, 21_600])('a backlog of %i s fills a series whose queue the elected server lost in a restart', async (seconds) => {
+  const up = { series: 'up p0' }
+  const before = [request(1, 0, 105, up), request(2, 5, 110, up), request(1, 0, 105), request(2, 5, 110)]
+  const samples = await stored([
+    ...before,
+    request(1, 120, seconds, up),
+    request(1, seconds + 15, seconds + 90),
+    request(2, 125, seconds + 95),
+  ])
+  expect(flawsOf(of(samples, 'depth p0')).gapMs).toBeLessThanOrEqual(45_000)
+  expect(of(samples, 'depth p0').length).toBeLessThanOrEqual(seconds / 15 + 7)
 })

@@ -4,7 +4,7 @@ import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { isStaleAt } from '../../../src/model/staleness.ts'
-import { spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
+import { isInLastGap, spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
 import { verdict } from '../../../src/tsdb/head/ha-replicas.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
 import { readSeries } from '../../../src/tsdb/head/read.ts'
@@ -38,9 +38,13 @@ export function fillsGap(
   const fromMs = timeMs - stepMs * spacingSteps
   if (role === origin.elected) return !head.replicas.hasPartner(series) || read(head, series, fromMs, fromMs + stepMs * 1.02) === 0
   // The standby needs proof of a gap, and older samples may have left the head
-  if (isMarker || fromMs < bounds.minValidMs || read(head, series, fromMs, timeMs + standbyWaitMs(stepMs)) > 0) return false
-  const before = read(head, series, bounds.minValidMs, timeMs)
-  return before > 0 && !isStaleAt(nearby.bits, before - 1)
+  const toMs = timeMs + standbyWaitMs(stepMs)
+  const isKnownGap = isInLastGap(head.replicas, series, fromMs, toMs)
+  const oldestMs = isKnownGap ? -Infinity : bounds.minValidMs
+  if (isMarker || fromMs < oldestMs || read(head, series, fromMs, toMs) > 0) return false
+  // The previous sample is usually near, and a long backlog must not be read again for each of its samples
+  const before = read(head, series, Math.max(oldestMs, fromMs - stepMs), timeMs) || read(head, series, oldestMs, timeMs)
+  return before === 0 ? isKnownGap : !isStaleAt(nearby.bits, before - 1)
 }
 
 /** Reads the samples of a closed range into `nearby`, and returns their number. */

@@ -6,6 +6,7 @@ import { limits } from '../../../src/base/limits.ts'
 import type { SeriesHandle } from '../../../src/model/appender.ts'
 import { decodeLabels, hashBytes, labelBytes, labelEnd } from '../../../src/model/label-bytes.ts'
 import { labelValue } from '../../../src/model/labels.ts'
+import type { Scope } from '../../../src/model/scope.ts'
 import { ReplicaLabels, taggedReplica, untagged } from '../../../src/model/senders/replica-tag.ts'
 import { isStale } from '../../../src/model/staleness.ts'
 import type { WriteColumns } from '../write-columns.ts'
@@ -13,7 +14,7 @@ import { upRanks, type Claim, type Probe } from './target-election.ts'
 
 export type Source = Pick<Claim, 'tenant' | 'site' | 'target' | 'replica'> & { readonly key: string; handles: number }
 
-const siteNames = ['cluster', 'prometheus', 'datacenter', 'dc', 'env', 'environment', 'region', 'site']
+const siteNames = ['cluster', 'prometheus', 'datacenter', 'dc', 'env', 'environment', 'region', 'site', 'vm_account_id', 'vm_project_id']
 const identifying = new ReplicaLabels([...siteNames, 'job', 'instance', 'metrics_path'])
 const upName = labelBytes(['__name__', 'up'])
 
@@ -33,7 +34,8 @@ export class Sources {
   }
 
   /** @param sent the canonical labels with replica labels. @param tagged the same with a replica tag instead. */
-  add(handle: SeriesHandle, tenant: string, sent: Uint8Array, tagged: Uint8Array): void {
+  add(handle: SeriesHandle, scope: Scope | null, sent: Uint8Array, tagged: Uint8Array): void {
+    const tenant = scope === null ? '' : this.#tenantOf(scope, sent)
     const start = untagged(tagged, 0, tagged.length)
     let [site, high, low, isUp] = [0, 1, 2, false]
     for (let at = start, end = at; at < tagged.length; at = end) {
@@ -63,6 +65,13 @@ export class Sources {
     this.#byHandle[handle] = source
     if (handle >= this.#ranks.length) this.#ranks = growTo(this.#ranks, 2 * (handle + 1))
     this.#ranks[handle] = (hashBytes(tagged, start, tagged.length) & (upRanks - 1)) + (isUp ? 0 : upRanks)
+  }
+
+  /** The labels of a series that its scope restricts. A scope may allow several tenants, and `extra_label` may set the replica label. */
+  #tenantOf({ matchers }: Scope, sent: Uint8Array): string {
+    const restricted = matchers.filter(({ name }) => !this.#replicaLabels.includes(name))
+    const labels = restricted.map(({ name, kind, value }) => [name, kind === '=' ? value : labelValue(decodeLabels(sent), name)])
+    return [...new Set(labels.map((label) => JSON.stringify(label)))].sort().join()
   }
 
   remove(handle: SeriesHandle): void {

@@ -9,7 +9,7 @@ import { termAt, type Term, type Timeline } from './terms.ts'
 
 /** What a request has of one target from one server. */
 export type Claim = Readonly<{
-  /** The tenant's scope, and hashes of the labels that identify the pair and the target (sources.ts). */
+  /** The tenant's labels, and hashes of the labels that identify the pair and the target (sources.ts). */
   tenant: string
   site: number
   target: number

@@ -10,9 +10,14 @@ import { failoverMs, nextStepMs } from '../../model/senders/pair-timing.ts'
 import { rowTime, rowTimes, rowWords, verdict, word, type HaReplicas, type Verdict } from './ha-replicas.ts'
 
 /** `awaited`: since when a sample of the elected server is awaited. `gapless`: from this time on, the stored samples have no gap. */
-const time = { ...rowTime, awaited: 1, gapless: 4 } as const
+const time = { ...rowTime, awaited: 1, gapStart: 1, gapless: 4 } as const
 /** `word.flags` has this bit if the newest stored sample is a staleness marker, and the last distance of two samples above its flags. */
 const endedBit = 1
+/**
+ * While the newest stored sample is the elected server's, `awaited` equals its time. This bit says that the field holds `gapStart` instead:
+ * the time of the sample before the last gap. Rows are stored, so they cannot grow.
+ */
+const gapBit = 2
 const distanceShift = 2
 const distanceMsMax = 2 ** 29
 
@@ -23,6 +28,12 @@ const unknownSpacingMs = 450
 /** How long a series waits for the elected server. This is longer than the election waits, so that whole targets fail over first. */
 export function standbyWaitMs(stepMs: number): number {
   return failoverMs(stepMs) + Math.min(stepMs / 2, 30_000)
+}
+
+/** Whether a closed range lies within the last gap between a series' in-order samples. Unlike these samples, the row outlasts cuts. */
+export function isInLastGap({ times, words }: HaReplicas, series: number, startMs: number, endMs: number): boolean {
+  const t = series * rowTimes
+  return (words[series * rowWords + word.flags]! & gapBit) !== 0 && startMs > times[t + time.gapStart]! && endMs < times[t + time.gapless]!
 }
 
 /** Must be called for every sample of a replica, in the order of the log. */
@@ -49,7 +60,12 @@ export function judgeWithElection(
   const isAbsent = leadMs === Infinity || (words[w + word.flags]! & endedBit) !== 0
   // The standby may be the first to see a series begin
   const begins = isAbsent && !isMarker && distanceMs > 1.5 * stepMs && (leadMs < Infinity || distanceMs === Infinity)
-  if ((isElected || begins) && timeMs > times[t + time.awaited]!) times[t + time.awaited] = timeMs
+  let gapStartMs = (words[w + word.flags]! & gapBit) === 0 ? Infinity : times[t + time.gapStart]!
+  let awaitedMs = times[t + (gapStartMs === Infinity ? time.awaited : time.newest)]!
+  if ((isElected || begins) && timeMs > awaitedMs) {
+    times[t + time.awaited] = awaitedMs = timeMs
+    words[w + word.flags]! &= ~gapBit
+  }
 
   if (leadMs <= 0) {
     // Without a partner, a sender gets the same responses to repeated samples as one without a replica label
@@ -61,17 +77,23 @@ export function judgeWithElection(
     if (isElected ? isAbsent && leadMs < Infinity : isAbsent || !isActive) return verdict.duplicate
   } else if (isElected) {
     if (!isActive && !isAbsent && leadMs <= (words[w + word.step]! * spacingSteps || unknownSpacingMs)) return verdict.duplicate
-  } else if (Math.min(timeMs - times[t + time.awaited]!, isActive ? Infinity : leadMs) <= standbyWaitMs(stepMs)) return verdict.duplicate
+  } else if (Math.min(timeMs - awaitedMs, isActive ? Infinity : leadMs) <= standbyWaitMs(stepMs)) return verdict.duplicate
 
   if (!isActive) rows.swap(series)
-  if (isAbsent || leadMs > 1.6 * words[w + word.step]!) times[t + time.gapless] = timeMs
+  if (isAbsent || leadMs > 1.6 * words[w + word.step]!) {
+    gapStartMs = isAbsent ? Infinity : times[t + time.newest]!
+    times[t + time.gapless] = timeMs
+  }
+  const keepsGap = gapStartMs < Infinity && awaitedMs === timeMs
+  if (keepsGap) times[t + time.gapStart] = gapStartMs
+  else times[t + time.awaited] = awaitedMs
   times[t + time.newest] = timeMs
-  words[w + word.flags] = (words[w + word.flags]! & ~endedBit) | (isMarker ? endedBit : 0)
+  words[w + word.flags] = (words[w + word.flags]! & ~(endedBit | gapBit)) | (isMarker ? endedBit : 0) | (keepsGap ? gapBit : 0)
   return verdict.store
 }
 
 function learnStep(words: Uint32Array, w: number, exactMs: number): void {
   const distanceMs = Math.min(Math.ceil(exactMs), distanceMsMax)
   words[w + word.step] = nextStepMs(words[w + word.step]!, words[w + word.flags]! >>> distanceShift || distanceMs, distanceMs)
-  words[w + word.flags] = (distanceMs << distanceShift) | (words[w + word.flags]! & endedBit)
+  words[w + word.flags] = (distanceMs << distanceShift) | (words[w + word.flags]! & (endedBit | gapBit))
 }
