@@ -1,5 +1,6 @@
 // Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node that has one announces
 // it, every replica notes it as a loss, and replica-repair.ts fetches the replica's series from it. The node then removes the block.
+import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
 import { allRead, recordFormats } from '../../protocols/bus/cluster-table.ts'
 import type { ForeignBlock, ImportState } from '../../protocols/bus/repair-messages.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -7,7 +8,7 @@ import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Peers } from '../hive/peers.ts'
 import type { Membership } from '../membership/membership.ts'
-import { requestDeadlineMs } from '../membership/timers.ts'
+import { longDeadlineMs, requestDeadlineMs } from '../membership/timers.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import { repairOperations } from '../storage-shard/shared/repair-operations.ts'
@@ -43,6 +44,7 @@ export class BlockImports {
   #goneSinceMs = new Map<string, number>()
   #idleUntilMs = -Infinity
   #grown = { nodes: 0, atMs: -Infinity }
+  #isWaiting = false
 
   constructor(deps: BlockImportsDependencies) {
     this.#deps = deps
@@ -80,9 +82,33 @@ export class BlockImports {
    * these now, retention by size would delete history that fits in the end.
    */
   async awaitsRoom(): Promise<boolean> {
-    const { membership, workers, clock, limitBytes } = this.#deps
+    const { logger } = this.#deps
+    const isOver = this.#growingLeftMs < 0
+    const isWaiting = !isOver && (await this.#lacksRoom())
+    if (this.isOn && isWaiting && !this.#isWaiting)
+      logger.warn(
+        { minutes: Math.ceil(this.#growingLeftMs / 60_000) },
+        'Foreign blocks may not fit: their import waits for more nodes or a higher retention size. Then retention deletes the oldest',
+      )
+    if (isOver && this.#isWaiting)
+      logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes what does not fit')
+    this.#isWaiting = this.isOn && isWaiting
+    return isWaiting
+  }
+
+  /** How much longer imports wait for room; 0 if they do not. */
+  get waitMs(): number {
+    return this.#isWaiting ? Math.max(0, this.#growingLeftMs) : 0
+  }
+
+  get #growingLeftMs(): number {
+    return this.#grown.atMs + growingMs - this.#deps.clock.monotonicMs()
+  }
+
+  async #lacksRoom(): Promise<boolean> {
+    const { membership, workers, limitBytes } = this.#deps
     const pending = workers.losses.all.filter(({ isImport }) => isImport)
-    if (pending.length === 0 || limitBytes() === 0 || clock.monotonicMs() - this.#grown.atMs > growingMs) return false
+    if (pending.length === 0 || limitBytes() === 0) return false
     const sizes = (await workers.requestAll(operations.replicaSizes, null)).flat()
     const { rows, nodes, copies } = membership.table
     let bytes = sizes.reduce((sum, [, size]) => sum + size, 0)
@@ -91,6 +117,16 @@ export class BlockImports {
     const isMoving = rows.some(({ learning, verified }) => learning.length > 0 || verified !== undefined)
     const share = isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
     return bytes * Math.max(1, (share * rows.length) / sizes.length) > limitShare * limitBytes()
+  }
+
+  /** Passes a deletion to the live nodes that have foreign blocks, but no replica in whose log they would find it. */
+  async forwardDeletion(deletion: BatchDeletion): Promise<void> {
+    const { membership, workers, peers } = this.#deps
+    for (const [node, { blocks }] of this.#states) {
+      if (blocks.length === 0 || membership.table.rows.some(({ ready }) => ready.includes(node))) continue
+      if (node === membership.number) await workers.request(foreignBlocksWorker, repairOperations.deleteForeign, deletion)
+      else if (membership.isAlive(node)) await peers.request(node, { kind: 'deleteForeign', deletion }, longDeadlineMs)
+    }
   }
 
   /** Takes note of another node's state, and returns this node's. */

@@ -7,6 +7,7 @@ import type { Membership } from '../membership/membership.ts'
 import { pollEveryMs } from '../membership/timers.ts'
 import type { KnownLosses } from '../storage-shard/main/known-losses.ts'
 import { printLoss } from '../storage-shard/shared/losses.ts'
+import type { BlockImports } from './block-imports.ts'
 
 const subject = 'hive.losses'
 /** A node repeats its report for as long as it has losses. */
@@ -20,15 +21,19 @@ export class LossReports {
   readonly #own: () => Report
   readonly stop: () => void
 
-  constructor({ bus, clock, membership }: Readonly<{ bus: Bus; clock: Clock; membership: Membership }>, losses: KnownLosses) {
+  constructor(
+    { bus, clock, membership }: Readonly<{ bus: Bus; clock: Clock; membership: Membership }>,
+    losses: KnownLosses,
+    imports: Pick<BlockImports, 'waitMs'>,
+  ) {
     const { number: node } = membership
     this.#clock = clock
-    this.#own = () => ({ node, texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses) })
+    this.#own = () => ({ node, texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses, imports.waitMs) })
     const unsubscribe = bus.subscribe(subject, ({ body }) => {
       const report = body as Report
       if (report.node !== node) this.#reports.set(report.node, { ...report, atMs: clock.monotonicMs() })
     })
-    const stop = every(clock, pollEveryMs, () => losses.uncovered.length > 0 && bus.publish(subject, { body: this.#own() }))
+    const stop = every(clock, pollEveryMs, () => losses.all.length > 0 && bus.publish(subject, { body: this.#own() }))
     this.stop = () => {
       stop()
       unsubscribe()
@@ -41,13 +46,15 @@ export class LossReports {
   }
 }
 
-function describe(name: string, { uncovered }: KnownLosses): string[] {
+function describe(name: string, { all, uncovered }: KnownLosses, waitMs: number): string[] {
   const damage = uncovered.filter(({ isImport }) => isImport !== true)
-  const imports = new Set(uncovered.filter(({ isImport }) => isImport).map(({ id }) => id)).size
+  const imports = new Set((waitMs > 0 ? all : uncovered).filter(({ isImport }) => isImport).map(({ id }) => id)).size
+  const blocks = `${imports} ${imports === 1 ? 'block' : 'blocks'}`
+  const advice = `add a node or raise retention.size within ${Math.ceil(waitMs / 60_000)} min, or the oldest samples may be deleted`
   return [
     ...(damage.length === 0
       ? []
       : [`${name} needs a repair (${printLoss(damage[0]!)}${damage.length > 1 ? `, and ${damage.length - 1} more` : ''})`]),
-    ...(imports === 0 ? [] : [`${name} has yet to import ${imports} ${imports === 1 ? 'block' : 'blocks'}`]),
+    ...(imports === 0 ? [] : [waitMs > 0 ? `${name} has no room to import ${blocks}: ${advice}` : `${name} has yet to import ${blocks}`]),
   ]
 }

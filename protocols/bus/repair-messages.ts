@@ -1,5 +1,6 @@
 // What nodes send each other to verify and repair their replicas (docs/internals/repair.md). Releases before 0.3 know none of it.
 import type { Offset, ShardId } from '../../src/model/ids.ts'
+import type { BatchDeletion } from './batch-parts.ts'
 
 /** A closed range of sample times. */
 export type TimeSpan = Readonly<{ startMs: number; endMs: number }>
@@ -55,5 +56,7 @@ export type RepairRequest =
   | ExtractRequest
   /** Announces the sender's foreign blocks. The response is the receiver's `ImportState`. */
   | Readonly<{ kind: 'imports'; from: number; state: ImportState }>
+  /** Applies a deletion to the foreign blocks of a node that follows no log. */
+  | Readonly<{ kind: 'deleteForeign'; deletion: BatchDeletion }>
   /** Makes a node check all files of a replica before it responds. */
   | Readonly<{ kind: 'scrub'; shard: ShardId }>

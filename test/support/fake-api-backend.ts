@@ -366,7 +366,7 @@ export class FakeBackend implements ApiBackend {
   readonly admin: ApiBackend['admin'] = {
     deleteSeries: (matchers, startMs, endMs) => this.#ask('deleteSeries', { matchers, startMs, endMs }, undefined),
     cleanTombstones: () => this.#ask('cleanTombstones', null, undefined),
-    snapshot: (skipHead) => this.#ask('snapshot', skipHead, '20260102T133700Z-0123456789abcdef'),
+    snapshot: (skipHead) => this.#ask('snapshot', skipHead, { name: '20260102T133700Z-0123456789abcdef', warnings: [] }),
   }
 }
 

@@ -1,4 +1,5 @@
 // The operations of storage workers for verification, repair and imports (docs/internals/repair.md). See operations.ts for all others.
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { ForeignBlock, ImportState, Loss, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { operation } from './operations.ts'
 
@@ -24,6 +25,7 @@ export const repairOperations = {
   acceptLoss: operation<Loss, null>('acceptLoss'),
   /** Makes all replicas expect these foreign blocks, and forget that they have imported the blocks with the keys in `gone`. */
   imports: operation<Readonly<{ expected: readonly ForeignBlock[]; gone: readonly string[] }>, ImportState>('imports'),
+  deleteForeign: operation<BatchDeletion, null>('deleteForeign'),
   /** Removes foreign blocks that all replicas of the hive have imported. */
   dropImported: operation<readonly ForeignBlock[], null>('dropImported'),
 } as const

@@ -5,7 +5,7 @@ import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { finishSteps, type Steps } from '../../../src/base/steps.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
-import { canLink, linkBlock } from '../../../src/tsdb/block/directory.ts'
+import { isDamaged, linkBlock } from '../../../src/tsdb/block/directory.ts'
 import { headBytes } from '../../../src/tsdb/head/series-usage.ts'
 import { BlockCut } from './block-cut.ts'
 import type { BlockDeletions } from './block-deletions.ts'
@@ -245,7 +245,8 @@ export class HeadCuts {
       linked.add(block.meta.ulid)
       // Finds a lost file of tombstones, which a copy that belongs to no shard may lack
       if (!block.isDamaged) BlockReader.open(this.#deps.disk, new PageCache(0), block.path).close()
-      if (canLink(this.#deps.disk, block)) linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)
+      else if (isDamaged(this.#deps.disk, block.path)) continue
+      linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)
       yield
     }
     this.#deps.disk.syncDirectory(directory)

@@ -15,8 +15,8 @@ import type { Verification, VerificationAction } from '../../../protocols/http/v
 export interface AdminBackend {
   deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<void>
   cleanTombstones(): Promise<void>
-  /** Returns the name of the new directory in `snapshots` of the data directory. */
-  snapshot(skipHead: boolean): Promise<string>
+  /** Returns the name of the new directory in `snapshots` of the data directory, and what the snapshot may lack. */
+  snapshot(skipHead: boolean): Promise<Readonly<{ name: string; warnings: readonly string[] }>>
   /** Takes a snapshot on every node, and keeps it for `readBackup` until `endBackup`. */
   startBackup(): Promise<Backup>
   readBackup(name: string, node: string, path: string, position: number): Promise<Uint8Array>
@@ -105,7 +105,8 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
         if (skipHead === null) {
           throw invalidParameter('skip_head', `unable to parse boolean: strconv.ParseBool: parsing ${quote(text)}: invalid syntax`)
         }
-        return success({ name: await backend.admin.snapshot(skipHead) })
+        const { name, warnings } = await backend.admin.snapshot(skipHead)
+        return success({ name }, warnings)
       },
     },
   ]

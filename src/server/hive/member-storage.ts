@@ -422,7 +422,7 @@ export class MemberStorage implements HivePart {
     this.#responder = responder
     const repair = new ReplicaRepair({ ...this.#deps, workers, replicas, own, peers, fetcher, responder, limitBytes })
     this.repair = repair
-    this.#lossReports = new LossReports(this.#deps, workers.losses)
+    this.#lossReports = new LossReports(this.#deps, workers.losses, repair.imports)
     this.#tasks = [
       () => repair.stop(),
       this.#lossReports.stop,

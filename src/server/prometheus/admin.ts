@@ -22,6 +22,8 @@ import { printLoss } from '../../../actors/storage-shard/shared/losses.ts'
 /** Sends an order to the other nodes of a hive, or only to the one with this name. See actors/hive/admin-orders.ts. */
 export type OrderOthers = (order: AdminOrder, only?: string, own?: Promise<unknown>) => Promise<ReadonlyMap<string, unknown>>
 
+type SnapshotOrder = Extract<AdminOrder, { kind: 'snapshot' | 'startBackup' }>
+
 export type AdminDependencies = Readonly<{
   workers: StorageWorkers
   appender: LogAppender
@@ -60,16 +62,18 @@ export class Admin implements AdminBackend {
     await this.#deps.appender.deleteSeries(matchers, startMs, endMs)
     this.#deps.onDeleted()
     await this.#deps.history?.deleteSeries(matchers, startMs, endMs)
+    await this.#deps.repair?.imports.forwardDeletion({ matchers, startMs, endMs })
   }
 
   async cleanTombstones(): Promise<void> {
     await this.#everywhere({ kind: 'cleanTombstones' })
   }
 
-  async snapshot(skipHead: boolean): Promise<string> {
+  async snapshot(skipHead: boolean): ReturnType<AdminBackend['snapshot']> {
     const name = this.#newName()
-    await this.#everywhere({ kind: 'snapshot', name, skipHead })
-    return name
+    // Nodes of release 0.2 respond with null
+    const responses = (await this.#everywhere({ kind: 'snapshot', name, skipHead })) as Map<string, string[] | null>
+    return { name, warnings: [...responses].flatMap(([node, losses]) => (losses ?? []).map((loss) => (node && `${node}: `) + loss)) }
   }
 
   async startBackup(): ReturnType<AdminBackend['startBackup']> {
@@ -117,12 +121,11 @@ export class Admin implements AdminBackend {
       case 'verify':
         return this.#verification.handle(order.action)
       case 'snapshot':
-        await this.#writeSnapshot(order.name, order.skipHead)
-        return null
+        return (await this.#writeSnapshot(order)).losses
       case 'startBackup':
         // Only a leader applies records at once, and its part may fail
         await this.#deps.catchUp?.()
-        return this.#backups.add(order.name, await this.#writeSnapshot(order.name, false, order.withState))
+        return this.#backups.add(order.name, (await this.#writeSnapshot(order)).directory)
       case 'readBackup':
         return this.#backups.read(order.name, order.path, order.position)
       case 'endBackup':
@@ -146,8 +149,10 @@ export class Admin implements AdminBackend {
     return `${time}-${Buffer.from(random.bytes(8)).toString('hex')}`
   }
 
-  /** Returns the snapshot's directory. */
-  async #writeSnapshot(name: string, skipHead: boolean, withState = false): Promise<string> {
+  /** A backup must be complete. A snapshot only reports its losses, because it is the way to save what is left on a failing disk. */
+  async #writeSnapshot(order: SnapshotOrder): Promise<Readonly<{ directory: string; losses: readonly string[] }>> {
+    const { name } = order
+    const isBackup = order.kind === 'startBackup'
     const { disk, dataDirectory, appender, workers } = this.#deps
     const all = `${dataDirectory}/snapshots`
     if (disk.exists(`${all}/${name}`)) throw new PromhiveError('INTERNAL', `cannot create snapshot ${name}: it exists`)
@@ -159,18 +164,19 @@ export class Admin implements AdminBackend {
     try {
       makeDurableDirectory(disk, `${all}/${temporary}`)
       await appender.drain()
-      const [, losses] = await workers.losses.during(() => workers.snapshotTo(`${all}/${temporary}`, skipHead))
+      const [, seen] = await workers.losses.during(() => workers.snapshotTo(`${all}/${temporary}`, !isBackup && order.skipHead))
       // An import that has ended meanwhile may be in neither the foreign blocks nor those of the shard
-      const loss = losses.find(
+      const lacking = seen.filter(
         ({ shard, id, isCovered }) => !isCovered || !workers.losses.all.some((one) => one.shard === shard && one.id === id),
       )
-      if (loss !== undefined) throw new PromhiveError('UNAVAILABLE', `${printLoss(loss)}. Run promhive cluster verify, and try again`)
-      // The server that starts on a hive's snapshot has another number of shards
-      if (this.#deps.orderOthers !== null) makeForeign(disk, `${all}/${temporary}`)
-      if (withState) copyState(this.#deps, `${all}/${temporary}`)
+      const losses = [...new Set(lacking.map(printLoss))]
+      if (isBackup && losses.length > 0) throw new PromhiveError('UNAVAILABLE', `${losses[0]}. Run promhive cluster verify, and try again`)
+      // The server that starts on a hive's snapshot has another number of shards, and so has a hive that imports a backup
+      if (isBackup || this.#deps.orderOthers !== null) makeForeign(disk, `${all}/${temporary}`)
+      if (isBackup && order.withState === true) copyState(this.#deps, `${all}/${temporary}`)
       disk.rename(`${all}/${temporary}`, `${all}/${name}`)
       disk.syncDirectory(all)
-      return `${all}/${name}`
+      return { directory: `${all}/${name}`, losses }
     } catch (thrown) {
       disk.remove(`${all}/${temporary}`)
       throw thrown

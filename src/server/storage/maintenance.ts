@@ -20,6 +20,7 @@ import { repairOperations } from '../../../actors/storage-shard/shared/repair-op
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import { affecting } from '../../../actors/storage-shard/shared/losses.ts'
+import { importKey, isForeign } from '../../../actors/storage-shard/worker/block-owners.ts'
 
 /** Uploads of blocks to a bucket, which retention must wait for. */
 export interface Shipping {
@@ -174,13 +175,18 @@ export class Maintenance {
   /**
    * The losses of blocks that were uploaded before they were damaged. A single server sets such a block aside, and reads the bucket
    * instead. That waits for the next run, so that running queries know of the loss. A hive prefers a repair until retention removes it.
+   * A pending import also ends when retention removes its block.
    */
   #inBucket(uploaded: readonly BlockMeta[], removed: ReadonlySet<string>): Loss[] {
     const { workers, hive } = this.#deps
     const known = this.#damagedBlocks
     const losses = workers.losses.all.filter(({ block }) => uploaded.some(({ ulid }) => ulid === block))
     this.#damagedBlocks = new Set(losses.map(({ block }) => block!))
-    return losses.filter(({ block }) => removed.has(block!) || (hive === undefined && known.has(block!)))
+    const keys = new Set(uploaded.filter((meta) => isForeign(meta) && removed.has(meta.ulid)).map(importKey))
+    return [
+      ...losses.filter(({ block }) => removed.has(block!) || (hive === undefined && known.has(block!))),
+      ...workers.losses.all.filter(({ id }) => keys.has(id)),
+    ]
   }
 
   async #copyWindows(directory: string, plan: WholeBlockPlan): Promise<void> {

@@ -38,7 +38,7 @@ it('gives a snapshot its name when it is whole, and removes what is left of othe
   expect(disk.list('data/snapshots')).toEqual([])
   disk.makeDirectory('data/snapshots/killed.tmp/01BLOCK')
   fails = false
-  const name = await admin.snapshot(false)
+  const { name } = await admin.snapshot(false)
   expect(seen[1]).toEqual([`${name}.tmp`])
   expect(disk.list('data/snapshots')).toEqual([name])
   expect(disk.list(`data/snapshots/${name}`)).toEqual(['01BLOCK'])

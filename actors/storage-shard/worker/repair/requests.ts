@@ -57,6 +57,10 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       const imported = Array.from(shards.keys(), (shard) => [shard, manifests.save(shard) ? manifests.of(shard).imported : []] as const)
       return { body: { blocks: setup.worker === foreignBlocksWorker ? damage.foreignBlocks() : [], imported } }
     },
+    deleteForeign(deletion) {
+      state.deletions.applyToForeign([deletion])
+      return done
+    },
     dropImported(imported) {
       for (const { ulid } of imported) {
         const block = blocks.get(ulid)

@@ -1,0 +1,107 @@
+// Losses and imports together with snapshots, backups, deletions and retention.
+import { expect, it, onTestFinished } from 'vitest'
+import { Admin } from '../../src/server/prometheus/admin.ts'
+import { simulatedRandom } from '../../src/ports/simulated/random.ts'
+import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
+
+const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))
+
+async function hiveOf(names: string, options = {}) {
+  const hive = await new StoredHive(1, { shards: 1, ...options }).start(...names)
+  onTestFinished(() => hive.world.end())
+  await hive.write(3)
+  await hive.wait(11)
+  return hive
+}
+
+function adminsOf({ world }, isAlone = false) {
+  return world.nodes.map(({ name, member, storage: { workers, appender } }) => {
+    const ports = { disk: world.disk(name), clock: world.clock, random: simulatedRandom(1) }
+    const hive = { orderOthers: isAlone ? null : member.order.bind(member), repair: member.repair }
+    const admin = new Admin({ ...ports, ...hive, workers, appender, dataDirectory: '/data', alertmanagerDirectory: '', onDeleted() {} })
+    member.obey = (order) => admin.obey(order)
+    return admin
+  })
+}
+
+it.each([
+  ['chunks/000001', 2],
+  ['meta.json', 1],
+  ['tombstones', 1],
+])('without an intact %s, a snapshot has the rest and warns, and a backup fails', async (file, blocks) => {
+  const hive = await hiveOf('ab')
+  const { world } = hive
+  const [admin] = adminsOf(hive)
+  expect((await world.run(admin.snapshot(true))).warnings).toEqual([])
+  world.network.partition('a', 'b', true)
+  for (const name of 'ab') hive.flip(name, `${hive.blocks(name)[0]}/${file}`, -2)
+  await hive.scrub()
+  await hive.wait(1)
+  const { name, warnings } = await world.run(adminsOf(hive, true)[0].snapshot(true))
+  expect(warnings).toEqual([expect.stringContaining('shard 0 may lack samples')])
+  expect(blockNames(world.disk('a'), `/data/snapshots/${name}`)).toHaveLength(blocks)
+  world.network.partition('a', 'b', false)
+  await hive.wait(10)
+  adminsOf(hive)
+  expect((await world.run(admin.snapshot(false))).warnings).toEqual([warnings[0], expect.stringMatching(/^b: .* may lack samples/)])
+  await expect(world.run(admin.startBackup())).rejects.toThrow('may lack samples')
+})
+
+it('the backup of a single server can be imported by a hive with other shards', async () => {
+  const old = await hiveOf('a')
+  const { name, parts } = await old.world.run(adminsOf(old, true)[0].startBackup())
+  const hive = await new StoredHive(1, { shards: 4 }).start(...'abc')
+  onTestFinished(() => hive.world.end())
+  for (const [key, state] of old.samples) hive.samples.set(key, state)
+  for (const { path } of parts[0].files) {
+    hive.world.disk('c').makeDirectory(`/data/${path.slice(0, path.lastIndexOf('/'))}`)
+    hive.world.disk('c').write(`/data/${path}`, old.world.disk('a').read(`/data/promhive/backups/${name}/${path}`))
+  }
+  await hive.maintain()
+  await hive.settle()
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it.each([0, 1])('a deletion on node %i reaches the foreign block of a node without replicas', async (index) => {
+  const hive = await hiveOf('abc')
+  const { world } = hive
+  expect(hive.blocks('c')).toEqual([])
+  hive.backfill('c')
+  await hive.maintain()
+  world.crash('b')
+  for (let seconds = 0; seconds < 55 && (await hive.read('a')).missing > 0; seconds++) await hive.wait(1)
+  expect(await hive.read('a')).toMatchObject(equal[0])
+  await hive.delete('3', 0, hive.nextMs, { storage: { appender: adminsOf(hive)[index] } })
+  world.startNode('b')
+  await hive.settle()
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it('an uploaded foreign block that retention removes before its import leaves no loss', async () => {
+  const hive = await hiveOf('a', { storage: { blocks: { retentionMs: 10 * windowMs } } })
+  const { storage, member } = hive.world.node('a')
+  // No import begins while a member runs an older release
+  member.repair.stop()
+  storage.shipping = { onCut: null, uploaded: (blocks) => blocks, inBucketUntilMs: () => Infinity, noticeMs: 0 }
+  const path = hive.backfill('a', 20)
+  for (let run = 0; run < 2; run++) await hive.maintain()
+  expect([hive.world.disk('a').exists(path), hive.losses]).toEqual([false, []])
+})
+
+it('an import that does not fit says so before retention deletes anything', async () => {
+  const hive = await hiveOf('a')
+  const { world } = hive
+  const { storage, member } = world.node('a')
+  const limit = (retentionBytes) =>
+    world.run(storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, retentionBytes } }))
+  await limit(1_000)
+  hive.backfill('a')
+  await hive.scrub()
+  await hive.wait(5)
+  expect(member.unsettled().join()).toMatch(/a has no room to import 1 block: .* within 15 min/)
+  expect(world.log.filter((line) => line.includes('may not fit'))).toHaveLength(1)
+  await limit(0)
+  await hive.settle()
+  expect(member.unsettled().join()).not.toContain('import')
+})
