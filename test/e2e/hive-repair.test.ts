@@ -1,5 +1,5 @@
 // Damaged files on real servers with two workers. With LAUNCHER set to release 0.2.0, these tests fail.
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { blocksOf, countWithWarnings, flipBit } from '../support/hive/real-damage.ts'
@@ -70,7 +70,10 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
     for (const home of Object.values(hive.homes)) damages['a chunk of a block'](home, 1)
     expect(await hive.tool('verify')).toEqual({ code: 1, log: expect.stringContaining('b: shard 1 may lack samples from') })
     const [count, warnings] = await countWithWarnings(b)
-    expect([samples - count <= 130, count < samples, warnings]).toEqual([true, true, damaged])
+    // At most one series of the block is lost. It has one or two hours, depending on the time of day
+    const { stats } = JSON.parse(readFileSync(join(oldest(home, 1), 'meta.json'), 'utf8'))
+    expect(samples - count).toBeLessThanOrEqual(stats.numSamples / stats.numSeries)
+    expect([count < samples, warnings]).toEqual([true, damaged])
     await expect.poll(async () => (await hive.tool('status')).log, polling).toContain('b needs a repair (shard 1')
     expect(await a.metric('promhive_storage_losses')).toBe(1)
     expect(await hive.tool('backup', join(hive.homes.a.path, 'backup'))).toEqual({ code: 1, log: expect.stringContaining('may lack') })
@@ -89,7 +92,10 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
     const flip = () => damages['a chunk of a block'](home, 1)
     flip()
     const [count, warnings] = await countWithWarnings(hive.servers.a)
-    expect([samples - count <= 130, count < samples, warnings]).toEqual([true, true, damaged])
+    // At most one series of the block is lost. It has one or two hours, depending on the time of day
+    const { stats } = JSON.parse(readFileSync(join(oldest(home, 1), 'meta.json'), 'utf8'))
+    expect(samples - count).toBeLessThanOrEqual(stats.numSamples / stats.numSeries)
+    expect([count < samples, warnings]).toEqual([true, damaged])
     await hive.servers.a.stop('SIGKILL')
     let server = await hive.start('a')
     expect((await (await fetch(`${server.url}/api/v1/labels`)).json()).warnings).toEqual(damaged)
