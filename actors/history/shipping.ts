@@ -5,7 +5,7 @@
 import type { TimeRange } from '../../src/history/cover.ts'
 import { compared, neverMs, observed, type Comparison, type Coverage, type Observation } from '../../src/history/coverage.ts'
 import type { HistoryStatus } from '../../src/history/history.ts'
-import { before, difference, intersection } from '../../src/history/ranges.ts'
+import { before, difference, intersection, touches } from '../../src/history/ranges.ts'
 import type { CollectedWindow } from '../../src/history/window.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { HistoryState } from './state.ts'
@@ -41,11 +41,16 @@ export type ShippingDependencies = Readonly<{
 const runMs = 60_000
 /** How long an earlier window is skipped after it has failed. */
 const restMs = 5 * 60_000
+/** How long a new window that fails holds up later ones. A damaged block may wait for an operator, while the disk fills up. */
+const patienceMs = 3_600_000
 const listedWindowsMax = 10_000
 
 export class Shipping {
   readonly #deps: ShippingDependencies
-  #resting: (TimeRange & Readonly<{ untilMs: number }>)[] = []
+  /** The pending windows that have failed although the bucket worked, in the order of their last attempts. */
+  #failed: (TimeRange & Readonly<{ atMs: number }>)[] = []
+  /** Since when all attempts at new windows have failed in this way. */
+  #stalledSinceMs = Infinity
   /** The end of the bucket's samples after this node's last upload. */
   shippedUntilMs = -Infinity
 
@@ -66,7 +71,8 @@ export class Shipping {
   async run(): Promise<boolean> {
     const { clock, directory, state, storage, status, list, ship } = this.#deps
     const startedMs = clock.monotonicMs()
-    this.#resting = this.#resting.filter(({ untilMs }) => untilMs > startedMs)
+    this.#failed = this.#failed.filter((range) => touches(state.coverage.pending, range))
+    if (!this.#failed.some((range) => this.#isNew(range))) this.#stalledSinceMs = Infinity
     if (status().listedMs === null) await list()
     if (this.#next(await this.observe()) === null) return false
     // Another node may have uploaded since the bucket was listed
@@ -83,7 +89,7 @@ export class Shipping {
         if (comparison.source !== null) this.shippedUntilMs = status().uploadedUntilMs
         state.record(target, (coverage = compared(coverage, range, comparison)))
       } catch (thrown) {
-        if (status().trouble === null) this.#resting.push({ ...range, untilMs: clock.monotonicMs() + restMs })
+        if (status().trouble === null) this.#noteFailure(range)
         throw thrown
       }
       if (clock.monotonicMs() - startedMs > runMs) return true
@@ -118,11 +124,29 @@ export class Shipping {
     return observed(state.coverage, { ...survey, ...times, bucket: status().ownBlocks })
   }
 
-  /** New windows come first, and in order, so that they leave no gaps. Of earlier ones, the newest matters most to queries. */
+  #noteFailure(range: TimeRange): void {
+    const atMs = this.#deps.clock.monotonicMs()
+    this.#failed = [...this.#failed.filter(({ startMs }) => startMs !== range.startMs), { ...range, atMs }]
+    if (this.#isNew(range)) this.#stalledSinceMs = Math.min(this.#stalledSinceMs, atMs)
+  }
+
+  #isNew({ endMs }: TimeRange): boolean {
+    return endMs >= this.#deps.status().uploadedUntilMs
+  }
+
+  /**
+   * New windows come first, and in order, so that they leave no gaps. Of earlier ones, the newest matters most to queries, and those that
+   * have failed come last.
+   */
   #next({ pending }: Coverage): TimeRange | null {
     const due = this.#due(pending)
     const fresh = difference(due, before(this.#deps.status().uploadedUntilMs))
-    const timeMs = fresh[0]?.startMs ?? difference(due, this.#resting).at(-1)?.endMs
+    const nowMs = this.#deps.clock.monotonicMs()
+    const skipped = nowMs - this.#stalledSinceMs < patienceMs ? [] : this.#failed
+    const timeMs =
+      (difference(fresh, skipped)[0] ?? fresh[0])?.startMs ??
+      difference(due, this.#failed).at(-1)?.endMs ??
+      this.#failed.find((range) => nowMs - range.atMs >= restMs && touches(due, range))?.startMs
     return timeMs === undefined ? null : this.#windowAt(timeMs)
   }
 
