@@ -61,7 +61,8 @@ export async function purgeBlock(
     const name = ulidFrom(maxTime, `purged ${block.ulid} ${deletions.map(({ id }) => id).join()}`)
     // A block has these sources already if a purged one was merged into it
     const added = deletions.map(({ id }) => ulidFrom(0, id)).filter((source) => !compaction.sources.includes(source))
-    const sources = [...compaction.sources, ...(added.length > 0 ? added : [name])].sort()
+    const inherited = compaction.sources.length === 0 ? [block.ulid] : compaction.sources
+    const sources = [...inherited, ...(added.length > 0 ? added : [name])].sort()
     // Nothing is left to hide, so the block can be merged with samples that were written after the deletions
     const hints = [...compaction.hints, ...deletions.map(({ id }) => printExemption({ id, ...rangeOf(block) }))]
     const description = { minTime, maxTime, compaction: { ...compaction, sources, hints }, shard: null }

@@ -8,9 +8,10 @@ import { uploadBlock } from '../../history/blocks/upload.ts'
 import type { Bucket } from '../../history/buckets/bucket.ts'
 import { stayingBlocks } from '../../history/catalog.ts'
 import { overlap } from '../../history/cover.ts'
+import { deletionsPrefix } from '../../history/deletions.ts'
 import { FetchedFiles } from '../../history/fetched-files.ts'
 import { Fetcher } from '../../history/fetcher.ts'
-import { rangeOf } from '../../history/ranges.ts'
+import { rangeOf, touches } from '../../history/ranges.ts'
 import { HistoryReader } from '../../history/reader.ts'
 import { prepareUpload } from '../../history/window.ts'
 import { labelsEqual, labelsFrom, printLabels, type Labels } from '../../model/labels.ts'
@@ -70,6 +71,9 @@ export async function uploadDirectory(
   print(
     `${uploaded} of ${uploaded + skipped} blocks uploaded as ${printLabels(labels)}${skipped > 0 ? '; the bucket had the samples of the others' : ''}`,
   )
+  for (const deletion of catalog.deletions)
+    if ((deletion.ofAllServers || labelsEqual(deletion.owner, labels)) && touches(groups.map(rangeOf), deletion))
+      print(`samples that match ${deletionsPrefix}${deletion.id}.json stay deleted: to replace them, backfill the server's data directory`)
   return exitCodes.success
 }
 

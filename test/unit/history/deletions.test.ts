@@ -4,12 +4,13 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { purgeBucket } from '../../../src/cli/tool/bucket-purge.ts'
 import { uploadDirectory } from '../../../src/cli/tool/bucket-upload.ts'
 import { isPatch, withPatches } from '../../../src/history/blocks/patches.ts'
-import { CatalogReader } from '../../../src/history/catalog.ts'
+import { CatalogReader, stayingBlocks } from '../../../src/history/catalog.ts'
 import { putDeletion } from '../../../src/history/deletions.ts'
 import { Maintenance } from '../../../src/history/maintenance.ts'
 import { overlaps } from '../../../src/history/overview.ts'
 import { equals } from '../../../src/model/matcher.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
+import { newCompaction } from '../../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import { hour } from '../../support/buckets/history.ts'
@@ -179,4 +180,31 @@ it('`bucket upload` joins overlapping blocks, applies tombstones, and resumes', 
   expect(lines.map((line) => line.slice(0, 13))).toEqual(['2 of 4 blocks', '0 of 4 blocks'])
   expect([puts, shares.at(-1), disk.list('/bucket').length, disk.list('/old').length]).toEqual([8, 1, 2, 4])
   await world.expectSame([kept, ...outside([gone], hour, 2 * hour)])
+})
+
+it('`bucket upload` names the deletions that also apply to its samples', async () => {
+  const world = new World()
+  world.disk.makeDirectory('/old')
+  writeBlock(world.disk, '/old', [gone])
+  const others = [
+    { id: 'later', startMs: 5 * hour, endMs: 6 * hour },
+    { id: 'foreign', owner: ['cluster', 'us'] },
+  ]
+  for (const change of [{}, ...others]) await putDeletion(world.bucket, { ...deletion, ...change })
+  const lines = []
+  const io = { print: (line) => lines.push(line), progress: () => {} }
+  await uploadDirectory(await world.opened(), '/old', { label: { cluster: 'eu', replica: 'a' } }, io)
+  await world.expectSame(outside([gone], hour, 2 * hour))
+  expect(lines.slice(1)).toEqual([expect.stringContaining('promhive/deletions/one.json')])
+})
+
+it('purged blocks that listed no sources do not replace each other', async () => {
+  const world = new World()
+  for (const minTime of [0, 2 * hour]) {
+    const [maxTime, compaction] = [minTime + 2 * hour, { ...newCompaction(''), sources: [] }]
+    await world.put(within([gone, kept], minTime, maxTime), { cluster: 'eu', replica: 'a' }, { minTime, maxTime, compaction })
+  }
+  await putDeletion(world.bucket, { ...deletion, startMs: 0, endMs: 4 * hour })
+  await world.purge()
+  expect(stayingBlocks((await world.opened()).catalog.entries)).toHaveLength(2)
 })
