@@ -9,7 +9,7 @@ import { compileMatchers } from '../../model/matching.ts'
 import type { Scope } from '../../model/scope.ts'
 import type { ApiBackend } from './backend.ts'
 import type { BacktestBackend } from './backtest-routes.ts'
-import { maxTimeMs, minTimeMs } from './parameters.ts'
+import { maxTimeMs, minTimeMs, type BucketParameters } from './parameters.ts'
 import type { QueryBackend } from './query-routes.ts'
 import type { RulesBackend } from './rule-routes.ts'
 import type { SeriesBackend, SeriesQuery } from './series-routes.ts'
@@ -44,12 +44,18 @@ function closed(): never {
   throw new PromhiveError('FORBIDDEN', 'this concerns the whole server, but the request is restricted to tenants')
 }
 
+/** A label of the scope cannot be a request's replica label: another tenant's blocks would pass for those of this server's partner. */
+function keepingApart<Q extends Readonly<{ bucket?: BucketParameters }>>(query: Q, scope: readonly Matcher[]): Q {
+  const replicaLabels = query.bucket?.replicaLabels?.filter((label) => !scope.some(({ name }) => name === label))
+  return replicaLabels === undefined ? query : { ...query, bucket: { ...query.bucket, replicaLabels } }
+}
+
 function scopedQueries(queries: QueryBackend, { matchers: scope }: Scope): QueryBackend {
   return {
-    query: (query, signal) => queries.query({ ...query, scope }, signal),
-    queryRange: (query, signal) => queries.queryRange({ ...query, scope }, signal),
-    cost: (query, range, signal) => queries.cost({ ...query, scope }, range, signal),
-    explain: (query, range, signal) => queries.explain({ ...query, scope }, range, signal),
+    query: (query, signal) => queries.query({ ...keepingApart(query, scope), scope }, signal),
+    queryRange: (query, signal) => queries.queryRange({ ...keepingApart(query, scope), scope }, signal),
+    cost: (query, range, signal) => queries.cost({ ...keepingApart(query, scope), scope }, range, signal),
+    explain: (query, range, signal) => queries.explain({ ...keepingApart(query, scope), scope }, range, signal),
     exemplars: (query, signal) => queries.exemplars({ ...query, selectors: query.selectors.map((one) => [...one, ...scope]) }, signal),
     known: closed,
     stop: closed,
@@ -73,7 +79,7 @@ function scopedSeries(series: SeriesBackend, scope: Scope): SeriesBackend {
   const narrowed = (matchers: readonly Matcher[]): readonly Matcher[] =>
     matchers.length === 0 ? everything : [...matchers, ...scope.matchers]
   const list = <Q extends SeriesQuery>(query: Q): Q => ({
-    ...query,
+    ...keepingApart(query, scope.matchers),
     matchers: query.matchers.length === 0 ? [everything] : query.matchers.map(narrowed),
   })
   return {
