@@ -37,20 +37,23 @@ export class Deleting {
   }
 
   /** Extends a deletion that the storage has applied to the bucket. Throws UNAVAILABLE if it would not survive the loss of the storage. */
-  async add(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<void> {
+  async add(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void> {
     const { clock, random, state, ofAllServers, status, announce, upload } = this.#deps
     const nowMs = Math.ceil(clock.nowMs())
-    const deletion: Deletion = {
-      id: ulidFrom(nowMs, random.bytes(16).join()),
-      owner: status().identity.externalLabels,
-      ofAllServers,
-      matchers: matchers.map(({ name, kind, value }) => ({ name, kind, value })),
+    const range = {
       startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER),
       // A request without an end does not mean the samples that are yet to come
       endMs: Math.min(endMs, Math.max(nowMs, status().uploadedUntilMs - 1)),
     }
-    if (deletion.startMs > deletion.endMs) return
-    await state.noteApplied([deletion])
+    if (range.startMs > range.endMs) return
+    const deletions = selectors.map((matchers): Deletion => ({
+      id: ulidFrom(nowMs, random.bytes(16).join()),
+      owner: status().identity.externalLabels,
+      ofAllServers,
+      matchers: matchers.map(({ name, kind, value }) => ({ name, kind, value })),
+      ...range,
+    }))
+    await state.noteApplied(deletions)
     await announce()
     await upload().catch((thrown: unknown) => {
       const message = `the samples are deleted here, but the bucket learns of it only when it is back: ${messageOf(thrown)}`

@@ -106,9 +106,9 @@ class Life {
       const startMs = this.anyTime()
       const endMs = this.rng.chance(0.2) ? Number.MAX_SAFE_INTEGER : startMs + this.rng.below(3 * this.rangeMs)
       const { storage, history } = this.pick(this.system.nodes)
-      const request = [[names.length > 1 ? selector : equals('__name__', names[0])], startMs, endMs]
-      await this.run(storage.appender.deleteSeries(...request))
-      await this.run(history.deleteSeries(...request)).catch(async (thrown) => {
+      const matchers = [names.length > 1 ? selector : equals('__name__', names[0])]
+      await this.run(storage.appender.deleteSeries(matchers, startMs, endMs))
+      await this.run(history.deleteSeries([matchers], startMs, endMs)).catch(async (thrown) => {
         expect(thrown.message).toContain('the bucket learns of it only when it is back')
         this.store.isAway = false
         await this.system.world.clock.advance(2 * this.store.everyMs)

@@ -364,7 +364,7 @@ export class FakeBackend implements ApiBackend {
     metrics: () => this.registry.gather(),
   }
   readonly admin: ApiBackend['admin'] = {
-    deleteSeries: (matchers, startMs, endMs) => this.#ask('deleteSeries', { matchers, startMs, endMs }, undefined),
+    deleteSeries: (selectors, startMs, endMs) => this.#ask('deleteSeries', { selectors, startMs, endMs }, undefined),
     cleanTombstones: () => this.#ask('cleanTombstones', null, undefined),
     snapshot: (skipHead) => this.#ask('snapshot', skipHead, { name: '20260102T133700Z-0123456789abcdef', warnings: [] }),
   }

@@ -30,7 +30,7 @@ export const faultTests = [
   'test/sim/{ended-series,old-counters,storage-start}.test.ts',
   'test/sim/{dump,head-files,snapshot-recovery,storage-deletion,storage-full,storage-life,worker-snapshot}.test.ts',
   'test/{sim,peers}/*-{crash,crash-late,damage,faults}.test.ts',
-  'test/e2e/{alertmanager-storage,bad-input,chaos,disk-full,hive-fencing,hostile-query,kill}.test.ts',
+  'test/e2e/{alertmanager-storage,bad-input,chaos,disk-full,history-access,hive-fencing,hostile-query,kill}.test.ts',
   'test/bench/neighbours.test.ts',
   'test/sim/bucket-model.test.ts',
   'test/e2e/many-senders.test.ts',

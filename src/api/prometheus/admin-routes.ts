@@ -13,7 +13,7 @@ import type { QueryLanguage } from './query-routes.ts'
 import type { Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
 
 export interface AdminBackend {
-  deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<void>
+  deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void>
   cleanTombstones(): Promise<void>
   /** Returns the name of the new directory in `snapshots` of the data directory, and what the snapshot may lack. */
   snapshot(skipHead: boolean): Promise<Readonly<{ name: string; warnings: readonly string[] }>>
@@ -65,7 +65,8 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
           }
         })
         // `{}` selects nothing, as in Prometheus
-        for (const matchers of sets) if (matchers.length > 0) await backend.admin.deleteSeries(matchers, startMs, endMs)
+        const selectors = sets.filter((matchers) => matchers.length > 0)
+        if (selectors.length > 0) await backend.admin.deleteSeries(selectors, startMs, endMs)
         return noContent
       },
     },

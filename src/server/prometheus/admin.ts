@@ -58,11 +58,17 @@ export class Admin implements AdminBackend {
     this.#verification = new StorageVerification(deps.workers, deps.repair ?? null)
   }
 
-  async deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<void> {
-    await this.#deps.appender.deleteSeries(matchers, startMs, endMs)
-    this.#deps.onDeleted()
-    await this.#deps.history?.deleteSeries(matchers, startMs, endMs)
-    await this.#deps.repair?.imports.forwardDeletion({ matchers, startMs, endMs })
+  async deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void> {
+    for (const matchers of selectors) {
+      await this.#deps.appender.deleteSeries(matchers, startMs, endMs)
+      this.#deps.onDeleted()
+    }
+    try {
+      await this.#deps.history?.deleteSeries(selectors, startMs, endMs)
+    } finally {
+      // The deletion is in force even while the bucket is down
+      for (const matchers of selectors) await this.#deps.repair?.imports.forwardDeletion({ matchers, startMs, endMs })
+    }
   }
 
   async cleanTombstones(): Promise<void> {

@@ -6,6 +6,7 @@ import { maxTimeMs, minTimeMs } from '../../api/prometheus/parameters.ts'
 import type { ApiBackend } from '../../api/prometheus/backend.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
+import { withoutExternalLabels } from '../../promql/external-labels.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { queryLanguage } from './language.ts'
 import { userAssets, webApplication } from '../assets.ts'
@@ -72,7 +73,13 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     backtests: backtestBackend(deps),
     status: statusBackend(deps),
     admin: {
-      deleteSeries: (matchers, startMs, endMs) => deps.admin().deleteSeries(matchers, startMs, endMs),
+      deleteSeries: (selectors, startMs, endMs) => {
+        // A selector must not delete other series than it shows in a query
+        const stored = settings.flags['query.external-labels']
+          ? selectors.map((matchers) => withoutExternalLabels(matchers, deps.loaded().config.global.externalLabels))
+          : selectors
+        return deps.admin().deleteSeries(stored, startMs, endMs)
+      },
       cleanTombstones: () => deps.admin().cleanTombstones(),
       snapshot: (skipHead) => deps.admin().snapshot(skipHead),
       startBackup: () => deps.admin().startBackup(),

@@ -259,9 +259,8 @@ describe('answers', () => {
   it('admin', async () => {
     const put = { method: 'PUT' }
     expect((await get('/api/v1/admin/tsdb/delete_series?match[]=up&match[]=x&start=1', put)).status).toBe(204)
-    expect(rig.backend.asked.slice(-2)).toMatchObject([
-      { what: 'deleteSeries', with: { startMs: 1_000, endMs: maxTimeMs } },
-      { what: 'deleteSeries' },
+    expect(rig.backend.asked.slice(-1)).toMatchObject([
+      { what: 'deleteSeries', with: { selectors: [[{ value: 'up' }], [{ value: 'x' }]], startMs: 1_000, endMs: maxTimeMs } },
     ])
     // nothing is selected by no matchers: a Prometheus deletes nothing either
     const asked = rig.backend.asked.length

@@ -1,0 +1,64 @@
+// Deletions and restricted requests on a real server that shows its external labels, and shares its bucket with another one.
+import { renameSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
+import { nodeDisk } from '../../src/ports/node/disk.ts'
+import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
+import { HistoryWorld, hour } from '../support/buckets/history.ts'
+import { ServerHome } from '../support/server.ts'
+
+const home = new ServerHome({ config: 'global: { external_labels: { team: a } }' })
+const directory = join(home.path, 'bucket')
+const oldMs = Math.floor(Date.now() / hour) * hour - 24 * hour
+const samples = Array.from({ length: 240 }, (_, i) => [oldMs + i * 15_000, 1])
+let server
+
+beforeAll(async () => {
+  nodeDisk().makeDirectory(directory)
+  const world = new HistoryWorld(undefined, new DirectoryBucket(nodeDisk(), directory))
+  for (const team of ['a', 'b']) {
+    const rows = ['first', 'second', 'selected', 'shared'].map((name) => ({ labels: { __name__: name, of: team }, samples }))
+    await world.put(rows, { team }, { ulid: ulidFrom(oldMs, team), minTime: oldMs, maxTime: oldMs + hour })
+  }
+  const bucketFlag = `--objstore.config={type: FILESYSTEM, config: {directory: '${directory}'}}`
+  server = await home.start(bucketFlag, '--query.external-labels', '--web.enable-admin-api')
+}, 120_000)
+afterAll(async () => {
+  await server?.stop()
+  home.remove()
+})
+
+async function teamsOf(query, parameters = {}) {
+  const { result } = await server.api('query', { query, time: String((oldMs + hour / 2) / 1000), ...parameters })
+  return result.map(({ metric }) => metric.of).sort()
+}
+
+async function remove(...selectors) {
+  const body = new URLSearchParams(selectors.map((selector) => ['match[]', selector]))
+  return (await fetch(`${server.url}/api/v1/admin/tsdb/delete_series`, { method: 'POST', body })).status
+}
+
+it.each([{ extra_label: 'team=a' }, { 'extra_filters[]': '{team!="b"}' }])('replicaLabels[] does not widen %j', async (scope) => {
+  const merged = { 'replicaLabels[]': 'team' }
+  expect(await teamsOf('shared', merged)).toEqual(['a', 'b'])
+  expect(await teamsOf('shared', { ...merged, ...scope })).toEqual(['a'])
+  expect(await server.api('label/of/values', { ...merged, ...scope })).toEqual(['a'])
+})
+
+it('a deletion selects by external labels as a query does', async () => {
+  expect(await remove('selected{team!="a"}')).toBe(204)
+  expect(await teamsOf('selected')).toEqual(['a', 'b'])
+  expect(await remove('selected{team="a"}')).toBe(204)
+  expect(await teamsOf('selected')).toEqual(['b'])
+})
+
+it('all selectors of a deletion are in force while the bucket is down', async () => {
+  const both = '{__name__=~"first|second"}'
+  // This also fills the cache
+  expect(await teamsOf(both)).toEqual(['a', 'a', 'b', 'b'])
+  renameSync(directory, `${directory}-away`)
+  onTestFinished(() => renameSync(`${directory}-away`, directory))
+  expect(await remove('first', 'second')).toBe(500)
+  expect(await teamsOf(both)).toEqual(['b', 'b'])
+})
