@@ -18,7 +18,7 @@ export interface ShippedStorage {
   /** Windows that end by this time are complete, except for late samples; −∞ if that is unknown. */
   dueUntilMs(): number
   /** Describes the replicas from which `collect` reads. */
-  survey(): Promise<Pick<Observation, 'local' | 'heads' | 'uncut' | 'leavingUntilMs'>>
+  survey(): Promise<Pick<Observation, 'local' | 'heads' | 'uncut' | 'headLosses' | 'leavingUntilMs'>>
   /** Replaces the directory's content by blocks with all samples of a window, and returns their relative paths. */
   collect(window: Window, directory: string): Promise<readonly string[]>
 }

@@ -69,6 +69,8 @@ export type Observation = Readonly<{
   heads: TimeRange
   /** The samples of such shards, including late ones. `isSettled`: no more have come for a while. */
   uncut: readonly (TimeRange & Readonly<{ key: string; isSettled: boolean }>)[]
+  /** Times at which heads have lost samples, which no source shows. */
+  headLosses?: readonly TimeRange[]
   /** Windows that end by this time are complete; −∞ if that is unknown. */
   dueUntilMs: number
   /** Retention is removing the blocks before this time, so their loss is not worth a comparison. */
@@ -83,7 +85,8 @@ export function uncoveredBy(coverage: Coverage, local: readonly LocalBlock[], bu
 }
 
 /** Notes all changes of both sides. Returns the same record if there are none. */
-export function observed(coverage: Coverage, { nowMs, local, bucket, heads, uncut, dueUntilMs, leavingUntilMs }: Observation): Coverage {
+export function observed(coverage: Coverage, observation: Observation): Coverage {
+  const { nowMs, local, bucket, heads, uncut, headLosses = [], dueUntilMs, leavingUntilMs } = observation
   const { kept, lost } = splitSources(coverage, local)
   const known = new Set(kept.map(([name]) => name))
   const added = local.flatMap(sourcesOf).filter(([name]) => !known.has(name))
@@ -107,7 +110,7 @@ export function observed(coverage: Coverage, { nowMs, local, bucket, heads, uncu
     bucketSources: [...new Set(bucket.flatMap(({ sources }) => [...sources]))].sort((a, b) => a - b),
     uploadedUntilMs,
     headsUntilMs,
-    uncovered: intersection(uncoveredBy(coverage, local, bucket), bucket.map(rangeOf)),
+    uncovered: intersection([...uncoveredBy(coverage, local, bucket), ...headLosses], bucket.map(rangeOf)),
     pending: intersection(pending, [heads, ...uncut, ...local.map(rangeOf)]),
   }
   const isSame = coverage.revision > 0 && JSON.stringify(next) === JSON.stringify(coverage)

@@ -30,6 +30,8 @@ export type ReadScope = Readonly<{
   covered?: readonly TimeRange[]
   /** Set if nothing is known about the bucket. Results from `localFromMs` on are then kept, with a warning. */
   isUnrecorded?: boolean
+  /** Times at which this server has probably no blocks. If the bucket cannot be listed, their results are kept, with a warning. */
+  downtime?: readonly TimeRange[]
   /** The time of the storage's oldest sample. Default: `ownUntilMs`. */
   localFromMs?: number
   /** Replaces the server's replica labels for this query; []: replicas are not merged. */
@@ -131,9 +133,10 @@ export class Reading {
       const [source] = this.#matching(selector, sourcesOf([{ ...extent, blocks: [], damaged: [] }], this.#view.identity))
       if (source === undefined) return []
       const ranges = intersection(timesRead(source.kind, extent, this.scope), [selector])
-      const { isUnrecorded = false, localFromMs = Infinity } = this.scope
+      const { isUnrecorded = false, localFromMs = Infinity, downtime = [] } = this.scope
       const omitted = isLikely && source.kind !== 'partner' ? before(isUnrecorded ? localFromMs : Infinity) : []
-      return ranges.map((range) => ({ ...range, why, uncovered: intersection([range], omitted) }))
+      const likely = source.kind === 'own' ? difference(omitted, downtime) : omitted
+      return ranges.map((range) => ({ ...range, why, uncovered: intersection([range], likely) }))
     })
   }
 

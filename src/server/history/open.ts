@@ -32,7 +32,7 @@ import type { Storage } from '../storage/storage.ts'
 import { historyMetrics } from './history-metrics.ts'
 import { historyWorker } from './history-worker.ts'
 import { startUploadLoop } from './upload-loop.ts'
-import { readScopes } from './read-scope.ts'
+import { downtimeOf, readScopes } from './read-scope.ts'
 import { connectStorage, type HiveWindows } from './shipped-storage.ts'
 
 export type HistoryPorts = Readonly<{
@@ -125,6 +125,7 @@ export async function openHistory(
   const { flags, dataDirectory } = settings
   const membership = member?.hive.membership ?? null
   const identityOf = (labels: Labels): HistoryIdentity => ({ externalLabels: labels, replicaLabels: flags['query.replica-label'] })
+  const downtime = member === null ? await downtimeOf(storage, clock.nowMs()) : []
   const directory = `${dataDirectory}/promhive/history`
   makeDurableDirectory(disk, directory)
   const client = new HistoryClient({
@@ -203,7 +204,7 @@ export async function openHistory(
     queries: new HistoryQueries({
       client,
       clock,
-      scope: readScopes({ ...shared, storage }),
+      scope: readScopes({ ...shared, storage, downtime }),
       lacksDeletions: () => deleting.missed().length > 0,
       rawSamplesMax: flags['query.raw-samples-max'],
       timeoutMs: flags['query.timeout'],

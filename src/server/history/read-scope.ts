@@ -3,6 +3,7 @@ import type { HistoryState } from '../../../actors/history/state.ts'
 import { Gaps } from '../../../actors/storage-shard/shared/gaps.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { largest, smallest } from '../../base/extremes.ts'
+import type { TimeRange } from '../../history/cover.ts'
 import { uncoveredBy, type Coverage, type LocalBlock } from '../../history/coverage.ts'
 import type { HistoryStatus } from '../../history/history.ts'
 import { before, difference, intersection } from '../../history/ranges.ts'
@@ -17,6 +18,8 @@ export type ReadScopeDependencies = Readonly<{
   clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
   state: Pick<HistoryState, 'coverage'>
   status: () => HistoryStatus
+  /** From `downtimeOf`. */
+  downtime: readonly TimeRange[]
 }>
 /** `promhive` is missing in blocks of other programs. */
 type ListedBlock = LocalBlock & Readonly<{ promhive?: unknown; compaction: Readonly<{ hints?: readonly string[] }> }>
@@ -36,7 +39,22 @@ export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope
   }
 }
 
-async function scopeOf(coverage: Coverage, status: HistoryStatus, { storage, clock }: ReadScopeDependencies): Promise<ReadScope> {
+/**
+ * For a single server at its start: the time after its newest sample that could have been uploaded by now. Only the bucket's list shows
+ * whether the server was down then, or its disk is an old copy.
+ */
+export async function downtimeOf(
+  { workers, chunkRangeMs }: Pick<Storage, 'workers' | 'chunkRangeMs'>,
+  nowMs: number,
+): Promise<TimeRange[]> {
+  const [blocks, heads] = await Promise.all([workers.requestAll(operations.blocks, null), workers.requestAll(operations.status, null)])
+  const startMs = largest([...(blocks.flat() as ListedBlock[]), ...heads].map(({ maxTime }) => maxTime)) + 1
+  const endMs = Math.floor((nowMs - uploadDelayMs) / chunkRangeMs) * chunkRangeMs - 1
+  return startMs <= endMs ? [{ startMs, endMs }] : []
+}
+
+async function scopeOf(coverage: Coverage, status: HistoryStatus, deps: ReadScopeDependencies): Promise<ReadScope> {
+  const { storage, clock } = deps
   const leavingMs = storage.leavingUntilMs()
   // Shards that cannot be read list no blocks, so the bucket stands in for them
   const gaps = (): Gaps => new Gaps({ startMs: -Infinity })
@@ -51,9 +69,10 @@ async function scopeOf(coverage: Coverage, status: HistoryStatus, { storage, clo
   if (coverage.revision === 0 && status.listedMs === null)
     return { ownUntilMs: Math.max(leavingMs, clock.nowMs() - uploadDelayMs), localFromMs, isUnrecorded: true }
   const damaged = intersection(storage.workers.losses.uncovered, before(status.uploadedUntilMs))
-  const uncovered = [...before(leavingMs), ...uncoveredBy(coverage, blocks, status.ownBlocks), ...damaged]
+  const downtime = status.listedMs === null ? difference(deps.downtime, before(coverage.uploadedUntilMs)) : []
+  const uncovered = [...before(leavingMs), ...downtime, ...uncoveredBy(coverage, blocks, status.ownBlocks), ...damaged]
   // A partner may have any series of the time before this server's first scrape, whatever was backfilled there
   const scraped = blocks.filter(({ promhive, compaction }) => promhive !== undefined && !compaction.hints?.includes(blockHints.outOfOrder))
   const ownUntilMs = Math.max(startOf(scraped), largest(uncovered.map(({ endMs }) => endMs + 1)))
-  return { ownUntilMs, localFromMs, covered: difference(before(ownUntilMs), uncovered) }
+  return { ownUntilMs, localFromMs, downtime, covered: difference(before(ownUntilMs), uncovered) }
 }

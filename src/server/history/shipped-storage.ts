@@ -62,6 +62,8 @@ export function connectStorage({ storage, hive, disk, clock, state, status, list
         local: blocks.flat() as LocalBlock[],
         heads: { startMs: smallest(heads.map(({ minTime }) => minTime)), endMs: largest(heads.map(({ maxTime }) => maxTime)) },
         uncut: uncut.map((one) => ({ ...one, isSettled: nowMs - uncutSinceMs.get(one.key)! >= chunkRangeMs * settlingPart })),
+        // A hive repairs its heads
+        headLosses: hive === null ? workers.losses.uncovered.filter(({ block }) => block === undefined) : [],
         leavingUntilMs: storage.leavingUntilMs(),
       }
     },
