@@ -10,7 +10,7 @@
 import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Timer } from '../ports/clock.ts'
-import { directoryOf, makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
+import { directoryOf, makeDurableDirectory, replaceFile, type Disk, type DiskFile } from '../ports/disk.ts'
 import type { StateOptions } from './state-options.ts'
 
 /** The file is rewritten when it has grown to this many times its size after the last rewrite. */
@@ -69,12 +69,13 @@ export class StateFile {
       if (!known) disk.syncDirectory(directoryOf(path))
       const { validBytes, rest, problem } = this.#load()
       if (rest.length > 0) {
-        if (problem !== null) disk.write(`${path}.damaged`, rest)
+        // a damaged length that points past the end looks like an unfinished message, but whole ones may follow it
+        const copy = this.#setAside(rest)
         file.truncate(validBytes)
         this.#dependencies.logger.warn(
-          { file: path, offset: validBytes, bytes: rest.length, err: problem ?? 'its last message is not whole' },
+          { file: path, copy, offset: validBytes, bytes: rest.length, err: problem ?? 'its last message is not whole' },
           problem === null
-            ? 'Cut off a change that was not written to its end'
+            ? 'State file ends within a message, after a crash or damage: the rest is moved to a separate file'
             : 'State file is damaged: the rest is moved to a separate file',
         )
       }
@@ -84,6 +85,19 @@ export class StateFile {
       throw thrown
     }
     return (this.#file = file)
+  }
+
+  /** Saves bytes without replacing an earlier copy, and only once if the caller is retried. Returns the path. */
+  #setAside(bytes: Uint8Array): string {
+    for (let number = 1; ; number++) {
+      const path = `${this.#path}.damaged${number === 1 ? '' : `.${number}`}`
+      if (!this.#disk.exists(path)) {
+        replaceFile(this.#disk, path, bytes)
+        return path
+      }
+      const saved = this.#disk.read(path)
+      if (saved.length === bytes.length && saved.every((byte, i) => byte === bytes[i])) return path
+    }
   }
 
   #loadReadOnly(): void {
@@ -98,7 +112,7 @@ export class StateFile {
 
   /**
    * Reads messages up to the first invalid one.
-   * `problem` is null if `rest` is empty or only an unfinished message, which is all that a crash can leave.
+   * `problem` is null if `rest` is empty or looks like an unfinished message, which is all that a crash can leave.
    */
   #load(): Readonly<{ validBytes: number; rest: Uint8Array; problem: string | null }> {
     const bytes = this.#disk.read(this.#path)

@@ -73,6 +73,21 @@ it('a damaged message costs what lies behind it, which is kept aside', async () 
   expect(disk.stat('/data/nflog.damaged').sizeBytes).toBe(2 * size)
 })
 
+it('keeps the entries behind a length that points past the end, also after a later crash', async () => {
+  const clock = simulatedClock(1e12)
+  const disk = simulatedDisk(seededRng(3))
+  const log = openNotifications(clock, disk)
+  for (const group of ['a', 'b', 'c']) await log.record(notification(group), hourMs)
+  const size = disk.stat('/data/nflog').sizeBytes / 3
+  disk.damage('/data/nflog', size, Uint8Array.of(0xff, 0x7f))
+  const bytes = [...disk.read('/data/nflog')]
+  openNotifications(clock, disk)
+  disk.write('/data/nflog', Uint8Array.of(...bytes.slice(0, size), 50, 10))
+  openNotifications(clock, disk)
+  expect([...disk.read('/data/nflog.damaged')]).toEqual(bytes.slice(size))
+  expect([...disk.read('/data/nflog.damaged.2')]).toEqual([50, 10])
+})
+
 it('an entry of a clock that was a year ahead does not hold back later notifications', async () => {
   const yearMs = 365 * 24 * hourMs
   const clock = simulatedClock(1e12 + yearMs)
