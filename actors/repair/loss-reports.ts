@@ -1,4 +1,4 @@
-// Lets every node show the losses of all nodes in its status. Nothing else depends on these reports.
+// Lets every node show the losses and stray blocks of all nodes in its status. Nothing else depends on these reports.
 import type { Bus } from '../../cluster/ports.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
@@ -8,6 +8,7 @@ import { pollEveryMs } from '../membership/timers.ts'
 import type { KnownLosses } from '../storage-shard/main/known-losses.ts'
 import { printLoss } from '../storage-shard/shared/losses.ts'
 import type { BlockImports } from './block-imports.ts'
+import { StrayBlocks, strayBlocksAdvice, type StrayBlocksDependencies } from './stray-blocks.ts'
 
 const subject = 'hive.losses'
 /** A node repeats its report for as long as it has losses. */
@@ -22,20 +23,26 @@ export class LossReports {
   readonly stop: () => void
 
   constructor(
-    { bus, clock, membership }: Readonly<{ bus: Bus; clock: Clock; membership: Membership }>,
+    deps: StrayBlocksDependencies & Readonly<{ bus: Bus; membership: Membership }>,
     losses: KnownLosses,
     imports: Pick<BlockImports, 'waitMs'>,
   ) {
+    const { bus, clock, membership } = deps
+    const strays = new StrayBlocks(deps)
     const { number: node } = membership
     this.#clock = clock
-    this.#own = () => ({ node, texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses, imports.waitMs) })
+    this.#own = () => ({
+      node,
+      texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses, imports.waitMs, strays.names.length),
+    })
     const unsubscribe = bus.subscribe(subject, ({ body }) => {
       const report = body as Report
       if (report.node !== node) this.#reports.set(report.node, { ...report, atMs: clock.monotonicMs() })
     })
-    const stop = every(clock, pollEveryMs, () => losses.all.length > 0 && bus.publish(subject, { body: this.#own() }))
+    const stop = every(clock, pollEveryMs, () => losses.all.length + strays.names.length > 0 && bus.publish(subject, { body: this.#own() }))
     this.stop = () => {
       stop()
+      strays.stop()
       unsubscribe()
     }
   }
@@ -46,15 +53,20 @@ export class LossReports {
   }
 }
 
-function describe(name: string, { all, uncovered }: KnownLosses, waitMs: number): string[] {
+function describe(name: string, { all, uncovered }: KnownLosses, waitMs: number, strays: number): string[] {
   const damage = uncovered.filter(({ isImport }) => isImport !== true)
   const imports = new Set((waitMs > 0 ? all : uncovered).filter(({ isImport }) => isImport).map(({ id }) => id)).size
-  const blocks = `${imports} ${imports === 1 ? 'block' : 'blocks'}`
+  const blocks = printBlocks(imports)
   const advice = `add a node or raise retention.size within ${Math.ceil(waitMs / 60_000)} min, or the oldest samples may be deleted`
   return [
     ...(damage.length === 0
       ? []
       : [`${name} needs a repair (${printLoss(damage[0]!)}${damage.length > 1 ? `, and ${damage.length - 1} more` : ''})`]),
     ...(imports === 0 ? [] : [waitMs > 0 ? `${name} has no room to import ${blocks}: ${advice}` : `${name} has yet to import ${blocks}`]),
+    ...(strays === 0 ? [] : [`${name} does not read ${printBlocks(strays)} of other shards (see its log): ${strayBlocksAdvice}`]),
   ]
+}
+
+function printBlocks(count: number): string {
+  return `${count} ${count === 1 ? 'block' : 'blocks'}`
 }

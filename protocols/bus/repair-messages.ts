@@ -31,7 +31,7 @@ export type ReplicaSummary = Readonly<{
   deletions: number
 }>
 
-/** `key` identifies the samples of a foreign block, and stays the same when it is rewritten without deleted ones. */
+/** `key` identifies a foreign block and its copies on other nodes, whatever tombstones they have. */
 export type ForeignBlock = TimeSpan & Readonly<{ key: string; ulid: string; bytes: number; isDamaged: boolean }>
 
 /** The foreign blocks on a node, and for each of its replicas the keys of those that it has imported. */

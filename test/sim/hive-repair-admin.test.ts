@@ -3,6 +3,10 @@ import { expect, it, onTestFinished } from 'vitest'
 import { Admin } from '../../src/server/prometheus/admin.ts'
 import { simulatedRandom } from '../../src/ports/simulated/random.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
+import { derivedUlid } from '../../src/tsdb/block/ulid.ts'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { writeBlock } from '../support/tsdb/blocks.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 
 const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))
@@ -104,4 +108,53 @@ it('an import that does not fit says so before retention deletes anything', asyn
   await limit(0)
   await hive.settle()
   expect(member.unsettled().join()).not.toContain('import')
+})
+
+it.each(['another', 'the same'])('imports a block with the sources and times of the previous one, and %s name', async (name) => {
+  const hive = await hiveOf('a')
+  const disk = hive.world.disk('a')
+  const path = hive.backfill('a')
+  const meta = readMeta(disk, path)
+  await hive.maintain()
+  await hive.settle()
+  expect(disk.exists(path)).toBe(false)
+  const rows = [{ labels: { __name__: 'm', id: '8' }, samples: [[meta.minTime, 8 + ((meta.minTime / 1000) % 997)]] }]
+  writeBlock(disk, '/data', rows, { ...meta, ulid: name === 'another' ? derivedUlid(meta.ulid, '') : meta.ulid })
+  hive.samples.set(`8,${meta.minTime}`, 'stored')
+  await hive.maintain()
+  await hive.settle()
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it('cleaning tombstones leaves a pending import its block', async () => {
+  const hive = await hiveOf('a')
+  const { storage, member } = hive.world.node('a')
+  member.repair.stop()
+  hive.backfill('a')
+  await hive.maintain()
+  await hive.delete('3')
+  await hive.world.run(storage.workers.requestAll(operations.cleanTombstones, null))
+  await hive.maintain()
+  expect(await hive.read()).toEqual({ ...equal[0], warnings: [] })
+})
+
+it('reports a block of a shard that the node does not have, until it is removed', async () => {
+  const hive = await hiveOf('ab')
+  const { world } = hive
+  const [disk, path] = [world.disk('a'), hive.backfill('a')]
+  writeMeta(disk, path, { ...readMeta(disk, path), shard: { shard: 3, generation: 1 } })
+  await hive.wait(65)
+  for (const { member } of world.nodes) expect(member.unsettled().join()).toMatch(/a does not read 1 block .*promhive cluster backup/)
+  expect(world.log.filter((line) => line.includes('promhive cluster backup'))).toHaveLength(1)
+  disk.remove(path)
+  await hive.wait(35)
+  for (const { member } of world.nodes) expect(member.unsettled()).toEqual([])
+})
+
+it('logs a block of a server with fewer shards', async () => {
+  const hive = await hiveOf('a', { shards: 2 })
+  const [disk, path] = [hive.world.disk('a'), hive.backfill('a')]
+  writeMeta(disk, path, { ...readMeta(disk, path), shard: { shard: 0, generation: 1 } })
+  await hive.maintain()
+  expect(hive.world.log.filter((line) => line.includes('fewer shards'))).toHaveLength(1)
 })

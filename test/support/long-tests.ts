@@ -25,7 +25,7 @@ export const longTests = {
 
 /** Tests of rare faults, damaged files and hostile input. They have their own script to keep `npm test` short. CI runs both. */
 export const faultTests = [
-  'test/sim/hive{,-availability,-ending,-gone,-history,-kept,-losses,-moved,-partial,-scripts}.test.ts',
+  'test/sim/hive{,-availability,-ending,-gone,-history,-kept,-losses,-moved,-partial,-repair-admin,-scripts}.test.ts',
   'test/sim/{alertmanager-cluster,clock-*,ha-pair*,membership,remote-write,series-limits,shipping}.test.ts',
   'test/sim/{ended-series,old-counters,storage-start}.test.ts',
   'test/sim/{dump,head-files,snapshot-recovery,storage-deletion,storage-full,storage-life,worker-snapshot}.test.ts',

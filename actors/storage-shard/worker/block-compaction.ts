@@ -69,10 +69,9 @@ export class BlockCompaction {
   #plan(): BlockReader[] {
     const ranges = blockRanges(this.#deps.setup.chunkRangeMs, Math.max(this.#deps.setup.chunkRangeMs, this.options.maxBlockMs))
     const isWaiting = waitingForUpload(this.#deps.disk, this.options.uploadsFile ?? '', this.#deps.log)
-    const isImported = ({ meta }: BlockReader): boolean => isForeign(meta) && this.#deps.setup.isInHive === true
     const metas = this.#deps.blocks
       .inOrder()
-      .flatMap((block) => (isWaiting(block.meta) || block.isDamaged || isImported(block) ? [] : [block.meta]))
+      .flatMap((block) => (isWaiting(block.meta) || block.isDamaged || this.#awaitsImport(block) ? [] : [block.meta]))
     const { blocks } = this.#deps
     const wide = metas.find(({ ulid, compaction }) => !compaction.failed && this.#filterFor(blocks.get(ulid)!) !== undefined)
     if (wide !== undefined) return [blocks.get(wide.ulid)!]
@@ -81,6 +80,11 @@ export class BlockCompaction {
       if (plan.length > 0) return plan.map(({ ulid }) => this.#deps.blocks.get(ulid)!)
     }
     return []
+  }
+
+  /** Such a block is not rewritten, because that would change its key. The import leaves out deleted samples and removes the block. */
+  #awaitsImport({ meta }: BlockReader): boolean {
+    return isForeign(meta) && this.#deps.setup.isInHive === true
   }
 
   /** Merges blocks into one. If one of them is closed or gets tombstones in the meantime, the merge is cancelled and planned again. */
@@ -160,7 +164,9 @@ export class BlockCompaction {
     const started = this.#deps.clock.monotonicMs()
     const seen = new Set<string>()
     for (;;) {
-      const block = this.#deps.blocks.inOrder().find(({ meta, tombstones }) => tombstones.count > 0 && !seen.has(meta.ulid))
+      const block = this.#deps.blocks
+        .inOrder()
+        .find((one) => one.tombstones.count > 0 && !seen.has(one.meta.ulid) && !this.#awaitsImport(one))
       if (block === undefined) break
       const made = yield* this.#compact([block])
       if (made === 'changed') continue

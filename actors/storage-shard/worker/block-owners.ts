@@ -22,14 +22,17 @@ export function isForeign({ shard }: BlockMeta): boolean {
   return shard === null
 }
 
-/** See `ForeignBlock.key`. */
+/**
+ * See `ForeignBlock.key`. The sources do not identify a block, because all parts of a split one have the same. Nor does the name alone,
+ * because all servers name their blocks after their windows.
+ */
 export function importKey(meta: BlockMeta): string {
-  const { sources } = meta.compaction
+  const { ulid, minTime, maxTime, stats } = meta
   let key = importKeys.get(meta)
-  if (key === undefined) importKeys.set(meta, (key = ulidFrom(meta.maxTime, `${meta.minTime} ${sources.join() || meta.ulid}`)))
+  if (key === undefined) importKeys.set(meta, (key = ulidFrom(maxTime, `${minTime} ${ulid} ${stats.numSeries} ${stats.numSamples}`)))
   return key
 }
-/** Each query needs the keys, and a block may have hundreds of sources. */
+/** Each query needs the keys. */
 const importKeys = new WeakMap<BlockMeta, string>()
 
 /** Whether a shard's block is older than its last split, and so may also have series of other shards. */

@@ -18,7 +18,7 @@ import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { byRank, byStart, cutUntil, importKey, isForeign, isWide, shardOf } from './block-owners.ts'
 import type { BlockMetrics } from './block-metrics.ts'
-import { filteredPart, ForeignBlocks, hashFilterOf, type BlockPart, type HashFilter } from './foreign-blocks.ts'
+import { filteredPart, ForeignBlocks, hashFilterOf, hasOtherSeries, type BlockPart, type HashFilter } from './foreign-blocks.ts'
 import { foreignBlocksWorker, type WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Shard } from './shard.ts'
 import { linkBlocks } from '../shared/shard-files.ts'
@@ -345,7 +345,7 @@ export class WorkerBlocks {
   /** Opens blocks that were added to the directory, and closes removed ones. Must also be called when the worker gains or loses a shard. */
   reload(): void {
     this.#metrics.reloads++
-    const present = new Set(visitBlocks(this.#disk, this.#setup.dataDirectory, (ulid) => this.add(ulid)))
+    const present = new Set(visitBlocks(this.#disk, this.#setup.dataDirectory, (ulid) => this.#addFound(ulid)))
     for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
     for (const ulid of this.broken.keys()) if (!present.has(ulid)) this.broken.delete(ulid)
     // a crash may have left the sources of a compaction next to its result
@@ -361,6 +361,20 @@ export class WorkerBlocks {
     }
     if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
     this.#onReload()
+  }
+
+  /** Like `add`, for a block that an operator may have put into the directory. */
+  #addFound(ulid: string): void {
+    if (this.#blocks.has(ulid)) return
+    const isListed = this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((one) => one.ulid === ulid))
+    this.add(ulid)
+    const block = this.#blocks.get(ulid)
+    if (this.#setup.isInHive !== true || isListed || block === undefined || isForeign(block.meta)) return
+    if (hasOtherSeries(block, this.#setup.shardsTotal))
+      this.#log.error(
+        { block: ulid },
+        'a block comes from a Promhive with fewer shards, so results for its time may be wrong: import only from `promhive cluster backup`',
+      )
   }
 
   /** Reads a block's meta.json. If that fails, only worker 0 attempts a repair and throws; the others return null. */
