@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import { basename, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { freePort, Process, temporaryDirectory, until } from '../processes.ts'
 import { node, program } from '../server.ts'
 
@@ -51,8 +52,14 @@ export async function startCompared(
     log: () => child.log,
     send,
     async write(body: Uint8Array): Promise<void> {
-      const response = await send('/api/v1/write', body, { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' })
-      if (response.status !== 204) throw new Error(`${name}: ${response.status} ${response.body}`)
+      for (let retries = 0; ; retries++) {
+        const response = await send('/api/v1/write', body, { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' })
+        // As a real sender, it retries after a 503. If the first request was stored after all, the second is out of order
+        if (response.status === 204 || (response.status === 400 && retries > 0)) return
+        if (response.status !== 503 || retries === 30) throw new Error(`${name}: ${response.status} ${response.body}`)
+        console.log(`${name}: retrying after ${response.body}`)
+        await sleep(1_000)
+      }
     },
     /** VictoriaMetrics acknowledges samples before queries see them. */
     flush: async () => void (isVictoria && (await send('/internal/force_flush'))),
