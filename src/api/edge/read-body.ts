@@ -1,6 +1,8 @@
 // Reads bodies of requests from the socket into reusable buffers.
 import type { IncomingMessage } from 'node:http'
 import { createGunzip, createZstdDecompress } from 'node:zlib'
+import { readZstdFrame } from '../../../protocols/zstd-frame.ts'
+import { ByteReader } from '../../base/bytes.ts'
 import { threadCaches } from '../../base/thread-caches.ts'
 import { PromhiveError } from '../../base/errors.ts'
 
@@ -90,8 +92,7 @@ const zstdFramesMax = 1_024
 export async function decompress(encoding: 'gzip' | 'zstd', bytes: Uint8Array, bytesMax: number): Promise<Uint8Array> {
   const parts: Buffer[] = []
   let length = 0
-  /** Returns the number of bytes that were read. */
-  const readFrom = (start: number): Promise<number> =>
+  const read = (packed: Uint8Array): Promise<void> =>
     new Promise((resolve, reject) => {
       const stream = encoding === 'gzip' ? createGunzip() : createZstdDecompress()
       stream.on('data', (part: Buffer) => {
@@ -101,14 +102,15 @@ export async function decompress(encoding: 'gzip' | 'zstd', bytes: Uint8Array, b
         stream.destroy()
         reject(new PromhiveError('TOO_LARGE', `${encoding}: more than ${bytesMax} bytes after decompression`, { bytesMax }))
       })
-      stream.on('end', () => resolve(stream.bytesWritten))
+      stream.on('end', resolve)
       stream.on('error', (thrown) => reject(new PromhiveError('DECODE', `${encoding}: ${thrown.message}`, { bytes: bytes.length }, thrown)))
-      stream.end(bytes.subarray(start))
+      stream.end(packed)
     })
-  // Node's stream silently ends after the first frame of Zstandard
-  for (let at = await readFrom(0), frames = 1; encoding === 'zstd' && at < bytes.length; frames++) {
-    if (frames === zstdFramesMax) throw new PromhiveError('TOO_LARGE', `zstd: more than ${zstdFramesMax} frames`)
-    at += await readFrom(at)
-  }
+  if (encoding === 'gzip') await read(bytes)
+  else
+    for (let reader = new ByteReader(bytes), frames = 0; reader.remaining() > 0; frames++) {
+      if (frames === zstdFramesMax) throw new PromhiveError('TOO_LARGE', `zstd: more than ${zstdFramesMax} frames`)
+      await read(readZstdFrame(reader))
+    }
   return Buffer.concat(parts)
 }
