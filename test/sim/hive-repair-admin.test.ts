@@ -83,6 +83,22 @@ it.each([0, 1])('a deletion on node %i reaches the foreign block of a node witho
   expect(await hive.readReplicas()).toMatchObject(equal)
 })
 
+it.each([
+  [10, 'done'],
+  [70, 'the deletion is stored'],
+])('a deletion succeeds only when it is applied, with NATS down for %i s', async (seconds, outcome) => {
+  const hive = await hiveOf('ab', { shards: 2 })
+  const { world } = hive
+  world.nats.setDown(true)
+  world.clock.after(seconds * 1000, () => world.nats.setDown(false))
+  const deletion = adminsOf(hive)[0].deleteSeries([[{ name: '__name__', kind: '=', value: 'm' }]], 0, hive.nextMs)
+  expect(await world.run(deletion.then(() => 'done', String))).toContain(outcome)
+  hive.samples.clear()
+  if (outcome !== 'done') await hive.wait(20)
+  expect(await hive.read('b')).toEqual({ ...equal[0], warnings: [] })
+  expect(world.log.filter((line) => line.includes('BUG'))).toEqual([])
+})
+
 it('an uploaded foreign block that retention removes before its import leaves no loss', async () => {
   const hive = await hiveOf('a', { storage: { blocks: { retentionMs: 10 * windowMs } } })
   const { storage, member } = hive.world.node('a')

@@ -189,27 +189,27 @@ export class LogAppender implements Appender {
     }
   }
 
-  /** Deletes samples of matching series on every shard; resolves when all shards have done so. */
+  /** Deletes samples of matching series on every shard; resolves when all shards have done so, unless the result is `pending`. */
   deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<AppendResult> {
-    return new Promise((resolve, reject) => {
-      const pending = this.#pending(resolve, reject)
-      for (const outbox of this.#outboxes) {
-        beginPart(outbox, pending)
-        outbox.builder.addDeletion({ matchers, startMs, endMs })
-      }
-      pending.sealed = true
-      this.#schedule(false)
-    })
+    return this.#broadcast(({ builder }) => builder.addDeletion({ matchers, startMs, endMs }))
+  }
+
+  /** Sends every shard a record, which may be empty. Unless the result is `pending`, all earlier records have been applied. */
+  barrier(): Promise<AppendResult> {
+    return this.#broadcast((outbox) => this.#seal(outbox))
   }
 
   /** Makes the shards selected by `isMeant` write their stale series to blocks. Resolves when they have started. */
-  cutStaleSeries(isMeant: (shard: number) => boolean = () => true): Promise<AppendResult> {
+  cutStaleSeries(isMeant?: (shard: number) => boolean): Promise<AppendResult> {
+    return this.#broadcast(({ builder }) => builder.cutStaleSeries(), isMeant)
+  }
+
+  #broadcast(write: (outbox: ShardOutbox) => void, isMeant: (shard: number) => boolean = () => true): Promise<AppendResult> {
     return new Promise((resolve, reject) => {
       const pending = this.#pending(resolve, reject)
-      for (const outbox of this.#outboxes) {
-        if (!isMeant(outbox.shard)) continue
+      for (const outbox of this.#outboxes.filter(({ shard }) => isMeant(shard))) {
         beginPart(outbox, pending)
-        outbox.builder.cutStaleSeries()
+        write(outbox)
       }
       pending.sealed = true
       pending.settle()

@@ -33,6 +33,7 @@ import { historyMetrics } from './history-metrics.ts'
 import { historyWorker } from './history-worker.ts'
 import { startUploadLoop } from './upload-loop.ts'
 import { downtimeOf, readScopes } from './read-scope.ts'
+import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { connectStorage, type HiveWindows } from './shipped-storage.ts'
 
 export type HistoryPorts = Readonly<{
@@ -185,7 +186,9 @@ export async function openHistory(
     ofAllServers: flags['history.delete-other-servers'],
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),
-    deleteLocally: ({ matchers, startMs, endMs }) => storage.appender.deleteSeries(matchers, startMs, endMs),
+    async deleteLocally({ matchers, startMs, endMs }) {
+      if ((await storage.appender.deleteSeries(matchers, startMs, endMs)).pending) await awaitDeletions(storage.appender, clock)
+    },
   })
   try {
     if (hive !== null) await hive.exchange.pull()

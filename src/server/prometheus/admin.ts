@@ -14,6 +14,7 @@ import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
 import { BackupFiles } from '../storage/backup-files.ts'
 import { copyState } from '../storage/backup-state.ts'
+import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { StorageVerification } from '../storage/verification.ts'
 import type { NodeVerification, Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
 import type { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
@@ -59,9 +60,11 @@ export class Admin implements AdminBackend {
   }
 
   async deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void> {
+    const { appender, clock, onDeleted } = this.#deps
+    let isPending = false
     for (const matchers of selectors) {
-      await this.#deps.appender.deleteSeries(matchers, startMs, endMs)
-      this.#deps.onDeleted()
+      if ((await appender.deleteSeries(matchers, startMs, endMs)).pending) isPending = true
+      onDeleted()
     }
     try {
       await this.#deps.history?.deleteSeries(selectors, startMs, endMs)
@@ -69,6 +72,7 @@ export class Admin implements AdminBackend {
       // The deletion is in force even while the bucket is down
       for (const matchers of selectors) await this.#deps.repair?.imports.forwardDeletion({ matchers, startMs, endMs })
     }
+    if (isPending) await awaitDeletions(appender, clock).then(onDeleted)
   }
 
   async cleanTombstones(): Promise<void> {

@@ -7,6 +7,7 @@ import { isBlockOf } from '../../../actors/storage-shard/shared/shard-files.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { calm } from '../../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../../src/server/simulation/hive-world.ts'
+import { awaitDeletions } from '../../../src/server/storage/pending-deletions.ts'
 import { blockNames } from '../../../src/tsdb/block/directory.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { writeBlock } from '../tsdb/blocks.ts'
@@ -84,7 +85,8 @@ export class StoredHive {
 
   async delete(id: string, startMs = 0, endMs = this.nextMs - 1, { storage } = this.world.nodes[0]) {
     const deletion = storage.appender.deleteSeries([named, { name: 'id', kind: '=', value: id }], startMs, endMs)
-    const isDone = await this.world.run(deletion.then(() => true)).catch(() => false)
+    const applied = deletion.then((result) => result?.pending && awaitDeletions(storage.appender, this.world.clock))
+    const isDone = await this.world.run(applied.then(() => true)).catch(() => false)
     for (const key of this.samples.keys()) {
       const [its, timeMs] = key.split(',')
       if (its !== id || Number(timeMs) < startMs || Number(timeMs) > endMs) continue
