@@ -12,7 +12,7 @@ import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))
 
 async function hiveOf(names: string, options = {}) {
-  const hive = await new StoredHive(1, { shards: 1, ...options }).start(...names)
+  const hive = await new StoredHive(1, { shards: 1, ...options }).start(...names.split(''))
   onTestFinished(() => hive.world.end())
   await hive.write(3)
   await hive.wait(11)
@@ -55,7 +55,7 @@ it.each([
 it('the backup of a single server can be imported by a hive with other shards', async () => {
   const old = await hiveOf('a')
   const { name, parts } = await old.world.run(adminsOf(old, true)[0].startBackup())
-  const hive = await new StoredHive(1, { shards: 4 }).start(...'abc')
+  const hive = await new StoredHive(1, { shards: 4 }).start('a', 'b', 'c')
   onTestFinished(() => hive.world.end())
   for (const [key, state] of old.samples) hive.samples.set(key, state)
   for (const { path } of parts[0].files) {
