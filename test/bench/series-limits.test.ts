@@ -58,7 +58,7 @@ function homeOf(config, flags = []) {
     cleanups.push(() => child.stop('SIGKILL'))
     await until('ready', () => child.ended || /msg="Server is ready/.test(child.log), 600_000)
     expect(child.ended, child.log).toBe(false)
-    node.url = `http://${/msg="Server is ready.*? address=(\S+)/.exec(child.log)[1]}`
+    node.url = `http://${/msg="Server is ready.*? address="?([^\s,]+)/.exec(child.log)[1]}`
     return node
   }
   return { home, limit, start }

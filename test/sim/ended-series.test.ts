@@ -164,6 +164,24 @@ it('a flood whose series end at once is refused after ten to twenty times the me
   expect(await sender.send(1000, 1008)).toBe(204)
 })
 
+it.each([
+  [1, 400],
+  [2, 204],
+])('when series end after %i samples, their successors get %i, and room five minutes later', async (samples, status) => {
+  const world = worldOf({ shards: 1 })
+  const sender = new Sender(world, await world.open())
+  for (let i = 0; i <= samples; i++) {
+    expect(await sender.send(0, 8, i < samples ? 1 : staleNaN)).toBe(204)
+    await sender.send(100, 101)
+    await world.clock.advance(1000)
+  }
+  expect(await sender.send(8, 14)).toBe(status)
+  await world.clock.advance(301_000)
+  await sender.send(100, 101)
+  await sender.send(101, 102)
+  expect(await sender.send(8, 14)).toBe(204)
+})
+
 it('series that have only late samples leave the head when they have ended', async () => {
   const world = worldOf({ outOfOrderTimeWindowMs: 2 * chunkRangeMs })
   const storage = await world.open()

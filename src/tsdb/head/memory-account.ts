@@ -25,8 +25,8 @@ const unsureMax = 0.01
 /** Series are retired only if that frees this part of the memory, because each retirement writes blocks. */
 const retiredMin = 0.02
 /**
- * Retirements may free so many times the memory in a burst, and then so many for each `age`. Without this bound, a target that invents all
- * its series anew for each scrape would never be refused, and would fill the disk with blocks that no query can read.
+ * Retirements may free so many times the memory in a burst, and then so many for each `age`. Without this bound, a target that replaces
+ * its series every few scrapes would never be refused, and would fill the disk with blocks that no query can read.
  */
 const retiredMax = { burst: 10, perAge: 0.5 }
 
@@ -103,7 +103,7 @@ export class MemoryAccount {
     this.#releasedBytes = 0
     const leftBytes = this.#usage.keptBytes(retirement)
     const freedBytes = this.#bytes + this.#leavingBytes - leftBytes
-    if (freedBytes < this.bytesMax * retiredMin) return 0
+    if (freedBytes < this.bytesMax * retiredMin || this.#usage.isFlood(retirement)) return 0
     this.#retiredBytes += freedBytes
     this.#leavingBytes = 0
     this.#recount(leftBytes)

@@ -264,7 +264,8 @@ export class SeriesLimiter {
 
   /** The number of series that would make room for new ones. */
   retirableSeries(): number {
-    return this.#memory?.mayRetire === true ? this.usage.retirable(endedBy(this.#maxTimeMs)).length : 0
+    const retirement = endedBy(this.#maxTimeMs)
+    return this.#memory?.mayRetire === true && !this.usage.isFlood(retirement) ? this.usage.retirable(retirement).length : 0
   }
 
   /** A lower bound for the memory that counts for the limit. */

@@ -6,8 +6,11 @@
 //
 // Series that have ended cease to count earlier when they are retired: written to blocks of their own, to make room or on request.
 // No series that counts is ever removed from the head, so all counts follow from the log alone.
+import { SampleColumns } from '../../model/samples.ts'
 import type { Accounting } from '../../model/series-limits.ts'
+import { isStale, isStaleAt } from '../../model/staleness.ts'
 import type { Head } from './head.ts'
+import { readInOrder } from './read.ts'
 
 /** The memory that series take in the head and in their writers, in bytes. Measured by test/bench/series-limits.test.ts. */
 export const seriesCost = { series: 320, label: 9, pair: 60, histogram: 700 } as const
@@ -127,6 +130,25 @@ export class SeriesUsage {
       if (shards[series] === this.#shard && alive[series] === 1 && this.isRetired(series, retirement) && this.hasKeptSample(series))
         found.push(series)
     return found
+  }
+
+  /**
+   * Whether most retirable series have just ended after a single sample. Making room for more of these would keep the worker busy with
+   * writing blocks. Samples before an earlier marker do not count, because other replicas may have retired them.
+   */
+  isFlood(retirement: Retirement): boolean {
+    const retirable = this.retirable(retirement)
+    const samples = new SampleColumns()
+    const isValue = (i: number): boolean => i >= 0 && !isStaleAt(samples.bits, i) && !isStale(samples.histograms?.[i]?.sum ?? 0)
+    let single = 0
+    for (const series of retirable) {
+      const endMs = this.#head.newestTime(series)
+      if (endMs <= retirement.idleMs) continue
+      samples.clear()
+      readInOrder(this.#head, series, Math.max(this.keptFromMs, endMs - lookbackMs + 1), endMs - 1, samples)
+      if (isValue(samples.length - 1) && !isValue(samples.length - 2)) single++
+    }
+    return single > retirable.length / 2
   }
 
   /** What a series costs more because it is a native histogram. */
