@@ -178,6 +178,7 @@ it.each([
   expect(await sender.send(8, 14)).toBe(status)
   await world.clock.advance(301_000)
   await sender.send(100, 101)
+  sender.receiver.sweep()
   await sender.send(101, 102)
   expect(await sender.send(8, 14)).toBe(204)
 })
