@@ -127,5 +127,7 @@ it.skipIf(BENCH !== '1')('an aging server (skipped unless BENCH=1: it takes minu
       120_000,
       1_000,
     )
+  // Fewer series may not fill a segment
+  if (SERIES < 50_000) return
   expect(Number.parseInt(readdirSync(join(servers.at(-1).data, 'promhive/log')).sort()[0]), 'the first log segment').toBeGreaterThan(1)
 })
