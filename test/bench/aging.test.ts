@@ -3,6 +3,7 @@
 //
 //   SERIES  active series (100,000)      HOURS  hours of samples (12); the first cut follows hour 3
 //   LIMIT_MIB  GOMEMLIMIT (none)         WORKERS  comma-separated; one Promhive for each number (1,7)
+//   INTERVAL  seconds between samples: 15, or 30 for half the work
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

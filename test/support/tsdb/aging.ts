@@ -1,11 +1,11 @@
-// Hours of samples at 15 s as remote-write requests, in time order, made quickly enough to age a server in minutes.
+// Hours of samples as remote-write requests, in time order, made quickly enough to age a server in minutes.
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 
 export const hourMs = 3_600_000
-export const intervalMs = 15_000
+export const intervalMs = 1_000 * Number(process.env['INTERVAL'] ?? 15)
 /** The time that one request covers. */
-export const sliceMs = 600_000
+export const sliceMs = 40 * intervalMs
 const staleMarker = 0x7ff0000000000002n
 
 function encodedLabels(labels) {
