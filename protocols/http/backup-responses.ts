@@ -1,7 +1,7 @@
 // Responses of /api/promhive/backups.
 
 /** The folders of a backup that are not blocks. */
-export const stateFolders: readonly string[] = ['alertmanager', 'dashboards']
+export const stateFolders: readonly string[] = ['alertmanager', 'dashboards', 'saved']
 /** The files in `alertmanager/`: silences and the notification log. */
 export const alertmanagerFiles: readonly string[] = ['silences', 'nflog']
 

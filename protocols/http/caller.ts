@@ -1,7 +1,7 @@
 // The rights that an access file grants, and the response of /api/promhive/caller.
 
 /** `admin` includes the others. */
-export const rights = ['read', 'write', 'silence', 'edit', 'admin'] as const
+export const rights = ['read', 'write', 'silence', 'edit', 'configure', 'admin'] as const
 export type Right = (typeof rights)[number]
 
 /** How a caller was identified. `session`: by the cookie of single sign-on. `anonymous`: the request has no credentials. */

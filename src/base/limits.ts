@@ -32,6 +32,10 @@ export const limits = {
   dashboardBytesMax: 4 << 20,
   dashboardDepthMax: 100,
   dashboardFilesMax: 1_000,
+  /** Size of a saved rule group or Alertmanager configuration; then the number and size of one owner's documents of one kind. */
+  savedYamlBytesMax: 1 << 20,
+  savedDocumentsMax: 1_000,
+  savedBytesMax: 16 << 20,
   /** Length of a PromQL query; then its nesting. */
   queryBytesMax: 1 << 20,
   queryDepthMax: 400,

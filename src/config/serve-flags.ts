@@ -47,6 +47,7 @@ export const serveFlagTable = [
       'Directory of dashboards exported from Grafana. The page /dashboards displays them.',
     ),
     'web.enable-dashboard-editing': bool('Allow dashboards to be created, changed and deleted in the web application.'),
+    'web.enable-config-api': bool('Allow rule groups and Alertmanager configurations to be saved by API and in the web application.'),
     'web.open-probes': bool('Answer /-/healthy and /-/ready without authentication, for probes that have no password.'),
     'web.enable-lifecycle': bool('Allow reload and shutdown by HTTP request.'),
     'web.enable-admin-api': bool('Allow the API endpoints that change the database.'),

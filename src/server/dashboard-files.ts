@@ -5,6 +5,7 @@ import { accessSync, constants, existsSync, readdirSync, readFileSync, realpathS
 import { dirname, join } from 'node:path'
 import type { DashboardFiles } from '../dashboards/library.ts'
 import { readBelow } from './assets.ts'
+import { documentKinds } from '../documents/kinds.ts'
 
 const depthMax = 8
 
@@ -22,8 +23,7 @@ export function dashboardFiles(directory: string): DashboardFiles | null {
   }
 }
 
-/** Not below `promhive/`, which is emptied when a node joins another hive. */
-export const savedDirectory = (dataDirectory: string): string => `${dataDirectory}/dashboards`
+export const savedDirectory = (dataDirectory: string): string => `${dataDirectory}/${documentKinds.sharedDashboards.directory}`
 
 /** The directory is created by the first save. */
 export function savedFiles(directory: string): DashboardFiles {

@@ -49,7 +49,7 @@ describe.each(shapes)('%s', (_, count) => {
     expect(new Set(routes.map(({ program }) => program)).size).toBe(3)
     const changes = routes.filter(({ method, readsOnly }) => !['GET', 'HEAD', 'OPTIONS'].includes(method) && !readsOnly)
     const weak = changes.filter(
-      ({ right, path }) => !['write', 'silence', 'edit', 'admin'].includes(right) && !path.startsWith('/api/grpc.'),
+      ({ right, path }) => !['write', 'silence', 'edit', 'configure', 'admin'].includes(right) && !path.startsWith('/api/grpc.'),
     )
     expect(weak.map(({ path }) => path)).toEqual([])
     const open = routes.filter(({ right, method }) => right === 'none' && method !== 'OPTIONS')

@@ -1,16 +1,17 @@
 // Saved dashboards on simulated disks and NATS: a lone node, and hives through crashes, partitions and concurrent saves.
 import { describe, expect, it } from 'vitest'
-import { DashboardReplication } from '../../actors/dashboards/replication.ts'
+import { DocumentReplication } from '../../actors/documents/replication.ts'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
 import { utf8Text } from '../../src/base/bytes.ts'
 import { silentLogger as logger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { DashboardLibrary } from '../../src/dashboards/library.ts'
-import { savedFolder } from '../../src/dashboards/saving/folder.ts'
-import { hashOf, versionOf, versionsKept } from '../../src/dashboards/saving/history.ts'
-import { DashboardStore } from '../../src/dashboards/saving/store.ts'
+import { DocumentFolder } from '../../src/documents/folder.ts'
+import { hashOf, versionOf, versionsKept } from '../../src/documents/history.ts'
+import { DashboardStore } from '../../src/dashboards/store.ts'
 import { promisesOnly, simulatedClock } from '../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { documentKinds } from '../../src/documents/kinds.ts'
 
 const textOf = (title) => JSON.stringify({ uid: 'a', title, panels: [] })
 const noJobs = { list: async () => [], metrics: async () => ({ names: [], types: new Map() }) }
@@ -26,7 +27,7 @@ function startWorld(count, seed = 1) {
   const down = new Set()
   const start = (number, disk = nodes.get(number)?.disk ?? simulatedDisk(rng)) => {
     down.delete(number)
-    const folder = savedFolder('/d', { disk, clock, logger })
+    const folder = new DocumentFolder(documentKinds.sharedDashboards, '/d', { disk, clock, logger })
     const files = {
       name: 'saved',
       list: () =>
@@ -39,7 +40,7 @@ function startWorld(count, seed = 1) {
     const library = new DashboardLibrary([files], [], noJobs, clock)
     const connection = nats.connect(`n${number}`)
     const membership = { number, table, isAlive: (other) => !down.has(other), onChange: () => () => {} }
-    const sharing = count === 1 ? null : new DashboardReplication({ folder, bus: connection.bus, membership, clock, random, logger })
+    const sharing = count === 1 ? null : new DocumentReplication({ folder, bus: connection.bus, membership, clock, random, logger })
     nodes.set(number, {
       disk,
       folder,

@@ -9,6 +9,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/model': ['src/base'],
   'src/kernels': ['src/base'],
   'src/ports': ['src/base', 'src/model'],
+  'src/documents': ['src/base', 'src/ports', 'protocols/http'],
   'src/yaml': ['src/base'],
   'src/schema': ['src/base', 'src/model', 'src/yaml'],
   'src/cloud': ['src/base', 'src/model', 'src/ports'],
@@ -35,7 +36,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/alerting': ['src/base', 'src/model', 'src/ports', 'src/template', 'protocols'],
   // what is configured is what they send with
   'src/alerting/receivers': ['src/base', 'src/model', 'src/yaml', 'src/ports', 'src/template', 'src/schema', 'src/cloud', 'src/alerting'],
-  'src/dashboards': ['src/base', 'src/ports', 'src/yaml', 'protocols/http'],
+  'src/dashboards': ['src/base', 'src/ports', 'src/documents', 'src/yaml', 'protocols/http'],
   'src/tracing': ['src/base', 'src/model', 'src/ports', 'src/config', 'protocols/otlp'],
   'src/pushgateway': ['src/base', 'src/model', 'src/ports', 'protocols/exposition', 'protocols/gob'],
   'src/config': [
@@ -71,7 +72,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/api/pushgateway': ['src/base', 'src/model', 'src/api/edge', 'protocols'],
   'src/server': [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',
-    'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/pushgateway', 'src/config', 'src/monitors', 'src/dashboards', 'src/tracing', 'src/yaml', 'src/schema', 'src/cloud', 'src/api', 'protocols', 'cluster', 'actors',
+    'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/pushgateway', 'src/config', 'src/monitors', 'src/dashboards', 'src/documents', 'src/tracing', 'src/yaml', 'src/schema', 'src/cloud', 'src/api', 'protocols', 'cluster', 'actors',
   ], // prettier-ignore
   // what the server says is all the browser has of it
   'src/ui': ['protocols/http'],
@@ -81,7 +82,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   cluster: ['src/base', 'src/model', 'src/ports', 'protocols', 'cluster'],
   actors: [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',
-    'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/schema', 'src/cloud', 'src/config', 'src/dashboards', 'protocols', 'cluster/ports.ts', 'cluster/placement', 'actors',
+    'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/schema', 'src/cloud', 'src/config', 'src/documents', 'protocols', 'cluster/ports.ts', 'cluster/placement', 'actors',
   ], // prettier-ignore
 }
 const rooms = Object.keys(allowed).sort((a, b) => b.length - a.length)

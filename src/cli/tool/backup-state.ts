@@ -1,9 +1,10 @@
-// Merges the silences, notification logs and saved dashboards of all nodes for a backup. One node's would not do: it may have missed
+// Merges the silences, notification logs and saved documents of all nodes for a backup. One node's would not do: it may have missed
 // changes, or run no Alertmanager.
 import { alertmanagerFiles } from '../../../protocols/http/backup-responses.ts'
 import { silentLogger } from '../../base/logger.ts'
-import { savedFolder } from '../../dashboards/saving/folder.ts'
-import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
+import { DocumentFolder, type DocumentKind } from '../../documents/folder.ts'
+import { documentKinds } from '../../documents/kinds.ts'
+import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 
 /** @param parts the directories with the files of each node, which this may change. */
@@ -16,12 +17,17 @@ export function mergeState(disk: Disk, parts: readonly string[], to: string): vo
     // The files are sequences of entries, and a start keeps the newest version of each
     replaceFile(disk, `${to}/alertmanager/${name}`, Buffer.concat(contents))
   }
-  const [first, ...others] = existing('dashboards')
+  for (const kind of Object.values(documentKinds)) mergeDocuments(disk, kind, existing(kind.directory), `${to}/${kind.directory}`)
+}
+
+function mergeDocuments(disk: Disk, kind: DocumentKind, [first, ...others]: readonly string[], to: string): void {
   if (first === undefined) return
-  disk.rename(first, `${to}/dashboards`)
+  makeDurableDirectory(disk, directoryOf(to))
+  disk.rename(first, to)
+  disk.syncDirectory(directoryOf(to))
   const deps = { disk, clock: nodeClock(), logger: silentLogger }
-  const merged = savedFolder(`${to}/dashboards`, deps)
-  for (const { history } of others.map((directory) => savedFolder(directory, deps)))
+  const merged = new DocumentFolder(kind, to, deps)
+  for (const { history } of others.map((directory) => new DocumentFolder(kind, directory, deps)))
     for (const uid of history.uids()) {
       const versions = merged.history.lacking(uid, history.versions(uid))
       const texts = versions.flatMap(({ hash }) => (hash === '' ? [] : [[hash, history.read(uid, hash)] as const]))

@@ -34,7 +34,7 @@ export type BackendDependencies = ReadDependencies &
     logger: DashboardDependencies['logger']
     /** Null without --kubernetes.dashboards. */
     dashboardMaps: () => DashboardFiles | null
-    dashboardReplication: DashboardDependencies['replication']
+    documents: DashboardDependencies['documents']
     admin: () => ApiBackend['admin']
   }>
 
@@ -51,7 +51,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     allowsEditing: settings.flags['web.enable-dashboard-editing'],
     isReady: () => deps.state() === 'ready',
     maps: deps.dashboardMaps,
-    replication: deps.dashboardReplication,
+    documents: deps.documents,
     disk: deps.disk,
     logger: deps.logger.child({ component: 'dashboards' }),
     clock: deps.clock,

@@ -1,13 +1,13 @@
 // Connects the editing of dashboards to this node's directories. Loaded with the first request that needs it.
-import type { DashboardReplication } from '../../../actors/dashboards/replication.ts'
 import type { DashboardEditing } from '../../api/prometheus/dashboards/edit-routes.ts'
 import { dashboardOf } from '../../dashboards/dashboard.ts'
 import { dashboardIn, edited } from '../../dashboards/editing/edits.ts'
 import { textOf } from '../../dashboards/json.ts'
 import type { DashboardFiles, DashboardLibrary } from '../../dashboards/library.ts'
-import { DashboardFolder, savedFolder, type FolderDependencies } from '../../dashboards/saving/folder.ts'
-import { versionOf } from '../../dashboards/saving/history.ts'
-import { DashboardStore } from '../../dashboards/saving/store.ts'
+import { DocumentFolder, type FolderDependencies } from '../../documents/folder.ts'
+import { versionOf } from '../../documents/history.ts'
+import { DashboardStore } from '../../dashboards/store.ts'
+import type { SavedDocuments } from './saved-documents.ts'
 
 type Directory = Readonly<{ directory: string; files: DashboardFiles }>
 
@@ -18,21 +18,22 @@ export type EditingDependencies = FolderDependencies &
     saved: Directory
     /** --web.dashboards. */
     given: Directory | null
-    replication: DashboardReplication | null
+    documents: SavedDocuments
     scrapeInterval: () => string
   }>
 
 export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
-  const { library, saved, given, replication, logger } = deps
+  const { library, saved, given, documents, logger } = deps
+  const [folder, sharing] = [documents.folder('sharedDashboards'), documents.sharing('sharedDashboards')]
   const store = new DashboardStore({
     library,
-    sharing: replication,
-    saved: { files: saved.files, folder: replication?.folder ?? savedFolder(saved.directory, deps) },
+    sharing,
+    saved: { files: saved.files, folder },
     // The history is in the data directory, so that it stays out of the user's repository
     given:
-      given === null || replication !== null
+      given === null || sharing !== null
         ? null
-        : { files: given.files, folder: new DashboardFolder(given.directory, `${saved.directory}/.file-versions`, deps) },
+        : { files: given.files, folder: new DocumentFolder(folder.kind, given.directory, deps, `${saved.directory}/.file-versions`) },
   })
   return {
     draft(request) {

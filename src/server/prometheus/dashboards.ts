@@ -1,6 +1,5 @@
 // The dashboards of this node. Their code is loaded with the first request for them.
 import { resolve } from 'node:path'
-import type { DashboardReplication } from '../../../actors/dashboards/replication.ts'
 import type { DashboardEditing } from '../../api/prometheus/dashboards/edit-routes.ts'
 import type { DashboardsBackend, DashboardSource } from '../../api/prometheus/dashboards/read-routes.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -10,6 +9,8 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { DashboardFiles, DashboardLibrary, Jobs } from '../../dashboards/library.ts'
 import { dashboardFiles, savedDirectory, savedFiles } from '../dashboard-files.ts'
+import { versionOf } from '../../documents/history.ts'
+import type { SavedDocuments } from './saved-documents.ts'
 
 export type DashboardDependencies = DashboardSource &
   Readonly<{
@@ -17,12 +18,11 @@ export type DashboardDependencies = DashboardSource &
     directory: string
     dataDirectory: string
     allowsEditing: boolean
-    /** `maps` and `replication` are known only once the server is ready. */
+    /** `maps` is known only once the server is ready. */
     isReady: () => boolean
     /** Dashboards in ConfigMaps; null without --kubernetes.dashboards. */
     maps: () => DashboardFiles | null
-    /** Null outside a hive. */
-    replication: () => DashboardReplication | null
+    documents: SavedDocuments
     disk: Disk
     clock: Clock
     logger: Logger
@@ -32,7 +32,7 @@ export type DashboardDependencies = DashboardSource &
 const readAfterMs = 10_000
 
 export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pick<DashboardLibrary, 'showing'> {
-  const { maps, replication, clock } = deps
+  const { maps, documents, clock } = deps
   const saved = { directory: savedDirectory(deps.dataDirectory), files: savedFiles(savedDirectory(deps.dataDirectory)) }
   const files = resolve(deps.directory) === resolve(saved.directory) ? null : dashboardFiles(deps.directory)
   const scrapeInterval = (): string => printDuration(deps.scrapeIntervalMs())
@@ -47,14 +47,13 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
       jobsOf(deps),
       clock,
     )
-    const folder = replication()?.folder
-    if (folder !== undefined) folder.onChange = () => made.invalidate()
+    documents.folder('sharedDashboards').onChange = () => made.invalidate()
     return made
   })
   const editing = once(async (): Promise<DashboardEditing> => {
     const { dashboardEditing } = await import('./dashboard-editing.ts')
     const given = files === null ? null : { directory: deps.directory, files }
-    return dashboardEditing({ ...deps, library: await library(), replication: replication(), saved, given, scrapeInterval })
+    return dashboardEditing({ ...deps, library: await library(), saved, given, scrapeInterval })
   })
   // Reading hundreds of files takes seconds, so it begins before the first request
   const readAhead = (): void => {
@@ -78,7 +77,7 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
         return known.list(relatedMetrics(metrics, rules), exists, jobs)
       },
       async open(uid) {
-        const conflict = replication()?.folder.conflictOf(uid)
+        const conflict = documents.folder('sharedDashboards').conflictOf(uid)
         return {
           ...(await (await library()).open(uid, jobs)),
           scrapeInterval: scrapeInterval(),
@@ -86,10 +85,7 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
         }
       },
       async source(uid) {
-        const [{ text }, { versionOf }] = await Promise.all([
-          (await library()).origin(uid, jobs),
-          import('../../dashboards/saving/history.ts'),
-        ])
+        const { text } = await (await library()).origin(uid, jobs)
         return { text, version: versionOf(text) }
       },
       editing: deps.allowsEditing ? editing : null,

@@ -44,7 +44,7 @@ import { Receiving } from './receiving.ts'
 import { processMetrics } from './process-metrics.ts'
 import { profilesBackend } from './profiles.ts'
 import { Roles } from './roles.ts'
-import type { DashboardReplication } from '../../../actors/dashboards/replication.ts'
+import { SavedDocuments } from './saved-documents.ts'
 import type { DashboardMaps } from '../../monitors/dashboard-maps.ts'
 import { ruleFileParser } from './rule-reload.ts'
 import type { Settings } from './settings.ts'
@@ -115,11 +115,11 @@ export class Server {
   readonly #notifications: Notifications
   readonly #startTimeMs = this.#clock.nowMs()
   readonly #watch: LoopWatch
+  readonly #documents: SavedDocuments
   readonly #configuration: ConfigurationInUse
   #state: 'starting' | 'ready' | 'stopping' = 'starting'
   #opened: Opened | null = null
   #dashboardMaps: DashboardMaps | null = null
-  #dashboardReplication: DashboardReplication | null = null
   #api: PrometheusApi | null = null
   #deleted: DeletedSeries | null = null
   #otlp: OtlpReceiver | null = null
@@ -132,6 +132,8 @@ export class Server {
     const [clock, metrics] = [this.#clock, this.#metrics]
     this.#receiving = new Receiving(clock, deps.member?.hive ?? null, settings.memory.headBytes)
     this.#watch = new LoopWatch(logger)
+    const ports = { disk: this.#disk, clock, random: this.#random, logger: logger.child({ component: 'documents' }) }
+    this.#documents = new SavedDocuments(settings.dataDirectory, { ...ports, hive: deps.member?.hive ?? null })
     this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http: this.#http, metrics, logger })
     this.#notifications = new Notifications(() => clock.nowMs(), settings.flags['web.max-notifications-subscribers'], metrics)
     const parse = ruleFileParser(deps.compute, settings.promql)
@@ -185,9 +187,9 @@ export class Server {
     const storage = await opening.storage
     await this.#deps.member?.clockChecked
     const { roles } = (this.#opened = await this.#open(storage))
+    await this.#documents.start()
     await this.#configuration.apply()
     roles.start()
-    await this.#shareDashboards()
     if (flags['kubernetes.dashboards'] !== '') await this.#followDashboards(roles.discoveryPorts)
     if (flags['kubernetes.monitors']) await this.#followMonitors(roles.discoveryPorts)
     this.#state = 'ready'
@@ -327,7 +329,7 @@ export class Server {
     this.#deleted?.stop()
     this.#configuration.end()
     this.#dashboardMaps?.stop()
-    this.#dashboardReplication?.stop()
+    this.#documents.stop()
     await this.#opened?.roles.stop()
     await alertmanager?.stop()
     await this.#api?.close()
@@ -370,14 +372,6 @@ export class Server {
       countFailure: () => discovery.metrics.kubernetes.failures.inc(),
     }
     this.#configuration.followMonitors((loaded, onChange) => followMonitors(this.#settings, loaded, ports, onChange))
-  }
-
-  async #shareDashboards(): Promise<void> {
-    const hive = this.#deps.member?.hive
-    if (hive === undefined) return
-    const { shareDashboards } = await import('../hive/dashboards.ts')
-    const ports = { disk: this.#disk, clock: this.#clock, random: this.#random, logger: this.#logger.child({ component: 'dashboards' }) }
-    this.#dashboardReplication = shareDashboards(this.#settings.dataDirectory, { ...ports, bus: hive.bus, membership: hive.membership })
   }
 
   async #followDashboards(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {
@@ -445,7 +439,7 @@ export class Server {
       history: () => this.#historyOverview(),
       monitors: () => configuration.monitors(),
       dashboardMaps: () => this.#dashboardMaps,
-      dashboardReplication: () => this.#dashboardReplication,
+      documents: this.#documents,
       logger: this.#logger,
       lastConfigMs: () => configuration.appliedMs,
       reloadSucceeded: () => configuration.isReloaded,

@@ -48,7 +48,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'config.file', 'auto-gomemlimit', 'auto-gomemlimit.ratio', 'config.auto-reload', 'config.auto-reload-interval', 'web.listen-address', 'web.config.file', 'web.access.file', 'web.read-timeout',
   'web.max-connections', 'web.max-notifications-subscribers', 'web.external-url', 'web.route-prefix', 'web.enable-lifecycle', 'web.open-probes',
   'web.enable-admin-api', 'web.user-assets', 'web.dashboards', 'web.console.templates', 'web.console.libraries', 'web.enable-remote-write-receiver', 'web.enable-otlp-receiver', 'web.remote-write-receiver.accepted-protobuf-messages', 'web.page-title',
-  'web.remote-write-receiver.replica-label', 'web.enable-dashboard-editing',
+  'web.remote-write-receiver.replica-label', 'web.enable-dashboard-editing', 'web.enable-config-api',
   'web.cors.origin', 'storage.tsdb.path', 'storage.tsdb.min-block-duration', 'storage.tsdb.max-block-duration',
   'storage.tsdb.allow-overlapping-compaction', 'storage.tsdb.max-block-chunk-segment-size',
   'storage.tsdb.wal-segment-size', 'storage.tsdb.wal-compression', 'storage.tsdb.wal-compression-type', 'storage.tsdb.retention.time', 'storage.tsdb.retention.size', 'storage.tsdb.no-lockfile',

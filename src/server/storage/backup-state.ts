@@ -1,9 +1,10 @@
-// Adds what a node stores besides samples to its part of a backup: silences, the notification log and saved dashboards. The files get the
+// Adds what a node stores besides samples to its part of a backup: silences, the notification log and saved documents. The files get the
 // paths that they have in a data directory by default.
 import { filesBelow } from '../../../actors/hive/replica-fetcher.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { alertmanagerFiles } from '../../../protocols/http/backup-responses.ts'
 import type { Disk } from '../../ports/disk.ts'
+import { documentKinds } from '../../documents/kinds.ts'
 
 export type StateSources = Readonly<{
   disk: Disk
@@ -12,7 +13,7 @@ export type StateSources = Readonly<{
   alertmanagerDirectory: string
 }>
 
-/** Synchronous, so that no dashboard is saved meanwhile. The files are copied, because Alertmanager appends to its own. */
+/** Synchronous, so that no document is saved meanwhile. The files are copied, because Alertmanager appends to its own. */
 export function copyState({ disk, dataDirectory, alertmanagerDirectory }: StateSources, to: string): void {
   const write = (path: string, bytes: Uint8Array): void => {
     disk.makeDirectory(`${to}/${path.slice(0, path.lastIndexOf('/'))}`)
@@ -27,6 +28,6 @@ export function copyState({ disk, dataDirectory, alertmanagerDirectory }: StateS
     splitDelimited(bytes, ({ whole }) => void (end += whole.length))
     write(`alertmanager/${name}`, bytes.subarray(0, end))
   }
-  for (const path of filesBelow(disk, `${dataDirectory}/dashboards`))
+  for (const path of Object.values(documentKinds).flatMap(({ directory }) => filesBelow(disk, `${dataDirectory}/${directory}`)))
     if (!path.endsWith('.tmp')) write(path.slice(dataDirectory.length + 1), disk.read(path))
 }

@@ -13,5 +13,5 @@ export function demandRight(caller: Caller, { right }: Route): void {
 /** Whether a request belongs in the audit log: all changes do, except samples, pushes and alerts, which arrive too often. */
 export function isAudited({ right, readsOnly }: Route, method: string): boolean {
   if (right === 'write') return method === 'DELETE'
-  return (right === 'silence' || right === 'edit' || right === 'admin') && isUnsafeMethod(method) && readsOnly !== true
+  return ['silence', 'edit', 'configure', 'admin'].includes(right) && isUnsafeMethod(method) && readsOnly !== true
 }

@@ -2,13 +2,12 @@
 // routes accepts a request with a scope.
 import type { DashboardChange, DashboardEdit, DraftData, DraftRequest, VersionData } from '../../../../protocols/http/dashboard-edits.ts'
 import type { Place } from '../../../../protocols/http/dashboard-grid.ts'
-import { utf8Text } from '../../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { limits } from '../../../base/limits.ts'
 import { count, fail, flag, list, object, text, withDefault, type Shape } from '../../../base/shape.ts'
 import { failure, success, type ApiResponse } from '../../edge/envelope.ts'
 import { badRequest } from '../../edge/form.ts'
-import { readBody } from '../../edge/read-body.ts'
+import { documentText, expectedVersionOf } from '../../edge/saved-documents.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 
@@ -44,7 +43,9 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
       return handle(await editing(), request)
     },
   })
-  const draft = route('POST', 'draft', async (editing, request) => success(editing.draft(draftOf(await bodyOf(request, draftBytesMax)))))
+  const draft = route('POST', 'draft', async (editing, request) =>
+    success(editing.draft(draftOf(await documentText(request, draftBytesMax, 'draft')))),
+  )
   return [
     { ...draft, readsOnly: true },
     route('PUT', 'source', change),
@@ -60,15 +61,14 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
 
 async function change(editing: DashboardEditing, request: ApiRequest): Promise<ApiResponse> {
   const { method, form, header, caller, audited } = request
-  // Proxies that compress responses mark their ETags as weak
-  const expected = /^(?:W\/)?"?(\w+)"?$/.exec(header('if-match').trim())?.[1] ?? null
-  if (expected === null && (method === 'DELETE' || header('if-none-match') !== '*'))
+  const expected = header('if-match') === '*' ? undefined : expectedVersionOf(request)
+  if (expected === undefined || (expected === null && method === 'DELETE'))
     return failure(
       428,
       'bad_data',
       'cannot change the dashboard: send If-Match with the ETag of its source, or If-None-Match: * for a new one',
     )
-  const text = method === 'DELETE' ? null : await bodyOf(request, limits.dashboardBytesMax)
+  const text = method === 'DELETE' ? null : await documentText(request, limits.dashboardBytesMax, 'dashboard')
   if (expected !== null) audited['replaces'] = expected
   const version = await editing.change({
     uid: form.first('uid'),
@@ -80,18 +80,6 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
   if (text === null) return success({ version })
   audited['version'] = version
   return { ...success({ version }), headers: { ETag: `"${version}"` } }
-}
-
-async function bodyOf({ raw }: ApiRequest, bytesMax: number): Promise<string> {
-  const body = await readBody(raw, bytesMax)
-  if (body === null) throw new PromhiveError('TOO_LARGE', `cannot read the dashboard: a file may have ${limits.dashboardBytesMax} bytes`)
-  try {
-    return utf8Text(body.bytes)
-  } catch {
-    throw badRequest('cannot read the dashboard: it is not in UTF-8')
-  } finally {
-    body.release()
-  }
 }
 
 const optional = <T>(shape: Shape<T>): Shape<T | undefined> => withDefault<T | undefined>(shape, undefined)

@@ -1,14 +1,14 @@
-// The last versions of saved dashboards. Each version names those that it replaced, so the histories of two nodes can be merged, and
+// The last versions of saved documents. Each version names those that it replaced, so the histories of two nodes can be merged, and
 // saves that did not know of each other can be detected.
 //
 //   ‹directory›/‹name›/index.json     { "version": 1, "uid": …, "versions": [Version, …] }, the newest first
-//   ‹directory›/‹name›/‹hash›.json    a text; it is written before the index that refers to it
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { count, flag, list, object, text, textOf } from '../../base/shape.ts'
-import { xxhash64 } from '../../base/xxhash64.ts'
-import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
+//   ‹directory›/‹name›/‹hash›.json    a text, in any format; it is written before the index that refers to it
+import { utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { count, flag, list, object, text, textOf } from '../base/shape.ts'
+import { xxhash64 } from '../base/xxhash64.ts'
+import { makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
 
 export type Version = Readonly<{
   id: string
@@ -27,18 +27,18 @@ export const versionsKept = 20
 const indexVersion = 1
 
 export const hashOf = (bytes: Uint8Array): string => xxhash64(bytes).toString(16).padStart(16, '0')
-/** The ETag of a dashboard's text. */
+/** The ETag of a document's text. */
 export const versionOf = (text: string): string => hashOf(utf8Bytes(text))
 
 /** A name for a file or directory that is safe on all file systems, also on those that ignore case. Different uids get different names. */
-export function nameOf(uid: string): string {
+export function nameOf(uid: string, fallback = 'dashboard'): string {
   if (/^[a-z0-9][a-z0-9_-]{0,39}$/.test(uid)) return uid
   return `${
     uid
       .toLowerCase()
       .replace(/[^a-z0-9]+/g, '-')
       .replace(/^-/, '')
-      .slice(0, 40) || 'dashboard'
+      .slice(0, 40) || fallback
   }.${hashOf(utf8Bytes(uid))}`
 }
 
@@ -76,7 +76,7 @@ export class VersionHistory {
         if (disk.exists(path)) this.#load(path)
       } catch (thrown) {
         if (thrown instanceof PromhiveError && thrown.code === 'STORAGE_NEWER') throw thrown
-        logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the earlier versions of a dashboard')
+        logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the earlier versions of a saved document')
       }
     }
   }
@@ -109,11 +109,10 @@ export class VersionHistory {
   /** @throws PromhiveError NOT_FOUND or STORAGE_CORRUPT. */
   read(uid: string, hash: string): Uint8Array {
     if (!this.hasText(uid, hash))
-      throw new PromhiveError('NOT_FOUND', `there is no version ${JSON.stringify(hash)} of the dashboard ${JSON.stringify(uid)}`)
+      throw new PromhiveError('NOT_FOUND', `there is no version ${JSON.stringify(hash)} of ${JSON.stringify(uid)}`)
     const path = `${this.#directoryOf(uid)}/${hash}.json`
     const bytes = this.#disk.read(path)
-    if (hashOf(bytes) !== hash)
-      throw new PromhiveError('STORAGE_CORRUPT', `cannot read a version of a dashboard: ${path} is damaged`, { path })
+    if (hashOf(bytes) !== hash) throw new PromhiveError('STORAGE_CORRUPT', `cannot read a saved version: ${path} is damaged`, { path })
     return bytes
   }
 

@@ -1,4 +1,4 @@
-// Keeps the saved dashboards on the disks of all nodes of a hive. NATS carries the messages but stores nothing, so its loss costs nothing.
+// Keeps saved documents on the disks of all nodes of a hive. NATS carries the messages but stores nothing, so its loss costs nothing.
 //
 //   a save:  lock on each live node, in the order of their numbers ─▶ pull their versions ─▶ compare and write ─▶ let them pull ─▶ unlock
 //   a poll:  compare digests with each live node ─▶ pull the versions that this node lacks
@@ -6,21 +6,21 @@
 // Two saves wait for each other if they lock a common node; the second one then sees the first. If they share no node, because the hive is
 // partitioned, both succeed. Their histories are merged later: both versions are kept, and the page reports the conflict.
 //
-// Subjects are dashboards.‹node›.‹request›. Each response is a stream of pieces of bytes.
+// Subjects are ‹kind›.‹node›.‹request›. Each response is a stream of pieces of bytes.
 import type { Bus } from '../../cluster/ports.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import type { DashboardFolder } from '../../src/dashboards/saving/folder.ts'
-import { hashOf, versionsShape } from '../../src/dashboards/saving/history.ts'
-import type { Sharing } from '../../src/dashboards/saving/store.ts'
+import type { DocumentFolder } from '../../src/documents/folder.ts'
+import { hashOf, versionsShape } from '../../src/documents/history.ts'
+import type { Sharing } from '../../src/documents/changes.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import { randomId, type Random } from '../../src/ports/random.ts'
 import type { Membership } from '../membership/membership.ts'
 
 export type ReplicationDependencies = Readonly<{
-  folder: DashboardFolder
+  folder: DocumentFolder
   bus: Bus
   membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'onChange'>
   clock: Clock
@@ -28,9 +28,10 @@ export type ReplicationDependencies = Readonly<{
   logger: Logger
 }>
 
+/** `uid` names the lock: a shared dashboard, or the owner of other documents. */
 type Lock = Readonly<{ uid: string; token: string; holder: NodeId }>
 type Requests = Readonly<{
-  /** Takes the digest of all dashboards. Returns the digest of each one, or none if all are equal. */
+  /** Takes the digest of all documents. Returns the digest of each one, or none if all are equal. */
   digests: string
   versions: string
   text: Readonly<{ uid: string; hash: string }>
@@ -54,8 +55,8 @@ const lockRetryMs = 50
 /** Well below the largest message of NATS. */
 const pieceBytes = 64 << 10
 
-export class DashboardReplication implements Sharing {
-  readonly folder: DashboardFolder
+export class DocumentReplication implements Sharing {
+  readonly folder: DocumentFolder
   readonly #deps: ReplicationDependencies
   readonly #locks = new Map<string, Lock & Readonly<{ untilMs: number }>>()
   readonly #endings: (() => void)[]
@@ -86,9 +87,9 @@ export class DashboardReplication implements Sharing {
     for (const end of this.#endings) end()
   }
 
-  async exclusively<T>(uid: string, change: () => Promise<T>): Promise<T> {
+  async exclusively<T>(uid: string, change: () => Promise<T>, lockName: string): Promise<T> {
     const { membership, random } = this.#deps
-    const lock = { uid, token: randomId(random), holder: membership.number }
+    const lock = { uid: lockName, token: randomId(random), holder: membership.number }
     const nodes = this.#liveNodes()
     try {
       const others: NodeId[] = []
@@ -96,13 +97,16 @@ export class DashboardReplication implements Sharing {
       if (others.length === 0 && this.#members().length > 1)
         throw new PromhiveError(
           'UNAVAILABLE',
-          'cannot change the dashboard: no other node of the hive responds, and two nodes must store it',
+          `cannot change the ${this.folder.kind.noun}: no other node of the hive responds, and two nodes must store it`,
         )
       await Promise.all(others.map((node) => this.#pull(uid, node)))
       const result = await change()
       const acks = await Promise.allSettled(others.map((node) => this.#request(node, 'pull', { uid, from: membership.number })))
       if (others.length > 0 && acks.every(({ status }) => status === 'rejected'))
-        throw new PromhiveError('UNAVAILABLE', 'cannot confirm the change of the dashboard: so far only this node has stored it. Try again')
+        throw new PromhiveError(
+          'UNAVAILABLE',
+          `cannot confirm the change of the ${this.folder.kind.noun}: so far only this node has stored it. Try again`,
+        )
       return result
     } finally {
       this.#release(lock)
@@ -124,7 +128,7 @@ export class DashboardReplication implements Sharing {
       if (isGranted !== false) return isGranted === true
       await clock.sleep(lockRetryMs)
     }
-    throw new PromhiveError('UNAVAILABLE', 'cannot change the dashboard: another node is changing it. Try again')
+    throw new PromhiveError('UNAVAILABLE', `cannot change the ${this.folder.kind.noun}: another node is changing it. Try again`)
   }
 
   #grant(lock: Lock): boolean {
@@ -153,7 +157,7 @@ export class DashboardReplication implements Sharing {
         if (!(thrown instanceof PromhiveError) || !['NOT_FOUND', 'STORAGE_CORRUPT'].includes(thrown.code)) throw thrown
       }
     }
-    if (this.#isStopped) throw new PromhiveError('UNAVAILABLE', 'cannot store a dashboard: this node is stopping')
+    if (this.#isStopped) throw new PromhiveError('UNAVAILABLE', 'cannot store a document: this node is stopping')
     this.folder.merge(uid, versions, texts)
   }
 
@@ -182,7 +186,7 @@ export class DashboardReplication implements Sharing {
       try {
         for (const [uid, digest] of theirs) if (known.get(uid) !== digest) await this.#pull(uid, node)
       } catch (thrown) {
-        if (!this.#isStopped) logger.warn({ node, err: messageOf(thrown) }, 'Cannot fetch saved dashboards from another node')
+        if (!this.#isStopped) logger.warn({ node, err: messageOf(thrown) }, 'Cannot fetch saved documents from another node')
       }
     }
   }
@@ -205,7 +209,11 @@ export class DashboardReplication implements Sharing {
 
   async #request<Name extends keyof Requests>(node: NodeId, name: Name, body: Requests[Name]): Promise<Uint8Array> {
     const pieces: Uint8Array[] = []
-    for await (const piece of this.#deps.bus.stream(`dashboards.${node}.${name}`, { body }, name === 'pull' ? pullDeadlineMs : deadlineMs))
+    for await (const piece of this.#deps.bus.stream(
+      `${this.folder.kind.subject}.${node}.${name}`,
+      { body },
+      name === 'pull' ? pullDeadlineMs : deadlineMs,
+    ))
       pieces.push(piece.body as Uint8Array)
     return Buffer.concat(pieces)
   }
@@ -213,7 +221,7 @@ export class DashboardReplication implements Sharing {
   /** Sends the handler's result as it is if it is bytes, and otherwise as JSON. */
   #serve(name: string, handler: (request: unknown) => unknown): () => void {
     const { bus, membership } = this.#deps
-    return bus.subscribe(`dashboards.${membership.number}.${name}`, ({ body }, reply) => {
+    return bus.subscribe(`${this.folder.kind.subject}.${membership.number}.${name}`, ({ body }, reply) => {
       const respond = async (): Promise<void> => {
         const result = await handler(body)
         const bytes = result instanceof Uint8Array ? result : utf8Bytes(JSON.stringify(result ?? null))

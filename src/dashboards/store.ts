@@ -1,29 +1,24 @@
-// Saves and deletes dashboards: checks that nobody has changed them meanwhile, and chooses their files.
+// Saves and deletes shared dashboards: checks that nobody has changed them meanwhile, and chooses their files.
 //
 //                                   a lone node                             a hive
 //   file of --web.dashboards        is replaced                             stays; a saved file takes precedence
 //   new dashboard                   goes to --web.dashboards if possible    is a saved file
 //
-// Saved files are in the data directory. In a hive, all nodes have them (actors/dashboards/replication.ts).
-import type { DashboardChange as Change, VersionData } from '../../../protocols/http/dashboard-edits.ts'
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { limits } from '../../base/limits.ts'
-import { dashboardIn, edited } from '../editing/edits.ts'
-import { textOf } from '../json.ts'
-import type { DashboardFiles, DashboardLibrary, DashboardOrigin } from '../library.ts'
-import { fileNameOf, type DashboardFolder } from './folder.ts'
-import { hashOf, nameOf, versionOf } from './history.ts'
+// Saved files are in the data directory. In a hive, all nodes have them (actors/documents/replication.ts).
+import type { DashboardChange as Change, VersionData } from '../../protocols/http/dashboard-edits.ts'
+import { utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { limits } from '../base/limits.ts'
+import { dashboardIn, edited } from './editing/edits.ts'
+import { textOf } from './json.ts'
+import type { DashboardFiles, DashboardLibrary, DashboardOrigin } from './library.ts'
+import { ChangeQueue, versionData, whoChanged, type Sharing } from '../documents/changes.ts'
+import type { DocumentFolder } from '../documents/folder.ts'
+import { hashOf, nameOf, versionOf } from '../documents/history.ts'
+import { documentKinds } from '../documents/kinds.ts'
 
 /** A directory as the library reads it, and as it is written. */
-export type WritableFiles = Readonly<{ files: DashboardFiles; folder: DashboardFolder }>
-
-export interface Sharing {
-  /**
-   * Runs a change while no other node changes this dashboard, after fetching its newest version. Resolves when another node has the result.
-   */
-  exclusively<T>(uid: string, change: () => Promise<T>): Promise<T>
-}
+export type WritableFiles = Readonly<{ files: DashboardFiles; folder: DocumentFolder }>
 
 export type StoreDependencies = Readonly<{
   library: Pick<DashboardLibrary, 'origin' | 'invalidate'>
@@ -34,16 +29,17 @@ export type StoreDependencies = Readonly<{
   sharing: Sharing | null
 }>
 
+const fileNameOf = documentKinds.sharedDashboards.pathOf
 /** Grafana's rule. */
 const validUid = /^[\w-]{1,40}$/
 
 export class DashboardStore {
   readonly #deps: StoreDependencies
-  /** Changes run one after the other. */
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #changes: ChangeQueue
 
   constructor(deps: StoreDependencies) {
     this.#deps = deps
+    this.#changes = new ChangeQueue(deps.sharing)
     for (const folder of this.#folders) folder.onChange = () => deps.library.invalidate()
   }
 
@@ -56,10 +52,7 @@ export class DashboardStore {
     if (expected === null && !validUid.test(uid)) throw refusal('BAD_REQUEST', change, 'a uid has 1 to 40 letters, digits, "-" and "_"')
     const named = text === null ? uid : textOf(dashboardIn(text)['uid'])
     if (named !== '' && named !== uid) throw refusal('BAD_REQUEST', change, `its text has the uid ${JSON.stringify(named)}`)
-    const run = (): Promise<string> => this.#change(change, named !== '')
-    const result = this.#last.then(() => this.#deps.sharing?.exclusively(uid, run) ?? run())
-    this.#last = result.catch(() => {})
-    return result
+    return this.#changes.run(uid, uid, () => this.#change(change, named !== ''))
   }
 
   /** The newest first. */
@@ -68,7 +61,7 @@ export class DashboardStore {
       .map(({ history }) => history.versions(uid))
       .sort((a, b) => (b[0]?.timeMs ?? 0) - (a[0]?.timeMs ?? 0))
       .flat()
-      .map(({ hash, author, isFromFile, timeMs }) => ({ version: hash, author, isFromFile, timeMs }))
+      .map(versionData)
   }
 
   /** @throws PromhiveError NOT_FOUND. */
@@ -77,7 +70,7 @@ export class DashboardStore {
     return utf8Text(history.read(uid, version))
   }
 
-  get #folders(): readonly DashboardFolder[] {
+  get #folders(): readonly DocumentFolder[] {
     return [this.#deps.saved, this.#deps.given].flatMap((one) => one?.folder ?? [])
   }
 
@@ -87,7 +80,8 @@ export class DashboardStore {
     const current = origin === null ? null : versionOf(origin.text)
     // The response to this change may have been lost
     const isRepeated = origin?.readOnly === '' && origin.text === change.text
-    if (current !== expected && !isRepeated) throw refusal('CONFLICT', change, this.#whatHappened(change, current))
+    if (current !== expected && !isRepeated)
+      throw refusal('CONFLICT', change, expected === null ? 'there is already one with this uid' : whoChanged(this.versions(uid), current))
     const conflict = this.#deps.saved.folder.conflictOf(uid)
     if (conflict !== undefined && !change.resolves) throw refusal('CONFLICT', change, conflict)
     if (origin !== null && origin.readOnly !== '') throw refusal('FORBIDDEN', change, `${origin.readOnly}. Save a copy with another uid`)
@@ -116,12 +110,6 @@ export class DashboardStore {
       if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') return null
       throw thrown
     }
-  }
-
-  #whatHappened({ uid, expected }: Change, current: string | null): string {
-    if (expected === null) return 'there is already one with this uid'
-    const last = this.versions(uid).find(({ version }) => version === (current ?? ''))
-    return `${last?.author || 'somebody'} has ${current === null ? 'deleted' : 'changed'} it in the meantime`
   }
 
   #newFile(change: Change): WritableFiles & Readonly<{ path: string }> {

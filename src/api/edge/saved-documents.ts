@@ -1,0 +1,41 @@
+// Reads what all requests for saved documents have in common: the owner, the expected version and the text.
+import { utf8Text } from '../../base/bytes.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { badRequest } from './form.ts'
+import { readBody } from './read-body.ts'
+import type { ApiRequest } from './routes.ts'
+
+/** The tenant whose documents a request concerns; '' for those of no tenant. Throws BAD_REQUEST or FORBIDDEN. */
+export function ownerOf({ scope, caller }: Pick<ApiRequest, 'scope' | 'caller'>): string {
+  if (scope === null) return ''
+  // A document works on all data of its owner, which is more than a request with further conditions may reach
+  if (scope.matchers.some(({ name }) => name !== caller?.scopeLabel))
+    throw new PromhiveError('FORBIDDEN', `saved documents belong to whole tenants, but the request is restricted to ${scope.text}`)
+  const owner = scope.matchers.find(({ kind }) => kind === '=')?.value ?? ''
+  if (owner === '') throw badRequest(`the request is for ${scope.text}: choose one tenant with the header X-Scope-OrgID`)
+  if (!scope.includes([caller!.scopeLabel, owner])) throw new PromhiveError('FORBIDDEN', `no tenant matches ${scope.text}`)
+  return owner
+}
+
+/** The version in If-Match; null for `If-None-Match: *`; undefined without either. Throws BAD_REQUEST. */
+export function expectedVersionOf({ header }: Pick<ApiRequest, 'header'>): string | null | undefined {
+  const text = header('if-match').trim()
+  if (text === '') return header('if-none-match') === '*' ? null : undefined
+  // Proxies that compress responses mark their ETags as weak
+  const version = /^(?:W\/)?"?(\w+)"?$/.exec(text)?.[1]
+  if (version === undefined) throw badRequest('If-Match must have exactly one ETag')
+  return version
+}
+
+/** The body of a route with `ownBody`. Throws TOO_LARGE or BAD_REQUEST. */
+export async function documentText({ raw }: Pick<ApiRequest, 'raw'>, bytesMax: number, noun: string): Promise<string> {
+  const body = await readBody(raw, bytesMax)
+  if (body === null) throw new PromhiveError('TOO_LARGE', `cannot read the ${noun}: it may have ${bytesMax} bytes`)
+  try {
+    return utf8Text(body.bytes)
+  } catch {
+    throw badRequest(`cannot read the ${noun}: it is not in UTF-8`)
+  } finally {
+    body.release()
+  }
+}

@@ -1,0 +1,39 @@
+// What all changes of saved documents have in common: they wait for each other, and are refused if their author saw an older version.
+import type { VersionData } from '../../protocols/http/dashboard-edits.ts'
+import type { Version } from './history.ts'
+
+export interface Sharing {
+  /**
+   * Runs a change after fetching the newest version of the document. Resolves when another node has the result.
+   * @param lock no other node runs a change with the same lock meanwhile.
+   */
+  exclusively<T>(uid: string, change: () => Promise<T>, lock: string): Promise<T>
+}
+
+/** Runs changes with the same lock one after the other, on this node and in its hive. */
+export class ChangeQueue {
+  readonly #sharing: Sharing | null
+  readonly #last = new Map<string, Promise<unknown>>()
+
+  /** @param sharing null outside a hive. */
+  constructor(sharing: Sharing | null) {
+    this.#sharing = sharing
+  }
+
+  async run<T>(uid: string, lock: string, change: () => Promise<T>): Promise<T> {
+    const result = Promise.resolve(this.#last.get(lock)).then(() => this.#sharing?.exclusively(uid, change, lock) ?? change())
+    const ended = result.catch(() => {})
+    this.#last.set(lock, ended)
+    await ended
+    if (this.#last.get(lock) === ended) this.#last.delete(lock)
+    return result
+  }
+}
+
+export const versionData = ({ hash, author, isFromFile, timeMs }: Version): VersionData => ({ version: hash, author, isFromFile, timeMs })
+
+/** Says who has replaced the version that an author expected. @param current null if the document was deleted. */
+export function whoChanged(versions: readonly VersionData[], current: string | null): string {
+  const last = versions.find(({ version }) => version === (current ?? ''))
+  return `${last?.author || 'somebody'} has ${current === null ? 'deleted' : 'changed'} it in the meantime`
+}

@@ -1,0 +1,131 @@
+// A directory with one file for each document, and the history of those that were saved through the server.
+// A file is replaced atomically, and never before its previous text is in the history.
+import { messageOf } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import type { Clock } from '../ports/clock.ts'
+import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
+import { hashOf, VersionHistory, type Version } from './history.ts'
+
+export type FolderDependencies = Readonly<{ disk: Disk; clock: Pick<Clock, 'nowMs'>; logger: Logger }>
+
+export type DocumentKind = Readonly<{
+  /** For messages: `rule group`. */
+  noun: string
+  /** Relative to the data directory. */
+  directory: string
+  /** The first part of the subjects on which the nodes of a hive exchange such documents. */
+  subject: string
+  bytesMax: number
+  /** The file of a document, relative to `directory`. */
+  pathOf: (uid: string) => string
+}>
+
+export class DocumentFolder {
+  readonly kind: DocumentKind
+  readonly directory: string
+  readonly history: VersionHistory
+  /** Is called after a file or its history has changed. */
+  onChange: (uid: string) => void = () => {}
+  readonly #deps: FolderDependencies
+  /** Documents whose files may differ from their history. */
+  readonly #unwritten: Set<string>
+
+  /** @param historyDirectory by default it begins with a dot, so that listings of the files skip it. */
+  constructor(kind: DocumentKind, directory: string, deps: FolderDependencies, historyDirectory = `${directory}/.versions`) {
+    this.kind = kind
+    this.directory = directory
+    this.history = new VersionHistory(deps.disk, historyDirectory, deps.logger)
+    this.#deps = deps
+    this.#unwritten = new Set(this.history.uids())
+  }
+
+  has(path: string): boolean {
+    return this.#deps.disk.exists(`${this.directory}/${path}`)
+  }
+
+  /** The text of the current version, from the history or else from the file. Null if it was deleted, or if both are damaged. */
+  current(uid: string): Uint8Array | null {
+    const hash = this.history.heads(uid)[0]?.hash ?? ''
+    try {
+      return hash === '' ? null : this.history.read(uid, hash)
+    } catch (thrown) {
+      const path = this.kind.pathOf(uid)
+      const bytes = this.has(path) ? this.#deps.disk.read(`${this.directory}/${path}`) : null
+      if (bytes !== null && hashOf(bytes) === hash) return bytes
+      this.#deps.logger.error({ uid, err: messageOf(thrown) }, `Cannot read a saved ${this.kind.noun}`)
+      return null
+    }
+  }
+
+  /** @param path from the listing of the directory, or from `kind.pathOf`. @param bytes null deletes the file. */
+  save(uid: string, path: string, bytes: Uint8Array | null, author: string): void {
+    try {
+      this.#keepFile(uid, path, (hash) => hash !== this.history.heads(uid)[0]?.hash)
+      this.#write(path, bytes)
+      this.history.append(uid, bytes, { author, isFromFile: false, timeMs: Math.round(this.#deps.clock.nowMs()) })
+    } finally {
+      this.onChange(uid)
+    }
+  }
+
+  /** Adds a text that was changed on disk and the versions of another node, and writes the current version to the file. */
+  merge(uid: string, versions: readonly Version[] = [], texts: ReadonlyMap<string, Uint8Array> = new Map()): void {
+    const { history } = this
+    const path = this.kind.pathOf(uid)
+    try {
+      const found = this.#keepFile(uid, path, (hash) => !history.hasText(uid, hash))
+      this.#unwritten.add(uid)
+      history.add(uid, versions, texts)
+      const current = history.heads(uid)[0]?.hash ?? ''
+      if (current !== found) this.#write(path, current === '' ? null : history.read(uid, current))
+      this.#unwritten.delete(uid)
+    } finally {
+      this.onChange(uid)
+    }
+  }
+
+  /** Reconciles files and history after a start, a crash or a full disk. */
+  repair(): void {
+    for (const uid of Array.from(this.#unwritten)) {
+      try {
+        this.merge(uid)
+      } catch (thrown) {
+        this.#deps.logger.warn({ uid, err: messageOf(thrown) }, `Cannot write the file of a saved ${this.kind.noun}`)
+      }
+    }
+  }
+
+  /** Describes current versions that differ from each other; undefined if there is only one. */
+  conflictOf(uid: string): string | undefined {
+    const heads = this.history.heads(uid)
+    const others = heads.filter(({ hash }) => hash !== heads[0]!.hash)
+    if (others.length === 0) return undefined
+    const name = ({ author, hash }: Version): string => `a ${hash === '' ? 'deletion' : 'save'}${author === '' ? '' : ` by ${author}`}`
+    return `nodes without contact to each other have both changed it. It shows ${name(heads[0]!)}, but not ${others.map(name).join(' and ')}`
+  }
+
+  /** Adds the file's text to the history if somebody has changed it on disk. Returns its hash; '' if there is no file. */
+  #keepFile(uid: string, path: string, isNew: (hash: string) => boolean): string {
+    const { disk } = this.#deps
+    const file = `${this.directory}/${path}`
+    if (!disk.exists(file)) return ''
+    const bytes = disk.read(file)
+    const hash = hashOf(bytes)
+    if (isNew(hash))
+      this.history.append(uid, bytes, { author: '', isFromFile: true, timeMs: Math.max(0, Math.round(disk.stat(file).modifiedMs)) })
+    return hash
+  }
+
+  #write(path: string, bytes: Uint8Array | null): void {
+    const { disk } = this.#deps
+    const file = `${this.directory}/${path}`
+    makeDurableDirectory(disk, directoryOf(file))
+    // If the temporary file of replaceFile were a link, the write would follow it
+    disk.remove(`${file}.tmp`)
+    if (bytes !== null) replaceFile(disk, file, bytes)
+    else {
+      disk.remove(file)
+      disk.syncDirectory(directoryOf(file))
+    }
+  }
+}

@@ -1,0 +1,42 @@
+// The kinds of documents that users save through the server, and where they are stored. None is below `promhive/`, which is emptied when
+// a node joins another hive.
+import { limits } from '../base/limits.ts'
+import { DocumentFolder, type DocumentKind, type FolderDependencies } from './folder.ts'
+import { nameOf } from './history.ts'
+
+/** Joins texts with slashes, so that `splitName` returns them whatever they contain. */
+export const joinName = (...parts: readonly string[]): string => parts.map((part) => part.replace(/[%/]/g, encodeURIComponent)).join('/')
+export const splitName = (name: string): string[] => name.split('/').map((part) => part.replace(/%(25|2F)/g, decodeURIComponent))
+
+/** The uid of such a document is `‹owner›/‹name›`, and each part is a directory. `_` is that of documents without an owner. */
+const withOwners = (name: string, noun: string, extension: string, bytesMax: number): DocumentKind => ({
+  noun,
+  directory: `saved/${name}`,
+  subject: `saved.${name}`,
+  bytesMax,
+  pathOf: (uid) =>
+    splitName(uid)
+      .map((part) => (part === '' ? '_' : nameOf(part, name)))
+      .join('/') + extension,
+})
+
+export const documentKinds = {
+  // Release 0.2 shows everything in this directory to everybody, so the dashboards of tenants are a kind of their own
+  sharedDashboards: {
+    noun: 'dashboard',
+    directory: 'dashboards',
+    subject: 'dashboards',
+    bytesMax: limits.dashboardBytesMax,
+    pathOf: (uid) => `${nameOf(uid)}.json`,
+  },
+  dashboards: withOwners('dashboards', 'dashboard', '.json', limits.dashboardBytesMax),
+  rules: withOwners('rules', 'rule group', '.yml', limits.savedYamlBytesMax),
+  alertmanager: withOwners('alertmanager', 'Alertmanager configuration', '.yml', limits.savedYamlBytesMax),
+} as const satisfies Record<string, DocumentKind>
+
+export type KindName = keyof typeof documentKinds
+export const kindNames = Object.keys(documentKinds) as readonly KindName[]
+
+/** Reads the indexes of the history, and writes nothing. @throws PromhiveError STORAGE_NEWER. */
+export const openFolder = (name: KindName, dataDirectory: string, deps: FolderDependencies): DocumentFolder =>
+  new DocumentFolder(documentKinds[name], `${dataDirectory}/${documentKinds[name].directory}`, deps)

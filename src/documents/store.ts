@@ -1,0 +1,129 @@
+// The saved documents of one kind, each with an owner and a name. The store does not look into their texts.
+import type { VersionData } from '../../protocols/http/dashboard-edits.ts'
+import { utf8Bytes } from '../base/bytes.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { limits } from '../base/limits.ts'
+import { ChangeQueue, versionData, whoChanged, type Sharing } from './changes.ts'
+import type { DocumentFolder } from './folder.ts'
+import { hashOf } from './history.ts'
+import { joinName, splitName } from './kinds.ts'
+
+/** `owner` is a tenant, or '' for none. A name of several parts, or from a user, is made with `joinName`. */
+export type DocumentKey = Readonly<{ owner: string; name: string }>
+
+export type SavedDocument = DocumentKey &
+  Readonly<{
+    text: string
+    /** The ETag, without quotes. */
+    version: string
+    author: string
+    timeMs: number
+    /** Describes another current version, which a partitioned node has saved. The next save replaces both. */
+    conflict?: string
+  }>
+
+export type DocumentChange = DocumentKey &
+  Readonly<{
+    author: string
+    /** The version that is replaced; null if there must be none; undefined for any. */
+    expected: string | null | undefined
+    /** Returns the new text, or null to delete the document. Throws to refuse the change. No document of this owner changes meanwhile. */
+    edit: (current: string | null) => string | null | Promise<string | null>
+  }>
+
+const uidOf = ({ owner, name }: DocumentKey): string => `${joinName(owner)}/${name}`
+/** Does not throw, because a file that was edited on disk may be in any encoding. */
+const textOf = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
+
+export class DocumentStore {
+  readonly #folder: DocumentFolder
+  readonly #changes: ChangeQueue
+  readonly #documents = new Map<string, SavedDocument>()
+  readonly #listeners = new Set<() => void>()
+
+  /** @param sharing null outside a hive. */
+  constructor(folder: DocumentFolder, sharing: Sharing | null) {
+    this.#folder = folder
+    this.#changes = new ChangeQueue(sharing)
+    for (const uid of folder.history.uids()) this.#load(uid)
+    folder.onChange = (uid) => this.#load(uid)
+  }
+
+  /** In the same order on all nodes. An unchanged document stays the same object. @param owner default: all owners. */
+  list(owner?: string): readonly SavedDocument[] {
+    return [...this.#documents]
+      .filter(([, document]) => owner === undefined || document.owner === owner)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([, document]) => document)
+  }
+
+  get(key: DocumentKey): SavedDocument | null {
+    return this.#documents.get(uidOf(key)) ?? null
+  }
+
+  /** The newest first. */
+  versions(key: DocumentKey): readonly VersionData[] {
+    return this.#folder.history.versions(uidOf(key)).map(versionData)
+  }
+
+  /** @throws PromhiveError NOT_FOUND. */
+  text(key: DocumentKey, version: string): string {
+    return textOf(this.#folder.history.read(uidOf(key), version))
+  }
+
+  /** Calls the listener after each change, also one from another node. Returns the function that ends this. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  /**
+   * Returns the new version; '' after a deletion.
+   * @throws PromhiveError CONFLICT, TOO_LARGE or UNAVAILABLE, and whatever `edit` throws.
+   */
+  change(change: DocumentChange): Promise<string> {
+    // Locking the owner keeps concurrent saves within its limits
+    return this.#changes.run(uidOf(change), change.owner, () => this.#change(change))
+  }
+
+  async #change(change: DocumentChange): Promise<string> {
+    const { owner, name, expected, author } = change
+    const { noun, bytesMax, pathOf } = this.#folder.kind
+    const uid = uidOf(change)
+    const before = this.get(change)
+    const current = before?.version ?? null
+    const text = await change.edit(before?.text ?? null)
+    const refusal = (code: PromhiveError['code'], why: string): PromhiveError =>
+      new PromhiveError(
+        code,
+        `cannot ${text === null ? 'delete' : 'save'} the ${noun} ${JSON.stringify(splitName(name).join('/'))}: ${why}`,
+      )
+    // Tools send unchanged documents again and again, which must not push earlier versions out of the history
+    if (text === (before?.text ?? null) && before?.conflict === undefined) return current ?? ''
+    if (expected !== undefined && expected !== current)
+      throw refusal('CONFLICT', expected === null ? 'there is already one of this name' : whoChanged(this.versions(change), current))
+    const bytes = text === null ? null : utf8Bytes(text)
+    if (bytes !== null) {
+      const { savedDocumentsMax, savedBytesMax } = limits
+      const others = this.list(owner).filter((one) => one.name !== name)
+      if (bytes.length > bytesMax) throw refusal('TOO_LARGE', `it has more than ${bytesMax} bytes`)
+      if (before === null && others.length >= savedDocumentsMax) throw refusal('TOO_LARGE', `there are already ${savedDocumentsMax}`)
+      if (others.reduce((sum, one) => sum + Buffer.byteLength(one.text), bytes.length) > savedBytesMax)
+        throw refusal('TOO_LARGE', `all of them together would have more than ${savedBytesMax} bytes`)
+    }
+    this.#folder.save(uid, pathOf(uid), bytes, author)
+    return bytes === null ? '' : hashOf(bytes)
+  }
+
+  #load(uid: string): void {
+    const { hash: version = '', author = '', timeMs = 0 } = this.#folder.history.heads(uid)[0] ?? {}
+    const conflict = this.#folder.conflictOf(uid)
+    const before = this.#documents.get(uid)
+    if (version === (before?.version ?? '') && conflict === before?.conflict) return
+    const bytes = this.#folder.current(uid)
+    const key = { owner: splitName(uid)[0]!, name: uid.slice(uid.indexOf('/') + 1) }
+    if (bytes === null) this.#documents.delete(uid)
+    else this.#documents.set(uid, { ...key, text: textOf(bytes), version, author, timeMs, ...(conflict !== undefined && { conflict }) })
+    for (const listener of this.#listeners) listener()
+  }
+}

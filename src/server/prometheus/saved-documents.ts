@@ -1,0 +1,61 @@
+// The documents that users have saved on this node. In a hive, every node shares all kinds, also one that does not allow editing.
+import type { DocumentReplication, ReplicationDependencies } from '../../../actors/documents/replication.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Sharing } from '../../documents/changes.ts'
+import type { DocumentFolder, FolderDependencies } from '../../documents/folder.ts'
+import { kindNames, openFolder, type KindName } from '../../documents/kinds.ts'
+import { DocumentStore } from '../../documents/store.ts'
+import type { Random } from '../../ports/random.ts'
+import type { Clock } from '../../ports/clock.ts'
+
+export type DocumentDependencies = FolderDependencies &
+  Readonly<{ clock: Clock; random: Random; hive: Pick<ReplicationDependencies, 'bus' | 'membership'> | null }>
+
+export class SavedDocuments {
+  readonly #dataDirectory: string
+  readonly #deps: DocumentDependencies
+  readonly #folders: Partial<Record<KindName, DocumentFolder>> = {}
+  readonly #stores: Partial<Record<KindName, DocumentStore>> = {}
+  readonly #replications = new Map<KindName, DocumentReplication>()
+
+  constructor(dataDirectory: string, deps: DocumentDependencies) {
+    this.#dataDirectory = dataDirectory
+    this.#deps = deps
+  }
+
+  /** Can be read before `start`. Shared dashboards have a store of their own, because their files are the source of truth. */
+  store(kind: Exclude<KindName, 'sharedDashboards'>): DocumentStore {
+    return (this.#stores[kind] ??= new DocumentStore(this.folder(kind), this.sharing(kind)))
+  }
+
+  folder(kind: KindName): DocumentFolder {
+    return (this.#folders[kind] ??= openFolder(kind, this.#dataDirectory, this.#deps))
+  }
+
+  /** Null outside a hive. */
+  sharing(kind: KindName): Sharing | null {
+    if (this.#deps.hive === null) return null
+    return {
+      exclusively: (uid, change, lock) =>
+        this.#replications.get(kind)?.exclusively(uid, change, lock) ??
+        Promise.reject(new PromhiveError('UNAVAILABLE', 'cannot save: the server is starting')),
+    }
+  }
+
+  /** Writes files, so the data directory must be locked. */
+  async start(): Promise<void> {
+    const { hive } = this.#deps
+    if (hive === null) {
+      for (const kind of kindNames) if (kind !== 'sharedDashboards') this.folder(kind).repair()
+      return
+    }
+    const { DocumentReplication: Replication } = await import('../../../actors/documents/replication.ts')
+    const { bus, membership } = hive
+    for (const kind of kindNames)
+      this.#replications.set(kind, new Replication({ ...this.#deps, bus, membership, folder: this.folder(kind) }))
+  }
+
+  stop(): void {
+    for (const replication of this.#replications.values()) replication.stop()
+  }
+}
