@@ -274,7 +274,10 @@ function putFamily(out: Writer, { name, help, unit, type, metrics }: PushedFamil
   return out
 }
 
-/** Escapes names for a scraper that asked for this escaping. If two labels of a metric then have the same name, the first one is kept. */
+/**
+ * Escapes names for a scraper that asked for this escaping. If two labels of a metric then have the same name, the one that had it before
+ * is kept, so that `tenant.id` cannot replace `tenant_id`; otherwise the first one.
+ */
 export function escapeFamily(family: PushedFamily, escaping: NameEscaping): PushedFamily {
   if (escaping === 'allow-utf-8') return family
   const metrics = family.metrics.map((metric) => {
@@ -282,7 +285,7 @@ export function escapeFamily(family: PushedFamily, escaping: NameEscaping): Push
     const byName = new Map<string, string>()
     for (let i = 0; i < metric.labels.length; i += 2) {
       const name = escapeName(metric.labels[i]!, escaping)
-      if (!byName.has(name)) byName.set(name, metric.labels[i + 1]!)
+      if (!byName.has(name) || name === metric.labels[i]) byName.set(name, metric.labels[i + 1]!)
     }
     return { ...metric, labels: sortedLabels([...byName].flat()) }
   })

@@ -1,7 +1,17 @@
 // Finds what is wrong with a pushed family regardless of other groups. Such a family would fail every scrape, or expose wrong values.
+import { messageOf } from '../base/errors.ts'
+import { checkHistogram } from '../model/histogram-check.ts'
 import { isUtf8Name, metricNameLabel, quote } from '../model/labels.ts'
-import { hasField, type FamilyType, type PushedFamily, type PushedMetric } from '../../protocols/exposition/families.ts'
+import { plainReading } from '../../protocols/exposition/entries.ts'
+import {
+  hasField,
+  writePushedProtobuf,
+  type FamilyType,
+  type PushedFamily,
+  type PushedMetric,
+} from '../../protocols/exposition/families.ts'
 import { escapeName } from '../../protocols/exposition/names.ts'
+import { readProtobufEntries } from '../../protocols/exposition/protobuf.ts'
 import { metricText } from './metric-text.ts'
 
 /** For each type: the field of the Metric message that has the value, and the label that an exposition adds. */
@@ -25,7 +35,21 @@ export function familyProblem(family: PushedFamily): string | null {
     const problem = metricProblem(family, metric)
     if (problem !== null) return `${describeMetric(family, metric)} ${problem}`
   }
-  return null
+  const problem = layouts[family.type].addedLabel === 'le' ? nativeProblem(family) : null
+  return problem && `collected metric ${quote(family.name)} is an invalid native histogram: ${problem}`
+}
+
+/** Reads histograms as a scraper does, which rejects the whole response if the buckets of a native one contradict its count. */
+function nativeProblem(family: PushedFamily): string | null {
+  try {
+    for (const entry of readProtobufEntries(writePushedProtobuf([family]), { ...plainReading, nativeHistograms: true })) {
+      const problem = entry.kind === 'histogram' ? checkHistogram(entry.histogram) : null
+      if (problem !== null) return problem
+    }
+    return null
+  } catch (thrown) {
+    return messageOf(thrown)
+  }
 }
 
 function metricProblem({ name, type }: PushedFamily, { labels, rest }: PushedMetric): string | null {

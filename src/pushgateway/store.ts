@@ -1,8 +1,10 @@
 // Stores pushed metrics by group until they are replaced or deleted. A push is accepted as a whole or not at all, because metrics that
 // contradict those of other groups or of the Pushgateway itself would break every scrape.
+// Tenants cannot see each other's metrics, so each may use a name with its own type and help text.
 // Source: pushgateway storage/diskmetricstore.go, client_golang prometheus/registry.go.
+import { appendAll } from '../base/append-all.ts'
 import { PromhiveError } from '../base/errors.ts'
-import { compareLabels, compareText, labelsKey, quote, withoutLabels, type Labels } from '../model/labels.ts'
+import { compareLabels, compareText, labelsKey, labelValue, quote, withoutLabels, type Labels } from '../model/labels.ts'
 import { valuesOf, type FamilyType, type PushedFamily, type PushedMetric } from '../../protocols/exposition/families.ts'
 import { describeMetric, familyProblem } from './family-check.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
@@ -20,19 +22,25 @@ export const pushTimeName = 'push_time_seconds'
 export const pushFailureName = 'push_failure_time_seconds'
 const reserved: ReadonlySet<string> = new Set([pushTimeName, pushFailureName])
 
-/** Type and series of a family, in other groups or among the Pushgateway's own metrics. */
-type Known = { type: FamilyType; /** Group key by labels. */ series: Map<string, string> }
+/** A pushed series, with the key of its group. */
+type Known = Readonly<{ group: string; type: FamilyType; labels: Labels }>
 
 export class PushStore {
   readonly #groups = new Map<string, Group>()
-  readonly #known = new Map<string, Known>()
+  /** By the name of the family, then by labels. */
+  readonly #known = new Map<string, Map<string, Known>>()
   /** The problems of malformed families from the persistence file. These are not exposed, so that the others can be scraped. */
   readonly #malformed = new WeakMap<TimedFamily, string>()
   readonly #ownType: (name: string) => FamilyType | null
   readonly #isChecked: boolean
+  readonly #tenantLabel: () => string
 
-  /** @param ownType returns the type of one of the Pushgateway's own metrics, otherwise null. */
-  constructor(ownType: (name: string) => FamilyType | null, isChecked: boolean) {
+  /**
+   * @param ownType returns the type of one of the Pushgateway's own metrics, otherwise null.
+   * @param tenantLabel returns the label whose values are the tenants; '' if there are none.
+   */
+  constructor(ownType: (name: string) => FamilyType | null, isChecked: boolean, tenantLabel = () => '') {
+    this.#tenantLabel = tenantLabel
     this.#ownType = ownType
     this.#isChecked = isChecked
   }
@@ -100,25 +108,27 @@ export class PushStore {
     this.#set(groupKey(group.labels), group)
   }
 
-  /** The metrics of all groups, sorted by name. Help text and type of a family are those of the latest push. */
-  gather(): PushedFamily[] {
-    const byName = new Map<string, { latest: TimedFamily; metrics: PushedMetric[] }>()
+  /** The metrics of some groups, sorted by name. Help text and type of a family are those of its tenant's latest push. */
+  gather(groups = this.groups): PushedFamily[] {
+    const label = this.#tenantLabel()
+    const byTenant = new Map<string, { latest: TimedFamily; metrics: PushedMetric[] }>()
     const add = (timed: TimedFamily): void => {
-      const known = byName.get(timed.family.name)
-      if (known === undefined) byName.set(timed.family.name, { latest: timed, metrics: timed.family.metrics.slice() })
-      else {
+      for (const [tenant, metrics] of Map.groupBy(timed.family.metrics, ({ labels }) => labelValue(labels, label))) {
+        const key = labelsKey([timed.family.name, tenant])
+        const known = byTenant.get(key) ?? { latest: timed, metrics: [] }
         if (timed.timeMs >= known.latest.timeMs) known.latest = timed
-        for (const metric of timed.family.metrics) known.metrics.push(metric)
+        appendAll(known.metrics, metrics)
+        byTenant.set(key, known)
       }
     }
-    for (const group of this.#groups.values()) {
+    for (const group of groups) {
       for (const timed of group.families.values()) if (!this.#malformed.has(timed)) add(timed)
     }
-    for (const family of distinctTimes(this.groups)) add({ family, timeMs: 0 })
-    return Array.from(byName.values(), ({ latest: { family }, metrics }) => ({
-      ...family,
-      metrics: metrics.sort((a, b) => compareLabels(a.labels, b.labels)),
-    })).sort((a, b) => (a.name < b.name ? -1 : 1))
+    for (const family of distinctTimes(groups)) add({ family, timeMs: 0 })
+    const families = Array.from(byTenant.values(), ({ latest: { family }, metrics }) => ({ ...family, metrics }))
+    return Array.from(Map.groupBy(families, ({ name, type }) => `${type} ${name}`).values(), joinTenants).sort(
+      (a, b) => compareText(a.name, b.name) || compareText(a.type, b.type),
+    )
   }
 
   #set(key: string, group: Group): Group {
@@ -126,8 +136,8 @@ export class PushStore {
     this.#groups.set(key, group)
     for (const { family } of group.families.values()) {
       let known = this.#known.get(family.name)
-      if (known === undefined) this.#known.set(family.name, (known = { type: family.type, series: new Map() }))
-      for (const { labels } of family.metrics) known.series.set(labelsKey(labels), key)
+      if (known === undefined) this.#known.set(family.name, (known = new Map<string, Known>()))
+      for (const { labels } of family.metrics) known.set(labelsKey(labels), { group: key, type: family.type, labels })
     }
     return group
   }
@@ -138,9 +148,9 @@ export class PushStore {
       if (known === undefined) continue
       for (const { labels } of family.metrics) {
         const series = labelsKey(labels)
-        if (known.series.get(series) === key) known.series.delete(series)
+        if (known.get(series)?.group === key) known.delete(series)
       }
-      if (known.series.size === 0) this.#known.delete(family.name)
+      if (known.size === 0) this.#known.delete(family.name)
     }
   }
 
@@ -164,7 +174,7 @@ export class PushStore {
 
   /** The families of this name in all groups, if the group `key` had `groupFamilies`. */
   #familiesNamed(name: string, key: string, groupFamilies: Group['families']): PushedFamily[] {
-    const holders = new Set(this.#known.get(name)?.series.values()).add(key)
+    const holders = new Set(Array.from(this.#known.get(name)?.values() ?? [], ({ group }) => group)).add(key)
     return [...holders].flatMap((holder) => (holder === key ? groupFamilies : this.#groups.get(holder)?.families)?.get(name)?.family ?? [])
   }
 
@@ -173,19 +183,32 @@ export class PushStore {
     const { name, type, metrics } = family
     if (metrics.some((metric) => valuesOf(metric).timeMs !== 0)) refuse('pushed metrics must not have timestamps')
     const known = this.#known.get(name)
-    const others = known !== undefined && [...known.series.values()].some((other) => other !== key) ? known : undefined
+    const label = this.#tenantLabel()
+    const otherTypes = new Map<string, FamilyType>()
+    for (const other of known?.values() ?? []) {
+      if (other.group !== key && other.type !== type) otherTypes.set(labelValue(other.labels, label), other.type)
+    }
     const own = this.#ownType(name)
     const seen = new Set<string>()
     for (const metric of metrics) {
-      if (others !== undefined && others.type !== type) refuse(`${describeMetric(family, metric)} is not a ${others.type}`)
+      const otherType = otherTypes.get(labelValue(metric.labels, label))
+      if (otherType !== undefined) refuse(`${describeMetric(family, metric)} is not a ${otherType}`)
       const series = labelsKey(metric.labels)
-      const holder = others?.series.get(series)
+      const holder = known?.get(series)?.group
       if (seen.has(series) || (holder !== undefined && holder !== key))
         refuse(`${describeMetric(family, metric)} was collected before with the same name and label values`)
       seen.add(series)
     }
     if (own !== null && own !== type) refuse(`gathered metric family ${name} has type ${type} but should have ${own}`)
   }
+}
+
+/** Joins the families that tenants have pushed with one name and type. It has a help text or a unit only if they agree on it. */
+function joinTenants(families: readonly PushedFamily[]): PushedFamily {
+  const first = families[0]!
+  const common = (key: 'help' | 'unit'): string => (families.every((one) => one[key] === first[key]) ? first[key] : '')
+  const metrics = families.flatMap((one) => one.metrics).sort((a, b) => compareLabels(a.labels, b.labels))
+  return { ...first, help: common('help'), unit: common('unit'), metrics }
 }
 
 const hasSumAndCount = (type: FamilyType): boolean => type === 'SUMMARY' || type === 'HISTOGRAM' || type === 'GAUGE_HISTOGRAM'

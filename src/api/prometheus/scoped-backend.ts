@@ -3,7 +3,7 @@
 import type { RuleStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
 import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { emptyLabels, labelValue, metricNameLabel } from '../../model/labels.ts'
+import { emptyLabels, labelsKey, labelValue, metricNameLabel } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers } from '../../model/matching.ts'
 import type { Scope } from '../../model/scope.ts'
@@ -95,7 +95,13 @@ function scopedSeries(series: SeriesBackend, scope: Scope): SeriesBackend {
 
 function scopedTargets(targets: TargetsBackend, scope: Scope, metricNames: () => Promise<readonly string[]>): TargetsBackend {
   const counts: TargetsBackend['counts'] = (filter) => targets.counts({ ...filter, scope: scope.matchers })
-  const metadata = async (metric: string) => scopedMetadata(await targets.metadata(metric), scope, metricNames)
+  const metadata = async (metric: string) => {
+    const [all, pushTimes] = await Promise.all([targets.metadata(metric), targets.metadata('push_time_seconds')])
+    // Any tenant may have written the types and help texts of a shared Pushgateway.
+    const pushgateways = new Set(pushTimes.filter(({ entries }) => entries.length > 0).map(({ target }) => labelsKey(target)))
+    const trusted = all.filter(({ target }) => scope.includes(target) || !pushgateways.has(labelsKey(target)))
+    return scopedMetadata(trusted, scope, metricNames)
+  }
   return {
     active: (selection) => targets.active({ ...selection, scope: scope.matchers }),
     counts,

@@ -41,7 +41,7 @@ export interface PushgatewayBackend {
   push(path: readonly string[], families: readonly PushedFamily[], isReplacing: boolean, scope: Scope | null): Promise<'pushed' | null>
   delete(path: readonly string[], scope: Scope | null): Promise<'deleted' | null>
   wipe(): Promise<void>
-  gather(): readonly PushedFamily[]
+  gather(scope: Scope | null): readonly PushedFamily[]
   groups(): readonly GroupView[]
   status(): Readonly<{ build_information: Readonly<Record<string, string>>; flags: Readonly<Record<string, string>>; start_time: string }>
   /** Whether inconsistent metrics are accepted, which may make scrapes fail. */
@@ -90,10 +90,10 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     (await backend.delete(partsOf(request), request.scope)) === null
       ? plainError(404, '404 page not found')
       : { status: 202, contentType: '', body: '' }
-  const scrape = async ({ header }: ApiRequest): Promise<ApiResponse> => {
+  const scrape = async ({ header, scope }: ApiRequest): Promise<ApiResponse> => {
     const { kind, contentType, escaping } = negotiate(header('accept'))
-    const own = await tools.gather()
-    const pushed = backend.gather().map((family) => escapeFamily(family, escaping))
+    const own = scope !== null ? [] : await tools.gather()
+    const pushed = backend.gather(scope).map((family) => escapeFamily(family, escaping))
     // Client libraries push process metrics that the Pushgateway has too, and strict parsers refuse a family that occurs twice
     const names = new Set(pushed.map(({ name }) => name))
     const shared = own.filter(({ name }) => names.has(name))
@@ -140,7 +140,7 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
       route(['PUT', 'POST'], '/metrics/*', 'write', 'push', push, { ...cors, ownBody: true, forTenants: true }),
       route(['DELETE'], '/metrics/*', 'write', 'delete', remove, { ...cors, forTenants: true }),
       route(['GET', 'HEAD'], '/metrics/*', 'login', 'push', () => plainError(405, 'Method Not Allowed')),
-      route(['GET'], options.telemetryPath, 'read', '', scrape, { compress: true }),
+      route(['GET'], options.telemetryPath, 'read', '', scrape, { compress: true, forTenants: true }),
       route(['GET'], '/', 'read', 'status', page, { compress: true, forTenants: true }),
       route(['GET'], '/status', 'read', 'status', page, { compress: true, forTenants: true }),
       route(['GET', 'HEAD'], '/-/healthy', 'none', 'healthy', () => plain(200, 'OK')),

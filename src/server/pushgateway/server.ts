@@ -12,6 +12,7 @@ import { openAccess } from '../access/open.ts'
 import { absoluteExternalUrl } from '../external-url.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
+import { labelsFrom } from '../../model/labels.ts'
 import type { Scope } from '../../model/scope.ts'
 import { groupInScope, readGroupPath, type GroupLabels } from '../../pushgateway/grouping.ts'
 import { Persistence } from '../../pushgateway/persistence.ts'
@@ -26,7 +27,7 @@ export class PushgatewayServer {
   readonly #flags: PushgatewayFlags
   readonly #logger: Logger
   readonly #onQuit: () => void
-  readonly #hostAccess: AccessFile | null
+  #access: AccessFile | null
   readonly #clock = nodeClock()
   readonly #startMs = this.#clock.nowMs()
   readonly #metrics = new MetricsRegistry()
@@ -38,11 +39,15 @@ export class PushgatewayServer {
 
   /** @param hostAccess the access file of the server that contains this Pushgateway */
   constructor(flags: PushgatewayFlags, logger: Logger, onQuit: () => void, hostAccess: AccessFile | null = null) {
-    this.#hostAccess = hostAccess
+    this.#access = hostAccess
     this.#flags = flags
     this.#logger = logger
     this.#onQuit = onQuit
-    this.#store = new PushStore((name) => this.#ownTypes.get(name) ?? null, !flags['push.disable-consistency-check'])
+    this.#store = new PushStore(
+      (name) => this.#ownTypes.get(name) ?? null,
+      !flags['push.disable-consistency-check'],
+      () => this.#access?.current().scopeLabel ?? '',
+    )
     const path = flags['persistence.file']
     this.#persistence = path === '' ? null : new Persistence(this.#store, { disk: nodeDisk(), path, logger })
     this.#metrics.collect(processMetrics(this.#startMs, buildInfo, 'pushgateway'))
@@ -57,8 +62,11 @@ export class PushgatewayServer {
     const flags = this.#flags
     const externalUrl = externalUrlOf(flags)
     const prefix = flags['web.route-prefix'] === '' ? parseHttpUrl(externalUrl)!.pathname : flags['web.route-prefix']
-    const access =
-      this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock: this.#clock, logger: this.#logger, ownSecret: {} }))
+    const access = (this.#access ??= await openAccess(flags['web.access.file'], {
+      clock: this.#clock,
+      logger: this.#logger,
+      ownSecret: {},
+    }))
     this.#metrics.collect(() => access?.metrics() ?? [])
     await this.#persistence?.open()
     for (const err of this.#store.problems) this.#logger.warn({ err }, 'A stored metric is malformed and is not exposed')
@@ -143,7 +151,7 @@ export class PushgatewayServer {
         store.wipe()
         await Promise.all(gone.map(async ({ labels }) => this.#persistence?.changed(labels, null)))
       },
-      gather: () => store.gather(),
+      gather: (scope) => store.gather(store.groups.filter(({ labels }) => scope?.includes(labelsFrom([...labels])) ?? true)),
       groups: () =>
         store.groups.map((group) => ({
           labels: Object.fromEntries(group.labels),

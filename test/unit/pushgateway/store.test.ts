@@ -5,7 +5,13 @@ import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { readGroupPath } from '../../../src/pushgateway/grouping.ts'
 import { Persistence } from '../../../src/pushgateway/persistence.ts'
 import { PushStore } from '../../../src/pushgateway/store.ts'
-import { readPushedProtobuf, readPushedText, writePushedProtobuf, writePushedText } from '../../../protocols/exposition/families.ts'
+import {
+  escapeFamily,
+  readPushedProtobuf,
+  readPushedText,
+  writePushedProtobuf,
+  writePushedText,
+} from '../../../protocols/exposition/families.ts'
 import { readGob } from '../../../protocols/gob/gob-read.ts'
 import { metricJson } from '../../../src/api/pushgateway/group-json.ts'
 
@@ -213,4 +219,38 @@ it('the JSON of a native histogram has its buckets, unless they contradict its s
     [0, '2', '4', '3'],
   ])
   expect(metricJson('HISTOGRAM', metric(3)).buckets).toEqual({})
+})
+
+it('gives each tenant its own type and help text for a name', () => {
+  const store = new PushStore(
+    () => null,
+    true,
+    () => 'team',
+  )
+  for (const [team, type] of [
+    ['bank', 'gauge'],
+    ['shop', 'counter'],
+    ['lab', 'gauge'],
+  ])
+    push(store, `job/a/team/${team}`, `# HELP m Of ${team}.\n# TYPE m ${type}\nm 1\n`)
+  expect(() => push(store, 'job/b/team/shop', '# TYPE m gauge\nm 1\n')).toThrow('is not a COUNTER')
+  const families = (groups) =>
+    store.gather(groups).flatMap(({ name, type, help, metrics }) => (name === 'm' ? `${metrics.length} ${type} ${help}` : []))
+  expect(families()).toEqual(['1 COUNTER Of shop.', '2 GAUGE '])
+  expect(families([store.find(labels('job/a/team/lab'))])).toEqual(['1 GAUGE Of lab.'])
+})
+
+it("does not let an escaped label replace the tenant's", () => {
+  const store = newStore()
+  push(store, 'job/a/tenant_id/shop', 'm{"tenant.id"="bank"} 1\n')
+  expect(escapeFamily(store.gather()[0], 'underscores').metrics[0].labels.slice(-2)).toEqual(['tenant_id', 'shop'])
+})
+
+it('refuses a native histogram that would fail every scrape', () => {
+  // Metric {histogram {sample_count, positive_span {length: 1}, positive_delta: 2}}
+  const metrics = (count) => [{ labels: [], rest: Uint8Array.of(58, 8, 8, count, 98, 2, 16, 1, 104, 4) }]
+  const pushed = (count) =>
+    newStore().push(labels('job/a'), [{ name: 'h', help: '', unit: '', type: 'HISTOGRAM', metrics: metrics(count) }], false, 1)
+  expect(pushed(2).families.size).toBe(1)
+  expect(() => pushed(1)).toThrow('invalid native histogram')
 })
