@@ -5,7 +5,7 @@ export const rights = ['read', 'write', 'silence', 'edit', 'configure', 'admin']
 export type Right = (typeof rights)[number]
 
 /** How a caller was identified. `session`: by the cookie of single sign-on. `anonymous`: the request has no credentials. */
-export type Credential = 'token' | 'password' | 'proxy' | 'session' | 'anonymous'
+export type Credential = 'token' | 'password' | 'proxy' | 'session' | 'jwt' | 'anonymous'
 
 export type CallerData = Readonly<{
   /** '' for an anonymous caller. */
@@ -14,4 +14,11 @@ export type CallerData = Readonly<{
   rights: readonly Right[]
   /** The tenants that the caller may read; null for everything. */
   tenants: readonly string[] | null
+  groups: readonly string[]
+  /** The grants that match. `through` is the entry that names the caller, such as `group shop`. */
+  grants: readonly Readonly<{ through: string; rights: readonly Right[]; tenants: readonly string[] | null }>[]
+  /** What an identity provider said about the caller, shortened. */
+  claims?: Readonly<Record<string, string>>
+  /** Why groups are missing. */
+  warning?: string
 }>

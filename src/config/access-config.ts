@@ -4,10 +4,11 @@
 // invalid: a grant may name a token that no longer exists, and its lists may be empty.
 import { rights, type Right } from '../../protocols/http/caller.ts'
 import { isLegacyLabelName, quote } from '../model/labels.ts'
-import { Reader, bool, duration, field, filePath, list, optional, struct, text, type ValueOf } from '../schema/schema.ts'
+import { Reader, bool, field, list, optional, struct, text, type ValueOf } from '../schema/schema.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
 import { directoryOf } from './config-files.ts'
+import { jwtConfig, oidcConfig } from './provider-config.ts'
 
 const name = text({ check: (value) => (value === '' ? 'a name must not be empty' : null) })
 const names = list(name, '[]string', 'a name must not be empty')
@@ -26,31 +27,6 @@ const proxy = struct(
   },
   { check: (value, report) => (value.user_header === '' ? report(null, 'user_header is missing') : undefined) },
 )
-
-const oidc = struct(
-  'access.OIDC',
-  {
-    issuer: field(text({ check: issuerProblem })),
-    client_id: field(text()),
-    client_secret_file: field(filePath()),
-    scopes: field(names),
-    user_claim: field(name, 'email'),
-    groups_claim: field(name, 'groups'),
-    session_duration: field(duration(), 12 * 3_600_000),
-    cookie_secret_file: field(filePath()),
-  },
-  {
-    check(value, report) {
-      for (const key of ['issuer', 'client_id', 'client_secret_file', 'user_claim', 'groups_claim'] as const) {
-        if (value[key] === '') report(null, `${key} is missing`)
-      }
-      if (value.session_duration === 0) report('session_duration', 'a session must last longer than 0s')
-    },
-  },
-)
-
-/** The section `oidc`. `scopes` is empty for the defaults. */
-export type OidcConfig = ValueOf<typeof oidc>
 
 const token = struct(
   'access.Token',
@@ -87,7 +63,8 @@ const grant = struct('access.Grant', {
 const accessConfig = struct('access.Config', {
   scope_label: field(scopeLabel),
   proxy: field(optional(proxy)),
-  oidc: field(optional(oidc)),
+  oidc: field(optional(oidcConfig)),
+  jwt: field(list(jwtConfig, '[]access.JWT', 'an issuer must not be empty')),
   tokens: field(list(token, '[]access.Token', 'a token must not be empty')),
   grants: field(list(grant, '[]access.Grant', 'a grant must not be empty')),
 })
@@ -111,6 +88,7 @@ export function parseAccessConfig(source: string, path: string, replicaLabels: r
       groupsHeader: value.proxy.groups_header.toLowerCase(),
     },
     oidc: value.oidc,
+    jwt: value.jwt,
     tokens: new Map(value.tokens.map((one) => [one.sha256.toLowerCase(), one.name])),
     grants: value.grants.map((one) => {
       const { may, scope, ...callers } = one
@@ -131,6 +109,10 @@ function check(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabe
   if (config.proxy !== null && !reader.hasKey(config.proxy, 'from')) {
     reader.problemIn(config.proxy, null, 'from is missing: the addresses of the proxy, such as [127.0.0.1]')
   }
+  for (const one of config.jwt) {
+    if (!reader.hasKey(one, 'audiences'))
+      reader.problemIn(one, null, 'audiences is missing: the values of aud that are meant for this server')
+  }
   const owners = new Map<string, string>()
   for (const one of config.tokens) {
     const other = owners.get(one.sha256.toLowerCase())
@@ -148,16 +130,6 @@ function check(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabe
     if (one.may.includes('edit'))
       reader.problemIn(one, 'scope', 'all tenants share the dashboards, so the right "edit" cannot have a scope')
   }
-}
-
-/** Without TLS, anybody on the network could sign in under any name. */
-function issuerProblem(value: string): string | null {
-  const url = URL.parse(value)
-  if (url !== null && url.username + url.password !== '') return 'the issuer must not contain a user or a password'
-  const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url?.hostname ?? '')
-  return url?.protocol === 'https:' || (url?.protocol === 'http:' && isLoopback)
-    ? null
-    : 'expected a URL with https, or with http on loopback'
 }
 
 /** Parses `10.0.0.0/8`, `fd00::/8` or a single address. Null if the text is invalid. */

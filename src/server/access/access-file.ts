@@ -6,15 +6,18 @@ import type { MetricFamily } from '../../base/metrics.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { parseAccessConfig } from '../../config/access-config.ts'
 import { webFiles } from '../../config/node/web-files.ts'
+import type { JwtConfig } from '../../config/provider-config.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { toHttpClientOptions } from '../../schema/http-client.ts'
 import { printProblem } from '../../schema/problem.ts'
+import type { JwtIssuers } from './jwt-issuers.ts'
 import { openSingleSignOn, ownSecretOf, type OwnSecret } from './single-sign-on.ts'
 
 /** Requests check the file for changes at most this often, because a system call would be a large part of a small request. */
 const checkEveryMs = 1_000
 
 export type AccessFileDependencies = Readonly<{
-  clock: Pick<Clock, 'monotonicMs'>
+  clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
   logger: Logger
   /** Labels that the server removes from series, so that they cannot be the label of tenants. */
   replicaLabels?: readonly string[]
@@ -30,6 +33,8 @@ export class AccessFile implements AccessSource {
   #versions = new Map<string, string>()
   #checkedMs: number
   #isValid = true
+  /** The issuers keep their keys while the section `jwt` is unchanged. */
+  #jwt: Readonly<{ section: string; issuers: Promise<JwtIssuers> }> | null = null
 
   /** Throws CONFIG_INVALID. */
   constructor(path: string, deps: AccessFileDependencies) {
@@ -59,10 +64,21 @@ export class AccessFile implements AccessSource {
 
   #read(): AccessOptions {
     this.#versions = new Map([[this.#path, versionOf(this.#path)]])
-    const { oidc, ...options } = readConfig(this.#path, this.#deps.replicaLabels)
+    const { oidc, jwt, ...rest } = readConfig(this.#path, this.#deps.replicaLabels)
+    const options = { ...rest, verifyJwt: jwt.length === 0 ? null : this.#verifierOf(jwt) }
     if (oidc === null) return { ...options, singleSignOn: null }
     for (const path of [oidc.client_secret_file, oidc.cookie_secret_file]) if (path !== '') this.#versions.set(path, versionOf(path))
     return { ...options, singleSignOn: openSingleSignOn(oidc, this.#ownSecret) }
+  }
+
+  #verifierOf(configs: readonly JwtConfig[]): AccessOptions['verifyJwt'] {
+    // Only the options of the clients show their secrets.
+    const section = JSON.stringify([configs, configs.map(toHttpClientOptions)])
+    return async (token) => {
+      if (this.#jwt?.section !== section)
+        this.#jwt = { section, issuers: import('./jwt-issuers.ts').then((loaded) => new loaded.JwtIssuers(configs, this.#deps)) }
+      return (await this.#jwt.issuers).verify(token)
+    }
   }
 
   reload(): string | null {

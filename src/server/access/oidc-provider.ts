@@ -1,4 +1,5 @@
 // Signs users in at an OpenID provider: the authorization code flow with PKCE. Loaded with the first login.
+import { decodeJwt } from 'jose/jwt/decode'
 import {
   allowInsecureRequests,
   AuthorizationResponseError,
@@ -7,6 +8,7 @@ import {
   calculatePKCECodeChallenge,
   ClientSecretBasic,
   ClientSecretPost,
+  customFetch,
   discovery,
   fetchUserInfo,
   randomNonce,
@@ -14,26 +16,27 @@ import {
   randomState,
   ResponseBodyError,
   WWWAuthenticateChallengeError,
-  type ClientAuth,
   type Configuration,
+  type CustomFetch,
 } from 'openid-client'
 import type { Identity, IdentityProvider, LoginChecks } from '../../api/edge/access/options.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import type { Secret } from '../../base/secret.ts'
-import type { OidcConfig } from '../../config/access-config.ts'
-
-const timeoutSeconds = 10
-
-type Claims = Readonly<Record<string, unknown>>
+import { clientAuthMethods, type ClientAuthMethod, type OidcConfig } from '../../config/provider-config.ts'
+import { claimOf, identityOf, needsVerification, verificationClaims, type Claims } from './claims.ts'
+import { providerFetch, providerTimeoutMs, reasonOf } from './provider-fetch.ts'
 
 export class OidcProvider implements IdentityProvider {
   readonly #config: OidcConfig
   readonly #secret: Secret
-  #discovered: Promise<Configuration> | null = null
+  readonly #clients = new Map<ClientAuthMethod, Promise<Configuration>>()
+  /** The method that the provider accepted last. Google refuses the percent-encoding that the standard demands of the basic one. */
+  #method: ClientAuthMethod
 
   constructor(config: OidcConfig, clientSecret: Secret) {
     this.#config = config
     this.#secret = clientSecret
+    this.#method = config.client_auth_method || 'client_secret_post'
   }
 
   async begin(redirectUri: string, asksAgain: boolean): ReturnType<IdentityProvider['begin']> {
@@ -53,81 +56,88 @@ export class OidcProvider implements IdentityProvider {
     return { url: url.href, checks }
   }
 
-  async finish(url: string, { state, nonce, verifier }: LoginChecks): Promise<Identity> {
+  async finish(url: string, checks: LoginChecks): Promise<Identity> {
+    const config = this.#config
+    const tokens = await this.#redeem(url, checks)
+    const own = tokens.claims()!
+    const sources: Claims[] = [own]
+    const lacks = (claim: string): boolean => sources.every((one) => claimOf(one, claim) === undefined)
+    // A provider may leave claims out of the ID token, and return them only from its userinfo endpoint.
+    const isIncomplete = lacks(config.user_claim) || lacks(config.groups_claim)
     const client = await this.#client()
-    const { user_claim: user, groups_claim: groups } = this.#config
-    let claims: Claims
-    try {
-      const tokens = await authorizationCodeGrant(client, new URL(url), {
-        expectedState: state,
-        expectedNonce: nonce,
-        pkceCodeVerifier: verifier,
+    if ((isIncomplete || (needsVerification(config) && verificationClaims.every(lacks))) && client.serverMetadata().userinfo_endpoint) {
+      const info = await fetchUserInfo(client, tokens.access_token, own.sub).catch((thrown: unknown) => {
+        const purpose = isIncomplete ? 'claims that the ID token lacks' : 'email_verified (allow_unverified_email skips this)'
+        throw new PromhiveError('UNAVAILABLE', `cannot ask the provider's userinfo endpoint for ${purpose}: ${reasonOf(thrown)}`)
       })
-      const own = tokens.claims()!
-      // A provider may leave claims out of the ID token, and return them only from its userinfo endpoint.
-      const isComplete = claimOf(own, user) !== undefined && claimOf(own, groups) !== undefined
-      const hasMore = !isComplete && client.serverMetadata().userinfo_endpoint !== undefined
-      claims = hasMore ? { ...(await fetchUserInfo(client, tokens.access_token, own.sub)), ...own } : own
-    } catch (thrown) {
-      throw failureOf(thrown)
+      sources.push(info)
     }
-    return identityOf(claims, this.#config)
+    if (!lacks(config.user_claim) && lacks(config.groups_claim)) sources.push(accessClaims(tokens.access_token, own.iss))
+    return identityOf(sources, config)
+  }
+
+  /** Exchanges the code for tokens. A provider may offer both methods, but accept only the one that the client was registered with. */
+  async #redeem(url: string, { state, nonce, verifier }: LoginChecks): ReturnType<typeof authorizationCodeGrant> {
+    const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier }
+    const offered = (await this.#client()).serverMetadata().token_endpoint_auth_methods_supported ?? ['client_secret_basic']
+    const usable = [...new Set([this.#method, ...clientAuthMethods])].filter((method) => offered.includes(method))
+    let failure: unknown
+    for (const method of this.#config.client_auth_method === '' && usable.length > 0 ? usable : [this.#method]) {
+      try {
+        const tokens = await authorizationCodeGrant(await this.#client(method), new URL(url), checks)
+        this.#method = method
+        return tokens
+      } catch (thrown) {
+        failure = thrown
+        if (!isClientRefused(thrown)) break
+      }
+    }
+    throw failureOf(failure)
   }
 
   /** Discovery is repeated after a failure, so the provider may be down when the server starts. */
-  #client(): Promise<Configuration> {
+  #client(method = this.#method): Promise<Configuration> {
+    const known = this.#clients.get(method)
+    if (known !== undefined) return known
     const { issuer, client_id: clientId } = this.#config
-    const secret = this.#secret.reveal()
-    const authenticate: ClientAuth = (server, ...rest) => {
-      const hasBasic = server.token_endpoint_auth_methods_supported?.includes('client_secret_basic') ?? true
-      return (hasBasic ? ClientSecretBasic : ClientSecretPost)(secret)(server, ...rest)
-    }
-    // The access file allows http only on loopback.
-    const execute = new URL(issuer).protocol === 'http:' ? [allowInsecureRequests] : []
-    return (this.#discovered ??= discovery(new URL(issuer), clientId, undefined, authenticate, { execute, timeout: timeoutSeconds }).catch(
-      (thrown: unknown) => {
-        this.#discovered = null
-        throw new PromhiveError('UNAVAILABLE', `cannot read the configuration of the provider ${issuer}: ${reasonOf(thrown)}`, {}, thrown)
-      },
-    ))
+    const authenticate = (method === 'client_secret_post' ? ClientSecretPost : ClientSecretBasic)(this.#secret.reveal())
+    const client = discovery(new URL(issuer), clientId, undefined, authenticate, {
+      // The access file allows http only on loopback.
+      execute: new URL(issuer).protocol === 'http:' ? [allowInsecureRequests] : [],
+      timeout: providerTimeoutMs / 1000,
+      [customFetch]: providerFetch(this.#config) as CustomFetch,
+    }).catch((thrown: unknown) => {
+      this.#clients.delete(method)
+      throw new PromhiveError('UNAVAILABLE', `cannot read the configuration of the provider ${issuer}: ${reasonOf(thrown)}`, {}, thrown)
+    })
+    this.#clients.set(method, client)
+    return client
   }
 }
 
-/** Throws FORBIDDEN if the claims name no user who can be trusted. */
-export function identityOf(
-  claims: Claims,
-  { user_claim: user, groups_claim: groups }: Pick<OidcConfig, 'user_claim' | 'groups_claim'>,
-): Identity {
-  const name = claimOf(claims, user)
-  if (typeof name !== 'string' || name === '') {
-    throw new PromhiveError(
-      'FORBIDDEN',
-      `the provider sent no claim "${user}"; user_claim can name one of: ${Object.keys(claims).join(', ')}`,
-    )
+/** Keycloak has roles only in the access token. Like the ID token, it came straight from the provider, so its signature is not needed. */
+function accessClaims(token: string, issuer: string): Claims {
+  try {
+    const claims = decodeJwt(token)
+    return claims.iss === issuer ? claims : {}
+  } catch {
+    // The access tokens of many providers are opaque.
+    return {}
   }
-  // Some providers let users enter any address. Cognito sends the flag as text.
-  if (user === 'email' && [false, 'false'].includes(claims['email_verified'] as boolean | string)) {
-    throw new PromhiveError('FORBIDDEN', `the provider has not verified the address ${name}`)
-  }
-  return { name, groups: [claimOf(claims, groups)].flat().filter((group) => typeof group === 'string') }
 }
 
-/** A claim by its name, or by a path such as Keycloak's `realm_access.roles`. Names that are URLs also have dots, so they come first. */
-function claimOf(claims: Claims, name: string): unknown {
-  return claims[name] ?? name.split('.').reduce<unknown>((parent, key) => (parent as Claims | null | undefined)?.[key], claims)
-}
+const isClientRefused = (thrown: unknown): boolean =>
+  thrown instanceof WWWAuthenticateChallengeError ||
+  (thrown instanceof ResponseBodyError && (thrown.status === 401 || ['invalid_client', 'unauthorized_client'].includes(thrown.error)))
 
 /** Errors of the library carry tokens in their causes, so only their texts are passed on. */
 function failureOf(thrown: unknown): PromhiveError {
+  if (isClientRefused(thrown)) {
+    const keys = 'client_id, client_secret_file and client_auth_method'
+    return new PromhiveError('FORBIDDEN', `the provider refused the credentials of this server: check ${keys}`)
+  }
   if (thrown instanceof AuthorizationResponseError || (thrown instanceof ResponseBodyError && thrown.status < 500)) {
     return new PromhiveError('FORBIDDEN', `the provider refused it: ${thrown.error} ${thrown.error_description ?? ''}`.trim().slice(0, 500))
   }
-  if (thrown instanceof WWWAuthenticateChallengeError) {
-    return new PromhiveError('FORBIDDEN', 'the provider refused the credentials of this server: check client_id and client_secret_file')
-  }
   return new PromhiveError('UNAVAILABLE', `cannot use the response of the provider: ${reasonOf(thrown)}`)
 }
-
-/** The cause has the detail, such as `connect ECONNREFUSED` after `fetch failed`. */
-const reasonOf = (thrown: unknown): string =>
-  thrown instanceof Error && thrown.cause instanceof Error ? `${thrown.message}: ${thrown.cause.message}` : messageOf(thrown)

@@ -6,7 +6,7 @@ import type { SingleSignOn } from '../../api/edge/access/options.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { Secret } from '../../base/secret.ts'
 import { decodeText } from '../../base/text-file.ts'
-import type { OidcConfig } from '../../config/access-config.ts'
+import type { OidcConfig } from '../../config/provider-config.ts'
 import type { OidcProvider } from './oidc-provider.ts'
 
 /** Every user has a cookie, with which a short secret could be found by trying. */
@@ -34,6 +34,7 @@ export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): S
     clientSecret.reveal(),
     config.user_claim,
     config.groups_claim,
+    ...(config.allow_unverified_email ? ['unverified'] : []),
   ])
   let derived = { from: '', key: new Uint8Array() }
   return {

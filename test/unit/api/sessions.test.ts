@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { Sessions } from '../../../src/api/edge/access/sessions.ts'
-import { identityOf } from '../../../src/server/access/oidc-provider.ts'
+import { identityOf } from '../../../src/server/access/claims.ts'
 
 function open({ groups = ['shop'], key = 'key', externalUrl = 'https://metrics.test/base', clock = { nowMs: () => 0 } } = {}) {
   const provider = {
@@ -46,8 +46,8 @@ it('keeps only the granted groups of a user who has too many for a cookie', asyn
 })
 
 it('reads names and groups from claims', () => {
-  const read = (claims, groups = 'groups') => identityOf(claims, { user_claim: 'email', groups_claim: groups })
-  expect(read({ email: 'a', groups: 'shop' })).toEqual({ name: 'a', groups: ['shop'] })
+  const read = (claims, groups = 'groups') => identityOf([claims], { user_claim: 'email', groups_claim: groups })
+  expect(read({ email: 'a', groups: 'shop' })).toEqual({ name: 'a', groups: ['shop'], claims: { email: 'a', groups: 'shop' } })
   expect(read({ email: 'a', realm: { roles: ['x', 1] } }, 'realm.roles').groups).toEqual(['x'])
   expect(read({ email: 'a', 'https://a.test/groups': ['x'] }, 'https://a.test/groups').groups).toEqual(['x'])
   expect(() => read({ sub: '1' })).toThrow('the provider sent no claim "email"; user_claim can name one of: sub')

@@ -1,10 +1,11 @@
 // Identifies the caller of a request under one version of the access file. The first kind of credentials that the request has decides:
 //
-//   headers of a trusted proxy ─▶ Authorization (token or password) ─▶ session cookie ─▶ anonymous
+//   headers of a trusted proxy ─▶ Authorization (token, JWT or password) ─▶ session cookie ─▶ anonymous
 //
 // The proxy comes first, because it may pass on an Authorization header that was meant for itself.
 import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
+import { PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { plainError, type ApiResponse } from '../envelope.ts'
 import type { EdgeClock } from '../routes.ts'
@@ -41,22 +42,22 @@ export class Authenticator {
     this.#deps = deps
     this.sessions = options.singleSignOn && new Sessions(options.singleSignOn, options.grants, deps.externalUrl, deps.clock)
     this.#proxy = options.proxy === null ? null : new TrustedProxy(options.proxy)
-    this.#anonymous = new Caller(options, 'anonymous', '')
-    for (const [digest, name] of options.tokens) this.#tokens.set(digest, new Caller(options, 'token', name))
+    this.#anonymous = new Caller(options, 'anonymous', { name: '', groups: [] })
+    for (const [digest, name] of options.tokens) this.#tokens.set(digest, new Caller(options, 'token', { name, groups: [] }))
   }
 
-  /** Returns a promise only while a password is compared for the first time. */
+  /** Returns a promise only for a token that is not listed, and while a password is compared for the first time. */
   identify(request: IncomingMessage): Identified | Promise<Identified> {
     const user = this.#proxy?.userOf(request) ?? null
-    if (user !== null) return new Caller(this.options, 'proxy', user.name, user.groups)
+    if (user !== null) return new Caller(this.options, 'proxy', user)
     const { authorization = '' } = request.headers
     if (authorization === '') {
       const session = this.sessions?.userOf(request)
-      return session ? new Caller(this.options, 'session', session.name, session.groups) : this.#anonymous
+      return session ? new Caller(this.options, 'session', session) : this.#anonymous
     }
     // Tokens are too long to guess, so a valid one also works from an address that is blocked.
     const bearer = /^bearer +(\S+) *$/i.exec(authorization)
-    if (bearer !== null) return this.#tokens.get(hash('sha256', bearer[1]!)) ?? this.#reject(request, '')
+    if (bearer !== null) return this.#tokens.get(hash('sha256', bearer[1]!)) ?? this.#checkJwt(request, bearer[1]!)
     const basic = basicCredentials(authorization)
     if (basic === null) return this.#reject(request, '')
     // Browsers and some senders only support basic authentication.
@@ -76,28 +77,46 @@ export class Authenticator {
     return plainError(401, message, { 'WWW-Authenticate': scheme })
   }
 
+  async #checkJwt(request: IncomingMessage, bearer: string): Promise<Identified> {
+    const { verifyJwt } = this.options
+    if (verifyJwt === null) return this.#reject(request, '')
+    // Grafana forwards a user's access token, which may be opaque or meant for another service, and the ID token in a header of its own.
+    const tokens = [bearer, String(request.headers['x-id-token'] ?? '')].filter((token) => token.split('.').length === 3)
+    let why: string | undefined
+    for (const token of tokens) {
+      try {
+        return new Caller(this.options, 'jwt', await verifyJwt(token))
+      } catch (thrown) {
+        if (!(thrown instanceof PromhiveError)) throw thrown
+        if (thrown.code === 'UNAVAILABLE') return plainError(503, thrown.message, { 'Retry-After': '10' })
+        why = `the token is refused: ${thrown.message}`
+      }
+    }
+    return this.#reject(request, '', why)
+  }
+
   #checkPassword(request: IncomingMessage, user: string, password: string): Identified | Promise<Identified> {
     const blocked = this.#blocked(this.addressOf(request), user)
     if (blocked !== null) return blocked
     const conclude = (isCorrect: boolean | null): Identified => {
       // Senders drop their samples after 401, but retry after 503.
       if (isCorrect === null) return plainError(503, 'cannot check the password now', { 'Retry-After': '5' })
-      return isCorrect ? new Caller(this.options, 'password', user) : this.#reject(request, user)
+      return isCorrect ? new Caller(this.options, 'password', { name: user, groups: [] }) : this.#reject(request, user)
     }
     const verdict = this.#deps.web.checkPassword(user, password)
     return verdict instanceof Promise ? verdict.then(conclude) : conclude(verdict)
   }
 
-  #reject(request: IncomingMessage, user: string): ApiResponse {
+  #reject(request: IncomingMessage, user: string, why?: string): ApiResponse {
     const { failures, logger, web } = this.#deps
     const client = this.addressOf(request)
     const blocked = this.#blocked(client, user)
     if (blocked !== null) return blocked
     if (failures.record(client, user, hash('sha256', request.headers.authorization ?? '', 'base64'))) {
       // An unknown name may be a password or a token that was typed into the wrong field.
-      logger.warn({ client, user: web.hasUser(user) ? user : undefined }, 'Login failed')
+      logger.warn({ client, user: web.hasUser(user) ? user : undefined, err: why }, 'Login failed')
     }
-    return this.challenge('the token or the password is wrong')
+    return this.challenge(why ?? 'the token or the password is wrong')
   }
 
   /** The response while this address has too many failed logins; otherwise null. */

@@ -1,24 +1,37 @@
 // An identified caller, with the union of all grants that name it.
 import { rights, type CallerData, type Credential, type Right } from '../../../../protocols/http/caller.ts'
-import type { AccessOptions, Grant } from './options.ts'
+import type { AccessOptions, Grant, Identity } from './options.ts'
 
 export class Caller {
   /** The name of a user or a token; '' for an anonymous caller. */
   readonly name: string
   readonly credential: Credential
   readonly scopeLabel: string
-  readonly #grants: readonly Grant[]
+  readonly #identity: Identity
+  /** The matching grants, each with the entry that names the caller. */
+  readonly #grants: readonly (Grant & Readonly<{ through: string }>)[]
 
-  constructor({ grants, scopeLabel }: AccessOptions, credential: Credential, name: string, groups: readonly string[] = []) {
-    this.name = name
+  constructor({ grants, scopeLabel }: AccessOptions, credential: Credential, identity: Identity) {
+    this.#identity = identity
+    this.name = identity.name
     this.credential = credential
     this.scopeLabel = scopeLabel
+    const groups = groupNames(identity.groups)
+    this.#grants = grants.flatMap((grant) => {
+      const through = this.#entryIn(grant, groups) ?? (grant.everyone ? 'everyone' : null)
+      return through === null || grant.tenants?.length === 0 ? [] : [{ ...grant, through }]
+    })
+  }
+
+  #entryIn(grant: Grant, groups: ReadonlySet<string>): string | null {
+    const { credential, name } = this
+    if (credential === 'anonymous') return null
     // Tokens and users have separate names, so that nobody gains a token's rights by choosing a user name.
-    const isNamedIn = (grant: Grant): boolean =>
-      credential === 'token'
-        ? grant.tokens.includes(name)
-        : credential !== 'anonymous' && (grant.users.includes(name) || grant.groups.some((group) => groups.includes(group)))
-    this.#grants = grants.filter((grant) => (grant.everyone || isNamedIn(grant)) && grant.tenants?.length !== 0)
+    if (credential === 'token') return grant.tokens.includes(name) ? `token ${name}` : null
+    const user = grant.users.find((one) => one === name || (credential !== 'password' && isSameAddress(one, name)))
+    if (user !== undefined) return `user ${user}`
+    const group = grant.groups.find((one) => groups.has(one))
+    return group === undefined ? null : `group ${group}`
   }
 
   /** For messages: `user "alice"`. */
@@ -44,12 +57,23 @@ export class Caller {
 
   data(): CallerData {
     return {
-      name: this.name,
+      ...this.#identity,
       credential: this.credential,
       rights: rights.filter((right) => this.may(right)),
       tenants: this.tenants('read'),
+      grants: this.#grants.map((grant) => ({ through: grant.through, rights: grant.rights, tenants: grant.tenants })),
     }
   }
 }
 
 const includes = (grant: Grant, right: Right): boolean => grant.rights.includes(right) || grant.rights.includes('admin')
+
+/** The names by which grants can refer to these groups. Keycloak sends paths: `/shop` is also `shop`, but `/bank/shop` is not. */
+export const groupNames = (groups: readonly string[]): ReadonlySet<string> =>
+  new Set(groups.flatMap((group) => (group.startsWith('/') ? [group, group.slice(1)] : group)))
+
+/** Providers keep the case in which an address was typed. Only ASCII is folded, because the Kelvin sign would become a `k`. */
+function isSameAddress(a: string, b: string): boolean {
+  const folded = (text: string): string => text.replace(/[A-Z]/g, (letter) => letter.toLowerCase())
+  return a.length === b.length && a.includes('@') && folded(a) === folded(b)
+}

@@ -10,7 +10,7 @@ import { Authenticator, type AuthenticatorDependencies, type Identified } from '
 import { Caller } from './caller.ts'
 import { FailedLogins } from './failed-logins.ts'
 import { loginPage, redirect } from './login-page.ts'
-import type { AccessSource } from './options.ts'
+import type { AccessSource, Identity } from './options.ts'
 import type { Sessions } from './sessions.ts'
 
 /** Longer values are cut in the audit log. */
@@ -59,7 +59,7 @@ export class AccessGuard {
     const { sessions } = this
     const to = (request.url ?? '').slice(this.#prefix.length)
     const isPage =
-      request.method === 'GET' && request.headers.accept?.includes('text/html') === true && !/^\/(alertmanager\/)?api\//.test(to)
+      request.method === 'GET' && request.headers.accept?.includes('text/html') === true && !/^\/(mimir\/)?(alertmanager\/)?api\//.test(to)
     if (sessions === null || !isPage) return null
     const location = sessions.loginUrl(to)
     return sessions.userOf(request) === null ? loginPage(200, 'You are signed out.', location) : redirect({ location, cookies: [] })
@@ -73,8 +73,12 @@ export class AccessGuard {
     if (failures.record(client, providerUser, hash('sha256', message, 'base64'))) logger.warn({ client, err: message }, 'Login failed')
   }
 
-  noteSession(request: IncomingMessage, user: string, outcome: 'signed in' | 'signed out'): void {
-    this.#audit.info({ user, credential: 'session', client: this.#authenticator.addressOf(request), outcome }, 'Audit')
+  noteSession(
+    request: IncomingMessage,
+    { name: user, warning }: Pick<Identity, 'name' | 'warning'>,
+    outcome: 'signed in' | 'signed out',
+  ): void {
+    this.#audit.info({ user, credential: 'session', client: this.#authenticator.addressOf(request), outcome, warning }, 'Audit')
   }
 
   challenge(): ApiResponse {

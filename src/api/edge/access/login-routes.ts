@@ -41,7 +41,7 @@ export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route
   const logout = ({ raw }: ApiRequest): ApiResponse => {
     const user = guard.sessions?.userOf(raw)
     if (guard.sessions === null || !user) return noContent
-    guard.noteSession(raw, user.name, 'signed out')
+    guard.noteSession(raw, { name: user.name }, 'signed out')
     return { ...noContent, headers: { 'Set-Cookie': guard.sessions.end() } }
   }
   return [

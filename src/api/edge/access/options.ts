@@ -18,7 +18,14 @@ export type Subnet = Readonly<{ address: string; prefixBits: number; family: 'ip
 export type ProxyOptions = Readonly<{ from: readonly Subnet[]; userHeader: string; groupsHeader: string }>
 
 /** A signed-in user. */
-export type Identity = Readonly<{ name: string; groups: readonly string[] }>
+export type Identity = Readonly<{
+  name: string
+  groups: readonly string[]
+  /** What the provider said about the user, shortened for display. */
+  claims?: Readonly<Record<string, string>>
+  /** Why groups are missing. */
+  warning?: string
+}>
 
 /** The secrets of one login, which the browser keeps in a cookie until the provider sends it back. */
 export type LoginChecks = Readonly<{ state: string; nonce: string; verifier: string }>
@@ -43,6 +50,8 @@ export type AccessOptions = Readonly<{
   scopeLabel: string
   proxy: ProxyOptions | null
   singleSignOn: SingleSignOn | null
+  /** Null if no JWTs are accepted. Rejects with FORBIDDEN, or with UNAVAILABLE if the token cannot be checked now. */
+  verifyJwt: ((token: string) => Promise<Identity>) | null
   /** Names of tokens by their SHA-256 hash, in lower-case hex. */
   tokens: ReadonlyMap<string, string>
   grants: readonly Grant[]

@@ -2,9 +2,11 @@
 //
 //   page ─▶ /login ─▶ provider ─▶ /login/callback ─▶ page ─ … ─▶ POST /logout
 //           sets the login cookie   replaces it by the session cookie
+import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { PromhiveError } from '../../../base/errors.ts'
 import type { EdgeClock } from '../routes.ts'
+import { groupNames } from './caller.ts'
 import type { AccessOptions, Identity, LoginChecks, SingleSignOn } from './options.ts'
 import { cookieBytesMax, SignedCookies } from './signed-cookies.ts'
 
@@ -14,21 +16,26 @@ const loginMs = 15 * 60_000
 const signedOutMs = 30 * 86_400_000
 /** The page to return to is kept in a cookie. After a login from a longer URL, the user gets the first page. */
 const returnCharsMax = 2_000
+/** For the session cookie and the URL of the redirect together. By default, nginx refuses a response with more than 4 KiB of headers. */
+const headerBytesMax = 3_400
 
+/** The content of a session cookie. `hashes` replaces `groups` if their names are too long. */
+type Session = Identity & Readonly<{ hashes?: string }>
 type PendingLogin = LoginChecks & Readonly<{ to: string }>
 /** The response of a step: its redirect and the values of its Set-Cookie headers. */
 export type LoginStep = Readonly<{ location: string; cookies: readonly string[] }>
 
 export class Sessions {
   readonly #options: SingleSignOn
-  readonly #grantedGroups: ReadonlySet<string>
+  /** The groups that grants name, by their hashes. */
+  readonly #grantedGroups: ReadonlyMap<string, string>
   readonly #cookies: SignedCookies
   readonly #externalUrl: string
   readonly #isSecure: boolean
 
   constructor(options: SingleSignOn, grants: AccessOptions['grants'], externalUrl: string, clock: Pick<EdgeClock, 'nowMs'>) {
     this.#options = options
-    this.#grantedGroups = new Set(grants.flatMap(({ groups }) => groups))
+    this.#grantedGroups = new Map(grants.flatMap(({ groups }) => groups).map((group) => [hashOf(group), group]))
     this.#cookies = new SignedCookies(options.cookieKey, clock)
     this.#externalUrl = externalUrl
     this.#isSecure = externalUrl.startsWith('https:')
@@ -36,7 +43,10 @@ export class Sessions {
 
   /** The signed-in user; null after signing out; undefined without a session. */
   userOf(request: Pick<IncomingMessage, 'headers'>): Identity | null | undefined {
-    return this.#cookies.read(request, 'session') as Identity | null | undefined
+    const session = this.#cookies.read(request, 'session') as Session | null | undefined
+    if (session?.hashes === undefined) return session
+    const { hashes, ...identity } = session
+    return { ...identity, groups: hashes.split(' ').flatMap((one) => this.#grantedGroups.get(one) ?? []) }
   }
 
   /**
@@ -56,15 +66,17 @@ export class Sessions {
   }
 
   /** Rejects with FORBIDDEN or UNAVAILABLE. @param query the provider's parameters. */
-  async finish(request: Pick<IncomingMessage, 'headers'>, query: string): Promise<LoginStep & Readonly<{ user: string }>> {
+  async finish(request: Pick<IncomingMessage, 'headers'>, query: string): Promise<LoginStep & Readonly<{ user: Identity }>> {
     const purpose = purposeOf(new URLSearchParams(query).get('state') ?? '')
     const pending = this.#cookies.read(request, purpose) as PendingLogin | undefined
     if (pending === undefined) {
       throw new PromhiveError('FORBIDDEN', `this login has expired, or did not begin at ${this.#externalUrl} in this browser`)
     }
     const identity = await this.#options.provider.finish(`${this.#redirectUri}?${query}`, pending)
-    const cookies = [this.#sessionCookie(identity), this.#cookies.write(purpose, null, 0, this.#isSecure)]
-    return { location: this.#externalUrl + pending.to, cookies, user: identity.name }
+    const wanted = this.#externalUrl + pending.to
+    const session = this.#sessionCookie(identity, headerBytesMax - wanted.length)
+    const location = session.length + wanted.length <= headerBytesMax ? wanted : `${this.#externalUrl}/`
+    return { location, cookies: [session, this.#cookies.write(purpose, null, 0, this.#isSecure)], user: identity }
   }
 
   /** The cookie that ends a session. It is not just deleted, because the provider would sign the user in again without asking. */
@@ -77,14 +89,22 @@ export class Sessions {
   }
 
   /** Keeps all groups if they fit, so that a new grant applies without another login; otherwise those that have grants. */
-  #sessionCookie({ name, groups }: Identity): string {
-    for (const kept of [groups, groups.filter((group) => this.#grantedGroups.has(group))]) {
-      const cookie = this.#cookies.write('session', { name, groups: kept }, this.#options.sessionMs, this.#isSecure)
-      if (cookie.length <= cookieBytesMax) return cookie
-    }
+  #sessionCookie({ claims = {}, ...user }: Identity, bytesWanted: number): string {
+    const groups = [...groupNames(user.groups)].filter((group) => this.#grantedGroups.get(hashOf(group)) === group)
+    const warning = user.warning ?? `Of ${user.groups.length} groups, this session has only those with grants. New grants need a new login.`
+    const granted = { name: user.name, groups, warning }
+    const hashed = { ...granted, groups: [], hashes: groups.map(hashOf).join(' ') }
+    const cookies = [user, granted, hashed]
+      .flatMap((session): Session[] => [{ ...session, ...(Object.keys(claims).length > 0 && { claims }) }, session])
+      .map((session) => this.#cookies.write('session', session, this.#options.sessionMs, this.#isSecure))
+    const cookie = cookies.find(({ length }) => length <= bytesWanted) ?? cookies.sort((a, b) => a.length - b.length)[0]!
+    if (cookie.length <= cookieBytesMax) return cookie
     throw new PromhiveError('FORBIDDEN', 'the user has too many groups with grants to fit into a cookie')
   }
 }
 
 /** Each login has its own cookie, because several tabs may sign in at once. */
 const purposeOf = (state: string): string => `login${state.slice(0, 8)}`
+
+/** Only names from the access file get into a cookie this way, so 48 bits keep them apart. */
+const hashOf = (group: string): string => hash('sha256', group, 'base64url').slice(0, 8)

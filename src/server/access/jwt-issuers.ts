@@ -1,0 +1,116 @@
+// Verifies bearer tokens that are JWTs of the issuers in the access file. Loaded with the first such token.
+import { JOSEError, JWKSNoMatchingKey } from 'jose/errors'
+import { createLocalJWKSet } from 'jose/jwks/local'
+import { decodeJwt } from 'jose/jwt/decode'
+import { jwtVerify, type JWTVerifyGetKey } from 'jose/jwt/verify'
+import type { Identity } from '../../api/edge/access/options.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { providerUrlProblem, type JwtConfig } from '../../config/provider-config.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { identityOf } from './claims.ts'
+import { providerFetch, reasonOf, type ProviderFetch } from './provider-fetch.ts'
+
+const refreshEveryMs = 10 * 60_000
+/** Anybody can send a token with an unknown key, so the issuer is asked at most this often. */
+const fetchEveryMsMin = 10_000
+const clockToleranceSeconds = 60
+
+export type IssuerDependencies = Readonly<{ clock: Pick<Clock, 'nowMs' | 'monotonicMs'>; logger: Logger }>
+
+export class JwtIssuers {
+  readonly #issuers: readonly Readonly<{ config: JwtConfig; keys: IssuerKeys }>[]
+  readonly #clock: IssuerDependencies['clock']
+
+  constructor(configs: readonly JwtConfig[], deps: IssuerDependencies) {
+    this.#issuers = configs.map((config) => ({ config, keys: new IssuerKeys(config, deps) }))
+    this.#clock = deps.clock
+  }
+
+  /** Rejects with FORBIDDEN if the token is invalid, and with UNAVAILABLE if its key cannot be read now. */
+  async verify(token: string): Promise<Identity> {
+    try {
+      const { iss, aud } = decodeJwt(token)
+      const found = this.#issuers.find(({ config }) => config.issuer === iss && config.audiences.some((one) => [aud].flat().includes(one)))
+      if (found === undefined) throw new Error(`jwt has no entry for ${JSON.stringify({ issuer: iss, audience: aud }).slice(0, 300)}`)
+      const { config, keys } = found
+      // A key set has only public keys, so the library refuses unsigned tokens and those with a shared secret.
+      const { payload } = await jwtVerify(token, keys.find, {
+        issuer: config.issuer,
+        audience: [...config.audiences],
+        requiredClaims: ['exp'],
+        clockTolerance: clockToleranceSeconds,
+        currentDate: new Date(this.#clock.nowMs()),
+      })
+      const identity = identityOf([payload], config)
+      return { ...identity, name: config.prefix + identity.name, groups: identity.groups.map((group) => config.prefix + group) }
+    } catch (thrown) {
+      if (thrown instanceof PromhiveError) throw thrown
+      throw new PromhiveError(
+        'FORBIDDEN',
+        thrown instanceof JOSEError && thrown.code === 'ERR_JWT_EXPIRED' ? 'it has expired' : messageOf(thrown),
+      )
+    }
+  }
+}
+
+/** The public keys of an issuer. Unlike the library's remote key set, this keeps them while the issuer is down. */
+class IssuerKeys {
+  readonly #config: JwtConfig
+  readonly #deps: IssuerDependencies
+  readonly #fetch: ProviderFetch
+  #keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] })
+  #askedMs = -Infinity
+  /** Whether the last request for the keys has succeeded. */
+  #isRead = Promise.resolve(false)
+
+  constructor(config: JwtConfig, deps: IssuerDependencies) {
+    this.#config = config
+    this.#deps = deps
+    this.#fetch = providerFetch(config)
+  }
+
+  readonly find: JWTVerifyGetKey = async (header, token) => {
+    const lookUp = async () => {
+      try {
+        return await this.#keys(header, token)
+      } catch (thrown) {
+        if (thrown instanceof JWKSNoMatchingKey) return null
+        throw thrown
+      }
+    }
+    const known = await lookUp()
+    const nowMs = this.#deps.clock.monotonicMs()
+    const asksNow = nowMs - this.#askedMs >= (known === null ? fetchEveryMsMin : refreshEveryMs)
+    if (asksNow) [this.#askedMs, this.#isRead] = [nowMs, this.#read()]
+    if (known !== null) return known
+    const isRead = await this.#isRead
+    const key = await lookUp()
+    if (key !== null) return key
+    if (asksNow && isRead) throw new PromhiveError('FORBIDDEN', 'its issuer does not list its key')
+    // The key may be newer than the list.
+    throw new PromhiveError('UNAVAILABLE', `cannot get the key of this token from ${this.#config.issuer} now`)
+  }
+
+  async #read(): Promise<boolean> {
+    const { issuer, jwks_url: given } = this.#config
+    try {
+      const url =
+        given || (await this.#json<{ jwks_uri: string }>(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`)).jwks_uri
+      const problem = providerUrlProblem(url)
+      if (problem !== null) throw new Error(`jwks_uri: ${problem}`)
+      this.#keys = createLocalJWKSet(await this.#json(url))
+      return true
+    } catch (thrown) {
+      this.#deps.logger.warn({ issuer, err: reasonOf(thrown) }, 'Cannot read the keys of an issuer of tokens; known keys stay valid')
+      return false
+    }
+  }
+
+  async #json<T>(url: string): Promise<T> {
+    const response = await this.#fetch(url)
+    const text = await response.text()
+    if (response.status !== 200) throw new Error(`${url} responds with status ${response.status}`)
+    return JSON.parse(text) as T
+  }
+}

@@ -1,0 +1,38 @@
+// Requests to an identity provider, with the proxy, TLS settings and credentials of its section.
+import { messageOf } from '../../base/errors.ts'
+import { isDefaultHttpClient, toHttpClientOptions, type HttpClientValue } from '../../schema/http-client.ts'
+import { nodeHttp } from '../../ports/node/http/http.ts'
+
+export const providerTimeoutMs = 10_000
+const responseBytesMax = 1 << 20
+
+export type ProviderFetch = (url: string, options?: RequestInit) => Promise<Response>
+
+export function providerFetch(section: HttpClientValue): ProviderFetch {
+  // Node's own client obeys NODE_EXTRA_CA_CERTS and NODE_USE_ENV_PROXY, on which sections without such settings may rely.
+  if (!section.follow_redirects && isDefaultHttpClient({ ...section, follow_redirects: true }))
+    return (url, options) => fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(providerTimeoutMs), ...options })
+  const http = nodeHttp({ environment: process.env, userAgent: 'Promhive' })
+  return async (url, options) => {
+    const request = new Request(url, options)
+    // Requests are rare, so no connection is kept that a changed access file would have to close.
+    const client = http.client(toHttpClientOptions(section))
+    try {
+      const { status, headers, body } = await client.request({
+        url,
+        headers: Object.fromEntries(request.headers),
+        ...(request.method === 'POST' ? { method: 'POST', body: new Uint8Array(await request.arrayBuffer()) } : { method: 'GET' }),
+        timeoutMs: providerTimeoutMs,
+        bodyBytesMax: responseBytesMax,
+      })
+      const named = Object.entries(headers).filter(([name]) => !name.startsWith(':'))
+      return new Response(body.length === 0 ? null : new Uint8Array(body), { status, headers: named })
+    } finally {
+      await client.close()
+    }
+  }
+}
+
+/** The cause has the detail, such as `connect ECONNREFUSED` after `fetch failed`. */
+export const reasonOf = (thrown: unknown): string =>
+  thrown instanceof Error && thrown.cause instanceof Error ? `${thrown.message}: ${thrown.cause.message}` : messageOf(thrown)
