@@ -36,10 +36,6 @@ export class Dispatcher {
   all(): AlertGroup[] {
     return Array.from(this.#routes.values(), (actor) => actor.groups()).flat()
   }
-  /** Groups sorted by the number of labels, then by labels, then by receiver. */
-  groups(): AlertGroup[] {
-    return this.all().sort((a, b) => compareLabelSets(a.labels, b.labels) || compareText(a.route.receiver, b.route.receiver))
-  }
 
   /** Flushes the group with this key now; see `RouteActor.flushNow`. */
   async flushNow(key: string): Promise<boolean> {
@@ -56,6 +52,11 @@ export class Dispatcher {
   async stop(deadlineMs: number): Promise<void> {
     await Promise.all(Array.from(this.#routes.values(), (actor) => actor.stop(deadlineMs)))
   }
+}
+
+/** Sorts groups by the number of labels, then by labels, then by receiver. */
+export function compareGroups(a: AlertGroup, b: AlertGroup): number {
+  return compareLabelSets(a.labels, b.labels) || compareText(a.route.receiver, b.route.receiver)
 }
 
 /** Like the notification log, this ignores the position of a route. Routes with the same key are paired in their order. */

@@ -9,6 +9,7 @@ import { NatsLink } from './link.ts'
 import { openNatsLog } from './log.ts'
 import { NatsCounts } from './metrics.ts'
 import { hiveNames, type HiveNames } from './names.ts'
+import { serveRequests, type ServiceHandler } from './service.ts'
 import { Streams } from './streams.ts'
 import { natsTable } from './table.ts'
 
@@ -25,6 +26,8 @@ export interface NatsHive {
   readonly table: Table
   /** Opens the streams of the hive that the table names. @param scope see `scopeOf`. */
   streamsOf(scope: string): Promise<HiveStreams>
+  /** Responds to the requests of other programs. Returns the function that ends this. */
+  readonly serve: (handler: ServiceHandler) => () => void
   readonly link: NatsLink
   metrics(): MetricFamily[]
   close(): Promise<void>
@@ -48,6 +51,7 @@ export async function openNatsHive(options: NatsOptions, process: string): Promi
       logs.push(streams.log)
       return streams
     },
+    serve: (handler) => serveRequests(link, names, handler),
     link,
     metrics: () => counts.families(),
     async close() {

@@ -8,6 +8,8 @@
 //   promhive.<hive>.bus.<subject>    messages between nodes
 //   promhive.<hive>.reply.…          responses of other nodes
 //   promhive.<hive>.order.…          flow control and cancellation of these responses
+//   promhive.<hive>.api.<name>       requests of other programs (service.ts)
+//   promhive.<hive>.client.…         replies to them
 //   promhive.<hive>.inbox.…          responses of NATS itself
 // In the names of logs and of `sent`, the hive's id follows its name, so that two hives of one name never share records. Hives that release
 // 0.1 founded have no id there. The table has none either: it is where nodes find their hive.

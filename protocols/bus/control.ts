@@ -10,6 +10,7 @@ import type {
   DiscoveryTrouble,
   DroppedTarget,
   RelabelStep,
+  RouteStatus,
   RuleGroupStatus,
   TargetCount,
   TargetCounting,
@@ -86,6 +87,10 @@ export const channels = {
   pauseGroup: channel<Pause, readonly RuleGroupStatus[]>('rules.pause'),
   /** The pauses that a node knows, for one that was down when they were ordered. */
   pauses: channel<null, readonly Pause[]>('pauses'),
+  /** The routes of the embedded Alertmanager. Only members of a hive answer, since release 0.3. */
+  routes: channel<null, readonly RouteStatus[]>('routes.status'),
+  /** Flushes the alert group with this key now, and answers with its route; with an empty list if the node has no such group. */
+  flushGroup: channel<string, readonly RouteStatus[]>('routes.flush', orderDeadlineMs),
   /** Only members of a hive answer. */
   shardReplicas: channel<null, readonly ReplicaStatus[]>('hive.copies'),
   /** Only members of a hive with a bucket answer. */

@@ -112,3 +112,11 @@ export type AlertStatus = Readonly<{
   keepFiringSinceMs: number
   value: number
 }>
+
+/** A route of the Alertmanager on one node, with its alert groups. `dueMs` is the time of a group's next flush. */
+export type RouteStatus = Readonly<{
+  node: string
+  route: string
+  receiver: string
+  groups: readonly Readonly<{ key: string; labels: Labels; alerts: number; dueMs: number }>[]
+}>

@@ -8,7 +8,7 @@ export type Page = Readonly<{
   /** The page whose link is highlighted while this one is open. */
   of?: string
   /** What a server must have to show the page. */
-  needs?: 'samples' | 'alertmanager' | 'history' | 'hive' | 'monitors'
+  needs?: 'samples' | 'alertmanager' | 'history' | 'hive' | 'monitors' | 'saved routes'
   /** The page concerns the whole server, so tenants get no link to it. */
   wholeServer?: boolean
   /** The file in src/ui/pages/, if it is not named like the page. */
@@ -28,6 +28,7 @@ export const pagesOfPrometheus: Pages = {
   silences: { title: 'Silences', place: 'main', needs: 'alertmanager' },
   rules: { title: 'Rules', place: 'main', needs: 'samples' },
   draft: { title: 'Backtest', place: 'more', needs: 'samples' },
+  routes: { title: 'Routes', place: 'more', needs: 'saved routes' },
   targets: { title: 'Targets', place: 'main' },
   monitors: { title: 'Monitors', place: 'main', needs: 'monitors', wholeServer: true },
   cluster: { title: 'Hive', place: 'main', needs: 'hive', wholeServer: true },
@@ -38,12 +39,14 @@ export const pagesOfPrometheus: Pages = {
   history: { title: 'History', place: 'more', needs: 'history', wholeServer: true },
   flags: { title: 'Flags', place: 'more', wholeServer: true },
   config: { title: 'Configuration', place: 'more', wholeServer: true },
+  account: { title: 'Account', place: 'hidden' },
 }
 
 export const pagesOfAlertmanager: Pages = {
   notifications: { title: 'Notifications', place: 'main' },
   silences: { title: 'Silences', place: 'main' },
   status: { title: 'Status', place: 'main', file: 'alertmanager-status' },
+  account: { title: 'Account', place: 'hidden' },
 }
 
 /** Whether an agent, which keeps no samples, can have the page. */

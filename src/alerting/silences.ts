@@ -17,6 +17,8 @@ import { Maintenance } from './maintenance.ts'
 import { silenceState, type Silence, type SilenceDraft, type Silences, type SilenceState } from './shared-state.ts'
 import { SilenceIndex } from './silence-index.ts'
 import { checkDraft, mayChangeInPlace } from './silence-rules.ts'
+import { tenantsKey } from './silence-tenants.ts'
+import { limitForTenant } from './tenant-reserve.ts'
 import { StateFile } from './state-file.ts'
 import { stateMetrics, type StateMetrics } from './state-metrics.ts'
 import type { GossipedState, StateOptions } from './state-options.ts'
@@ -25,12 +27,14 @@ import { limits } from '../base/limits.ts'
 export type SilenceOptions = StateOptions &
   Readonly<{
     random: Random
-    /** Most silences, including ended ones; 0 = no limit. */
+    /** Most silences of a tenant, including ended ones; 0 = no limit. */
     silencesMax: number
     /** Largest silence, in the encoding that Alertmanager stores; 0 = no limit. */
     silenceBytesMax: number
     /** Whether matchers may use a name, which depends on the matcher mode. */
     isLabelName: (name: string) => boolean
+    /** The label whose values are the tenants. Default: none. */
+    tenantLabel?: () => string
   }>
 
 /** The last version of a silence, with its encoding for files and peers. */
@@ -54,8 +58,8 @@ export class SilenceStore implements Silences, GossipedState {
   readonly #file: StateFile | null
   readonly #maintenance: Maintenance
   #closed = false
-  /** Ids of new silences that are being written to the disk. */
-  readonly #creating = new Set<string>()
+  /** New silences that are being written to the disk, by id. */
+  readonly #creating = new Map<string, Silence>()
   /** The last unfinished change of each existing silence, by id. */
   readonly #changing = new Map<string, Promise<unknown>>()
 
@@ -165,13 +169,13 @@ export class SilenceStore implements Silences, GossipedState {
       return draft.id
     }
     const { silencesMax } = this.#options
-    const held = this.#heldCount()
+    const held = silencesMax > 0 ? this.#heldCount(this.#tenantsOf(draft)) : 0
     if (silencesMax > 0 && held + 1 > silencesMax) {
       throw new PromhiveError('BAD_REQUEST', `exceeded maximum number of silences: ${held} (limit: ${silencesMax})`)
     }
     const id = randomId(this.#options.random)
     const next = this.#next(draft, id, msToNs(Math.max(startsAtMs, nowMs)), new Uint8Array(0))
-    this.#creating.add(id)
+    this.#creating.set(id, next.silence)
     try {
       // the new silence begins before the old one ends, so that no alert gets through in between
       await Promise.all([this.#change(next), before === null ? null : this.#expire(draft.id)])
@@ -209,7 +213,7 @@ export class SilenceStore implements Silences, GossipedState {
     if (silenceBytesMax > 0 && size > silenceBytesMax) {
       throw new PromhiveError('BAD_REQUEST', `silence exceeded maximum size: ${size} bytes (limit: ${silenceBytesMax} bytes)`)
     }
-    this.#checkTotalSize(id, size)
+    this.#checkTotalSize(silence, size)
     return next
   }
 
@@ -307,22 +311,27 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   /** A change that does not enlarge a silence is always allowed. Silences of peers are never refused, because all peers must agree. */
-  #checkTotalSize(id: string, size: number): void {
-    const growth = size - (this.#versions.get(id)?.bytes.length ?? 0)
-    let total = growth
-    for (const version of this.#versions.values()) if (!this.#isForgotten(version)) total += version.bytes.length
-    if (growth > 0 && total > limits.silencesBytesMax)
-      throw new PromhiveError(
-        'BAD_REQUEST',
-        `silences exceeded their maximum total size: ${total} bytes (limit: ${limits.silencesBytesMax} bytes)`,
-      )
+  #checkTotalSize(silence: Silence, size: number): void {
+    const growth = size - (this.#versions.get(silence.id)?.bytes.length ?? 0)
+    const sizeOf = (versions: readonly Version[]): number => versions.reduce((sum, { bytes }) => sum + bytes.length, growth)
+    const held = [...this.#versions.values()].filter((version) => !this.#isForgotten(version))
+    const total = sizeOf(held)
+    if (growth <= 0 || total <= limitForTenant(limits.silencesBytesMax, total)) return
+    const tenants = this.#tenantsOf(silence)
+    const tenantBytes = tenants === '' ? 0 : sizeOf(held.filter(({ mesh }) => this.#tenantsOf(mesh.silence) === tenants))
+    const bytesMax = Math.floor(limitForTenant(limits.silencesBytesMax, tenantBytes))
+    if (total > bytesMax)
+      throw new PromhiveError('BAD_REQUEST', `silences exceeded their maximum total size: ${total} bytes (limit: ${bytesMax} bytes)`)
   }
 
-  #heldCount(): number {
-    const { active, pending, expired } = this.count()
-    let count = active + pending + expired
-    for (const id of this.#creating) if (!this.#versions.has(id)) count++
-    return count
+  #heldCount(tenants: string): number {
+    const held = new Map(this.#creating)
+    for (const [id, version] of this.#versions) if (!this.#isForgotten(version)) held.set(id, version.mesh.silence)
+    return [...held.values()].filter((silence) => this.#tenantsOf(silence) === tenants).length
+  }
+
+  #tenantsOf({ matcherSets }: Pick<Silence, 'matcherSets'>): string {
+    return tenantsKey(matcherSets, this.#options.tenantLabel?.() ?? '')
   }
 
   #collect(): void {

@@ -57,6 +57,15 @@ export const limits = {
   seriesLimitsBytesMax: 64 << 10,
 } as const
 
+/** Limits of the Alertmanager configuration that one tenant saves. */
+export const savedRoutesLimits = {
+  /** Size of the document, with its templates. */
+  bytesMax: 256 << 10,
+  /** Number of routes; the same for integrations, and for inhibition rules. */
+  entriesMax: 200,
+  groupIntervalMsMin: 1_000,
+} as const
+
 /** Limits of one backtest of rules. */
 export const backtestLimits = {
   /** Size of the rule file in a request. */

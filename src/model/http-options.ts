@@ -11,6 +11,8 @@ export type HttpClientOptions = Readonly<{
   noProxy?: string
   proxyFromEnvironment?: boolean
   proxyConnectHeader?: Readonly<Record<string, readonly string[]>>
+  /** Throws to prevent a connection. Called for the URL of each request, redirect, OAuth2 token and proxy. */
+  checkUrl?: ((url: URL) => void) | undefined
   followRedirects: boolean
   enableHttp2: boolean
   /** Uses HTTP/2 without TLS, as gRPC does. The server must support it. */

@@ -50,6 +50,8 @@ export class Reader {
   readonly directory: string
   readonly tree: YamlTree
   readonly problems: ConfigProblem[] = []
+  /** The positions of all values that name files. */
+  readonly fileNames: Readonly<{ at: number; path: string }>[] = []
   /** Accepts unknown keys (promtool --ignore-unknown-fields). */
   readonly ignoreUnknown: boolean
   readonly yamlVersion: 2 | 3
@@ -166,6 +168,7 @@ export function filePath(options: TextOptions = {}): Schema<string> {
     ...inner,
     read(node, reader, path) {
       const value = inner.read(node, reader, path)
+      if (value !== undefined && value !== '') reader.fileNames.push({ at: node.at, path })
       return value === undefined ? undefined : joinDirectory(reader.directory, value)
     },
   }

@@ -48,3 +48,6 @@ export const editsDashboards = (found: Flags | null): boolean => found?.['web.en
 /** Whether silences can be created in the Alertmanager inside the server. */
 export const setsSilences = (found: Flags | null): boolean =>
   showsAlertmanager(found) && (caller === null ? takesOrders(found) : may('silence'))
+
+export const editsRoutes = (found: Flags | null): boolean =>
+  showsAlertmanager(found) && found?.['web.enable-config-api'] === 'true' && may('configure')

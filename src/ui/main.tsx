@@ -5,7 +5,7 @@ import type { Page } from '../../protocols/http/pages.ts'
 import { followOldLink, go, goTo, serves, useAddress } from './address.ts'
 import { caller, isTenant, may } from './caller.ts'
 import { useClockOffset } from './clock.ts'
-import { hasAlertmanager, hasHistory, isHive, showsAlertmanager, useFlags } from './flags.ts'
+import { editsRoutes, hasAlertmanager, hasHistory, isHive, showsAlertmanager, useFlags } from './flags.ts'
 import { useKeyboard } from './keyboard.ts'
 import { loadPage, pages } from './pages.ts'
 import { Account } from './parts/account.tsx'
@@ -68,6 +68,7 @@ function App() {
     alertmanager: hasAlertmanager(flags),
     history: hasHistory(flags),
     hive: isHive(flags),
+    'saved routes': editsRoutes(flags),
     monitors: flags?.['kubernetes.monitors'] === 'true',
   }
   const links = allowedPages.filter(([path, { needs }]) => needs === undefined || has[needs] || name === path)
@@ -177,6 +178,8 @@ function More({ links, name }: { links: readonly Link[]; name: string }) {
 }
 
 function NoAccess() {
+  const [details, setDetails] = useState<Readonly<{ Body: ComponentType }> | null>(null)
+  useEffect(() => void loadPage('account').then((Body) => setDetails({ Body })), [])
   return (
     <>
       <header>
@@ -187,6 +190,7 @@ function NoAccess() {
       </header>
       <main>
         <p class="empty">You are signed in as {caller?.name}, but may not read here. Ask an administrator for a grant.</p>
+        {details !== null && <details.Body />}
       </main>
     </>
   )

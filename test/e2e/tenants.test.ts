@@ -279,7 +279,9 @@ describe.each(shapes)('%s', (_, count) => {
     const muted = silenced.filter(({ status }) => status.silencedBy.includes(silenceID))
     expect(new Set(muted.map(({ labels }) => labels.tenant_id))).toEqual(new Set(['shop']))
     // it also covers shop.test
-    expect((await get(at(silenceID), 'shop')).status).toBe(404)
+    expect((await (await get(at(silenceID), 'shop')).json()).matchers.at(-1).value).toBe('shop')
+    expect((await send(at(silenceID), 'shop', undefined, {}, 'DELETE')).status).toBe(403)
+    expect((await get(at(silenceID), 'bank')).status).toBe(404)
     expect((await silence('shop', [['tenant_id', 'bank']])).status).toBe(403)
     expect((await silence('shop', [['tenant_id', 'shop|bank', true]])).status).toBe(403)
     expect((await silence('shop', [['a', 'b']], { id: bankSilence })).status).toBe(404)

@@ -1,10 +1,11 @@
 // All alerts, each in its last version. Resolved alerts stay until the next sweep; groups keep those whose end they have yet to send.
 import type { Labels } from '../../model/labels.ts'
-import { labelsEqual, labelsKey } from '../../model/labels.ts'
+import { labelsEqual, labelsKey, labelValue } from '../../model/labels.ts'
+import { limitForTenant } from '../tenant-reserve.ts'
 import { AlertIdentity, isResolved, mergeAlert, type Alert } from './alert.ts'
 
 export type AlertLimits = Readonly<{
-  /** Firing alerts of one name; 0: any number. */
+  /** Firing alerts of one name and tenant; 0: any number. */
   perNameMax: number
   /** Memory of all alerts, as `bytesOf` estimates it. Default: no limit. */
   bytesMax?: number
@@ -33,7 +34,10 @@ function withKnownTexts({ annotations, generatorUrl }: Alert, next: Alert): Aler
 export class AlertStore {
   readonly #limits: AlertLimits
   readonly #alerts = new Map<string, Alert>()
+  /** The keys of the alerts of each name and tenant. */
   readonly #byName = new Map<string, Set<string>>()
+  readonly #bytesByTenant = new Map<string, number>()
+  #tenantLabel = ''
   #bytes = 0
   #sweptMs = -Infinity
 
@@ -43,6 +47,14 @@ export class AlertStore {
 
   get size(): number {
     return this.#alerts.size
+  }
+
+  /** Counts the alerts again, by the values of this label; '' for no tenants. */
+  setTenantLabel(label: string): void {
+    const alerts = [...this.#alerts.values()]
+    for (const alert of alerts) this.#forget(alert.identity.key, alert)
+    this.#tenantLabel = label
+    for (const alert of alerts) this.#add(alert)
   }
 
   has({ key }: AlertIdentity): boolean {
@@ -57,25 +69,51 @@ export class AlertStore {
 
   /** Stores an update of an alert, merged with the known version, unless a limit refuses it. A known alert is never refused. */
   put(alert: Alert, nowMs: number): Alert | AlertRefusal {
-    const { key, name } = alert.identity
-    const before = this.#alerts.get(key)
+    const before = this.#alerts.get(alert.identity.key)
     if (before !== undefined) return this.#update(before, mergeAlert(before, withKnownTexts(before, alert), nowMs))
-    if (!this.#hasRoomForName(name, nowMs)) return 'name'
+    if (!this.#hasRoomForName(this.#nameOf(alert), nowMs)) return 'name'
     if (!this.#hasMemoryFor(alert) && nowMs - this.#sweptMs >= sweepEveryMs) this.sweep(nowMs)
     if (!this.#hasMemoryFor(alert)) return 'memory'
+    this.#add(alert)
+    return alert
+  }
+
+  #add(alert: Alert): void {
+    const [name, { key }] = [this.#nameOf(alert), alert.identity]
     this.#byName.set(name, (this.#byName.get(name) ?? new Set<string>()).add(key))
     this.#alerts.set(key, alert)
-    this.#bytes += bytesOf(alert)
-    return alert
+    this.#charge(alert, bytesOf(alert))
+  }
+
+  #tenantOf({ identity }: Alert): string {
+    return labelValue(identity.labels, this.#tenantLabel)
+  }
+
+  #nameOf(alert: Alert): string {
+    return this.#tenantLabel === '' ? alert.identity.name : labelsKey([this.#tenantOf(alert), alert.identity.name])
+  }
+
+  #charge(alert: Alert, growth: number): void {
+    const tenant = this.#tenantOf(alert)
+    const bytes = (this.#bytesByTenant.get(tenant) ?? 0) + growth
+    if (bytes === 0) this.#bytesByTenant.delete(tenant)
+    else this.#bytesByTenant.set(tenant, bytes)
+    this.#bytes += growth
+  }
+
+  #fits(alert: Alert, growth: number): boolean {
+    const tenant = this.#tenantOf(alert)
+    const tenantBytes = tenant === '' ? 0 : (this.#bytesByTenant.get(tenant) ?? 0) + growth
+    return this.#bytes + growth <= limitForTenant(this.#limits.bytesMax ?? Infinity, tenantBytes)
   }
 
   /** If longer annotations do not fit, the alert keeps the ones that it has. */
   #update(before: Alert, merged: Alert): Alert {
     const { annotations, generatorUrl } = before
     const growth = merged.annotations === annotations && merged.generatorUrl === generatorUrl ? 0 : bytesOf(merged) - bytesOf(before)
-    const fits = growth <= 0 || this.#bytes + growth <= (this.#limits.bytesMax ?? Infinity)
+    const fits = growth <= 0 || this.#fits(before, growth)
     const now = fits ? merged : { ...merged, annotations, generatorUrl }
-    if (fits) this.#bytes += growth
+    if (fits && growth !== 0) this.#charge(before, growth)
     this.#alerts.set(now.identity.key, now)
     return now
   }
@@ -92,8 +130,8 @@ export class AlertStore {
 
   #forget(key: string, alert: Alert): void {
     this.#alerts.delete(key)
-    this.#bytes -= bytesOf(alert)
-    const { name } = alert.identity
+    this.#charge(alert, -bytesOf(alert))
+    const name = this.#nameOf(alert)
     const same = this.#byName.get(name)
     same?.delete(key)
     if (same?.size === 0) this.#byName.delete(name)
@@ -112,7 +150,7 @@ export class AlertStore {
   }
 
   #hasMemoryFor(alert: Alert): boolean {
-    const isRare = (this.#byName.get(alert.identity.name)?.size ?? 0) < rareAlertsMax
-    return this.#bytes + bytesOf(alert) <= (this.#limits.bytesMax ?? Infinity) * (isRare ? 1 : commonShare)
+    const isRare = (this.#byName.get(this.#nameOf(alert))?.size ?? 0) < rareAlertsMax
+    return isRare ? this.#fits(alert, bytesOf(alert)) : this.#bytes + bytesOf(alert) <= (this.#limits.bytesMax ?? Infinity) * commonShare
   }
 }

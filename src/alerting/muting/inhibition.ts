@@ -13,18 +13,20 @@ export type InhibitRuleOptions = Readonly<{
   targetMatchers: readonly CompiledMatcher[]
   /** Labels whose values must agree; missing ones are empty. */
   equal: readonly string[]
+  /** A source with this label inhibits only alerts with the same value. A source without it inhibits those of all tenants. */
+  tenantLabel?: string
 }>
 
 class InhibitRule {
   readonly options: InhibitRuleOptions
-  /** Source alerts by the values of `equal`, then by the alert's key. */
+  /** Source alerts by their tenant and the values of `equal`, then by the alert's key. */
   readonly #sources = new Map<string, Map<string, Alert>>()
   constructor(options: InhibitRuleOptions) {
     this.options = options
   }
   add(alert: Alert): void {
     const { labels, key } = alert.identity
-    const values = this.#valuesOf(labels)
+    const values = this.#valuesOf(labels, this.#tenantOf(labels))
     const known = this.#sources.get(values)
     if (known === undefined) this.#sources.set(values, new Map([[key, alert]]))
     else known.set(key, alert)
@@ -34,7 +36,11 @@ class InhibitRule {
    * If an alert matches both sides of the rule, other alerts that match both sides do not inhibit it.
    */
   sourceFor(labels: Labels, nowMs: number): Alert | null {
-    const sources = this.#sources.get(this.#valuesOf(labels))
+    const tenant = this.#tenantOf(labels)
+    return this.#sourceOfTenant(tenant, labels, nowMs) ?? (tenant === '' ? null : this.#sourceOfTenant('', labels, nowMs))
+  }
+  #sourceOfTenant(tenant: string, labels: Labels, nowMs: number): Alert | null {
+    const sources = this.#sources.get(this.#valuesOf(labels, tenant))
     if (sources === undefined) return null
     const { sourceMatchers, targetMatchers } = this.options
     const isBoth = matchesAll(sourceMatchers, labels)
@@ -49,8 +55,11 @@ class InhibitRule {
       if (sources.size === 0) this.#sources.delete(values)
     }
   }
-  #valuesOf(labels: Labels): string {
-    return JSON.stringify(this.options.equal.map((name) => labelValue(labels, name)))
+  #tenantOf(labels: Labels): string {
+    return labelValue(labels, this.options.tenantLabel ?? '')
+  }
+  #valuesOf(labels: Labels, tenant: string): string {
+    return JSON.stringify(this.options.equal.map((name) => labelValue(labels, name))) + tenant
   }
 }
 

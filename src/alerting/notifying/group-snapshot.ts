@@ -12,7 +12,11 @@ import type { Route } from '../routing/route.ts'
 import { silenceState, type Silences } from '../shared-state.ts'
 
 /** Everything that can mute alerts. */
-export type Muting = Readonly<{ inhibitor: Inhibitor; intervals: TimeIntervals; silences: Pick<Silences, 'matching' | 'get'> }>
+export type Muting = Readonly<{
+  inhibitor: Pick<Inhibitor, 'inhibitionOf'>
+  intervals: TimeIntervals
+  silences: Pick<Silences, 'matching' | 'get'>
+}>
 
 export type GroupSnapshot = Readonly<{
   atMs: number

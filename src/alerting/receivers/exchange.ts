@@ -64,6 +64,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
     const why = messageOf(thrown)
       .replaceAll(post.url, '<redacted>')
       .replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"')
+    if (thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN') throw new SendFailure(why, false, 'configError')
     const status = thrown instanceof PromhiveError ? thrown.detail['status'] : undefined
     if (typeof status === 'number') {
       const failure = new SendFailure(`cannot read the answer: ${why}`, true, 'other', { unsure: status < 300 })

@@ -1,5 +1,8 @@
 import { parse } from 'yaml'
 
+/** Begins the configuration that a tenant sees, which is not all that decides about its notifications. */
+export const restrictedMark = '# Tenants do not see the shared routes and receivers, which also get their alerts.\n'
+
 /** A receiver without anything that says where its notifications go: `{name: 'team', slack_configs: [{send_resolved: true}]}`. */
 export type ReceiverOutline = Readonly<{ name: string; [section: `${string}_configs`]: readonly Readonly<{ send_resolved: boolean }>[] }>
 
@@ -15,6 +18,7 @@ export function integrationsOf(receiver: ReceiverOutline): (readonly [name: stri
 
 /** @param printed a configuration that any version of Alertmanager has printed, or an outline as JSON. Throws if it is neither. */
 export function routingOutline(printed: string): RoutingOutline {
+  if (printed.startsWith(restrictedMark)) throw new Error('tenants cannot read the shared routes')
   const { route, inhibit_rules, time_intervals, mute_time_intervals, receivers } = parse(printed) as RoutingOutline
   const outlineOf = (receiver: ReceiverOutline): ReceiverOutline => ({
     name: receiver.name,

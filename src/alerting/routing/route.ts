@@ -21,6 +21,8 @@ export type RouteOptions = Readonly<{
   /** Labels with templates as values, added to those of the parent node. */
   labels: Readonly<Record<string, string>>
   routes: readonly RouteOptions[]
+  /** For a root: distinguishes the keys of its tree from those of other trees. */
+  keyPrefix?: string
 }>
 
 export class Route {
@@ -53,7 +55,7 @@ export class Route {
     this.muteTimeIntervals = options.muteTimeIntervals
     this.activeTimeIntervals = options.activeTimeIntervals
     this.labels = { ...parent?.labels, ...options.labels }
-    const own = printMatchers(options.matchers)
+    const own = (options.keyPrefix ?? '') + printMatchers(options.matchers)
     this.key = parent === null ? own : `${parent.key}/${own}`
     this.id = parent === null ? own : `${parent.id}/${own}/${index}`
     this.routes = options.routes.map((child, i) => new Route(child, this, i))

@@ -88,7 +88,7 @@ async function listAlerts(backend: AlertmanagerBackend, form: Form, clock: EdgeC
   const isChosen = receiverFilter(backend, form)
   const found: Readonly<{ alert: Alert; suppression: Suppression; receivers: readonly string[] }>[] = []
   await inTurns(backend.alerts(), clock, (alert) => {
-    const receivers = backend.tree.match(alert.identity.labels).map(({ receiver }) => receiver)
+    const receivers = backend.routesOf(alert.identity.labels).map(({ receiver }) => receiver)
     if (!receivers.some(isChosen)) return
     const suppression = filter(alert)
     if (suppression !== null) found.push({ alert, suppression, receivers })

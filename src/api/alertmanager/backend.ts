@@ -8,6 +8,12 @@ import type { Route } from '../../alerting/routing/route.ts'
 import type { Peer, Silences } from '../../alerting/shared-state.ts'
 import type { Labels } from '../../model/labels.ts'
 
+type ListedReceiver = Readonly<{ name: string; labels: Readonly<Record<string, string>> }>
+
+/** The receivers of the configuration file, then the saved ones. */
+export const allReceivers = (backend: AlertmanagerBackend): ListedReceiver[] =>
+  backend.receivers.concat(backend.saved().flatMap(({ config }) => config.receivers))
+
 export interface AlertmanagerBackend {
   readonly matcherMode: MatcherMode
   readonly startedMs: number
@@ -15,8 +21,11 @@ export interface AlertmanagerBackend {
   /** The configuration with defaults and without secrets. */
   readonly configYaml: string
   /** Sorted as in the configuration. */
-  readonly receivers: readonly Readonly<{ name: string; labels: Readonly<Record<string, string>> }>[]
-  readonly tree: Route
+  readonly receivers: readonly ListedReceiver[]
+  /** The configurations that were saved by the API. `owner` has the label of their tenant, if any. */
+  saved(): readonly Readonly<{ owner: Labels; config: Readonly<{ yaml: string; receivers: readonly ListedReceiver[] }> }>[]
+  /** The routes that get an alert with these labels. */
+  routesOf(labels: Labels): readonly Route[]
   readonly silences: Pick<Silences, 'get' | 'all' | 'set' | 'expire'>
   readonly peer: Peer
   readonly decisions: Pick<Decisions, 'groups'>

@@ -113,7 +113,7 @@ function history(backend: AlertmanagerBackend, form: Form): HistoryResponse {
   }
 }
 
-function receiversOf({ tree }: AlertmanagerBackend, form: Form, scope: Scope | null) {
+function receiversOf(backend: AlertmanagerBackend, form: Form, scope: Scope | null) {
   let labels: unknown
   try {
     labels = JSON.parse(form.first('labels'))
@@ -125,7 +125,7 @@ function receiversOf({ tree }: AlertmanagerBackend, form: Form, scope: Scope | n
   const given = labelsFromObject(labels as Record<string, string>)
   const assigned = scope === null ? given : scope.assign(given)
   if (assigned === null) throw new PromhiveError('FORBIDDEN', `this request may only see the routes of ${scope!.text}`)
-  return tree.match(assigned).map((route) => {
+  return backend.routesOf(assigned).map((route) => {
     const way: string[] = []
     for (let one: AlertRoute | null = route; one !== null; one = one.parent) way.unshift(printMatchers(one.matchers))
     const { receiver, groupBy, groupWaitMs, groupIntervalMs, repeatIntervalMs, muteTimeIntervals, activeTimeIntervals } = route

@@ -5,7 +5,7 @@ import { labelsFromObject } from '../../model/labels.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { compileRegex } from '../../model/regex.ts'
 import type { Form } from '../edge/form.ts'
-import type { AlertmanagerBackend } from './backend.ts'
+import { allReceivers, type AlertmanagerBackend } from './backend.ts'
 
 /** `filter=a="b"&filter=…`. Throws BAD_REQUEST. */
 export function matchersOf(form: Form, name: string, mode: MatcherMode): readonly CompiledMatcher[] {
@@ -17,9 +17,9 @@ export function matchersOf(form: Form, name: string, mode: MatcherMode): readonl
 }
 
 /** Selects receivers by name with `receiver=`, a regular expression, and `receiver_matchers=`, for the receivers' labels. */
-export function receiverFilter({ receivers, matcherMode }: AlertmanagerBackend, form: Form): (receiver: string) => boolean {
+export function receiverFilter(backend: AlertmanagerBackend, form: Form): (receiver: string) => boolean {
   const pattern = form.first('receiver')
-  const matchers = matchersOf(form, 'receiver_matchers', matcherMode)
+  const matchers = matchersOf(form, 'receiver_matchers', backend.matcherMode)
   if (pattern === '' && matchers.length === 0) return () => true
   let regex: { test: (text: string) => boolean } = { test: () => true }
   try {
@@ -28,7 +28,9 @@ export function receiverFilter({ receivers, matcherMode }: AlertmanagerBackend, 
     throw new PromhiveError('BAD_REQUEST', `failed to parse receiver param: ${messageOf(thrown)}`, {}, thrown)
   }
   const chosen = new Set(
-    receivers.filter(({ name, labels }) => regex.test(name) && matchesAll(matchers, labelsFromObject(labels))).map(({ name }) => name),
+    allReceivers(backend)
+      .filter(({ name, labels }) => regex.test(name) && matchesAll(matchers, labelsFromObject(labels)))
+      .map(({ name }) => name),
   )
   return (receiver) => chosen.has(receiver)
 }

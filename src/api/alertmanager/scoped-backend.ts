@@ -2,15 +2,18 @@
 import type { Alert } from '../../alerting/alerts/alert.ts'
 import type { Decision } from '../../alerting/notifying/decisions.ts'
 import { AlertGroup } from '../../alerting/routing/alert-group.ts'
-import type { Silence } from '../../alerting/shared-state.ts'
+import { restrictedMark } from '../../alerting/routing/outline.ts'
+import { isSavedRoute } from '../../alerting/routing/tenancy.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { emptyLabels, printLabels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { compileMatcher } from '../../model/matching.ts'
 import type { Scope } from '../../model/scope.ts'
 import { scopedRoutes } from '../edge/access/scoped-routes.ts'
 import type { Route } from '../edge/routes.ts'
 import type { AlertmanagerBackend } from './backend.ts'
+import { scopedSilences } from './scoped-silences.ts'
+
+/** Grafana needs a route, also from a tenant that has saved none. */
+const emptyConfig = 'route:\n  receiver: default\nreceivers:\n- name: default\n'
 
 /** Builds routes for unrestricted requests, and again for each scope. */
 export function withScopes(backend: AlertmanagerBackend, build: (backend: AlertmanagerBackend) => readonly Route[]): Route[] {
@@ -30,18 +33,21 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
       originals.set(copy, group)
       return [copy]
     })
+  const saved = () => backend.saved().filter(({ owner }) => owner.length > 0 && scope.includes(owner))
   return {
     matcherMode: backend.matcherMode,
     startedMs: backend.startedMs,
     nowMs: backend.nowMs,
-    configYaml: '',
+    get configYaml() {
+      const own = saved()
+      return restrictedMark + (own.length === 1 ? own[0]!.config.yaml : emptyConfig)
+    },
     get receivers() {
-      const used = new Set(groups().map(({ route }) => route.receiver))
+      const used = new Set(groups().flatMap(({ route }) => (isSavedRoute(route) ? [] : route.receiver)))
       return backend.receivers.filter(({ name }) => used.has(name))
     },
-    get tree() {
-      return backend.tree
-    },
+    saved,
+    routesOf: (labels) => backend.routesOf(labels),
     silences: scopedSilences(backend.silences, scope),
     peer: backend.peer,
     decisions: { groups: () => scopedDecisions(backend.decisions.groups(), scope) },
@@ -78,49 +84,4 @@ function* scopedDecisions(all: Iterable<readonly [string, readonly Decision[]]>,
     })
     if (own.length > 0) yield [group, own]
   }
-}
-
-/** A silence belongs to a scope if it can only mute alerts of that scope. */
-function scopedSilences(silences: AlertmanagerBackend['silences'], scope: Scope): AlertmanagerBackend['silences'] {
-  const isOwn = ({ matcherSets }: Silence): boolean => matcherSets.every((set) => scope.matchers.every((wanted) => demands(set, wanted)))
-  const get = (id: string): Silence | null => {
-    const silence = silences.get(id)
-    return silence !== null && isOwn(silence) ? silence : null
-  }
-  const demandOwn = (id: string): void => {
-    if (get(id) === null) throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
-  }
-  const narrowed = (set: readonly Matcher[]): Matcher[] => {
-    const missing = scope.matchers.filter((wanted) => !demands(set, wanted))
-    if (set.some((one) => valuesOf(one) !== null && missing.some(({ name }) => name === one.name))) {
-      throw new PromhiveError('FORBIDDEN', `this request may only silence ${scope.text}`)
-    }
-    return [...set, ...missing]
-  }
-  return {
-    get,
-    all: () => [...silences.all()].filter(isOwn),
-    async set(draft) {
-      if (draft.id !== '') demandOwn(draft.id)
-      return silences.set({ ...draft, matcherSets: draft.matcherSets.map(narrowed) })
-    },
-    async expire(id) {
-      demandOwn(id)
-      await silences.expire(id)
-    },
-  }
-}
-
-/** Whether all labels that pass the set also pass `wanted`, as far as their texts show. */
-function demands(set: readonly Matcher[], wanted: Matcher): boolean {
-  const compiled = compileMatcher(wanted)
-  const isAsStrict = (one: Matcher): boolean =>
-    (one.kind === wanted.kind && one.value === wanted.value) || valuesOf(one)?.every((value) => compiled.matches(value)) === true
-  return set.some((one) => one.name === wanted.name && isAsStrict(one))
-}
-
-/** The values that pass a matcher, such as `a|b`; null if they cannot be listed. */
-function valuesOf(matcher: Matcher): readonly string[] | null {
-  const { isNegative, setMatches } = compileMatcher(matcher)
-  return isNegative ? null : setMatches
 }

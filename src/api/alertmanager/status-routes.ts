@@ -9,7 +9,7 @@ import type { MetricFamily } from '../../base/metrics.ts'
 import { plain, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
 import { apiTime, json } from './responses.ts'
-import type { AlertmanagerBackend } from './backend.ts'
+import { allReceivers, type AlertmanagerBackend } from './backend.ts'
 import { matchersOf } from './filters.ts'
 
 export type VersionInfo = Readonly<Record<'version' | 'revision' | 'branch' | 'buildUser' | 'buildDate' | 'goVersion', string>>
@@ -54,7 +54,7 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
       handler: ({ form }) => {
         const matchers = matchersOf(form, 'receiver_matchers', backend.matcherMode)
         return json(
-          backend.receivers
+          allReceivers(backend)
             .filter(({ labels }) => matchesAll(matchers, labelsFromObject(labels)))
             .map(({ name, labels }) => ({ labels, name })),
         )

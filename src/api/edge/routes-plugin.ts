@@ -74,14 +74,15 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
     const { label = route.path, api = route.path.startsWith(surface.apiPrefix) } = route
     for (const method of route.methods) {
       const config = { ...route, label, api, compress: route.compress ?? api, observe: surface.observer(label, method) }
-      const context = { ...dependencies, authorize, prefix: url === route.path ? '' : prefix }
+      const context = { ...dependencies, authorize, prefix: url === route.path || url === route.alsoAtRoot ? '' : prefix }
       const handler = (request: FastifyRequest, reply: FastifyReply) => serve(route, context, request, reply)
       unique.set(JSON.stringify([method, url, constraints]), { method, url, constraints, config, handler })
     }
   }
   for (const route of [...(access === null ? [] : loginRoutes(access, surface)), ...surface.routes])
     add(route, prefix.replaceAll(':', '::') + route.path)
-  for (const route of surface.routes) if (route.alsoAtRoot === true) add(route, route.path)
+  for (const route of prefix === '' ? [] : surface.routes)
+    if (route.alsoAtRoot) add(route, route.alsoAtRoot === true ? route.path : route.alsoAtRoot)
   for (const route of surface.grpc ?? []) add(route, route.path, { protocol: 'grpc' })
   for (const options of unique.values()) app.route(options)
 }

@@ -119,8 +119,8 @@ export type Route = Readonly<{
   api?: boolean
   /** Whether responses are compressed if the client accepts this. Default: the value of `api`. */
   compress?: boolean
-  /** The route is also served without the route prefix. */
-  alsoAtRoot?: boolean
+  /** The route is also served without the route prefix, if there is one. A text is its path there. */
+  alsoAtRoot?: boolean | string
   /** The handler reads the body itself. */
   ownBody?: boolean
   /** After the handler has succeeded, the access file is read again. The request fails if that file is invalid. */

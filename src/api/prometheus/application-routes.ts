@@ -6,9 +6,10 @@ import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/que
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { labelValue } from '../../model/labels.ts'
-import { plainError, success } from '../edge/envelope.ts'
+import { success } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
+import { alertmanagerRoutes } from './alertmanager-routes.ts'
 import type { ApiBackend, Edge } from './backend.ts'
 import { discoveredCounts } from './discovered-counts.ts'
 import type { KnownQuery } from './query-routes.ts'
@@ -18,7 +19,7 @@ import { timeText } from './time-text.ts'
 const severitiesMax = 50
 
 export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
-  const { queries, language, alertmanager, cluster, status, rules, targets } = backend
+  const { queries, language, cluster, status, rules, targets } = backend
   const own = { api: true, serverOnly: true }
   const routes: Route[] = [
     {
@@ -109,39 +110,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       right: 'read',
       handler: async () => success(await cluster.copies()),
     })
-  if (alertmanager !== null) {
-    const change = (method: string, path: string, right: 'silence' | 'admin', ownBody: boolean): Route => ({
-      methods: [method],
-      path: `/alertmanager${path}`,
-      right,
-      forTenants: right === 'silence',
-      ...(ownBody && { ownBody }),
-      handler: (request) => {
-        // Permission to read the server does not include permission to silence alerts, unless an access file has granted it.
-        if (!options.enableAdminApi && (right !== 'silence' || request.caller === null))
-          throw new PromhiveError(
-            'UNAVAILABLE',
-            'silences are set at the Alertmanager’s own address; start this server with --web.enable-admin-api to set them here as well',
-          )
-        return alertmanager(`${method} ${path}`)?.(request) ?? notFound()
-      },
-    })
-    routes.push(
-      change('POST', '/api/v2/silences', 'silence', true),
-      change('DELETE', '/api/v2/silence/:id', 'silence', false),
-      change('POST', '/api/promhive/groups/flush', 'admin', false),
-      {
-        methods: ['GET'],
-        path: '/alertmanager/*',
-        right: 'read',
-        forTenants: true,
-        label: '/alertmanager/*path',
-        api: true,
-        handler: (request) => alertmanager(`GET /${request.parameters['*'] ?? ''}`)?.(request) ?? notFound(),
-      },
-    )
-  }
-  return routes
+  return [...routes, ...alertmanagerRoutes({ backend, options })]
 }
 
 const recentMs = 3_600_000
@@ -157,8 +126,6 @@ async function dashboardsWithData({ series, dashboards }: ApiBackend, nowMs: num
   const ofJobs = (await dashboards.list([])).dashboards.filter(({ uid }) => jobs.has(uid))
   return [...(await dashboards.list(metrics)).dashboards, ...ofJobs]
 }
-
-const notFound = () => plainError(404, '404 page not found')
 
 const queryData = ({ id, query, startedMs, tookMs, client }: KnownQuery): QueryOfServer => ({
   id,

@@ -51,10 +51,10 @@ export interface ApiBackend {
   /** Null if this node is not in a hive: then /api/v1/cluster gets status 404. */
   readonly cluster: ClusterBackend | null
   /**
-   * Returns the handler of the embedded Alertmanager for a GET of this path.
+   * Returns the handler of the embedded Alertmanager for `‹right› ‹method› ‹path›`.
    * Null if there is no Alertmanager, or if it has other users than this API.
    */
-  readonly alertmanager: ((path: string) => Handler | null) | null
+  readonly alertmanager: ((key: string) => Handler | null) | null
 }
 
 export type Edge = EdgeOf<ApiBackend>

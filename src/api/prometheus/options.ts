@@ -12,6 +12,7 @@ export type ApiOptions = EdgeOptions &
     corsOrigin: string
     enableLifecycle: boolean
     enableAdminApi: boolean
+    enableConfigApi: boolean
     enableRemoteWriteReceiver: boolean
     remoteWriteMessages: readonly WriteMessage[]
     /** Labels that distinguish the servers of HA pairs in remote write. */
@@ -57,6 +58,7 @@ export const defaultApiOptions: Omit<ApiOptions, 'listenAddresses' | 'externalUr
   corsOrigin: '.*',
   enableLifecycle: false,
   enableAdminApi: false,
+  enableConfigApi: false,
   enableRemoteWriteReceiver: false,
   remoteWriteMessages: ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'],
   replicaLabels: [],

@@ -13,19 +13,26 @@ import { invalidParameter } from './parameters.ts'
 import { groupData } from './rule-routes.ts'
 import { demanded, targetData } from './target-routes.ts'
 
-export function orderRoutes({ backend, options }: Edge): Route[] {
-  const order = (path: string, give: (form: Form) => Promise<unknown>): Route => ({
+export function orderRoutes(edge: Edge): Route[] {
+  return Object.entries(actorOrders(edge.backend, edge.options)).map(([path, give]) => ({
     methods: ['POST'],
     path: `/api/promhive/${path}`,
     right: 'admin',
     api: true,
     handler: async ({ form }) => {
-      if (!options.enableAdminApi)
-        throw new PromhiveError('UNAVAILABLE', 'orders are part of the admin API: start this server with --web.enable-admin-api')
+      demandOrders(edge.options)
       return success(await give(form))
     },
-  })
-  const { targets, rules } = backend
+  }))
+}
+
+export function demandOrders({ enableAdminApi }: Edge['options']): void {
+  if (!enableAdminApi)
+    throw new PromhiveError('UNAVAILABLE', 'orders are part of the admin API: start this server with --web.enable-admin-api')
+}
+
+/** The orders by their paths. Each resolves to the new status of its actors. */
+export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' | 'rules'>, options: Edge['options']) {
   const targetOf = (form: Form): TargetAddress => ({ scrapePool: demanded(form, 'scrapePool'), scrapeUrl: form.first('scrapeUrl') })
   const groupOf = (form: Form): RuleGroupAddress => ({ name: demanded(form, 'group'), file: form.first('file') })
   const targetsData = (found: readonly ActiveTarget[], { scrapePool, scrapeUrl }: TargetAddress): Pick<TargetsData, 'activeTargets'> => {
@@ -42,12 +49,12 @@ export function orderRoutes({ backend, options }: Edge): Route[] {
     const found = await give(forMs)
     return found.length === 0 && forMs > 0 ? give(0) : found
   }
-  return [
-    order('targets/scrape', async (form) => targetsData(await targets.scrapeNow(targetOf(form)), targetOf(form))),
-    order('targets/pause', async (form) => targetsData(await pause(form, (forMs) => targets.pause(targetOf(form), forMs)), targetOf(form))),
-    order('rules/evaluate', async (form) => groupsData(await rules.evaluateNow(groupOf(form)), groupOf(form))),
-    order('rules/pause', async (form) => groupsData(await pause(form, (forMs) => rules.pause(groupOf(form), forMs)), groupOf(form))),
-  ]
+  return {
+    'targets/scrape': async (form: Form) => targetsData(await targets.scrapeNow(targetOf(form)), targetOf(form)),
+    'targets/pause': async (form: Form) => targetsData(await pause(form, (forMs) => targets.pause(targetOf(form), forMs)), targetOf(form)),
+    'rules/evaluate': async (form: Form) => groupsData(await rules.evaluateNow(groupOf(form)), groupOf(form)),
+    'rules/pause': async (form: Form) => groupsData(await pause(form, (forMs) => rules.pause(groupOf(form), forMs)), groupOf(form)),
+  }
 }
 
 /** The parameter `duration`; 0 ends a pause. */

@@ -3,13 +3,14 @@ import type { EventOutputOptions } from '../../alerting/events/output.ts'
 import type { InhibitRuleOptions } from '../../alerting/muting/inhibition.ts'
 import type { TimeInterval } from '../../alerting/muting/time-intervals.ts'
 import { Route, type RouteOptions } from '../../alerting/routing/route.ts'
+import type { TemplateFile } from '../../alerting/templates/templates.ts'
 import { labelsKey, quote } from '../../model/labels.ts'
 import { printYaml } from '../../schema/dump.ts'
 import type { ConfigProblem } from '../../schema/problem.ts'
 import { directoryOf, readText } from '../config-files.ts'
 import { checkReceiverGlobals, receiverGlobalFields } from '../../alerting/receivers/global.ts'
 import { inheritReceiver, receiverConfig, type ReceiverOptions } from '../../alerting/receivers/receiver.ts'
-import { always, duration, field, filePath, list, optional, Reader, struct } from '../../schema/schema.ts'
+import { always, duration, field, filePath, list, optional, Reader, struct, type ValueOf } from '../../schema/schema.ts'
 import { finishTracing, tracingConfig, type TracingOptions } from '../storage-config.ts'
 import { isNull } from '../../yaml/scalar.ts'
 import { parseYaml } from '../../yaml/tree.ts'
@@ -38,6 +39,8 @@ export type AlertmanagerConfig = Readonly<{
   /** Warnings for the log. */
   warnings: readonly string[]
   tracing: TracingOptions | null
+  /** Only for a configuration that was saved by the API. `resolveTimeoutMs` is null unless it sets one. */
+  saved?: Readonly<{ templateFiles: readonly TemplateFile[]; resolveTimeoutMs: number | null }>
 }>
 
 export type AlertmanagerLoadResult =
@@ -63,6 +66,9 @@ function schemaOf(reading: MatcherReading) {
   })
 }
 
+/** The sections in the form of the file. Receivers include what they inherit. */
+export type AlertmanagerValue = ValueOf<ReturnType<typeof schemaOf>> & Readonly<{ route: RouteValue }>
+
 /** Reads a file and finds all its problems at once. */
 export function loadAlertmanagerConfig(
   path: string,
@@ -73,8 +79,13 @@ export function loadAlertmanagerConfig(
   return text === null ? { config: null, problems } : parseAlertmanagerConfig(text, path, options.mode)
 }
 
-/** Like `loadAlertmanagerConfig`, for the text of the file. */
-export function parseAlertmanagerConfig(source: string, path: string, mode: MatcherReading['mode'] = 'fallback'): AlertmanagerLoadResult {
+/** Like `loadAlertmanagerConfig`, for the text of the file. @param check reports further problems. */
+export function parseAlertmanagerConfig(
+  source: string,
+  path: string,
+  mode: MatcherReading['mode'] = 'fallback',
+  check?: (value: AlertmanagerValue, reader: Reader) => void,
+): AlertmanagerLoadResult {
   const tree = parseYaml(source, path)
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const reader = new Reader(tree, { file: path, directory: directoryOf(path) })
@@ -117,6 +128,7 @@ export function parseAlertmanagerConfig(source: string, path: string, mode: Matc
     return fail()
   }
   checkRoutes(value.route, { receivers: receiverNames, timeIntervals: new Set(timeIntervals.keys()) }, reader)
+  check?.(reader.moved(value, { ...value, route: value.route, receivers }), reader)
   if (reader.problems.length > 0) return fail()
 
   const route = toRouteOptions(value.route)

@@ -14,6 +14,10 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
     'Regular expression of allowed CORS origins for the embedded Alertmanager, anchored at both ends. Empty: none.',
   ),
   'alertmanager.web.config.file': text('', "[EXPERIMENTAL] File that configures TLS and users of the embedded Alertmanager's API."),
+  'alertmanager.allowed-destination': texts(
+    { placeholder: '<origin>' },
+    'Where receivers that were saved by the API may connect, such as https://hooks.slack.com or smtp://mail:587. May be repeated.',
+  ),
   'alertmanager.storage.path': text(
     '',
     'Directory of silences and the notification log. Default: alertmanager in the directory of the database.',

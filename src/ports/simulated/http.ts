@@ -107,6 +107,7 @@ function simulatedClient(
   const hop = async (request: HttpRequest, { method, url, body, foreign }: Hop, over: Promise<never>): Promise<Plain> => {
     try {
       if (closed) throw new PromhiveError('UNAVAILABLE', 'http: client closed')
+      options.checkUrl?.(url)
       const { list } = requestHeaders(request, { method, url, body, foreign }, options, 'simulated', noFiles)
       const headers: Record<string, string> = {}
       for (let i = 0; i < list.length; i += 2) {

@@ -3,8 +3,9 @@
 //   POST alerts ─▶ store (merged) ─▶ inhibitor ─▶ routing tree ─▶ groups ─▶ pipeline ─▶ receivers
 //
 // This class has everything that survives a change of the configuration: alerts, silences, the notification log, the connection to peers,
-// and decisions.
-import { Dispatcher } from '../../../actors/route/dispatcher.ts'
+// and decisions. Each saved configuration runs beside that of the file, with a tree and a pipeline of its own. Merging them into one
+// would be shorter, but then tenants would share templates and credentials, and each save would interrupt the retries of all of them.
+import { compareGroups, Dispatcher } from '../../../actors/route/dispatcher.ts'
 import type { ActorRuntime } from '../../../actors/runtime/runtime.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -14,7 +15,7 @@ import { AlertStore } from '../../alerting/alerts/alert-store.ts'
 import { compareAlerts, isResolved, type Alert, type AlertIdentity } from '../../alerting/alerts/alert.ts'
 import { checkAlert, completeAlert, type PostedAlert } from '../../alerting/alerts/posted-alert.ts'
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
-import { Inhibitor } from '../../alerting/muting/inhibition.ts'
+import { Inhibitor, type Inhibition } from '../../alerting/muting/inhibition.ts'
 import { TimeIntervals } from '../../alerting/muting/time-intervals.ts'
 import { alertCreated } from '../../alerting/events/event-data.ts'
 import { recordedSilences } from '../../alerting/events/recorded-silences.ts'
@@ -26,11 +27,12 @@ import { Pipeline, type PipelineOptions } from '../../alerting/notifying/pipelin
 import { notifiedAlert } from '../../alerting/notifying/integration-notifier.ts'
 import type { Receiver } from '../../alerting/notification.ts'
 import type { AlertGroup } from '../../alerting/routing/alert-group.ts'
-import { Route } from '../../alerting/routing/route.ts'
+import type { Route } from '../../alerting/routing/route.ts'
+import { effectiveRouting, mixingRoutes, noTenancy, type ConfigOwner, type Tenancy } from '../../alerting/routing/tenancy.ts'
 import type { NotificationLog, Peer, Silences } from '../../alerting/shared-state.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { printGoDuration } from '../../model/go-duration.ts'
-import type { Labels } from '../../model/labels.ts'
+import { labelValue, type Labels } from '../../model/labels.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import { AlertmanagerMetrics } from './alertmanager-metrics.ts'
 
@@ -71,6 +73,8 @@ export type AlertmanagerDependencies = Readonly<{
   events: EventRecorder | null
   /** Throws if a receiver or a template file is invalid. */
   openReceivers: (config: AlertmanagerConfig, used: ReadonlySet<string>) => OpenedReceivers
+  /** Changes with the access file. Default: no tenants. */
+  tenancy?: () => Tenancy
 }>
 
 /** The parts that are replaced with each configuration. */
@@ -110,7 +114,10 @@ export class Alertmanager {
   readonly #deps: AlertmanagerDependencies
   readonly #alerts: AlertStore
   readonly #metrics: AlertmanagerMetrics
-  #running: Running | null = null
+  readonly #running = new Map<ConfigOwner, Running>()
+  /** Also has replaced routes, whose groups a response may still be listing. */
+  readonly #partsOfRoute = new WeakMap<Route, Pick<Running, 'routeLabels' | 'intervals'>>()
+  #tenancy = noTenancy
   #sweeper: Timer | null = null
   /** Replaced configurations whose last notifications are still being sent. */
   readonly #leaving = new Set<Promise<void>>()
@@ -126,7 +133,7 @@ export class Alertmanager {
     this.#alerts = new AlertStore({ perNameMax: options.alertsPerNameMax, bytesMax: options.alertsBytesMax ?? Infinity })
     this.#metrics = new AlertmanagerMetrics(deps.metrics, {
       alertsPerNameMax: options.alertsPerNameMax,
-      groups: () => this.#running?.dispatcher.all() ?? [],
+      groups: () => this.#allGroups(),
       nowMs: () => deps.clock.nowMs(),
       groupKeys: options.groupKeysInMetrics,
       alertNames: options.alertNamesInMetrics,
@@ -135,21 +142,75 @@ export class Alertmanager {
   }
 
   get config(): AlertmanagerConfig {
-    return this.#current.config
+    const file = this.#running.get(null)
+    if (file === undefined) throw new Error('BUG: an Alertmanager is used before it has a configuration')
+    return file.config
   }
-  get tree(): Route {
-    return this.#current.dispatcher.tree
+  /** The saved configurations by their owners. */
+  get saved(): ReadonlyMap<string, AlertmanagerConfig> {
+    return new Map([...this.#running].flatMap(([owner, { config }]) => (owner === null ? [] : [[owner, config] as const])))
   }
-  get #current(): Running {
-    if (this.#running === null) throw new Error('BUG: an Alertmanager is used before it has a configuration')
-    return this.#running
+  get tenancy(): Tenancy {
+    return this.#tenancy
+  }
+
+  routes(): Route[] {
+    return [...this.#running.values()].flatMap(({ dispatcher }) => [...dispatcher.tree.all()])
+  }
+  /** The routes that get an alert with these labels. */
+  routesOf(labels: Labels): Route[] {
+    return this.#runningFor(this.#tenantOf(labels)).flatMap(({ dispatcher }) => dispatcher.tree.match(labels))
+  }
+  #tenantOf(labels: Labels): string {
+    return labelValue(labels, this.#tenancy.label)
+  }
+  /** The configurations that apply to the alerts of a tenant. */
+  #runningFor(tenant: string): Running[] {
+    return (tenant === '' ? [null, ''] : [null, '', tenant]).map((owner) => this.#running.get(owner)).filter((one) => one !== undefined)
+  }
+  #inhibitionOf(alert: AlertIdentity, nowMs: number): Inhibition | null {
+    for (const { inhibitor } of this.#runningFor(this.#tenantOf(alert.labels))) {
+      const inhibition = inhibitor.inhibitionOf(alert, nowMs)
+      if (inhibition !== null) return inhibition
+    }
+    return null
   }
 
   /** Applies a configuration. Groups of unchanged routes keep their schedule. Throws if a receiver is invalid, and then changes nothing. */
-  apply(config: AlertmanagerConfig): void {
-    const { clock, random, logger, runtime, log, peer, notificationMetrics, events } = this.#deps
+  apply(config: AlertmanagerConfig, owner: ConfigOwner = null): void {
+    this.#followTenancy()
+    this.#run(config, owner)
+    if (owner === null) this.#deps.events?.apply(config.eventOutputs)
+  }
+
+  /** Stops a saved configuration. */
+  remove(owner: string): void {
+    const before = this.#running.get(owner)
+    if (before === undefined) return
+    this.#running.delete(owner)
+    before.pipeline.leave()
+    this.#retire(before)
+  }
+
+  #followTenancy(): void {
+    const tenancy = this.#deps.tenancy?.() ?? noTenancy
+    if (tenancy.label === this.#tenancy.label) return
+    this.#tenancy = tenancy
+    this.#alerts.setTenantLabel(tenancy.label)
+    for (const [owner, { config }] of this.#running) {
+      try {
+        this.#run(config, owner)
+      } catch (thrown) {
+        this.#deps.logger.error({ err: messageOf(thrown) }, 'Routes do not follow the new scope_label until the next successful reload')
+      }
+    }
+  }
+
+  #run(config: AlertmanagerConfig, owner: ConfigOwner): void {
+    const { clock, random, runtime, log, peer, notificationMetrics, events } = this.#deps
     const { externalUrl, mutedInLog = false, peerTimeoutMs, startDelayMs } = this.options
-    const tree = new Route(config.route)
+    const logger = owner === null ? this.#deps.logger : this.#deps.logger.child({ tenant: owner })
+    const { tree, inhibitRules } = effectiveRouting(config, owner, this.#tenancy)
     const used = new Set(Array.from(tree.all(), ({ receiver }) => receiver))
     const opened = this.#deps.openReceivers(config, used)
     for (const warning of config.warnings) logger.warn({}, warning)
@@ -158,20 +219,22 @@ export class Alertmanager {
       const logFields = { route: key, repeatInterval: printGoDuration(repeatIntervalMs), retention: printGoDuration(log.retentionMs) }
       logger.warn(logFields, 'repeat_interval exceeds --data.retention: notifications repeat after the retention already')
     }
+    const { label } = this.#tenancy
+    const [mixing] = mixingRoutes(tree, label)
+    if (mixing !== undefined) logger.warn({ route: mixing.key, label }, 'Tenants share notifications: group_by lacks their label')
 
-    const inhibitor = new Inhibitor(config.inhibitRules)
+    const before = this.#running.get(owner)
+    const inhibitor = new Inhibitor(inhibitRules)
     const intervals = new TimeIntervals(config.timeIntervals)
     const decisions = this.decisions
     const pipeline = new Pipeline(
       { clock, random, logger, metrics: notificationMetrics, log, peer, peerTimeoutMs, decisions, events, externalUrl, mutedInLog },
-      { inhibitor, intervals, silences: this.silences, ...opened },
-      this.#running?.pipeline,
+      { inhibitor: { inhibitionOf: (alert, nowMs) => this.#inhibitionOf(alert, nowMs) }, intervals, silences: this.silences, ...opened },
+      before?.pipeline,
     )
-    events?.apply(config.eventOutputs)
-    const before = this.#running
     // Groups may still have to notify of resolved alerts that the store has removed
     const alerts = new Map<string, Alert>()
-    for (const group of before?.dispatcher.groups() ?? []) for (const alert of group.alerts()) alerts.set(alert.identity.key, alert)
+    for (const group of before?.dispatcher.all() ?? []) for (const alert of group.alerts()) alerts.set(alert.identity.key, alert)
     for (const alert of this.#alerts.all()) alerts.set(alert.identity.key, alert)
     for (const alert of alerts.values()) inhibitor.add(alert)
     before?.pipeline.leave()
@@ -181,9 +244,12 @@ export class Alertmanager {
     dispatcher.forgetBefore()
     notificationMetrics.configured(opened.receivers)
     const receivers = [...opened.receivers.values()].flat()
-    this.#running = { config, routeLabels: opened.routeLabels, inhibitor, intervals, pipeline, dispatcher, receivers }
-    this.#metrics.configured({ receivers: used.size, integrations: receivers.length, inhibitionRules: config.inhibitRules.length })
-    if (before !== null) this.#retire(before)
+    const parts = { routeLabels: opened.routeLabels, intervals }
+    for (const route of tree.all()) this.#partsOfRoute.set(route, parts)
+    this.#running.set(owner, { ...parts, config, inhibitor, pipeline, dispatcher, receivers })
+    if (owner === null)
+      this.#metrics.configured({ receivers: used.size, integrations: receivers.length, inhibitionRules: config.inhibitRules.length })
+    if (before !== undefined) this.#retire(before)
   }
 
   #retire({ dispatcher, pipeline, receivers }: Running): void {
@@ -198,6 +264,7 @@ export class Alertmanager {
 
   /** Stores the valid alerts of a request. Returns an error message for each of the others. */
   post(posted: readonly PostedAlert[]): string[] {
+    this.#followTenancy()
     const request = new PostRequest()
     for (const one of posted) this.#store(one, request)
     return this.#dispatch(request)
@@ -208,6 +275,7 @@ export class Alertmanager {
    * Nothing is notified before all of them are stored.
    */
   async postInTurns(posted: readonly PostedAlert[]): Promise<string[]> {
+    this.#followTenancy()
     const request = new PostRequest()
     this.#posting.add(request)
     try {
@@ -224,7 +292,8 @@ export class Alertmanager {
   #store(posted: PostedAlert, request: PostRequest): void {
     const { problems, overflow, superseded } = request
     const { clock, logger, events } = this.#deps
-    const { resolveTimeoutMs } = this.#current.config
+    const own = this.#running.get(this.#tenantOf(posted.labels))?.config.saved
+    const resolveTimeoutMs = own?.resolveTimeoutMs ?? this.config.resolveTimeoutMs
     const nowMs = clock.nowMs()
     const alert = completeAlert(posted, { nowMs, resolveTimeoutMs, identityOf: (labels) => this.#alerts.identityOf(labels) })
     this.#metrics.received(isResolved(alert, nowMs))
@@ -254,11 +323,13 @@ export class Alertmanager {
   /** Adds alerts that inhibit others first, so that the inhibited ones are not notified. */
   #dispatch({ stored, problems, overflow, superseded }: PostRequest): string[] {
     const { clock } = this.#deps
-    const { inhibitor, dispatcher } = this.#current
     const startedMs = clock.monotonicMs()
     const current = stored.filter(({ identity }) => !superseded.has(identity.key))
-    for (const alert of current) inhibitor.add(alert)
-    dispatcher.add(current)
+    const byOwner = Map.groupBy(current, ({ identity }): ConfigOwner => this.#tenantOf(identity.labels))
+    // Configurations without a tenant get all alerts.
+    byOwner.set(null, current).set('', current)
+    for (const [owner, alerts] of byOwner) for (const alert of alerts) this.#running.get(owner)?.inhibitor.add(alert)
+    for (const [owner, alerts] of byOwner) this.#running.get(owner)?.dispatcher.add(alerts)
     this.#metrics.processed(current.length, (clock.monotonicMs() - startedMs) / 1000)
     if (overflow.length > 0) {
       const limit = `${Math.round(this.options.alertsBytesMax! / 2 ** 20)} MiB`
@@ -276,24 +347,27 @@ export class Alertmanager {
     for (const alert of this.#alerts.all()) if (alert.endsAt.ms >= nowMs) yield alert
   }
   groups(): AlertGroup[] {
-    return this.#running?.dispatcher.groups() ?? []
+    return this.#allGroups().sort(compareGroups)
+  }
+  #allGroups(): AlertGroup[] {
+    return [...this.#running.values()].flatMap(({ dispatcher }) => dispatcher.all())
   }
   /** Flushes a group now. Returns false if there is no group with this key. */
   async flushNow(key: string): Promise<boolean> {
-    return (await this.#running?.dispatcher.flushNow(key)) ?? false
+    return (await Promise.all(Array.from(this.#running.values(), ({ dispatcher }) => dispatcher.flushNow(key)))).includes(true)
   }
   /** The labels of the group's route, evaluated for its present alerts. */
   routeLabels(group: AlertGroup): Labels {
     const nowMs = this.#deps.clock.nowMs()
     if (Object.keys(group.route.labels).length === 0) return []
-    return this.#current.routeLabels(
+    return this.#partsOfRoute.get(group.route)!.routeLabels(
       group,
       [...group.alerts()].sort(compareAlerts).map((alert) => notifiedAlert(alert, nowMs)),
     )
   }
   /** Names of the time intervals that mute a group now. */
   mutedBy({ route }: AlertGroup): readonly string[] {
-    return mutingIntervals(route, this.#current.intervals, this.#deps.clock.nowMs())
+    return mutingIntervals(route, this.#partsOfRoute.get(route)!.intervals, this.#deps.clock.nowMs())
   }
   untilDueMs(group: AlertGroup): number {
     return group.dueMs - this.#deps.clock.monotonicMs()
@@ -301,7 +375,7 @@ export class Alertmanager {
   /** The silences and alerts that suppress an alert now. */
   suppressionOf(alert: AlertIdentity): Readonly<{ silencedBy: readonly string[]; inhibitedBy: readonly string[] }> {
     const nowMs = this.#deps.clock.nowMs()
-    const inhibition = this.#current.inhibitor.inhibitionOf(alert, nowMs)
+    const inhibition = this.#inhibitionOf(alert, nowMs)
     const silencedBy = silencesOf(alert.labels, this.silences, nowMs)
     if (inhibition === null && silencedBy.length === 0) return notSuppressed
     return { silencedBy, inhibitedBy: inhibition === null ? [] : [inhibition.source.fingerprint] }
@@ -312,7 +386,7 @@ export class Alertmanager {
     this.#sweeper = clock.after(this.options.sweepIntervalMs, () => {
       const nowMs = clock.nowMs()
       this.#alerts.sweep(nowMs)
-      this.#running?.inhibitor.sweep(nowMs)
+      for (const { inhibitor } of this.#running.values()) inhibitor.sweep(nowMs)
       this.#sweepLater()
     })
   }
@@ -320,9 +394,9 @@ export class Alertmanager {
   /** Stops notifying. Resolves when notifications that are being sent have been answered, or have timed out. */
   async stop(): Promise<void> {
     this.#sweeper?.cancel()
-    if (this.#running !== null) {
-      this.#running.pipeline.leave()
-      this.#retire(this.#running)
+    for (const running of this.#running.values()) {
+      running.pipeline.leave()
+      this.#retire(running)
     }
     await Promise.all(this.#leaving)
   }

@@ -12,6 +12,7 @@ import { NotificationMetrics } from '../../alerting/notifying/notification-metri
 import { isLabelName } from '../../alerting/matching/matchers.ts'
 import { NotificationStore } from '../../alerting/notification-log.ts'
 import { integrationNames } from '../../alerting/receivers/open.ts'
+import { noTenancy, type Tenancy } from '../../alerting/routing/tenancy.ts'
 import { lonePeer, type Peer } from '../../alerting/shared-state.ts'
 import { SilenceStore } from '../../alerting/silences.ts'
 import { alertmanagerVersion } from '../../alerting/version.ts'
@@ -36,6 +37,8 @@ export type AlertmanagerPorts = Readonly<{
   logger: Logger
   metrics: MetricsRegistry
   notices?: Notices
+  /** Default: no tenants. */
+  tenancy?: () => Tenancy
   /** Further parts that receivers need. */
   receivers: Omit<ReceiverOpening, 'clock' | 'logger' | 'externalUrl'>
   /** Further parts that the event recorder needs. */
@@ -58,7 +61,7 @@ export async function openAlertmanager(
   ports: AlertmanagerPorts,
 ): Promise<OpenAlertmanager> {
   const { flags, features, options, dataDirectory } = settings
-  const { clock, random, disk, logger, metrics } = ports
+  const { clock, random, disk, logger, metrics, tenancy = () => noTenancy } = ports
   const onProblemOf = storageProblems(metrics, ports.notices)
   const stateOptions = (name: StateFileName) => ({
     clock,
@@ -75,6 +78,7 @@ export async function openAlertmanager(
     silencesMax: Math.max(0, flags['silences.max-silences']),
     silenceBytesMax: Math.max(0, flags['silences.max-silence-size-bytes']),
     isLabelName: (name) => isLabelName(name, options.matcherMode),
+    tenantLabel: () => tenancy().label,
   })
   const silences = flags['log.silences']
     ? loggedSilences(silenceStore, logger.child({ component: 'silences' }), () => clock.nowMs())
@@ -118,6 +122,7 @@ export async function openAlertmanager(
     log,
     peer,
     events,
+    tenancy,
     openReceivers: (loaded, used) =>
       openConfiguredReceivers(loaded, used, {
         ...ports.receivers,

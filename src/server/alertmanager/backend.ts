@@ -19,9 +19,9 @@ export function alertmanagerBackend(
     get receivers() {
       return alertmanager.config.receivers
     },
-    get tree() {
-      return alertmanager.tree
-    },
+    saved: () =>
+      Array.from(alertmanager.saved, ([owner, config]) => ({ owner: owner === '' ? [] : [alertmanager.tenancy.label, owner], config })),
+    routesOf: (labels) => alertmanager.routesOf(labels),
     silences: alertmanager.silences,
     peer: alertmanager.peer,
     decisions: alertmanager.decisions,

@@ -1,7 +1,7 @@
 // The Alertmanager inside `promhive serve`. It has its own address, files and metrics, and gets alerts by function calls.
+import { Destinations } from '../../alerting/receivers/destinations.ts'
 import type { Handler } from '../../api/edge/routes.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
 import { embeddedAlertmanagerFlagTable } from '../../config/alertmanager/embedded-flags.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
@@ -11,18 +11,18 @@ import { memoryLimit } from '../../ports/node/memory-limit.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { OutgoingAlert } from '../../notifier/alert.ts'
 import type { AccessFile } from '../access/access-file.ts'
-import { AlertmanagerServer } from './server.ts'
+import type { Alertmanager } from './alertmanager.ts'
+import { AlertmanagerServer, type Host } from './server.ts'
 import { alertmanagerSettings } from './settings.ts'
-import type { Notices } from './storage-problems.ts'
 
 export type EmbeddedAlertmanager = Readonly<{
-  /** @param notices where the server's web application shows problems of this Alertmanager */
-  start: (notices: Notices) => Promise<void>
+  start: (host: Pick<Host, 'notices' | 'store'>) => Promise<void>
   /** Takes the alerts of this server's rules. */
   take: (alerts: readonly OutgoingAlert[]) => void
-  /** The handler for a GET of this path of its API; null if there is none. */
-  read: (path: string) => Handler | null
-  config: () => AlertmanagerConfig
+  /** The handler for `‹right› ‹method› ‹path›` of its API; null if there is none. */
+  handler: (key: string) => Handler | null
+  /** Null before the start. */
+  running: () => Alertmanager | null
   reload: () => Promise<void>
   stop: () => Promise<void>
 }>
@@ -34,8 +34,10 @@ export function embeddedAlertmanager(
   access: AccessFile | null,
   logger: Logger,
 ): EmbeddedAlertmanager {
+  const destinations = new Destinations(flags['alertmanager.allowed-destination'].filter((text) => text !== ''))
   const own = embeddedAlertmanagerFlagTable.flatMap((flag) => {
     const { name } = flag
+    if (name === 'alertmanager.allowed-destination') return []
     const value = name === 'alertmanager.storage.path' && flags[name] === '' ? `${dataDirectory}/alertmanager` : flags[name]
     const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
     return texts.map((text) => `--${name.slice('alertmanager.'.length)}=${text}`)
@@ -44,7 +46,7 @@ export function embeddedAlertmanager(
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8), logger, access)
   return {
-    start: (notices) => server.start(notices),
+    start: (host) => server.start({ ...host, destinations, separatesGroups: flags['web.enable-config-api'] }),
     take: (alerts) =>
       server.post(
         alerts.map(({ labels, annotations, startsAtMs, endsAtMs, generatorUrl }) => ({
@@ -55,8 +57,8 @@ export function embeddedAlertmanager(
           generatorUrl,
         })),
       ),
-    read: (path) => server.read(path),
-    config: () => server.config,
+    handler: (key) => server.handler(key),
+    running: () => server.alertmanager,
     reload: () => server.reload(),
     stop: () => server.stop(),
   }

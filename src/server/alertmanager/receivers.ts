@@ -1,4 +1,6 @@
 // Opens the receivers to which the routes of a configuration lead, with their templates.
+import { confinedPorts } from '../../alerting/receivers/confined-ports.ts'
+import { Destinations } from '../../alerting/receivers/destinations.ts'
 import { openReceivers } from '../../alerting/receivers/open.ts'
 import type { ReceiverDependencies } from '../../alerting/receivers/dependencies.ts'
 import { openTemplates } from '../../alerting/templates/templates.ts'
@@ -13,6 +15,8 @@ import type { OpenedReceivers } from './alertmanager.ts'
 export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
   Readonly<{
     templateFiles: ConfigFiles
+    /** Where saved receivers may connect. Default: nowhere. */
+    destinations?: Destinations
     /** The time zone that templates use for local times. */
     localZone: TimeZone
     /** Without a slash at the end. */
@@ -31,14 +35,15 @@ export function openConfiguredReceivers(config: AlertmanagerConfig, used: Readon
         throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${path}: ${messageOf(thrown)}`, { path }, thrown)
       }
     })
-  const opened = openTemplates(files, clock, localZone)
+  const opened = openTemplates(config.saved?.templateFiles ?? files, clock, localZone)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${opened.path}: ${opened.message}`)
   const { templates } = opened
+  const confined = config.saved && confinedPorts(deps, deps.destinations ?? new Destinations([]))
   return {
     receivers: new Map(
       config.receivers
         .filter(({ name }) => used.has(name))
-        .map((receiver) => [receiver.name, openReceivers(receiver, { ...deps, templates })]),
+        .map((receiver) => [receiver.name, openReceivers(receiver, { ...deps, ...confined, templates })]),
     ),
     routeLabels({ route, labels }, alerts) {
       const written = labelsFromObject(route.labels)

@@ -4,10 +4,11 @@
 //   stop:  listeners ─▶ running notifications ─▶ files ─▶ cluster
 import { availableParallelism, hostname } from 'node:os'
 import { alertmanagerSurface } from '../../api/alertmanager/alertmanager-api.ts'
-import { alertmanagerReads } from '../../api/alertmanager/reads.ts'
+import { hostHandlers } from '../../api/alertmanager/host-handlers.ts'
 import type { Handler } from '../../api/edge/routes.ts'
 import { startEdge, type Api } from '../../api/edge/server.ts'
 import type { PostedAlert } from '../../alerting/alerts/posted-alert.ts'
+import type { Destinations } from '../../alerting/receivers/destinations.ts'
 import { alertmanagerVersion } from '../../alerting/version.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -21,6 +22,7 @@ import {
   type AlertmanagerConfig,
   type AlertmanagerLoadResult,
 } from '../../config/alertmanager/alertmanager-config.ts'
+import type { DocumentStore } from '../../documents/store.ts'
 import { printProblem } from '../../schema/problem.ts'
 import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
@@ -44,12 +46,14 @@ import { profilesBackend } from '../prometheus/profiles.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import { reloadProblems } from '../reload-problems.ts'
 import { openTracing } from '../tracing.ts'
+import type { Alertmanager } from './alertmanager.ts'
 import { openAlertmanager, type OpenAlertmanager } from './assemble.ts'
 import { alertmanagerBackend } from './backend.ts'
 import { readClusterTls } from './cluster-tls.ts'
 import type * as OfConfigs from './kubernetes-configs.ts'
 import { dialMetrics } from '../connection-metrics.ts'
 import { listenAddresses } from '../listen-addresses.ts'
+import { SavedRoutes } from './saved-routes.ts'
 import type { AlertmanagerSettings } from './settings.ts'
 import type { Notices } from './storage-problems.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
@@ -61,6 +65,17 @@ const reloadFailed = 'Configuration reload of the Alertmanager has failed.'
 
 /** The version of Alertmanager whose API this is. amtool, karma and others use it to decide which requests are possible. */
 const apiVersionInfo = { ...buildInfo, version: alertmanagerVersion, buildUser: `promhive ${buildInfo.version}` }
+
+/** What an embedded Alertmanager gets from the server that contains it. */
+export type Host = Readonly<{
+  /** Where the server's web application shows problems of this Alertmanager. */
+  notices: Notices
+  /** The saved configurations, and where their receivers may connect. */
+  store: DocumentStore
+  destinations: Destinations
+  /** Whether shared routes also group by tenant. */
+  separatesGroups: boolean
+}>
 
 export class AlertmanagerServer {
   readonly #settings: AlertmanagerSettings
@@ -87,7 +102,8 @@ export class AlertmanagerServer {
   }
   #open: OpenAlertmanager | null = null
   #api: Api | null = null
-  #reads: ReadonlyMap<string, Handler> = new Map()
+  #hostHandlers: ReadonlyMap<string, Handler> = new Map()
+  #saved: SavedRoutes | null = null
   /** Loaded only with --kubernetes.configs. */
   #ofConfigs: typeof OfConfigs | null = null
   #configs: AlertmanagerConfigs | null = null
@@ -110,17 +126,14 @@ export class AlertmanagerServer {
     return this.#api?.addresses ?? []
   }
 
-  /** The configuration in use. */
-  get config(): AlertmanagerConfig {
-    return this.#open?.alertmanager.config ?? this.#first
+  /** Null before the start. */
+  get alertmanager(): Alertmanager | null {
+    return this.#open?.alertmanager ?? null
   }
 
-  /**
-   * Rejects with CONFIG_INVALID for invalid receivers and templates, and with UNAVAILABLE if it cannot listen at an address.
-   * @param hostNotices those of the server that contains this Alertmanager
-   */
-  async start(hostNotices?: Notices): Promise<void> {
-    this.#hostNotices = hostNotices
+  /** Rejects with CONFIG_INVALID for invalid receivers and templates, and with UNAVAILABLE if it cannot listen at an address. */
+  async start(host?: Host): Promise<void> {
+    this.#hostNotices = host?.notices
     const { options, flags, routePrefix } = this.#settings
     const [clock, logger, metrics] = [this.#clock, this.#logger, this.#metrics]
     const ownSecret = { path: `${this.#settings.dataDirectory}/cookie-secret` }
@@ -136,7 +149,9 @@ export class AlertmanagerServer {
       logger,
       metrics,
       notices: this.#notices,
+      tenancy: () => ({ label: access?.current().scopeLabel ?? '', separatesGroups: host?.separatesGroups ?? false }),
       receivers: {
+        ...(host && { destinations: host.destinations }),
         http: tracedHttp(this.#http, this.#tracing),
         mail: nodeMail(),
         files: disk,
@@ -158,7 +173,10 @@ export class AlertmanagerServer {
     if (this.#hasUnappliedConfigs) await this.reload().catch(() => {})
     const edgeTools = { clock, logger: logger.child({ component: 'web' }), tracer: this.#tracing }
     const backend = alertmanagerBackend(alertmanager, clock, () => this.reload(), this.#shown)
-    this.#reads = alertmanagerReads(backend, clock)
+    if (host !== undefined) {
+      this.#saved = new SavedRoutes({ ...host, alertmanager, clock, logger, notices: this.#notices })
+      this.#hostHandlers = hostHandlers(backend, this.#saved, apiVersionInfo, clock)
+    }
     const profiles = profilesBackend({
       profiler: nodeProfiler({ threads: () => [] }, logger),
       clock,
@@ -253,9 +271,9 @@ export class AlertmanagerServer {
     for (const problem of this.#open?.alertmanager.post(alerts) ?? []) this.#logger.warn({ err: problem }, 'An alert is rejected')
   }
 
-  /** The handler for a GET of this path, for the server that contains this Alertmanager. */
-  read(path: string): Handler | null {
-    return this.#reads.get(path) ?? null
+  /** The handler for `‹right› ‹method› ‹path›`, for the server that contains this Alertmanager. */
+  handler(key: string): Handler | null {
+    return this.#hostHandlers.get(key) ?? null
   }
 
   #load(): AlertmanagerConfig {
@@ -283,6 +301,7 @@ export class AlertmanagerServer {
     const alive = setInterval(() => {}, 2 ** 30)
     try {
       this.#configs?.stop()
+      this.#saved?.stop()
       await this.#api?.close()
       await this.#open?.close()
       await this.#tracing.close()

@@ -6,11 +6,12 @@ import type { Notification, Receiver } from '../../alerting/notification.ts'
 import { NotificationMetrics } from '../../alerting/notifying/notification-metrics.ts'
 import { integrationsOf, type ReceiverOutline } from '../../alerting/routing/outline.ts'
 import { lonePeer } from '../../alerting/shared-state.ts'
+import { effectiveRouting, noTenancy, type ConfigOwner, type Tenancy } from '../../alerting/routing/tenancy.ts'
 import { SilenceStore } from '../../alerting/silences.ts'
 import { silentLogger as logger } from '../../base/logger.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
-import { labelsKey, labelsToObject, type Labels } from '../../model/labels.ts'
+import { compareText, labelsKey, labelsToObject, labelValue, type Labels } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { Relabel } from '../../notifier/options.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -26,6 +27,9 @@ export type Routing = Readonly<{
   config: AlertmanagerConfig
   /** Replace those of the configuration. */
   receivers?: readonly ReceiverOutline[]
+  /** The configurations that were saved by the API, by their owners. */
+  saved?: ReadonlyMap<string, AlertmanagerConfig>
+  tenancy?: Tenancy
   /** Where the configuration is from, for users. */
   origin: string
   /** Adds the external labels to an alert, and applies alert_relabel_configs. */
@@ -48,6 +52,15 @@ const listedMax = 1_000
 const defaultRetentionMs = 120 * 3_600_000
 const maintenanceMs = 3_600_000
 
+/** The configurations that apply to any of these alerts. */
+export function configsFor(alerts: readonly Labels[], { config: file, saved = new Map(), tenancy = noTenancy }: Routing) {
+  const owners = new Set<ConfigOwner>([null, '', ...alerts.map((labels) => labelValue(labels, tenancy.label))])
+  return [...owners].flatMap((owner) => {
+    const config = owner === null ? file : saved.get(owner)
+    return config === undefined ? [] : [{ owner, config, ...effectiveRouting(config, owner, tenancy) }]
+  })
+}
+
 export async function replayNotifications(replay: NotificationReplay, allowance: Allowance): Promise<NotificationBacktest> {
   const { startMs, endMs, routing, own } = replay
   const clock = simulatedClock(startMs, async () => {
@@ -56,10 +69,12 @@ export async function replayNotifications(replay: NotificationReplay, allowance:
   })
   const ownKeys = new Set(own.map(labelsKey))
   const first: BacktestNotification[] = []
-  const receivers = new Map(
-    (routing.receivers ?? routing.config.receivers).map((options) => [options.name, countingReceivers(options, clock, ownKeys, first)]),
-  )
-  const alertmanager = openAlertmanager(routing, receivers, clock)
+  const configs = configsFor(own, routing).map((one) => {
+    const outlines = (one.owner === null ? routing.receivers : undefined) ?? one.config.receivers
+    return { ...one, receivers: new Map(outlines.map((options) => [options.name, countingReceivers(options, clock, ownKeys, first)])) }
+  })
+  const alertmanager = openAlertmanager(routing, (config) => configs.find((one) => one.config === config)!.receivers, clock)
+  for (const { config, owner } of configs) alertmanager.apply(config, owner)
   const due = replay.postings.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs)
   for (let from = 0, to = 0; from < due.length; from = to) {
     const { atMs, rule } = due[from]!
@@ -73,12 +88,11 @@ export async function replayNotifications(replay: NotificationReplay, allowance:
     )
   }
   await clock.advance(endMs - clock.nowMs())
-  const reached = new Set(own.flatMap((labels) => alertmanager.tree.match(labels).map(({ receiver }) => receiver)))
-  return {
-    origin: routing.origin,
-    receivers: [...reached].sort().map((name) => ({ name, integrations: receivers.get(name)!.map(({ counts }) => counts) })),
-    first,
-  }
+  const reached = configs.flatMap(({ tree, receivers }) => {
+    const names = new Set(own.flatMap((labels) => tree.match(labels).map(({ receiver }) => receiver)))
+    return Array.from(names, (name) => ({ name, integrations: receivers.get(name)!.map(({ counts }) => counts) }))
+  })
+  return { origin: routing.origin, receivers: reached.sort((a, b) => compareText(a.name, b.name)), first }
 }
 
 type CountingReceiver = Receiver & Readonly<{ counts: { readonly integration: string; notifications: number; resolved: number } }>
@@ -127,11 +141,15 @@ function countingReceivers(
 }
 
 /** An Alertmanager without files, peers and silences. Its timers are virtual, so it needs no closing. */
-function openAlertmanager(routing: Routing, receivers: ReadonlyMap<string, readonly Receiver[]>, clock: Clock): Alertmanager {
+function openAlertmanager(
+  routing: Routing,
+  receiversOf: (config: AlertmanagerConfig) => ReadonlyMap<string, readonly Receiver[]>,
+  clock: Clock,
+): Alertmanager {
   const metrics = new MetricsRegistry()
   const random = simulatedRandom(1)
   const state = { clock, logger, metrics, file: null, retentionMs: routing.retentionMs ?? defaultRetentionMs, maintenanceMs }
-  const alertmanager = new Alertmanager(
+  return new Alertmanager(
     {
       matcherMode: 'fallback',
       externalUrl: '',
@@ -153,9 +171,8 @@ function openAlertmanager(routing: Routing, receivers: ReadonlyMap<string, reado
       log: new NotificationStore(state),
       peer: lonePeer,
       events: null,
-      openReceivers: () => ({ receivers, routeLabels: () => [] }),
+      tenancy: () => routing.tenancy ?? noTenancy,
+      openReceivers: (config) => ({ receivers: receiversOf(config), routeLabels: () => [] }),
     },
   )
-  alertmanager.apply(routing.config)
-  return alertmanager
 }

@@ -1,12 +1,11 @@
 // The alerts of other rules also decide about the notifications of a backtest: they share groups with its alerts, or inhibit them.
 // What they sent is reconstructed from the stored series ALERTS.
 import { matchesAll } from '../../alerting/matching/matchers.ts'
-import { Route } from '../../alerting/routing/route.ts'
 import { backtestLimits } from '../../base/limits.ts'
 import { labelsKey, labelValue, printLabels, withLabel, withoutLabels, type Labels } from '../../model/labels.ts'
 import { resolvedRetentionMs } from '../../rules/alerting-rule.ts'
 import type { Allowance } from './allowance.ts'
-import type { Routing } from './notification-replay.ts'
+import { configsFor, type Routing } from './notification-replay.ts'
 import type { Posting } from './rule-replay.ts'
 import { instantAt, type Source } from './source.ts'
 
@@ -56,9 +55,10 @@ async function relevantAmong(
   { own, routing }: OtherAlertsQuery,
   allowance: Allowance,
 ): Promise<StoredAlert[]> {
-  const { route, inhibitRules } = routing.config
-  const tree = new Route(route)
-  const groupsOf = (labels: Labels): string[] => tree.match(labels).map((one) => labelsKey([one.id, ...one.groupLabels(labels)]))
+  const configs = configsFor(own, routing)
+  const inhibitRules = configs.flatMap((one) => one.inhibitRules)
+  const groupsOf = (labels: Labels): string[] =>
+    configs.flatMap(({ tree }) => tree.match(labels)).map((one) => labelsKey([one.id, ...one.groupLabels(labels)]))
   const inhibitionsOf = (labels: Labels, side: 'sourceMatchers' | 'targetMatchers'): string[] =>
     inhibitRules.flatMap((rule, i) =>
       matchesAll(rule[side], labels) ? [labelsKey([String(i), ...rule.equal.map((name) => labelValue(labels, name))])] : [],

@@ -7,7 +7,6 @@ import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { backtestLimits } from '../../base/limits.ts'
 import { releasePages } from '../../base/shared-pages.ts'
-import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { parseRuleFile } from '../../config/rule-files.ts'
 import { labelsFrom } from '../../model/labels.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -19,6 +18,7 @@ import { ruleChecks } from '../prometheus/rule-checks.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import { Allowance } from './allowance.ts'
 import { backtest, schedule, type BacktestedServer, type BacktestOptions } from './backtest.ts'
+import type { Routing } from './notification-replay.ts'
 import { runningRoutes } from './running-routes.ts'
 import { decodeSeries, type Source } from './source.ts'
 import { unitTest } from './unit-test.ts'
@@ -30,7 +30,7 @@ export type BacktestDependencies = Readonly<{
   queries: () => QueryService
   /** Null unless the users of this server may read its embedded Alertmanager. */
   alertmanager: object | null
-  ownAlertmanagerConfig: () => AlertmanagerConfig | null
+  ownAlertmanagerConfig: () => Required<Pick<Routing, 'config' | 'saved' | 'tenancy'>> | null
   alertmanagerConnections: () => readonly AlertmanagerConnection[]
 }>
 
@@ -122,7 +122,13 @@ export class ServerBacktests implements BacktestBackend {
     const own = ownAlertmanagerConfig()
     if (own !== null && alertmanager === null) return 'the embedded Alertmanager has its own users'
     if (own !== null)
-      return { config: own, origin: 'the embedded Alertmanager', retentionMs: settings.flags['alertmanager.data.retention'] }
+      return {
+        config: own.config,
+        saved: own.saved,
+        tenancy: own.tenancy,
+        origin: 'the embedded Alertmanager',
+        retentionMs: settings.flags['alertmanager.data.retention'],
+      }
     let problem = 'this server sends alerts to no Alertmanager'
     for (const { url, client, timeoutMs, relabel } of alertmanagerConnections().slice(0, alertmanagersTried)) {
       const origin = `the Alertmanager at ${new URL(url).host}`

@@ -37,7 +37,10 @@ export type JoinDependencies = Readonly<{ clock: Clock; random: Random; disk: Di
 
 /** The services that a member of a hive has in addition to a single node. */
 export interface Hive {
+  /** The name of this node. */
+  readonly name: string
   readonly bus: Bus
+  readonly serve: NatsHive['serve']
   readonly log: SharedLog
   /** The shared progress of remote write in a shard. */
   sent(name: SentName): VersionedValue
@@ -108,7 +111,9 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
     })
     logger.info({ hive: flags['cluster.hive'], node: number, nodes: table.nodes.length, shards: table.rows.length }, 'Member of a hive')
     return {
+      name,
       bus: membership.bus,
+      serve: nats.serve,
       log: streams.log,
       sent: (name) => streams.sent(name),
       membership,

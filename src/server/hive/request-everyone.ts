@@ -28,6 +28,8 @@ const together: Readonly<Record<string, Combine>> = {
   [channels.evaluateNow.name]: groupsOfAll,
   [channels.pauseTargets.name]: targetsOfAll,
   [channels.pauseGroup.name]: groupsOfAll,
+  [channels.routes.name]: (responses) => responses.flat(),
+  [channels.flushGroup.name]: (responses) => responses.flat(),
   [channels.pauses.name]: (responses) => responses.flat(),
   [channels.metadata.name]: (responses) => (responses as TargetMetadata[][]).flat(),
   [channels.writtenMetadata.name]: (responses) => responses.flat(),

@@ -16,6 +16,7 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memory }
     responseBytesMax: Math.min(1 << 30, memory.limitBytes / 4),
     corsOrigin: flags['web.cors.origin'],
     enableLifecycle: flags['web.enable-lifecycle'],
+    enableConfigApi: flags['web.enable-config-api'],
     enableAdminApi: flags['web.enable-admin-api'],
     enableRemoteWriteReceiver: flags['web.enable-remote-write-receiver'],
     remoteWriteMessages: flags['web.remote-write-receiver.accepted-protobuf-messages'] as ApiOptions['remoteWriteMessages'],

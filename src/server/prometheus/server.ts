@@ -33,6 +33,8 @@ import { nodeSockets } from '../../ports/node/sockets.ts'
 import { nodeWatcher } from '../../ports/node/watcher.ts'
 import { decompressors } from '../storage/decompressors.ts'
 import type { EmbeddedAlertmanager } from '../alertmanager/embedded.ts'
+import { handleRouteChannels } from '../alertmanager/route-channels.ts'
+import { actorSubjects } from '../hive/actor-subjects.ts'
 import { Admin } from './admin.ts'
 import { apiBackend, type BackendDependencies } from './backend.ts'
 import { DeletedSeries } from './deleted-series.ts'
@@ -120,6 +122,7 @@ export class Server {
   #state: 'starting' | 'ready' | 'stopping' = 'starting'
   #opened: Opened | null = null
   #dashboardMaps: DashboardMaps | null = null
+  #endSubjects: (() => void) | null = null
   #api: PrometheusApi | null = null
   #deleted: DeletedSeries | null = null
   #otlp: OtlpReceiver | null = null
@@ -183,7 +186,7 @@ export class Server {
   async start(): Promise<void> {
     const { flags, dataDirectory, features } = this.#settings
     const { alertmanager, opening, loaded } = this.#deps
-    await alertmanager?.start(this.#notifications)
+    await alertmanager?.start({ notices: this.#notifications, store: this.#documents.store('alertmanager') })
     const storage = await opening.storage
     await this.#deps.member?.clockChecked
     const { roles } = (this.#opened = await this.#open(storage))
@@ -192,6 +195,7 @@ export class Server {
     roles.start()
     if (flags['kubernetes.dashboards'] !== '') await this.#followDashboards(roles.discoveryPorts)
     if (flags['kubernetes.monitors']) await this.#followMonitors(roles.discoveryPorts)
+    this.#serveSubjects()
     this.#state = 'ready'
     this.#configuration.begin()
     this.#notifications.remove(notices.starting)
@@ -305,6 +309,7 @@ export class Server {
     control.handle(channels.writtenMetadata, (metric) => this.#receiving.metadata.list(metric))
     control.handle(channels.shardReplicas, () => member.storage.replicas())
     control.handle(channels.historyWork, async () => (await history?.work()) ?? [])
+    handleRouteChannels(control, alertmanager?.running() ?? null, member.hive.name, this.#clock)
     const everyone = requestEveryone({ ...member.hive, request: (channel, request) => control.request(channel, request), logger })
     roles.requestEveryone = everyone.request
     return { storage, roles, history, admin, everyone }
@@ -326,6 +331,7 @@ export class Server {
     this.#notifications.add(notices.stopping)
     for (const timer of this.#timers) timer.cancel()
     this.#opened?.everyone?.close()
+    this.#endSubjects?.()
     this.#deleted?.stop()
     this.#configuration.end()
     this.#dashboardMaps?.stop()
@@ -374,6 +380,13 @@ export class Server {
     this.#configuration.followMonitors((loaded, onChange) => followMonitors(this.#settings, loaded, ports, onChange))
   }
 
+  #serveSubjects(): void {
+    const { member } = this.#deps
+    if (member === null) return
+    const deps = { ...this.#backendDependencies(), options: apiOptions(this.#settings, this.#random) }
+    this.#endSubjects = member.hive.serve(actorSubjects(deps))
+  }
+
   async #followDashboards(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {
     const { DashboardMaps: Maps } = await import('../../monitors/dashboard-maps.ts')
     const { flags } = this.#settings
@@ -405,7 +418,7 @@ export class Server {
   #shownAlertmanager(): BackendDependencies['alertmanager'] {
     const { flags } = this.#settings
     const own = this.#deps.alertmanager
-    return own !== null && ['', flags['web.config.file']].includes(flags['alertmanager.web.config.file']) ? own.read : null
+    return own !== null && ['', flags['web.config.file']].includes(flags['alertmanager.web.config.file']) ? own.handler : null
   }
 
   async #historyOverview(): Promise<HistoryOverview | null> {
@@ -459,7 +472,7 @@ export class Server {
               () => member.hive.natsFull(),
             ),
       alertmanager: this.#shownAlertmanager(),
-      ownAlertmanagerConfig: () => this.#deps.alertmanager?.config() ?? null,
+      ownAlertmanagerConfig: () => this.#deps.alertmanager?.running() ?? null,
       alertmanagerConnections: () => opened(this.#opened).roles.alertmanagerConnections(),
       otlp: this.#otlp,
       profiles: profilesBackend({

@@ -20,9 +20,9 @@ export function Account() {
     )
   return (
     <>
-      <span class="account" title={`Rights: ${caller.rights.join(', ') || 'none'}`}>
+      <a class="account" href="account" title={`Rights: ${caller.rights.join(', ') || 'none'}`}>
         {caller.name} <span class="quiet">{caller.tenants?.join(', ')}</span>
-      </span>
+      </a>
       {caller.credential === 'session' && <Button onClick={signOut}>{hasFailed ? 'Still signed in: try again' : 'Sign out'}</Button>}
     </>
   )

@@ -97,6 +97,7 @@ export async function startGuarded({ access, nodes: count = 1, config = '{}', fi
   }
   return {
     nodes,
+    nats,
     /** Replaces the access file of all nodes. A text is written as it is. */
     rewrite: (next) => homes.forEach((home) => home.write('access.yml', typeof next === 'string' ? next : accessText(next))),
     async restart(i) {

@@ -100,12 +100,13 @@ it('passes questions on to the Alertmanager inside, where there is one', async (
   expect((await fetch(`${rig.url}/alertmanager/api/v2/alerts`)).status).toBe(404)
   const own = await startRig({}, (backend) => {
     backend.alertmanager = (path) =>
-      path === 'GET /api/v2/alerts' ? ({ form }) => plain(200, `alerts of ${form.first('receiver')}`) : null
+      path === 'read GET /api/v2/alerts' ? ({ form }) => plain(200, `alerts of ${form.first('receiver')}`) : null
   })
   expect(await (await fetch(`${own.url}/alertmanager/api/v2/alerts?receiver=a`)).text()).toBe('alerts of a')
   expect((await fetch(`${own.url}/alertmanager/api/v2/status`)).status).toBe(404)
-  expect((await fetch(`${own.url}/alertmanager/api/v2/alerts`, { method: 'POST' })).status).toBe(404)
-  // silencing alerts takes more than reading them
+  // sending, routing and silencing alerts take more than reading them
+  expect(await (await fetch(`${own.url}/alertmanager/api/v2/alerts`, { method: 'POST' })).text()).toContain('--web.enable-admin-api')
+  expect((await fetch(`${own.url}/mimir/api/v1/alerts`)).status).toBe(403)
   expect((await fetch(`${own.url}/alertmanager/api/v2/silences`, { method: 'POST', body: '{}' })).status).toBe(500)
   await own.api.close(0)
 })

@@ -149,7 +149,7 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
       // only errors in the configuration are permanent; all others may pass
       throw new SendFailure(
         thrown.message,
-        !['BAD_REQUEST', 'CONFIG_INVALID'].includes(thrown.code),
+        !['BAD_REQUEST', 'CONFIG_INVALID', 'FORBIDDEN'].includes(thrown.code),
         signal.aborted ? 'contextCanceled' : 'other',
       )
     }

@@ -94,7 +94,7 @@ class NodeHttpClient implements HttpClient {
       options.connections,
     )
     this.#proxy = proxyRule(options, node.environment)
-    this.#tokenClient = options.oauth2 === undefined ? null : new NodeHttpClient(tokenClientOptions(options.oauth2), shared, name)
+    this.#tokenClient = options.oauth2 === undefined ? null : new NodeHttpClient(tokenClientOptions(options.oauth2, options), shared, name)
     this.#tokens = options.oauth2 === undefined ? null : new TokenSource(options.oauth2, files, this.#tokenClient!)
     this.#preparable = this.#proxy === null && this.#tokens === null && !this.#tls.usesFiles && !usesFiles(options)
   }
@@ -144,11 +144,13 @@ class NodeHttpClient implements HttpClient {
     try {
       if (deadline.over !== null) throw deadline.over
       if (this.#closed) throw new PromhiveError('UNAVAILABLE', 'http: client closed')
+      this.#options.checkUrl?.(url)
       if (prepared !== undefined) return await this.#send(request, prepared, deadline)
       const headers = requestHeaders(request, hop, this.#options, this.#userAgent, this.#files)
       if (this.#tokens !== null && !hop.foreign && !headers.authorized)
         headers.list.push('authorization', await deadline.within(this.#tokens.authorization(request.timeoutMs)))
       const proxy = request.unixSocket === undefined ? (this.#proxy?.(url) ?? null) : null
+      if (proxy !== null) this.#options.checkUrl?.(proxy)
       return await this.#send(request, this.#prepare(request, hop, headers, proxy), deadline)
     } catch (thrown) {
       if (!(thrown instanceof ExchangeError)) throw requestError(method, url.href, failureReason(thrown), thrown)
@@ -248,8 +250,9 @@ function usesFiles({ basicAuth, authorization, httpHeaders }: HttpClientOptions)
   return Object.values(httpHeaders ?? {}).some(({ files }) => files.length > 0)
 }
 
-function tokenClientOptions(o: OAuth2Options): HttpClientOptions {
+function tokenClientOptions(o: OAuth2Options, { checkUrl }: HttpClientOptions): HttpClientOptions {
   return {
+    checkUrl,
     followRedirects: true,
     enableHttp2: false,
     ...(o.tls === undefined ? {} : { tls: o.tls }),

@@ -1,0 +1,35 @@
+// Requests of other programs, on promhive.<hive>.api.<name>. Unlike the Bus, they are plain NATS requests with one reply each.
+import type { Msg, Subscription } from '@nats-io/transport-node'
+import { messageOf } from '../../src/base/errors.ts'
+import type { NatsLink } from './link.ts'
+import type { HiveNames } from './names.ts'
+
+/** Resolves to the reply, which must not have more than `bytesMax`. */
+export type ServiceHandler = (name: string, body: Uint8Array, bytesMax: number) => Promise<string>
+
+/** One of the nodes that serve gets each request. Returns the function that ends this. */
+export function serveRequests(link: NatsLink, { root }: HiveNames, handler: ServiceHandler): () => void {
+  const prefix = `${root}.api.`
+  const respond = async (message: Msg): Promise<void> => {
+    const { subject, reply = '', data } = message
+    // A requester could otherwise make this node publish to the hive's streams, or to the API of JetStream.
+    if (reply !== '' && !['_INBOX', '_R_.', `${root}.client.`].some((start) => reply.startsWith(start)))
+      throw new Error(`its reply subject begins neither with _INBOX nor with ${root}.client`)
+    const text = await handler(subject.slice(prefix.length), data, link.payloadBytesMax)
+    if (link.connected) message.respond(text)
+  }
+  const report = (thrown: unknown): void => link.options.logger.warn({ err: messageOf(thrown) }, 'Cannot respond to a request on NATS')
+  let subscription: Subscription | null = null
+  let isEnded = false
+  link.whenConnected((connection) => {
+    if (isEnded) return
+    subscription = connection.subscribe(`${prefix}>`, {
+      queue: 'nodes',
+      callback: (error, message) => void (error === null && respond(message).catch(report)),
+    })
+  })
+  return () => {
+    isEnded = true
+    subscription?.unsubscribe()
+  }
+}

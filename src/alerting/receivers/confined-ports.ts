@@ -1,0 +1,29 @@
+// The ports of saved receivers. Destinations are checked for each request, because templates and redirects choose them only then.
+import { PromhiveError } from '../../base/errors.ts'
+import type { ReceiverDependencies } from './dependencies.ts'
+import type { Destinations } from './destinations.ts'
+
+type Ports = Pick<ReceiverDependencies, 'http' | 'mail' | 'files' | 'environment'>
+
+export function confinedPorts({ http, mail }: Ports, destinations: Destinations): Ports {
+  const demand = (refusal: string | null): void => {
+    if (refusal !== null) throw new PromhiveError('FORBIDDEN', refusal)
+  }
+  return {
+    http: { client: (options, name) => http.client({ ...options, checkUrl: ({ href }) => demand(destinations.refusalOf(href)) }, name) },
+    mail: {
+      async send(message, server, signal) {
+        const { host, port } = server
+        demand(destinations.mailRefusalOf(`${host.includes(':') ? `[${host}]` : host}:${port}`))
+        return mail.send(message, server, signal)
+      },
+    },
+    files: {
+      exists: () => false,
+      read() {
+        throw new PromhiveError('FORBIDDEN', 'a saved configuration cannot read files')
+      },
+    },
+    environment: {},
+  }
+}

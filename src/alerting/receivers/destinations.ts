@@ -1,0 +1,45 @@
+// The servers to which saved receivers may connect. Their authors are not administrators, and could otherwise reach every internal service.
+import { PromhiveError } from '../../base/errors.ts'
+import { quote } from '../../model/labels.ts'
+import { parseHttpUrl } from '../../ports/http-url.ts'
+
+const flag = '--alertmanager.allowed-destination'
+const defaultPorts: Readonly<Record<string, string>> = { 'http:': '80', 'https:': '443', 'smtp:': '25', 'socks5:': '1080' }
+
+export class Destinations {
+  /** Origins such as `https://hooks.slack.com`, `https://*.example.org` and `smtp://mail:587`. */
+  readonly patterns: readonly string[]
+  readonly #allowed: readonly URL[]
+
+  /** Throws CONFIG_INVALID. */
+  constructor(patterns: readonly string[]) {
+    this.patterns = patterns
+    this.#allowed = patterns.map((pattern) => {
+      // Paths cannot be restricted reliably, because servers differ in how they decode them.
+      const url = /^\w+:\/\/(\*\.)?[^*/\\?#@,\s]+\/?$/.test(pattern) ? parseHttpUrl(pattern) : null
+      if (url !== null && url.protocol in defaultPorts) return url
+      const expected = 'a scheme and a host without a path, such as https://hooks.slack.com, https://*.example.org or smtp://mail:587'
+      throw new PromhiveError('CONFIG_INVALID', `cannot use ${flag}=${quote(pattern)}: expected ${expected}`)
+    })
+  }
+
+  /** Why a URL is not allowed; null if it is. The message has only its origin, because the rest is often secret. */
+  refusalOf(text: string): string | null {
+    const url = parseHttpUrl(text)
+    if (url === null) return 'the destination is not a valid URL'
+    if (this.#allowed.some((pattern) => matches(pattern, url))) return null
+    return `the destination ${url.protocol}//${url.host} is not allowed: an administrator can add it with ${flag}`
+  }
+
+  /** Like `refusalOf`, for `host:port` of a mail server. */
+  mailRefusalOf(address: string): string | null {
+    return /^[\w.:[\]-]+$/.test(address) ? this.refusalOf(`smtp://${address}`) : 'the destination is not a valid host and port'
+  }
+}
+
+function matches(pattern: URL, url: URL): boolean {
+  const portOf = ({ port, protocol }: URL) => port || defaultPorts[protocol]
+  const [wanted, host] = [pattern.hostname.toLowerCase(), url.hostname.toLowerCase()]
+  const isHost = wanted.startsWith('*.') ? host.endsWith(wanted.slice(1)) : host === wanted
+  return isHost && pattern.protocol === url.protocol && portOf(pattern) === portOf(url)
+}

@@ -1,0 +1,44 @@
+// The endpoints of an embedded Alertmanager that its server also offers (src/api/prometheus/alertmanager-routes.ts).
+import type { EdgeClock, Handler, Route } from '../edge/routes.ts'
+import { alertRoutes } from './alert-routes.ts'
+import type { AlertmanagerBackend } from './backend.ts'
+import { configRoutes, type SavedRoutesBackend } from './config-routes.ts'
+import { explainRoutes } from './explain-routes.ts'
+import { problemResponse } from './responses.ts'
+import { withScopes } from './scoped-backend.ts'
+import { silenceRoutes } from './silence-routes.ts'
+import { statusRoutes, type VersionInfo } from './status-routes.ts'
+
+/** By `‹right› ‹method› ‹path›`, so that a request reaches only handlers whose right the server has checked. */
+export function hostHandlers(
+  backend: AlertmanagerBackend,
+  saved: SavedRoutesBackend,
+  versionInfo: VersionInfo,
+  clock: EdgeClock,
+): ReadonlyMap<string, Handler> {
+  const routes = [
+    ...withScopes(backend, (own) => [
+      ...alertRoutes(own, clock),
+      ...silenceRoutes(own),
+      ...statusRoutes(own, versionInfo),
+      ...explainRoutes(own),
+    ]),
+    ...configRoutes(saved),
+  ]
+  return new Map(
+    routes.flatMap((route) => route.methods.map((method) => [`${route.right} ${method} ${route.path}`, handlerOf(route)] as const)),
+  )
+}
+
+/** The server would report a mistake in a request to its Alertmanager as an internal error. */
+function handlerOf({ handler }: Route): Handler {
+  return async (request) => {
+    try {
+      return await handler(request)
+    } catch (thrown) {
+      const response = problemResponse(thrown)
+      if (response === null) throw thrown
+      return response
+    }
+  }
+}

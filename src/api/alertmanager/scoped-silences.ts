@@ -1,0 +1,65 @@
+// The silences as a tenant sees them. It sees those that name it, and changes those that can mute no other tenant.
+import type { Silence } from '../../alerting/shared-state.ts'
+import { listedValues } from '../../alerting/silence-tenants.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { matcherOfValues, type Scope } from '../../model/scope.ts'
+import type { AlertmanagerBackend } from './backend.ts'
+
+type MatcherSet = readonly Matcher[]
+
+export function scopedSilences(silences: AlertmanagerBackend['silences'], scope: Scope): AlertmanagerBackend['silences'] {
+  const isOwn = (set: MatcherSet): boolean => scope.matchers.every((wanted) => demands(set, wanted))
+  const shown = (silence: Silence): Silence | null => {
+    const matcherSets = silence.matcherSets.map((set) => visiblePart(set, scope)).filter((set) => set !== null)
+    return matcherSets.length === 0 ? null : { ...silence, matcherSets }
+  }
+  const get = (id: string): Silence | null => {
+    const silence = silences.get(id)
+    return silence && shown(silence)
+  }
+  const demandOwn = (id: string): void => {
+    if (get(id) === null) throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
+    if (!silences.get(id)!.matcherSets.every(isOwn))
+      throw new PromhiveError('FORBIDDEN', `this silence also covers other tenants, and this request may only silence ${scope.text}`)
+  }
+  const narrowed = (set: MatcherSet): MatcherSet => {
+    const missing = scope.matchers.filter((wanted) => !demands(set, wanted))
+    const whole = [...set, ...missing]
+    if (missing.some(({ name }) => listedValues(set, name) !== null) || visiblePart(whole, scope) === null)
+      throw new PromhiveError('FORBIDDEN', `this request may only silence ${scope.text}`)
+    return whole
+  }
+  return {
+    get,
+    all: () => [...silences.all()].flatMap((silence) => shown(silence) ?? []),
+    async set(draft) {
+      if (draft.id !== '') demandOwn(draft.id)
+      return silences.set({ ...draft, matcherSets: draft.matcherSets.map(narrowed) })
+    },
+    async expire(id) {
+      demandOwn(id)
+      await silences.expire(id)
+    },
+  }
+}
+
+/** The matchers without the names of other tenants; null if they name no tenant of the scope. */
+function visiblePart(set: MatcherSet, scope: Scope): MatcherSet | null {
+  let part = set
+  for (const wanted of scope.matchers) {
+    const common = listedValues([...part, wanted], wanted.name)
+    if (common?.length === 0) return null
+    if (demands(part, wanted)) continue
+    if (common === null || listedValues(part, wanted.name) === null) return null
+    part = [...part.filter(({ name }) => name !== wanted.name), matcherOfValues(wanted.name, common)]
+  }
+  return part
+}
+
+/** Whether all labels that pass the set also pass `wanted`, as far as their texts show. */
+function demands(set: MatcherSet, wanted: Matcher): boolean {
+  if (set.some(({ name, kind, value }) => name === wanted.name && kind === wanted.kind && value === wanted.value)) return true
+  const values = listedValues(set, wanted.name)
+  return values !== null && listedValues([...set, wanted], wanted.name)!.length === values.length
+}

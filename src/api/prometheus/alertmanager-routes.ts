@@ -1,0 +1,52 @@
+// Passes requests on to the embedded Alertmanager, under the paths that it has in Mimir.
+//
+// Mimir's /api/v1/alerts is a tenant's Alertmanager configuration, but Prometheus' is the list of alerts. So clients of Mimir get the base
+// URL /mimir, and also the root if a route prefix has moved Prometheus' API away from there.
+import { PromhiveError } from '../../base/errors.ts'
+import { plainError } from '../edge/envelope.ts'
+import type { ApiRequest, Route } from '../edge/routes.ts'
+import type { Edge } from './backend.ts'
+
+export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<Edge, 'backend' | 'options'>): Route[] {
+  if (alertmanager === null) return []
+  const demandEnabled = (right: Route['right'], { caller }: ApiRequest): void => {
+    if (right === 'configure' && !options.enableConfigApi)
+      throw new PromhiveError('FORBIDDEN', 'routes and receivers cannot be saved here: start this server with --web.enable-config-api')
+    // Permission to read the server does not include permission to silence or send alerts, unless an access file has granted it.
+    if (right === 'read' || right === 'configure' || options.enableAdminApi || (right !== 'admin' && caller !== null)) return
+    const what = right === 'write' ? 'alerts are sent to' : 'silences are set at'
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `${what} the Alertmanager’s own address; start this server with --web.enable-admin-api to use this one as well`,
+    )
+  }
+  const forward = (base: string, method: string, path: string, right: Route['right']): Route => ({
+    methods: [method],
+    path: base + path,
+    label: base + path.replace('*', '*path'),
+    right,
+    forTenants: right !== 'admin',
+    ownBody: method === 'POST' && right !== 'admin',
+    api: right === 'read',
+    handler: (request) => {
+      demandEnabled(right, request)
+      const handler = alertmanager(`${right} ${method} ${path === '/*' ? `/${request.parameters['*'] ?? ''}` : path}`)
+      return handler?.(request) ?? plainError(404, '404 page not found')
+    },
+  })
+  const apiAt = (base: string): Route[] => [
+    forward(base, 'POST', '/api/v2/alerts', 'write'),
+    forward(base, 'POST', '/api/v2/silences', 'silence'),
+    forward(base, 'GET', '/api/v2/silence/:id', 'read'),
+    forward(base, 'DELETE', '/api/v2/silence/:id', 'silence'),
+    forward(base, 'GET', '/*', 'read'),
+  ]
+  const configPath = '/api/v1/alerts'
+  return [
+    ...apiAt('/alertmanager').map((route) => ({ ...route, alsoAtRoot: !options.routePrefix.startsWith('/alertmanager') })),
+    forward('/alertmanager', 'POST', '/api/promhive/groups/flush', 'admin'),
+    forward('/alertmanager', 'GET', '/api/promhive/config', 'configure'),
+    ...apiAt('/mimir/alertmanager'),
+    ...['GET', 'POST', 'DELETE'].map((method) => ({ ...forward('/mimir', method, configPath, 'configure'), alsoAtRoot: configPath })),
+  ]
+}

@@ -1,0 +1,120 @@
+// A configuration that a team saves by the API, in the format of Mimir:
+//
+//   template_files: {‹name›: ‹text›}
+//   alertmanager_config: ‹the text of an alertmanager.yml›
+//
+// It inherits nothing from the configuration file, and must not name anything of the machine: files, the environment, or its cloud login.
+import { noEventOutputs } from '../../alerting/events/output.ts'
+import type { MatcherMode } from '../../alerting/matching/matchers.ts'
+import type { Destinations } from '../../alerting/receivers/destinations.ts'
+import { namedIntegrations, type AnyEntry } from '../../alerting/receivers/integrations.ts'
+import type { ReceiverOptions } from '../../alerting/receivers/receiver.ts'
+import { savedRoutesLimits } from '../../base/limits.ts'
+import { Secret } from '../../base/secret.ts'
+import { field, map, Reader, struct, text, type Where } from '../../schema/schema.ts'
+import { parseYaml } from '../../yaml/tree.ts'
+import { finishTracing } from '../storage-config.ts'
+import { parseAlertmanagerConfig, type AlertmanagerLoadResult, type AlertmanagerValue } from './alertmanager-config.ts'
+import { toEventOutputs } from './event-recorder-config.ts'
+import type { RouteValue } from './route-config.ts'
+
+const documentConfig = struct('alertmanager.UserConfig', { template_files: field(map(text())), alertmanager_config: field(text()) })
+
+/** The two parts of a document, without checking them. `parts` is null if there are problems. */
+export function readSavedParts(source: string) {
+  const tree = parseYaml(source, 'document')
+  if (tree.problems.length > 0) return { parts: null, problems: tree.problems }
+  const reader = new Reader(tree, { file: 'document' })
+  const parts = documentConfig.read(tree.root, reader, '')
+  if (parts?.alertmanager_config === '') reader.problemIn(parts, null, 'alertmanager_config is missing: the configuration as one text')
+  return { parts: reader.problems.length === 0 ? parts! : null, problems: reader.problems }
+}
+
+/**
+ * Finds all problems of a document. Lines are those of the text in `alertmanager_config`.
+ * @param destinations null when a stored document is loaded: a destination that is no longer allowed must not disable other receivers.
+ */
+export function parseSavedConfig(source: string, mode: MatcherMode, destinations: Destinations | null): AlertmanagerLoadResult {
+  const { parts, problems } = readSavedParts(source)
+  if (parts === null) return { config: null, problems }
+  let resolveTimeoutMs: number | null = null
+  const result = parseAlertmanagerConfig(parts.alertmanager_config, 'alertmanager_config', mode, (value, reader) => {
+    if (value.global !== null && reader.hasKey(value.global, 'resolve_timeout')) resolveTimeoutMs = value.global.resolve_timeout
+    checkSections(value, reader)
+    checkLimits(value, reader)
+    for (const receiver of value.receivers) checkReceiver(receiver, destinations, reader)
+  })
+  if (result.config === null) return result
+  const templateFiles = Object.keys(parts.template_files)
+    .sort()
+    .map((path) => ({ path, text: parts.template_files[path]! }))
+  return { config: { ...result.config, templates: [], saved: { templateFiles, resolveTimeoutMs } }, problems: [] }
+}
+
+function checkSections(value: AlertmanagerValue, reader: Reader): void {
+  for (const { at, path } of reader.fileNames) {
+    if (!path.startsWith('templates[')) reader.problem(at, path, 'a saved configuration cannot name files: give the value itself')
+  }
+  value.templates.forEach((name, i) => {
+    if (name.includes('/')) reader.problemIn(value, ['templates', i], 'a saved configuration has only the templates in template_files')
+  })
+  const onlyInFile = 'this section concerns the whole Alertmanager, and belongs in its configuration file'
+  if (finishTracing(value.tracing) !== null) reader.problemIn(value, 'tracing', onlyInFile)
+  if (toEventOutputs(value.event_recorder) !== noEventOutputs) reader.problemIn(value, 'event_recorder', onlyInFile)
+}
+
+function checkLimits(value: AlertmanagerValue, reader: Reader): void {
+  const { entriesMax, groupIntervalMsMin } = savedRoutesLimits
+  const withChildren = (route: RouteValue): RouteValue[] => [route, ...route.routes.flatMap(withChildren)]
+  const routes = withChildren(value.route)
+  for (const [key, noun, { length }] of [
+    ['route', 'routes', routes],
+    ['receivers', 'integrations', value.receivers.flatMap(entriesOf)],
+    ['inhibit_rules', 'inhibition rules', value.inhibit_rules],
+  ] as const) {
+    if (length > entriesMax) reader.problemIn(value, key, `${length} ${noun} exceed the limit of ${entriesMax}`)
+  }
+  for (const route of routes.filter((one) => (one.group_interval ?? Infinity) < groupIntervalMsMin)) {
+    reader.problemIn(route, 'group_interval', `the shortest interval is ${groupIntervalMsMin / 1000}s`)
+  }
+}
+
+const urlKeys = ['url', 'api_url', 'webhook_url'] as const
+type Entry = AnyEntry & Readonly<Partial<Record<(typeof urlKeys)[number], string | Secret>>>
+
+const entriesOf = (receiver: ReceiverOptions): Entry[] =>
+  namedIntegrations.flatMap(([name]) => receiver[`${name}_configs` as keyof ReceiverOptions] as readonly Entry[])
+
+/** Tells the author early about destinations that would be refused. They are enforced in src/alerting/receivers/confined-ports.ts. */
+function checkReceiver(receiver: ReceiverOptions, destinations: Destinations | null, reader: Reader): void {
+  const report = (entry: object, where: Where, problem: string | null = null): void => {
+    if (problem !== null && !reader.isBroken(entry)) reader.problemIn(entry, where, problem)
+  }
+  const checkUrl = (entry: object, where: Where, value: string | Secret = ''): void => {
+    const url = value instanceof Secret ? value.reveal() : value
+    if (url !== '' && !url.includes('{{')) report(entry, where, destinations?.refusalOf(url))
+  }
+  for (const entry of entriesOf(receiver)) {
+    const http = entry.http_config
+    // Pushover's `url` is a link in its message.
+    if (!receiver.pushover_configs.some((one) => one === entry)) for (const key of urlKeys) checkUrl(entry, key, entry[key])
+    checkUrl(entry, ['http_config', 'oauth2', 'token_url'], http?.oauth2?.token_url)
+    for (const [client, path] of [
+      [http, ['http_config']],
+      [http?.oauth2, ['http_config', 'oauth2']],
+    ] as const) {
+      checkUrl(entry, [...path, 'proxy_url'], client?.proxy_url)
+      // A line break would begin another request to the proxy.
+      if (Object.keys(client?.proxy_connect_header ?? {}).some((name) => !/^[\w-]+$/.test(name)))
+        report(entry, [...path, 'proxy_connect_header'], 'invalid name of a header')
+      if (client?.proxy_from_environment === true)
+        report(entry, [...path, 'proxy_from_environment'], 'a saved configuration cannot use the environment: set proxy_url')
+    }
+  }
+  for (const entry of receiver.email_configs) report(entry, 'smarthost', destinations?.mailRefusalOf(entry.smarthost))
+  for (const entry of receiver.sns_configs) {
+    const { access_key: key, region, profile } = entry.sigv4
+    if (key === '' || region === '' || profile !== '')
+      report(entry, 'sigv4', "a saved configuration cannot use the server's login to AWS: set region, access_key and secret_key")
+  }
+}

@@ -1,0 +1,31 @@
+// Responds on the Bus to requests for the route actors of a node's embedded Alertmanager.
+import type { ControlPlane } from '../../../actors/runtime/control.ts'
+import { channels } from '../../../protocols/bus/control.ts'
+import type { RouteStatus } from '../../../protocols/bus/status.ts'
+import type { AlertGroup } from '../../alerting/routing/alert-group.ts'
+import type { Route } from '../../alerting/routing/route.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Alertmanager } from './alertmanager.ts'
+
+/** @param alertmanager null if the node has none. @param node its name in the hive. */
+export function handleRouteChannels(control: ControlPlane, alertmanager: Alertmanager | null, node: string, clock: Clock): void {
+  const groups = (): AlertGroup[] => alertmanager?.groups() ?? []
+  const statusOf = (route: Route, own: readonly AlertGroup[] = []): RouteStatus => ({
+    node,
+    route: route.id,
+    receiver: route.receiver,
+    groups: own.map((group) => {
+      const dueMs = Math.round(clock.nowMs() + Math.max(0, alertmanager!.untilDueMs(group)))
+      return { key: group.key, labels: group.labels, alerts: group.size, dueMs }
+    }),
+  })
+  control.handle(channels.routes, () => {
+    const byRoute = Map.groupBy(groups(), ({ route }) => route)
+    return alertmanager?.routes().map((route) => statusOf(route, byRoute.get(route))) ?? []
+  })
+  control.handle(channels.flushGroup, async (key) => {
+    const found = groups().filter((group) => group.key === key)
+    await alertmanager?.flushNow(key)
+    return found.map((group) => statusOf(group.route, group.size === 0 ? [] : [group]))
+  })
+}

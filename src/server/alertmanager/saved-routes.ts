@@ -1,0 +1,106 @@
+// Runs the Alertmanager configurations that users have saved, on this node or on another, and checks new ones.
+import type { SavedRoutesData } from '../../../protocols/http/saved-routes.ts'
+import type { Destinations } from '../../alerting/receivers/destinations.ts'
+import { openTemplates } from '../../alerting/templates/templates.ts'
+import type { RoutesChange, SavedRoutesBackend } from '../../api/alertmanager/config-routes.ts'
+import { appendAll } from '../../base/append-all.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import { parseSavedConfig, readSavedParts } from '../../config/alertmanager/saved-config.ts'
+import type { DocumentStore } from '../../documents/store.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { printProblem } from '../../schema/problem.ts'
+import type { Alertmanager } from './alertmanager.ts'
+import type { Notices } from './storage-problems.ts'
+
+export type SavedRoutesDependencies = Readonly<{
+  store: DocumentStore
+  alertmanager: Alertmanager
+  destinations: Destinations
+  clock: Clock
+  logger: Logger
+  notices: Notices
+}>
+
+/** Each owner has one document. */
+const name = 'alertmanager'
+const problemsShown = 10
+const invalidNotice = 'A saved configuration of the Alertmanager is invalid.'
+
+export class SavedRoutes implements SavedRoutesBackend {
+  readonly #deps: SavedRoutesDependencies
+  /** The last version of each owner that was tried, and its problem if it could not be applied. */
+  readonly #tried = new Map<string, Readonly<{ version: string; problem: string | null }>>()
+  readonly stop: () => void
+
+  constructor(deps: SavedRoutesDependencies) {
+    this.#deps = deps
+    this.#follow()
+    this.stop = deps.store.onChange(() => this.#follow())
+  }
+
+  get(owner: string) {
+    return this.#deps.store.get({ owner, name })
+  }
+
+  describe(owner: string, version: string): SavedRoutesData {
+    const { store, destinations } = this.#deps
+    const current = this.get(owner)
+    const text = version === '' ? current?.text : store.text({ owner, name }, version)
+    const problems = current?.conflict === undefined ? [] : [current.conflict]
+    try {
+      if (current !== null) appendAll(problems, this.#parse(current.text, destinations).warnings)
+    } catch (thrown) {
+      problems.push(messageOf(thrown))
+    }
+    return {
+      parts: text === undefined ? null : readSavedParts(text).parts,
+      version: current?.version ?? '',
+      versions: store.versions({ owner, name }),
+      destinations: destinations.patterns,
+      problems,
+    }
+  }
+
+  async change({ text, ...change }: RoutesChange): Promise<string> {
+    if (text !== null) this.#parse(text, this.#deps.destinations)
+    return this.#deps.store.change({ ...change, name, edit: () => text })
+  }
+
+  /** Throws BAD_REQUEST with the problems. */
+  #parse(text: string, destinations: Destinations | null): AlertmanagerConfig {
+    const { alertmanager, clock } = this.#deps
+    const { config, problems } = parseSavedConfig(text, alertmanager.options.matcherMode, destinations)
+    if (config === null) throw new PromhiveError('BAD_REQUEST', problems.slice(0, problemsShown).map(printProblem).join('\n'))
+    const templates = openTemplates(config.saved!.templateFiles, clock)
+    if (templates.kind === 'failed') throw new PromhiveError('BAD_REQUEST', `template_files: ${templates.message}`)
+    return config
+  }
+
+  #follow(): void {
+    const { store, alertmanager, notices } = this.#deps
+    for (const owner of this.#tried.keys()) {
+      if (this.get(owner) !== null) continue
+      this.#tried.delete(owner)
+      alertmanager.remove(owner)
+    }
+    for (const { owner, version, text } of store.list().filter((one) => one.name === name)) {
+      if (this.#tried.get(owner)?.version !== version) this.#tried.set(owner, { version, problem: this.#apply(owner, text) })
+    }
+    const problems = [...this.#tried.values()].flatMap(({ problem }) => problem ?? [])
+    if (problems.length === 0) notices.remove(invalidNotice)
+    else notices.add(invalidNotice, problems)
+  }
+
+  /** A document from a node of another release may be invalid here. Then the previous version keeps running. Returns the problem. */
+  #apply(owner: string, text: string): string | null {
+    try {
+      this.#deps.alertmanager.apply(this.#parse(text, null), owner)
+      return null
+    } catch (thrown) {
+      this.#deps.logger.error({ tenant: owner, err: messageOf(thrown) }, 'Cannot use a saved configuration')
+      return `tenant ${JSON.stringify(owner)}: ${messageOf(thrown)}`
+    }
+  }
+}

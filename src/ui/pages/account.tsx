@@ -1,0 +1,43 @@
+// /account: who the server takes the user for, and where the user's rights come from.
+import { caller } from '../caller.ts'
+import { Facts } from '../parts/elements.tsx'
+
+export default function AccountPage() {
+  if (caller === null) return <p class="empty">This server has no access file, so everybody may do everything.</p>
+  const { name, groups, grants, claims, warning } = caller
+  return (
+    <>
+      <h1>Account</h1>
+      <p>Name: {name || 'anonymous'}</p>
+      <p>Groups: {groups.join(', ') || 'none'}</p>
+      {warning !== undefined && <p class="notice">{warning}</p>}
+      <h2>Grants that match</h2>
+      {grants.length === 0 ? (
+        <p>No grant of the access file has this name or one of these groups.</p>
+      ) : (
+        <Facts columns={['Through', 'Rights', 'Tenants']}>
+          {grants.map(({ through, rights, tenants }, i) => (
+            <tr key={i}>
+              <td>{through}</td>
+              <td>{rights.join(', ')}</td>
+              <td>{tenants?.join(', ') ?? 'all'}</td>
+            </tr>
+          ))}
+        </Facts>
+      )}
+      {claims !== undefined && (
+        <>
+          <h2>Claims of the provider</h2>
+          <Facts columns={['Claim', 'Value']}>
+            {Object.entries(claims).map(([claim, value]) => (
+              <tr key={claim}>
+                <td>{claim}</td>
+                <td>{value}</td>
+              </tr>
+            ))}
+          </Facts>
+        </>
+      )}
+    </>
+  )
+}
