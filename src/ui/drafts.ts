@@ -18,3 +18,12 @@ export function keepDraft(key: string, text: string | null): void {
     // There is no room, or the browser does not allow it
   }
 }
+
+/** For signing out, because drafts may contain the secrets of receivers. */
+export function discardDrafts(): void {
+  try {
+    sessionStorage.clear()
+  } catch {
+    // The browser has not allowed keeping any
+  }
+}

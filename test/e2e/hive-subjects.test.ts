@@ -76,6 +76,12 @@ describe.skipIf(natsMissing !== '')('the actors of a hive on NATS', { timeout: 1
     await until('the refusal is logged', () => guarded.nodes.find(({ process }) => process.log.includes('its reply subject')) ?? null)
   })
 
+  it('names a node whose part is missing', async () => {
+    await guarded.nodes[1].process.stop()
+    expect((await ask('routes.status')).warnings).toEqual(['node n1 has not responded'])
+    await guarded.restart(1)
+  })
+
   it('notifies while NATS is down', async () => {
     await guarded.nats.kill(0)
     expect(notified('High')).toEqual([])

@@ -59,6 +59,8 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     await fire('shop', 'Second')
     await until('the second notification', () => hooks.at('/hidden')[1] ?? null)
     expect(hooks.at('/hidden').map(({ commonLabels }) => commonLabels.alertname)).toEqual(['First', 'Second'])
+    const groups = JSON.parse((await ask('admin', 'GET', '/alertmanager/api/promhive/groups')).text)
+    expect(groups.map(({ owner }) => owner)).toEqual([{ team: 'shop' }, undefined])
   })
 
   it('shows its secrets only to those who may configure that tenant', async () => {

@@ -177,10 +177,14 @@ function explain(backend: AlertmanagerBackend, form: Form): DecisionsResponse {
 
 /** The data of a group that /api/v2/alerts/groups lacks. */
 function groupJson(backend: AlertmanagerBackend, group: AlertGroup) {
+  let root = group.route
+  while (root.parent !== null) root = root.parent
   return {
     group: group.key,
     receiver: group.route.receiver,
     labels: labelsToObject(group.labels),
+    // Only the root of a tenant's saved routes has a matcher.
+    ...(root.matchers.length > 0 && { owner: Object.fromEntries(root.matchers.map(({ name, value }) => [name, value])) }),
     nextLookAt: nextFlushTime(backend, group),
   }
 }

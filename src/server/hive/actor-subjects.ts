@@ -17,9 +17,11 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import { labelsToObject, quote } from '../../model/labels.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from '../prometheus/control-backend.ts'
+import type { RequestAll } from './request-everyone.ts'
 
-/** `request` asks all nodes. */
-export type SubjectDependencies = ControlDependencies & Pick<Edge, 'options' | 'logger'>
+export type SubjectDependencies = Omit<ControlDependencies, 'request'> &
+  Pick<Edge, 'options' | 'logger'> &
+  Readonly<{ request: RequestAll }>
 
 type Subject = readonly [parameters: readonly string[], respond: (form: Form) => Promise<unknown>]
 
@@ -27,9 +29,12 @@ const requestBytesMax = 64 << 10
 const pendingMax = 32
 
 export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
-  const subjects = new Map(Object.entries(subjectsOf(deps)))
   const audit = deps.logger.child({}, { ignoresLevel: true })
-  const run = async (name: string, body: Uint8Array): Promise<unknown> => {
+  const run = async (name: string, body: Uint8Array, warnings: Set<string>): Promise<unknown> => {
+    const onMissing = (node: string): void => void warnings.add(`node ${node} has not responded`)
+    const subjects = new Map(
+      Object.entries(subjectsOf({ ...deps, request: (channel, payload) => deps.request(channel, payload, onMissing) })),
+    )
     const subject = subjects.get(name)
     if (subject === undefined) throw new PromhiveError('NOT_FOUND', `unknown subject, expected one of: ${[...subjects.keys()].join(', ')}`)
     const [parameters, respond] = subject
@@ -50,12 +55,13 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
   return async (name, body, bytesMax) => {
     try {
       if (++pending > pendingMax) throw new PromhiveError('UNAVAILABLE', `cannot respond: ${pendingMax} requests are pending`)
-      const reply = success(await run(name, body)).body as string
+      const warnings = new Set<string>()
+      const reply = success(await run(name, body, warnings), [...warnings]).body as string
       if (Buffer.byteLength(reply) <= bytesMax) return reply
       const why = `the data exceeds the ${bytesMax} bytes of a NATS message: narrow the request, or use the HTTP API`
       if (name.endsWith('.status')) throw new PromhiveError('TOO_LARGE', why)
       // The order was carried out, so it must not look like a failure.
-      return success(null, [why]).body as string
+      return success(null, [...warnings, why]).body as string
     } catch (thrown) {
       return failureOf(thrown, deps.logger).body as string
     } finally {

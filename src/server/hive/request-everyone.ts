@@ -13,6 +13,8 @@ import type { NodeMembership } from '../../../actors/membership/node-membership.
 
 /** Asks only this node. */
 export type RequestOwn = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
+/** Asks all nodes. `onMissing` gets the name of each member whose part the response lacks. */
+export type RequestAll = <Q, A>(channel: Channel<Q, A>, request: Q, onMissing?: (node: string) => void) => Promise<A>
 export type EveryoneDependencies = Readonly<{ bus: Bus; membership: NodeMembership; request: RequestOwn; logger: Logger }>
 
 /** Well below the default `max_payload` of NATS, 1 MiB. The metadata of one target can take tens of kilobytes. */
@@ -115,7 +117,7 @@ export function requestEveryone({
   membership,
   request,
   logger,
-}: EveryoneDependencies): Readonly<{ request: RequestOwn; close(): void }> {
+}: EveryoneDependencies): Readonly<{ request: RequestAll; close(): void }> {
   const endings = Object.values(channels)
     .filter(({ name }) => name in together)
     .map((channel) =>
@@ -136,6 +138,7 @@ export function requestEveryone({
     node: number,
     { name: channel, deadlineMs }: Channel<Q, A>,
     request: Q,
+    onFailure: () => void,
   ): Promise<readonly unknown[]> => {
     const items: unknown[] = []
     try {
@@ -145,18 +148,21 @@ export function requestEveryone({
       if (!(thrown instanceof PromhiveError)) throw thrown
       const name = membership.table.nodes.find(({ number }) => number === node)?.name
       logger.warn({ node: name, question: channel, err: messageOf(thrown) }, 'A node does not respond: status pages lack its part')
+      onFailure()
     }
     return items
   }
   return {
-    async request<Q, A>(channel: Channel<Q, A>, payload: Q): Promise<A> {
+    async request<Q, A>(channel: Channel<Q, A>, payload: Q, onMissing?: (node: string) => void): Promise<A> {
       const combine = together[channel.name]
       if (combine === undefined) return request(channel, payload)
-      const others = membership.table.nodes.filter(
-        ({ number, state }) => number !== membership.number && state !== 'left' && membership.isAlive(number),
-      )
+      const members = membership.table.nodes.filter(({ number, state }) => number !== membership.number && state !== 'left')
+      const others = members.filter(({ number }) => membership.isAlive(number))
+      for (const member of members) if (!others.includes(member)) onMissing?.(member.name)
       const own = request(channel, payload) as Promise<readonly unknown[]>
-      return combine(await Promise.all([own, ...others.map(({ number }) => requestOther(number, channel, payload))])) as A
+      return combine(
+        await Promise.all([own, ...others.map(({ number, name }) => requestOther(number, channel, payload, () => onMissing?.(name)))]),
+      ) as A
     },
     close() {
       for (const end of endings) end()

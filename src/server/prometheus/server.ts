@@ -382,8 +382,9 @@ export class Server {
 
   #serveSubjects(): void {
     const { member } = this.#deps
-    if (member === null) return
-    const deps = { ...this.#backendDependencies(), options: apiOptions(this.#settings, this.#random) }
+    const { everyone } = opened(this.#opened)
+    if (member === null || everyone === null) return
+    const deps = { ...this.#backendDependencies(), request: everyone.request, options: apiOptions(this.#settings, this.#random) }
     this.#endSubjects = member.hive.serve(actorSubjects(deps))
   }
 

@@ -20,7 +20,7 @@ import { agoText, commonLabels, durationText, shortened, storyLink, webLink, typ
 import { History } from './parts/notification-history.tsx'
 import { WhereTo } from './parts/notification-routes.tsx'
 
-type NextFlush = Readonly<{ group: string; receiver: string; labels: LabelSet; nextLookAt: string }>
+type NextFlush = Readonly<{ group: string; receiver: string; labels: LabelSet; owner?: LabelSet; nextLookAt: string }>
 
 const views = [
   ['now', 'Now'],
@@ -61,7 +61,12 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
     10_000,
   )
   const flushes = useApi<readonly NextFlush[]>(alertmanagerPath('api/promhive/groups'), {}, 10_000).answer?.data ?? []
-  const nextOf = new Map(flushes.map((flush) => [keyOf(flush.receiver, flush.labels), flush]))
+  const flushesByKey = Map.groupBy(flushes, (flush) => keyOf(flush.receiver, flush.labels))
+  // Tenants may give their receivers the same name.
+  const flushOf = ({ receiver: { name }, labels, alerts: [first] }: (typeof groups)[number]): NextFlush | undefined =>
+    flushesByKey
+      .get(keyOf(name, labels))
+      ?.findLast(({ owner = {} }) => Object.entries(owner).every(([label, value]) => first?.labels[label] === value))
   const history = useApi<HistoryResponse>(alertmanagerPath('api/promhive/history'), deliveries, 10_000).answer?.data
   const lost = useMemo(() => lostMessages(history), [history])
   // set only in links to Alertmanager's own pages
@@ -123,10 +128,10 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
       )}
       {shown.slice(0, groupsShown).map(({ group, alerts: some }) => (
         <Group
-          key={keyOf(group.receiver.name, group.labels)}
+          key={keyOf(group.receiver.name, { ...group.labels, ...flushOf(group)?.owner })}
           group={group}
           alerts={some}
-          flush={nextOf.get(keyOf(group.receiver.name, group.labels))}
+          flush={flushOf(group)}
           lost={lost}
           known={known}
           isOpenFirst={shown.length <= 20}

@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks'
 import { sendChange } from '../api.ts'
 import { caller } from '../caller.ts'
+import { discardDrafts } from '../drafts.ts'
 import { Button } from './elements.tsx'
 
 export function Account() {
@@ -15,7 +16,10 @@ export function Account() {
     )
   const signOut = (): void =>
     void sendChange('POST', 'logout').then(
-      () => location.reload(),
+      () => {
+        discardDrafts()
+        location.reload()
+      },
       () => setFailed(true),
     )
   return (

@@ -87,6 +87,17 @@ it.runIf(isLong)('refuses a silence that would make all of them too large, but l
   expect(await silences.set(draft(clock, { id, comment: 'short' }))).toBe(id)
 })
 
+it.runIf(isLong)('keeps the last part of that size for tenants with few silences', async () => {
+  const clock = simulatedClock(startMs)
+  const silences = openSilences(clock, { tenantLabel: () => 'team' })
+  const set = (team, kibibytes) =>
+    silences.set(draft(clock, { matcherSets: [[equals('team', team)]], comment: 'x'.repeat(kibibytes << 10) }))
+  await set('bank', 62_250)
+  await expect(set('bank', 20)).rejects.toThrow('exceeded their maximum total size')
+  await set('shop', 650)
+  await expect(set('shop', 20)).rejects.toThrow('exceeded their maximum total size')
+})
+
 it('finds what a plain walk over all silences finds', async () => {
   const rng = seededRng(7)
   const clock = simulatedClock(startMs)
