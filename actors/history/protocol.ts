@@ -15,6 +15,7 @@ import type { RangeRequest, SeriesColumns } from '../storage-shard/shared/operat
 import type { Resolution } from './leaf-selector.ts'
 import type { Comparison } from '../../src/history/coverage.ts'
 import type { Deletion } from '../../src/history/deletions.ts'
+import type { BucketExtraction } from '../../src/history/extract.ts'
 
 export type HistorySetup = Readonly<{
   options: HistoryOptions
@@ -70,6 +71,7 @@ export type HistoryCalls = Readonly<{
   upload: [null, null]
   /** Uploads what the bucket lacks of a window. */
   ship: [CollectedWindow, Comparison]
+  extract: [BucketExtraction, null]
   /** Sets the storage's deletions, which reads apply from then on. */
   hide: [readonly Deletion[], null]
   uploadDeletions: [null, null]

@@ -1,5 +1,5 @@
-// What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), and the deletions that it has applied.
-// Both are statements about this storage's samples, so they are kept in its data directory, and are not part of a backup.
+// What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), the deletions that it has applied, and
+// its uploaded blocks. All are statements about this storage's samples, so they are kept in its data directory, and not in a backup.
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -7,6 +7,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import { noCoverage, type Coverage } from '../../src/history/coverage.ts'
 import type { Deletion } from '../../src/history/deletions.ts'
 import { replaceFile, type Disk } from '../../src/ports/disk.ts'
+import type { TimeRange } from '../../src/history/cover.ts'
 
 export type HistoryStateDependencies = Readonly<{
   disk: Disk
@@ -20,14 +21,19 @@ export type HistoryStateDependencies = Readonly<{
   onDeletions: (all: readonly Deletion[]) => Promise<unknown>
 }>
 
+/** A local block whose samples are all in the bucket, at these times. `shard` is null for a foreign block. */
+export type UploadedBlock = Readonly<{ ulid: string; shard: number | null; ranges: readonly TimeRange[] }>
+
 export class HistoryState {
   readonly #deps: HistoryStateDependencies
   #recorded: Readonly<{ target: string; coverage: Coverage }> | null
+  #uploaded: Readonly<{ target: string; blocks: readonly UploadedBlock[] }> | null
   #deletions: readonly Deletion[]
 
   constructor(deps: HistoryStateDependencies) {
     this.#deps = deps
     this.#recorded = this.#read('coverage.json')
+    this.#uploaded = this.#read('uploaded.json')
     this.#deletions = this.#read<Deletion[]>('deletions.json') ?? []
   }
 
@@ -41,6 +47,15 @@ export class HistoryState {
 
   get deletions(): readonly Deletion[] {
     return this.#deletions
+  }
+
+  get uploaded(): readonly UploadedBlock[] {
+    return this.#uploaded?.target === this.target ? this.#uploaded.blocks : []
+  }
+
+  noteUploaded(blocks: readonly UploadedBlock[]): void {
+    this.#uploaded = { target: this.target, blocks }
+    this.#write('uploaded.json', this.#uploaded)
   }
 
   /** Ignores a record that is not newer, or was made for another target. */

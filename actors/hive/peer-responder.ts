@@ -111,8 +111,6 @@ export class PeerResponder {
         return this.extract(request)
       case 'imports':
         return this.#deps.exchangeImports(request.from, request.state)
-      case 'deleteForeign':
-        return this.#deps.workers.request(foreignBlocksWorker, repairOperations.deleteForeign, request.deletion)
       case 'scrub':
         return this.#deps.workers.requestOwner(request.shard, repairOperations.scrub, { shard: request.shard })
       case 'window':

@@ -15,12 +15,14 @@ import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import { readManifest, type Manifest } from '../storage-shard/shared/manifest-file.ts'
 import { overlaps, spanOf } from '../storage-shard/shared/losses.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
+import { claimBlocks } from '../repair/block-origins.ts'
 
 export type ReplicaFetcherDependencies = Readonly<{
   peers: Peers
   disk: Disk
   clock: Clock
   dataDirectory: string
+  hive: string
   bytesPerSecond: number
   /** Whether replicas import their series from foreign blocks, so that these need not be copied. */
   importsBlocks: () => boolean
@@ -96,6 +98,7 @@ export class ReplicaFetcher {
       for (const [block, own] of blocks) if (reusesBlocks && intact.has(block)) this.#reuse(directory, own)
       for (const file of files) await this.#file(directory, transferId, file, from, progress)
       for (const [block, own] of foreign) await this.#deletions(directory, transferId, block, own, from)
+      claimBlocks(disk, `${directory}/blocks`, this.#deps.hive)
       const deletionsIn = (path: string): string => (disk.exists(`${path}/deletions`) ? disk.read(`${path}/deletions`).join() : '')
       const hasAllDeletions = deletionsIn(shardDirectory(dataDirectory, shard)) === deletionsIn(`${directory}/shard`)
       await clear()
@@ -126,7 +129,7 @@ export class ReplicaFetcher {
     const { disk, dataDirectory } = this.#deps
     for (const name of losses.length === 0 ? [] : blockNames(disk, dataDirectory)) {
       const path = `${dataDirectory}/${name}`
-      if (!isBlockOf(disk, path, shard) || isDamaged(disk, path)) continue
+      if (!isBlockOf(disk, path, shard, this.#deps.hive) || isDamaged(disk, path)) continue
       const span = spanOf(readMeta(disk, path))
       if (!losses.some((loss) => loss.isImport !== true && overlaps(loss, span))) continue
       const target = isUsable ? `${directory}/blocks/${name}` : `${dataDirectory}/outdated-${name}`
@@ -159,7 +162,7 @@ export class ReplicaFetcher {
     }
   }
 
-  /** Merges the source's tombstones into a foreign block that this node already has, because this node may have missed a deletion. */
+  /** Merges the source's tombstones into a foreign block that is here already. Only they show the deletions made under release 0.2. */
   async #deletions(directory: string, transferId: string, block: string, files: readonly CopiedFile[], from: NodeId): Promise<void> {
     const { disk, mergeTombstones } = this.#deps
     const tombstones = files.find(({ name }) => name.endsWith('/tombstones'))
@@ -237,7 +240,7 @@ export class ReplicaFetcher {
 
   /** Removes the files that an earlier replica of a shard may have left, including its blocks. */
   clear(shard: ShardId): void {
-    removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard)
+    removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard, this.#deps.hive)
   }
 
   #place(shard: ShardId, directory: string): void {

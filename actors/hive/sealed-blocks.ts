@@ -5,12 +5,13 @@
 //   seal        writes the blocks to promhive/sealed.tmp, and renames that to promhive/sealed
 //   startOver   removes the old blocks and the other files in promhive/, and renames promhive/sealed to promhive/brought
 //
-// The node then joins like a new one, and brought-blocks.ts distributes the blocks in promhive/brought to all nodes.
+// The node then joins like a new one, and brought-blocks.ts hands the blocks in promhive/brought to the hive.
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
-import { blockNames, deleteBlock, isDamaged, linkBlock, makeForeign, setAsideBlock } from '../../src/tsdb/block/directory.ts'
+import { blockNames, deleteBlock, isDamaged, linkBlock, setAsideBlock } from '../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { broughtDirectory } from './brought-blocks.ts'
+import { makeForeign } from '../../src/tsdb/block/foreign.ts'
 
 export type SealDependencies = Readonly<{ disk: Disk; random: Random; dataDirectory: string }>
 
@@ -28,12 +29,12 @@ export async function seal({ disk, random, dataDirectory }: SealDependencies, wr
   disk.remove(unfinished)
   makeDurableDirectory(disk, blocks)
   await write(blocks)
+  makeForeign(disk, blocks, dataDirectory, () => random.bytes(8).join())
   // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in promhive/brought to be
   // distributed.
   for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
     for (const name of blockNames(disk, from))
       if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`)) linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
-  makeForeign(disk, blocks, () => random.bytes(8).join())
   disk.rename(unfinished, sealedDirectory(dataDirectory))
   disk.syncDirectory(`${dataDirectory}/promhive`)
 }

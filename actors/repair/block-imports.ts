@@ -8,7 +8,7 @@ import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Peers } from '../hive/peers.ts'
 import type { Membership } from '../membership/membership.ts'
-import { longDeadlineMs, requestDeadlineMs } from '../membership/timers.ts'
+import { requestDeadlineMs } from '../membership/timers.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import { repairOperations } from '../storage-shard/shared/repair-operations.ts'
@@ -31,10 +31,11 @@ export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
 const rememberMs = 4 * requestDeadlineMs
 /** Without imports in progress, only a node without replicas can have a foreign block that no loss shows. */
 const idleMs = 60_000
-/** How long imports that do not fit wait for the next node to join. */
-export const growingMs = 15 * 60_000
+/** How long imports that would displace older samples wait for the next node to join. */
+const growingMs = 15 * 60_000
 /** Leaves room for the head to grow until the shards have moved. */
 const limitShare = 0.9
+const nothing = { blocks: [], deletions: [] }
 
 export class BlockImports {
   readonly #deps: BlockImportsDependencies
@@ -44,7 +45,10 @@ export class BlockImports {
   #goneSinceMs = new Map<string, number>()
   #idleUntilMs = -Infinity
   #grown = { nodes: 0, atMs: -Infinity }
-  #isWaiting = false
+  /** See `waitMs`. */
+  #waitMs = 0
+  /** The keys of the blocks that an operator wants imported although they do not fit. */
+  readonly #accepted = new Set<string>()
 
   constructor(deps: BlockImportsDependencies) {
     this.#deps = deps
@@ -83,78 +87,115 @@ export class BlockImports {
    */
   async awaitsRoom(): Promise<boolean> {
     const { logger } = this.#deps
-    const isOver = this.#growingLeftMs < 0
-    const isWaiting = !isOver && (await this.#lacksRoom())
-    if (this.isOn && isWaiting && !this.#isWaiting)
+    const waitMs = await this.#roomWaitMs()
+    if (this.isOn && waitMs > 0 && this.#waitMs === 0)
       logger.warn(
-        { minutes: Math.ceil(this.#growingLeftMs / 60_000) },
-        'Foreign blocks may not fit: their import waits for more nodes or a higher retention size. Then retention deletes the oldest',
+        {},
+        'Foreign blocks may not fit: their import waits for more nodes or a higher retention size. See promhive cluster status',
       )
-    if (isOver && this.#isWaiting)
-      logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes what does not fit')
-    this.#isWaiting = this.isOn && isWaiting
-    return isWaiting
+    if (waitMs < 0 && this.#waitMs > 0) logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes the oldest')
+    this.#waitMs = this.isOn ? Math.max(0, waitMs) : 0
+    return waitMs > 0
   }
 
-  /** How much longer imports wait for room; 0 if they do not. */
+  /** How much longer imports wait for room; 0 if they do not, and Infinity if only an operator can end the wait. */
   get waitMs(): number {
-    return this.#isWaiting ? Math.max(0, this.#growingLeftMs) : 0
+    return this.#waitMs
   }
 
-  get #growingLeftMs(): number {
-    return this.#grown.atMs + growingMs - this.#deps.clock.monotonicMs()
+  /** Ends the wait for room. Returns whether there was one. */
+  async stopWaiting(): Promise<boolean> {
+    if (!this.isOn || !(await this.awaitsRoom())) return false
+    for (const { id } of this.#deps.workers.losses.all) this.#accepted.add(id)
+    return true
   }
 
-  async #lacksRoom(): Promise<boolean> {
-    const { membership, workers, limitBytes } = this.#deps
-    const pending = workers.losses.all.filter(({ isImport }) => isImport)
-    if (pending.length === 0 || limitBytes() === 0) return false
+  /**
+   * Blocks that exceed the limit by themselves come from a larger hive, and wait without a deadline. Others must not, because a hive
+   * whose history is limited by size is always nearly full. Negative if the deadline has passed.
+   */
+  async #roomWaitMs(): Promise<number> {
+    const { membership, workers, clock, limitBytes } = this.#deps
+    const pending = workers.losses.all.filter(({ id, isImport }) => isImport && !this.#accepted.has(id))
+    if (pending.length === 0 || limitBytes() === 0) return 0
     const sizes = (await workers.requestAll(operations.replicaSizes, null)).flat()
     const { rows, nodes, copies } = membership.table
-    let bytes = sizes.reduce((sum, [, size]) => sum + size, 0)
-    for (const { id, shard } of pending) bytes += (this.holders(id)[0]?.block.bytes ?? 0) / modulusOf(shard, rows.length)
+    const ownBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
+    let addedBytes = 0
+    for (const { id, shard } of pending) addedBytes += (this.holders(id)[0]?.block.bytes ?? 0) / modulusOf(shard, rows.length)
     // The planner sees only empty replicas, and may give this node more of them.
     const isMoving = rows.some(({ learning, verified }) => learning.length > 0 || verified !== undefined)
     const share = isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
-    return bytes * Math.max(1, (share * rows.length) / sizes.length) > limitShare * limitBytes()
+    const roomBytes = limitBytes() / Math.max(1, (share * rows.length) / sizes.length)
+    if (addedBytes > roomBytes) return Infinity
+    return ownBytes + addedBytes > limitShare * roomBytes ? this.#grown.atMs + growingMs - clock.monotonicMs() : 0
   }
 
-  /** Passes a deletion to the live nodes that have foreign blocks, but no replica in whose log they would find it. */
-  async forwardDeletion(deletion: BatchDeletion): Promise<void> {
-    const { membership, workers, peers } = this.#deps
-    for (const [node, { blocks }] of this.#states) {
-      if (blocks.length === 0 || membership.table.rows.some(({ ready }) => ready.includes(node))) continue
-      if (node === membership.number) await workers.request(foreignBlocksWorker, repairOperations.deleteForeign, deletion)
-      else if (membership.isAlive(node)) await peers.request(node, { kind: 'deleteForeign', deletion }, longDeadlineMs)
-    }
+  /** The keys that a deletion must name: those of all foreign blocks that a live node knows, even if their own node is down. */
+  async knownKeys(): Promise<string[]> {
+    const states = await this.#exchangeWithLive([])
+    const held = this.#others.flatMap((node) => this.#states.get(node)?.blocks.map(({ key }) => key) ?? [])
+    return [...new Set([...states.flatMap(keysOf), ...held])].filter((key) => !this.isGone(key))
+  }
+
+  /** Passes deletions to the live nodes, so that their backups have them at once, even if they follow no log. */
+  async announce(deletions: readonly BatchDeletion[]): Promise<void> {
+    await this.#exchangeWithLive(deletions)
+  }
+
+  /** Returns the states of the nodes that respond, including this one. */
+  async #exchangeWithLive(deletions: readonly BatchDeletion[]): Promise<ImportState[]> {
+    const own = await this.#update({ blocks: [], deletions })
+    const live = this.#others.filter((node) => this.isOn && this.#deps.membership.isAlive(node))
+    return [own, ...(await this.#exchangeWith(live, { ...own, deletions }))]
+  }
+
+  /** Returns the states of the nodes that respond. */
+  async #exchangeWith(nodes: readonly NodeId[], state: ImportState): Promise<ImportState[]> {
+    const { membership, peers } = this.#deps
+    const outcomes = await Promise.allSettled(
+      nodes.map(async (node) => {
+        const other = (await peers.request(node, { kind: 'imports', from: membership.number, state }, requestDeadlineMs)) as ImportState
+        await this.exchange(node, other)
+        return other
+      }),
+    )
+    return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
+  }
+
+  get #others(): NodeId[] {
+    const { table, number: own } = this.#deps.membership
+    return table.nodes.flatMap(({ number, state }) => (state === 'left' || number === own ? [] : [number]))
   }
 
   /** Takes note of another node's state, and returns this node's. */
   exchange(from: NodeId, state: ImportState): Promise<ImportState> {
-    this.#states.set(from, state)
-    if (state.blocks.length > 0) this.#idleUntilMs = -Infinity
-    return this.#update(state.blocks)
+    this.#note(from, state)
+    return this.#update(state)
+  }
+
+  #note(node: NodeId, state: ImportState): void {
+    this.#states.set(node, state)
+    for (const { key } of state.blocks) this.#goneSinceMs.delete(key)
+    if (state.blocks.length + state.deletions.length > 0) this.#idleUntilMs = -Infinity
   }
 
   async poll(): Promise<void> {
-    const { membership, workers, peers, clock } = this.#deps
+    const { membership, workers, clock } = this.#deps
     const { length: nodes } = membership.table.nodes
     if (nodes > this.#grown.nodes) this.#grown = { nodes, atMs: clock.monotonicMs() }
     const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
     if (!this.isOn || (pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
     const isDue = this.#idleUntilMs === -Infinity
-    const state = await this.#update([])
-    const keys = new Set([...pending, ...state.imported.flatMap(([, imported]) => imported), ...state.blocks.map(({ key }) => key)])
+    const state = await this.#update(nothing)
+    const keys = new Set(keysOf(state))
     this.#idleUntilMs = keys.size === 0 ? clock.monotonicMs() + idleMs : -Infinity
     if (keys.size === 0 && !isDue) return
-    const others = membership.table.nodes.filter((node) => node.state !== 'left' && node.number !== membership.number)
-    const request = { kind: 'imports', from: membership.number, state } as const
-    const outcomes = await Promise.allSettled(
-      others.map(async ({ number }) => this.exchange(number, (await peers.request(number, request, requestDeadlineMs)) as ImportState)),
-    )
+    const others = this.#others
+    const states = await this.#exchangeWith(others, state)
     // A member that is down may return with a replica that has not imported a block, or with the block itself.
-    if (outcomes.some(({ status }) => status === 'rejected')) return
-    const held = new Set([membership, ...others].flatMap(({ number }) => this.#states.get(number)!.blocks.map(({ key }) => key)))
+    if (states.length < others.length) return
+    const held = new Set([membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks.map(({ key }) => key)))
     await this.#forget([...keys].filter((key) => !held.has(key)))
     await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
   }
@@ -170,7 +211,8 @@ export class BlockImports {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#goneSinceMs = new Map(gone.map((key) => [key, this.#goneSinceMs.get(key) ?? nowMs]))
     const old = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
-    if (old.length > 0) await this.#update([], old)
+    for (const key of gone) this.#accepted.delete(key)
+    if (old.length > 0) await this.#update(nothing, old)
   }
 
   async #drop(blocks: readonly ForeignBlock[]): Promise<void> {
@@ -181,11 +223,25 @@ export class BlockImports {
     logger.info({ blocks: blocks.map(({ ulid }) => ulid) }, 'Foreign blocks are divided into shards')
   }
 
-  async #update(expected: readonly ForeignBlock[], gone: readonly string[] = []): Promise<ImportState> {
+  async #update({ blocks, deletions }: Pick<ImportState, 'blocks' | 'deletions'>, gone: readonly string[] = []): Promise<ImportState> {
     const { workers, membership } = this.#deps
-    const responses = await workers.requestAll(repairOperations.imports, { expected, gone })
-    const state = { blocks: responses.flatMap(({ blocks }) => blocks), imported: responses.flatMap(({ imported }) => imported) }
-    this.#states.set(membership.number, state)
+    const responses = await workers.requestAll(repairOperations.imports, { blocks, deletions, gone })
+    const state = {
+      blocks: responses.flatMap((one) => one.blocks),
+      imported: responses.flatMap((one) => one.imported),
+      pending: responses.flatMap((one) => one.pending),
+      deletions: responses.flatMap((one) => one.deletions),
+    }
+    this.#note(membership.number, state)
     return state
   }
+}
+
+function keysOf({ blocks, imported, pending, deletions }: ImportState): string[] {
+  return [
+    ...blocks.map(({ key }) => key),
+    ...imported.flatMap(([, keys]) => keys),
+    ...pending,
+    ...deletions.flatMap(({ imports }) => imports!),
+  ]
 }

@@ -10,7 +10,13 @@ import { corrupt } from './batch-columns.ts'
 export type BatchHistogram = Readonly<{ ref: number; timeMs: number; startTimeMs: number; histogram: Histogram }>
 export type BatchExemplar = Readonly<{ ref: number; labels: readonly string[]; value: number; timeMs: number; hasTime: boolean }>
 /** Samples of matching series within [startMs, endMs] are deleted. */
-export type BatchDeletion = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
+export type BatchDeletion = Readonly<{
+  matchers: readonly Matcher[]
+  startMs: number
+  endMs: number
+  /** The keys of the foreign blocks that the hive had at that time. Releases before 0.3 ignore them. */
+  imports?: readonly string[]
+}>
 /** The limits for the series that a record announces. `exempt` has a bit for each announcement, lowest first: it is never refused. */
 export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>
 /** The floats and histograms from these indexes on have this origin, up to the next run. */

@@ -38,6 +38,10 @@ export type ForeignBlock = TimeSpan & Readonly<{ key: string; ulid: string; byte
 export type ImportState = Readonly<{
   blocks: readonly ForeignBlock[]
   imported: readonly (readonly [shard: ShardId, keys: readonly string[]])[]
+  /** The keys of the blocks that some of its replicas have yet to import. */
+  pending: readonly string[]
+  /** For nodes that follow no log, or have missed a part of it: the deletions that name foreign blocks. */
+  deletions: readonly BatchDeletion[]
 }>
 
 /** Requests a shard's samples in a range as a block: from the node's replica or, with `key`, from that foreign block. */
@@ -56,7 +60,5 @@ export type RepairRequest =
   | ExtractRequest
   /** Announces the sender's foreign blocks. The response is the receiver's `ImportState`. */
   | Readonly<{ kind: 'imports'; from: number; state: ImportState }>
-  /** Applies a deletion to the foreign blocks of a node that follows no log. */
-  | Readonly<{ kind: 'deleteForeign'; deletion: BatchDeletion }>
   /** Makes a node check all files of a replica before it responds. */
   | Readonly<{ kind: 'scrub'; shard: ShardId }>

@@ -24,6 +24,7 @@ import { withPatches } from './blocks/patches.ts'
 import type { BucketBlock, Comparison } from './coverage.ts'
 import { putDeletion, type Deletion } from './deletions.ts'
 import { unlistedBlocks } from './unlisted.ts'
+import { extractShard, type BucketExtraction } from './extract.ts'
 
 export type HistoryOptions = Readonly<{
   /** Directory for data read from the bucket, and for blocks that wait for their upload. */
@@ -165,6 +166,13 @@ export class History {
     })
     await this.upload()
     return comparison
+  }
+
+  /** Writes a shard's samples as a block, without those that this server has deleted. Throws as the bucket and the disk do. */
+  extract(request: BucketExtraction): Promise<void> {
+    const labels = this.#identity.externalLabels
+    const deletions = [...this.#catalog.deletions.filter(({ owner }) => labelsEqual(owner, labels)), ...this.#deletions]
+    return extractShard(request, { ...this.#deps, catalog: this.#catalog, open: (block) => this.#reader.open(block), labels, deletions })
   }
 
   /** Applies the storage's deletions to all further reads. */

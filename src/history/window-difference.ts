@@ -15,7 +15,7 @@ import { indexesIn, spanOf } from './downsampling/overlaps.ts'
 import { difference } from './ranges.ts'
 
 /** `samples`: for downsampled points, their numbers of samples. Valid until the next series is read. */
-type BucketSeries = Readonly<{ labels: Labels; resolutionMs: number; samples: SampleColumns }>
+export type BucketSeries = Readonly<{ labels: Labels; resolutionMs: number; samples: SampleColumns }>
 /** `current` is undefined before the first series, and null after the last. */
 type Cursor = { readonly series: AsyncGenerator<BucketSeries, void>; current?: BucketSeries | null }
 /** Returns a block that is marked as in use. */
@@ -106,14 +106,19 @@ function markPoints({ samples: counts, resolutionMs }: BucketSeries, local: Samp
 }
 
 /** The series that have samples in a part of a block, without deleted ones. */
-async function* seriesOf(part: BlockPart, deletions: readonly Deletion[], open: OpenBlock): AsyncGenerator<BucketSeries, void> {
+export async function* seriesOf(
+  part: BlockPart,
+  deletions: readonly Deletion[],
+  open: OpenBlock,
+  keeps: (labels: Labels) => boolean = () => true,
+): AsyncGenerator<BucketSeries, void> {
   const { resolutionMs } = part.block
   const deleted = deletedIn(part.block, deletions)
   const [signal, samples] = [new Cancel(), new SampleColumns()]
   const block = await open(part.block)
   try {
     const refs: number[] = []
-    await block.select([], part, signal, (_, ref) => refs.push(ref))
+    await block.select([], part, signal, (labels, ref) => keeps(labels) && refs.push(ref))
     const chunks = block.chunks()
     for (let next = 0; next < refs.length; chunks.clear()) {
       const first = next

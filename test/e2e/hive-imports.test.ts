@@ -1,5 +1,6 @@
 // Blocks from outside in a hive of real servers with two workers. With LAUNCHER set to release 0.2.0, these tests fail.
 import { execFileSync } from 'node:child_process'
+import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
@@ -8,6 +9,7 @@ import { hourMs, launcher, realHive, waitMs, write } from '../support/hive/real-
 import { natsMissing } from '../support/nats/server.ts'
 import { missingPrograms } from '../support/processes.ts'
 import { launcherOf } from '../support/releases.ts'
+import { ServerHome } from '../support/server.ts'
 
 const missing = natsMissing || missingPrograms('promtool')
 const polling = { timeout: 60_000, interval: 250 }
@@ -34,6 +36,23 @@ describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, (
     await expect.poll(() => foreignBlocks(hive), polling).toBe(0)
     await hive.servers.c.stop()
     expect(await countWithWarnings(hive.servers.b)).toEqual([2_000, []])
+  })
+
+  it('of a single server’s snapshot are divided by a running hive', async () => {
+    const old = await realHive([])
+    old.homes.a = new ServerHome({ config: '', launcher, flags: ['--web.enable-admin-api', '--web.enable-remote-write-receiver'] })
+    const { url } = await old.start('a')
+    const samples = await old.writeHistory(6, 40, 60)
+    const { data } = await (await fetch(`${url}/api/v1/admin/tsdb/snapshot`, { method: 'POST' })).json()
+    await old.servers.a.stop()
+    const hive = await realHive(['--cluster.shards=2'])
+    for (const name of 'abc') await hive.start(name)
+    await hive.settled()
+    cpSync(join(old.homes.a.dataDirectory, 'snapshots', data.name), hive.homes.c.dataDirectory, { recursive: true })
+    await expect.poll(() => countWithWarnings(hive.servers.a), polling).toEqual([samples, []])
+    await expect.poll(() => foreignBlocks(hive), polling).toBe(0)
+    await hive.servers.c.stop()
+    expect(await countWithWarnings(hive.servers.b)).toEqual([samples, []])
   })
 
   it('of a backup fit into as many nodes with the same retention by size', async () => {

@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { eventually, expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
 import { blocksOf, countWithWarnings, flipBit } from '../support/hive/real-damage.ts'
 import { launcher, realHive, waitMs } from '../support/hive/real-hive.ts'
 import { natsMissing } from '../support/nats/server.ts'
@@ -14,8 +15,8 @@ const damaged = [expect.stringContaining('files are damaged')]
 const noCompaction = '--storage.tsdb.max-block-duration=2h'
 const oldest = (home, shard) => blocksOf(home).find((block) => block.shard === shard).path
 
-async function hiveWithHistory() {
-  const hive = await realHive(['--cluster.shards=2', noCompaction])
+async function hiveWithHistory(flags = [], options = {}) {
+  const hive = await realHive(['--cluster.shards=2', noCompaction, ...flags], options)
   for (const name of 'ab') await hive.start(name)
   await hive.settled()
   const samples = await hive.writeHistory(8, 40, 130)
@@ -62,6 +63,25 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
     expect(await countWithWarnings(hive.servers.restored)).toEqual([samples, []])
   })
 
+  it('on all replicas is repaired from the bucket, without deleted samples', async () => {
+    const store = new ServerHome({ config: '' })
+    const flags = [`--objstore.config={type: FILESYSTEM, config: {directory: ${store.path}}}`]
+    onTestFinished(() => store.remove())
+    const { hive, samples } = await hiveWithHistory(flags, { config: 'global: {external_labels: {cluster: eu}}' })
+    const isUploaded = (home) =>
+      readFileSync(join(home.dataDirectory, 'promhive/history/uploaded.json'), 'utf8').includes(oldest(home, 1).slice(-26))
+    await until('a node knows of the upload', () => Promise.any(Object.values(hive.homes).map(async (home) => isUploaded(home))), waitMs)
+    expect((await fetch(`${hive.servers.a.url}/api/v1/admin/tsdb/delete_series?match[]=old{i=~"1."}`, { method: 'POST' })).status).toBe(204)
+    for (const home of Object.values(hive.homes)) damages['an index'](home, 1)
+    await expect.poll(async () => (await hive.tool('verify')).code, polling).toBe(0)
+    expect(
+      Object.values(hive.servers)
+        .map(({ process }) => process.log)
+        .join(),
+    ).toContain('repaired from the bucket')
+    for (const server of Object.values(hive.servers)) expect(await countWithWarnings(server)).toEqual([0.75 * samples, []])
+  })
+
   it('is repaired by `verify`, or shown until it is accepted', async () => {
     const { hive, samples } = await hiveWithHistory()
     const { a, b } = hive.servers
@@ -71,10 +91,17 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
     expect(await hive.tool('verify')).toEqual({ code: 1, log: expect.stringContaining('b: shard 1 may lack samples from') })
     const [count, warnings] = await countWithWarnings(b)
     // At most one series of the block is lost. It has one or two hours, depending on the time of day
-    const { stats } = JSON.parse(readFileSync(join(oldest(home, 1), 'meta.json'), 'utf8'))
+    const { stats } = JSON.parse(readFileSync(join(oldest(hive.homes.b, 1), 'meta.json'), 'utf8'))
     expect(samples - count).toBeLessThanOrEqual(stats.numSamples / stats.numSeries)
     expect([count < samples, warnings]).toEqual([true, damaged])
     await expect.poll(async () => (await hive.tool('status')).log, polling).toContain('b needs a repair (shard 1')
+    const browser = await startBrowser()
+    onTestFinished(() => browser.close())
+    const page = await browser.newPage()
+    await page.goto(`${a.url}/cluster`)
+    await eventually(() => page.locator('main').innerText()).toContain('b needs a repair (shard 1')
+    await screenshot(page, 'hive-damage')
+    await expectAccessible(page)
     expect(await a.metric('promhive_storage_losses')).toBe(1)
     expect(await hive.tool('backup', join(hive.homes.a.path, 'backup'))).toEqual({ code: 1, log: expect.stringContaining('may lack') })
     expect(await hive.tool('verify', '--accept-losses')).toMatchObject({ code: 0 })

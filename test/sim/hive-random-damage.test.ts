@@ -6,6 +6,7 @@ import { seededRng } from '../../src/base/rng.ts'
 import { damageReplica } from '../support/hive/file-damage.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 import { isLong } from '../support/long-tests.ts'
+import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 
 const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 4))
@@ -29,7 +30,12 @@ async function live(hive: StoredHive, rng) {
     },
     async backfill() {
       const { name, storage } = pick(members())
-      hive.backfill(name)
+      const [disk, path] = [world.disk(name), hive.backfill(name)]
+      if (rng.chance(0.3)) {
+        // As if it came from the snapshot of a single server
+        writeMeta(disk, path, { ...readMeta(disk, path), shard: { shard: rng.below(4), generation: 1 } })
+        await hive.wait(20)
+      }
       await world.run(storage.maintain())
       await hive.wait(1.1)
     },

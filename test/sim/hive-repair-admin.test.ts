@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { Admin } from '../../src/server/prometheus/admin.ts'
 import { simulatedRandom } from '../../src/ports/simulated/random.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
-import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
+import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { derivedUlid } from '../../src/tsdb/block/ulid.ts'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
@@ -76,8 +76,7 @@ it.each([0, 1])('a deletion on node %i reaches the foreign block of a node witho
   world.crash('b')
   for (let seconds = 0; seconds < 55 && (await hive.read('a')).missing > 0; seconds++) await hive.wait(1)
   expect(await hive.read('a')).toMatchObject(equal[0])
-  const deleteSeries = (matchers, startMs, endMs) => adminsOf(hive)[index].deleteSeries([matchers], startMs, endMs)
-  await hive.delete('3', 0, hive.nextMs, { storage: { appender: { deleteSeries } } })
+  await hive.delete('3', 0, hive.nextMs, world.nodes[index])
   world.startNode('b')
   await hive.settle()
   expect(await hive.readReplicas()).toMatchObject(equal)
@@ -116,7 +115,7 @@ it('an import that does not fit says so before retention deletes anything', asyn
   const { storage, member } = world.node('a')
   const limit = (retentionBytes) =>
     world.run(storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, retentionBytes } }))
-  await limit(1_000)
+  await limit(3_000)
   hive.backfill('a')
   await hive.scrub()
   await hive.wait(5)
@@ -153,25 +152,4 @@ it('cleaning tombstones leaves a pending import its block', async () => {
   await hive.world.run(storage.workers.requestAll(operations.cleanTombstones, null))
   await hive.maintain()
   expect(await hive.read()).toEqual({ ...equal[0], warnings: [] })
-})
-
-it('reports a block of a shard that the node does not have, until it is removed', async () => {
-  const hive = await hiveOf('ab')
-  const { world } = hive
-  const [disk, path] = [world.disk('a'), hive.backfill('a')]
-  writeMeta(disk, path, { ...readMeta(disk, path), shard: { shard: 3, generation: 1 } })
-  await hive.wait(65)
-  for (const { member } of world.nodes) expect(member.unsettled().join()).toMatch(/a does not read 1 block .*promhive cluster backup/)
-  expect(world.log.filter((line) => line.includes('promhive cluster backup'))).toHaveLength(1)
-  disk.remove(path)
-  await hive.wait(35)
-  for (const { member } of world.nodes) expect(member.unsettled()).toEqual([])
-})
-
-it('logs a block of a server with fewer shards', async () => {
-  const hive = await hiveOf('a', { shards: 2 })
-  const [disk, path] = [hive.world.disk('a'), hive.backfill('a')]
-  writeMeta(disk, path, { ...readMeta(disk, path), shard: { shard: 0, generation: 1 } })
-  await hive.maintain()
-  expect(hive.world.log.filter((line) => line.includes('fewer shards'))).toHaveLength(1)
 })

@@ -190,8 +190,8 @@ export class LogAppender implements Appender {
   }
 
   /** Deletes samples of matching series on every shard; resolves when all shards have done so, unless the result is `pending`. */
-  deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<AppendResult> {
-    return this.#broadcast(({ builder }) => builder.addDeletion({ matchers, startMs, endMs }))
+  deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number, imports: readonly string[] = []): Promise<AppendResult> {
+    return this.#broadcast(({ builder }) => builder.addDeletion({ matchers, startMs, endMs, ...(imports.length > 0 && { imports }) }))
   }
 
   /** Sends every shard a record, which may be empty. Unless the result is `pending`, all earlier records have been applied. */

@@ -19,11 +19,13 @@ export type Manifest = Readonly<{
   losses: readonly StoredLoss[]
   /** Keys of the foreign blocks whose series the replica has in its own blocks. Listed while any node still has such a block. */
   imported: readonly string[]
+  /** The deletions that name a foreign block, even one of which the replica has not heard. Kept while any node has such a block. */
+  importDeletions: readonly BatchDeletion[]
   /** The end of the newest block that retention has removed. */
   expiredMs: number
 }>
 
-export const emptyManifest: Manifest = { blocks: [], losses: [], imported: [], expiredMs: -Infinity }
+export const emptyManifest: Manifest = { blocks: [], losses: [], imported: [], importDeletions: [], expiredMs: -Infinity }
 
 const codec = msgpackCodec()
 

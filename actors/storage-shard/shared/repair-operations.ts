@@ -1,5 +1,4 @@
 // The operations of storage workers for verification, repair and imports (docs/internals/repair.md). See operations.ts for all others.
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { ForeignBlock, ImportState, Loss, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { operation } from './operations.ts'
 
@@ -14,18 +13,17 @@ export const repairOperations = {
   scrub: operation<Readonly<{ shard: number | null }>, null>('scrub'),
   summary: operation<OfShard, ReplicaSummary | null>('summary'),
   countSamples: operation<OfShard & Readonly<{ span: TimeSpan }>, number | null>('countSamples'),
-  addLoss: operation<OfShard & Readonly<{ span: TimeSpan; cause: string }>, null>('addLoss'),
+  addLoss: operation<OfShard & Readonly<{ id?: string; span: TimeSpan; cause: string }>, null>('addLoss'),
   /** Both write a block to the directory, and return the times in which it may be incomplete. */
   extract: operation<Extraction, readonly TimeSpan[] | null>('extract'),
   extractForeign: operation<Extraction & Readonly<{ key: string }>, readonly TimeSpan[]>('extractForeign'),
   install: operation<Installation, null>('install'),
-  /** Ends losses that no longer matter, because retention has passed them or the bucket has their samples. */
+  /** Ends losses that no longer matter, because retention has passed them. */
   endLosses: operation<readonly Loss[], null>('endLosses'),
   /** Gives up the samples of a loss, and rewrites its block without what is unreadable. */
   acceptLoss: operation<Loss, null>('acceptLoss'),
-  /** Makes all replicas expect these foreign blocks, and forget that they have imported the blocks with the keys in `gone`. */
-  imports: operation<Readonly<{ expected: readonly ForeignBlock[]; gone: readonly string[] }>, ImportState>('imports'),
-  deleteForeign: operation<BatchDeletion, null>('deleteForeign'),
+  /** Makes all replicas expect another node's foreign blocks, and forget that they have imported the blocks with the keys in `gone`. */
+  imports: operation<Pick<ImportState, 'blocks' | 'deletions'> & Readonly<{ gone: readonly string[] }>, ImportState>('imports'),
   /** Removes foreign blocks that all replicas of the hive have imported. */
   dropImported: operation<readonly ForeignBlock[], null>('dropImported'),
 } as const

@@ -8,7 +8,7 @@ import type { Steps } from '../../../src/base/steps.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../../../src/ports/disk.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
 import { blockNames, deleteBlock, linkBlock } from '../../../src/tsdb/block/directory.ts'
-import { readMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
+import { isOfOtherStorage, readMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
 import { checkSnapshot, restoreSnapshot, snapshotHeadBytes, snapshotSize, type ShardState } from '../../../src/tsdb/head/snapshot.ts'
 import { encodeSnapshot } from '../../../src/tsdb/head/snapshot-write.ts'
@@ -208,16 +208,17 @@ export function removeShardFiles(disk: Disk, dataDirectory: string, shard: numbe
 }
 
 /** Removes all files that an earlier replica of a shard may have left, including its blocks. */
-export function removeReplicaFiles(disk: Disk, dataDirectory: string, shard: number): void {
+export function removeReplicaFiles(disk: Disk, dataDirectory: string, shard: number, hive: string | undefined): void {
   disk.remove(shardDirectory(dataDirectory, shard))
   for (const name of blockNames(disk, dataDirectory))
-    if (isBlockOf(disk, `${dataDirectory}/${name}`, shard)) deleteBlock(disk, dataDirectory, name)
+    if (isBlockOf(disk, `${dataDirectory}/${name}`, shard, hive)) deleteBlock(disk, dataDirectory, name)
 }
 
 /** Whether a block belongs to a shard; false if its metadata can't be read. */
-export function isBlockOf(disk: Disk, path: string, shard: number): boolean {
+export function isBlockOf(disk: Disk, path: string, shard: number, hive?: string): boolean {
   try {
-    return readMeta(disk, path).shard?.shard === shard
+    const meta = readMeta(disk, path)
+    return meta.shard?.shard === shard && !isOfOtherStorage(meta, hive)
   } catch {
     return false
   }

@@ -23,7 +23,8 @@ export type WorkerSetup = Readonly<{
   shards: readonly number[]
   /** The number of shards before any split. */
   shardsTotal: number
-  isInHive?: boolean
+  /** The identity of the node's hive. */
+  hive?: string | undefined
   samplesPerChunk: number
   chunkRangeMs: number
   /** Whether full chunks are discarded. Set in agent mode, which only forwards samples. */

@@ -84,7 +84,7 @@ export class BlockCompaction {
 
   /** Such a block is not rewritten, because that would change its key. The import leaves out deleted samples and removes the block. */
   #awaitsImport({ meta }: BlockReader): boolean {
-    return isForeign(meta) && this.#deps.setup.isInHive === true
+    return isForeign(meta) && this.#deps.setup.hive !== undefined
   }
 
   /** Merges blocks into one. If one of them is closed or gets tombstones in the meantime, the merge is cancelled and planned again. */
@@ -132,7 +132,7 @@ export class BlockCompaction {
     const owner = this.#deps.blocks.ownerOfWide(block)
     if (owner === null || this.unsavedSplits.has(owner)) return undefined
     const filter = hashFilterOf([owner], this.#deps.setup.shardsTotal)
-    return { shard: { shard: owner.id, generation: owner.modulus }, keeps: (labels) => passes(filter, labels) }
+    return { shard: { ...block.meta.shard!, generation: owner.modulus }, keeps: (labels) => passes(filter, labels) }
   }
 
   /** Replaces a damaged block by what can be read of it. Does nothing if this worker does not manage it, or cannot open it. */

@@ -31,19 +31,27 @@ type Bounds = Readonly<{ minTime: number; maxTime: number }>
 /** `bounds` is called when all series are written. */
 type Target = Readonly<{ directory: string; ulid: string; bounds: () => Bounds; hints: readonly string[] }>
 
-export type BlockCutDependencies = Readonly<{ disk: Disk; clock: Clock; metrics: BlockMetrics; segmentBytesMax: number }>
+export type BlockCutDependencies = Readonly<{
+  disk: Disk
+  clock: Clock
+  metrics: BlockMetrics
+  segmentBytesMax: number
+  hive?: string | undefined
+}>
 
 export class BlockCut {
   readonly #disk: Disk
   readonly #clock: Clock
   readonly #metrics: BlockMetrics
   readonly #segmentBytesMax: number
+  readonly #hive: string | undefined
   /** Encoding of floats in new blocks. */
   floats: FloatEncoding = 'xor'
   /** Whether native histograms are written in the encodings that have room for start times. */
   histogramStarts = false
   readonly #columns = new SampleColumns()
-  constructor({ disk, clock, metrics, segmentBytesMax }: BlockCutDependencies) {
+  constructor({ disk, clock, metrics, segmentBytesMax, hive }: BlockCutDependencies) {
+    this.#hive = hive
     this.#disk = disk
     this.#clock = clock
     this.#metrics = metrics
@@ -279,7 +287,7 @@ export class BlockCut {
       }
       yield
       if (!isSame()) return false
-      const shard = shards.length === 1 && first !== undefined ? { shard: first.id, generation: first.modulus } : null
+      const shard = shards.length === 1 && first !== undefined ? { shard: first.id, generation: first.modulus, hive: this.#hive } : null
       const description = { compaction: newCompaction(ulid, hints), shard }
       finished =
         (yield* stepsWhile(

@@ -8,7 +8,7 @@ import { utf8Text } from '../../../src/base/bytes.ts'
 import type { CompiledMatcher } from '../../../src/model/matching.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import { canLink, deleteBlock, setAsideBlock, visitBlocks } from '../../../src/tsdb/block/directory.ts'
-import { encodeMeta, isOfStaleSeries, readMeta, repairHint, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
+import { encodeMeta, isOfOtherStorage, isOfStaleSeries, readMeta, repairHint, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import { repairIndexVersion } from '../../../src/tsdb/block/repair.ts'
@@ -18,7 +18,7 @@ import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { byRank, byStart, cutUntil, importKey, isForeign, isWide, shardOf } from './block-owners.ts'
 import type { BlockMetrics } from './block-metrics.ts'
-import { filteredPart, ForeignBlocks, hashFilterOf, hasOtherSeries, type BlockPart, type HashFilter } from './foreign-blocks.ts'
+import { filteredPart, ForeignBlocks, hashFilterOf, type BlockPart, type HashFilter } from './foreign-blocks.ts'
 import { foreignBlocksWorker, type WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Shard } from './shard.ts'
 import { linkBlocks } from '../shared/shard-files.ts'
@@ -31,7 +31,7 @@ const pageCacheBytes = 64 << 20
 export type WorkerBlocksDependencies = Readonly<{
   disk: Disk
   views: ReadViews
-  setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker' | 'memory' | 'workers' | 'isInHive'>
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker' | 'memory' | 'workers' | 'hive'>
   log: Logger
   metrics: BlockMetrics
   shards: ReadonlyMap<number, Shard>
@@ -140,7 +140,7 @@ export class WorkerBlocks {
       }))
     const { shardsTotal } = this.#setup
     const hasAll = shards === null && this.#shards.size === shardsTotal && this.#shards.values().every(({ modulus }) => modulus === 1)
-    if (hasAll && this.#setup.isInHive !== true) return this.#parts
+    if (hasAll && this.#setup.hive === undefined) return this.#parts
     return this.#parts.flatMap((part) => {
       if (part.shard === null) {
         const readers = this.#readersOf(part.block).filter(({ id }) => shards === null || shards[id] === 1)
@@ -321,7 +321,7 @@ export class WorkerBlocks {
     const out: T[] = []
     // In a hive, shard 0 may have imported a foreign block that other shards still read.
     const isListed = (block: BlockReader): boolean =>
-      isForeign(block.meta) && this.#setup.isInHive === true ? this.#readersOf(block).length > 0 : this.#shards.has(shardOf(block.meta))
+      isForeign(block.meta) && this.#setup.hive !== undefined ? this.#readersOf(block).length > 0 : this.#shards.has(shardOf(block.meta))
     for (const block of this.all()) {
       if (endMs < block.meta.minTime || startMs >= block.meta.maxTime || !isListed(block)) continue
       for (const matchers of selectors.length === 0 ? [[]] : selectors) for (const found of each(block, matchers)) out.push(found)
@@ -345,7 +345,7 @@ export class WorkerBlocks {
   /** Opens blocks that were added to the directory, and closes removed ones. Must also be called when the worker gains or loses a shard. */
   reload(): void {
     this.#metrics.reloads++
-    const present = new Set(visitBlocks(this.#disk, this.#setup.dataDirectory, (ulid) => this.#addFound(ulid)))
+    const present = new Set(visitBlocks(this.#disk, this.#setup.dataDirectory, (ulid) => this.add(ulid)))
     for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
     for (const ulid of this.broken.keys()) if (!present.has(ulid)) this.broken.delete(ulid)
     // a crash may have left the sources of a compaction next to its result
@@ -361,20 +361,6 @@ export class WorkerBlocks {
     }
     if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
     this.#onReload()
-  }
-
-  /** Like `add`, for a block that an operator may have put into the directory. */
-  #addFound(ulid: string): void {
-    if (this.#blocks.has(ulid)) return
-    const isListed = this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((one) => one.ulid === ulid))
-    this.add(ulid)
-    const block = this.#blocks.get(ulid)
-    if (this.#setup.isInHive !== true || isListed || block === undefined || isForeign(block.meta)) return
-    if (hasOtherSeries(block, this.#setup.shardsTotal))
-      this.#log.error(
-        { block: ulid },
-        'a block comes from a Promhive with fewer shards, so results for its time may be wrong: import only from `promhive cluster backup`',
-      )
   }
 
   /** Reads a block's meta.json. If that fails, only worker 0 attempts a repair and throws; the others return null. */
@@ -397,6 +383,8 @@ export class WorkerBlocks {
     try {
       meta = this.#metaOf(path)
       if (meta === null) return
+      // The main thread turns it into a foreign block (actors/repair/block-origins.ts)
+      if (isOfOtherStorage(meta, this.#setup.hive)) return void this.broken.delete(ulid)
       if (isForeign(meta) ? this.#setup.worker !== foreignBlocksWorker : !this.#shards.has(shardOf(meta))) {
         if (isForeign(meta) && this.#foreign.open(ulid)) this.#changed()
         this.broken.delete(ulid)

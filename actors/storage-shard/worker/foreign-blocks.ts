@@ -8,11 +8,9 @@ import { largest } from '../../../src/base/extremes.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { encodeLabels, placementHash } from '../../../src/model/label-bytes.ts'
 import type { Labels } from '../../../src/model/labels.ts'
-import { compileMatchers } from '../../../src/model/matching.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import type { PageCache } from '../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { selectPostings } from '../../../src/tsdb/index/select.ts'
 import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { Shard } from './shard.ts'
@@ -107,21 +105,6 @@ export function passes({ total, isMeant }: HashFilter, labels: Labels): boolean 
   labelBytes.length = 0
   encodeLabels(labels, labelBytes)
   return isMeant(placementHash(labelBytes) & (total - 1))
-}
-
-const seriesChecked = 32
-
-/** Whether a shard's block has series that the shard never had, which shows that a storage with fewer shards wrote it. */
-export function hasOtherSeries(block: BlockReader, shardsTotal: number): boolean {
-  const filter = hashFilterOf([{ id: block.meta.shard!.shard % shardsTotal, modulus: 1 }], shardsTotal)
-  try {
-    const refs = selectPostings(block.index, compileMatchers([{ name: '__name__', kind: '!=', value: '' }]))
-    return refs.slice(0, seriesChecked).some((ref) => !passes(filter, block.labelsOf(ref)))
-  } catch (thrown) {
-    if (!(thrown instanceof PromhiveError)) throw thrown
-    // Reads and the scrub report damage.
-    return false
-  }
 }
 
 /** Limits a part to the series that pass a filter. */

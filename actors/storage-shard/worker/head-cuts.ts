@@ -54,7 +54,7 @@ export class HeadCuts {
   constructor(deps: HeadCutsDependencies) {
     const { disk, clock, metrics, setup } = deps
     this.#deps = deps
-    this.#cut = new BlockCut({ disk, clock, metrics, segmentBytesMax: setup.blockSegmentBytesMax })
+    this.#cut = new BlockCut({ disk, clock, metrics, segmentBytesMax: setup.blockSegmentBytesMax, hive: setup.hive })
     this.setOptions(setup.blocks)
   }
 

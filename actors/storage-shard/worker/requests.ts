@@ -348,7 +348,8 @@ function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Oper
   const own = [...blocks.of(id)].filter(({ meta }) => !isForeign(meta))
   // A replica that replays a split from an older snapshot may have blocks that already lack the child's series.
   const hasChild = child !== null && own.every(({ meta }) => meta.shard!.generation < modulus)
-  if (hasChild) linkChild(ports.disk, setup.dataDirectory, { shard: id, blocks: own, manifest: state.manifests.of(id) }, child)
+  if (hasChild)
+    linkChild(ports.disk, setup.dataDirectory, { shard: id, blocks: own, manifest: state.manifests.of(id), hive: setup.hive }, child)
   state.compaction.unsavedSplits.add(shard)
   narrowShard(shard, modulus)
   hinted.narrow(shard)

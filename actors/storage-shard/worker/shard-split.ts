@@ -13,13 +13,13 @@ import { linkShardFiles, removeReplicaFiles, shardDirectory } from '../shared/sh
 import type { Shard } from './shard.ts'
 import { writeManifest, type Manifest } from '../shared/manifest-file.ts'
 
-type Parent = Readonly<{ shard: ShardId; blocks: readonly BlockReader[]; manifest: Manifest }>
+type Parent = Readonly<{ shard: ShardId; blocks: readonly BlockReader[]; manifest: Manifest; hive: string | undefined }>
 
 /** Creates the child's files from the parent's newest snapshot and its blocks. The child's directory appears last, when all is durable. */
 export function linkChild(disk: Disk, dataDirectory: string, parent: Parent, child: ShardId): void {
   const own = shardDirectory(dataDirectory, child)
   const unfinished = `${dataDirectory}/promhive/incoming/child-${child}`
-  removeReplicaFiles(disk, dataDirectory, child)
+  removeReplicaFiles(disk, dataDirectory, child, parent.hive)
   disk.remove(unfinished)
   disk.syncDirectory(`${dataDirectory}/promhive/shards`)
   for (const { path, meta } of parent.blocks.filter((block) => canLink(disk, block))) {

@@ -133,7 +133,7 @@ export class WorkerShards {
   /** The lost records may have had any sample that the shard would accept, up to now. A hive accounts for them in its table. */
   #noteSkip({ id, minValidMs, maxTime }: Shard): void {
     const { setup, clock, manifests } = this.#deps
-    if (setup.isInHive === true || setup.forgetsChunks === true) return
+    if (setup.hive !== undefined || setup.forgetsChunks === true) return
     const span = { startMs: minValidMs, endMs: Math.ceil(Math.max(maxTime, clock.nowMs())) }
     // One loss stands for all records that a replay skips.
     manifests.addLoss(id, { ...span, id: `log ${this.#startedMs}`, cause: 'records of the log are damaged or missing' })

@@ -35,6 +35,8 @@ import { startUploadLoop } from './upload-loop.ts'
 import { downtimeOf, readScopes } from './read-scope.ts'
 import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { connectStorage, type HiveWindows } from './shipped-storage.ts'
+import { BucketRepair } from '../../../actors/repair/bucket-repair.ts'
+import type { MaintenanceOptions } from '../../history/maintenance.ts'
 
 export type HistoryPorts = Readonly<{
   compute: Compute
@@ -60,6 +62,8 @@ export type HistoryOfHive = Readonly<{
 export type ServerHistory = Readonly<{
   queries: HistoryQueries
   deleteSeries: Deleting['add']
+  /** Repairs damaged blocks from the bucket now, as far as that is possible. */
+  repair: () => Promise<void>
   /** The data for the history page. @param works the work of all nodes, if this server is in a hive. */
   overview(works: readonly HistoryWork[]): Promise<HistoryOverview>
   /** This node's part of the status of a hive. */
@@ -106,6 +110,17 @@ export function checkHistory(settings: Settings, externalLabels: Labels, disk: P
     )
 }
 
+function maintenanceOf(settings: Settings): MaintenanceOptions {
+  const { flags } = settings
+  return {
+    compacts: flags['history.compact'] as 'auto' | 'on' | 'off',
+    retention: retentionOf(settings),
+    mergesOverlapping: flags['compact.enable-vertical-compaction'],
+    deletesOthers: flags['history.delete-other-servers'],
+    deleteDelayMs: flags['delete-delay'],
+  }
+}
+
 function retentionOf({ flags }: Settings): HistoryRetention {
   return {
     raw: flags['retention.resolution-raw'],
@@ -139,13 +154,7 @@ export async function openHistory(
         pageCacheBytes: cacheBytes(settings.memory, 'history', pageCacheBytesDefault),
         listEveryMs,
         identity: identityOf(externalLabels),
-        maintenance: {
-          compacts: flags['history.compact'] as 'auto' | 'on' | 'off',
-          retention: retentionOf(settings),
-          mergesOverlapping: flags['compact.enable-vertical-compaction'],
-          deletesOthers: flags['history.delete-other-servers'],
-          deleteDelayMs: flags['delete-delay'],
-        },
+        maintenance: maintenanceOf(settings),
         ...(membership !== null && { node: String(membership.number) }),
       },
       config: flags['objstore.config'],
@@ -187,7 +196,8 @@ export async function openHistory(
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),
     async deleteLocally({ matchers, startMs, endMs }) {
-      if ((await storage.appender.deleteSeries(matchers, startMs, endMs)).pending) await awaitDeletions(storage.appender, clock)
+      const imports = await member?.storage.repair?.imports.knownKeys()
+      if ((await storage.appender.deleteSeries(matchers, startMs, endMs, imports)).pending) await awaitDeletions(storage.appender, clock)
     },
   })
   try {
@@ -196,7 +206,16 @@ export async function openHistory(
   } catch (thrown) {
     logger.warn({ err: messageOf(thrown) }, 'The storage cannot be compared with the bucket now: it is tried again')
   }
-  const uploads = startUploadLoop({ ...ports, client, shipping, deleting, hive })
+  const repair = new BucketRepair({
+    ...shared,
+    client,
+    workers: storage.workers,
+    uploaded: (blocks) => storage.shipping!.uploaded(blocks),
+    pull: hive && (() => hive.exchange.pull()),
+    firstShards: storage.hive?.firstShards ?? storage.shards,
+    directory: `${dataDirectory}/promhive/incoming/bucket`,
+  })
+  const uploads = startUploadLoop({ ...ports, client, shipping, deleting, repair, hive })
   const withTrouble = (problems: readonly string[]): string[] => [...new Set([uploads.trouble(), ...problems])].filter((one) => one !== '')
   ports.metrics.collect(async () => {
     const now = await client.call('status', null).catch(status)
@@ -204,6 +223,7 @@ export async function openHistory(
   })
   return {
     deleteSeries: (...deletion) => deleting.add(...deletion),
+    repair: () => repair.run(true),
     queries: new HistoryQueries({
       client,
       clock,
@@ -216,11 +236,7 @@ export async function openHistory(
     async overview(works) {
       const found = await client.call('overview', null)
       if (works.length === 0) return { ...found, waiting: shipping.waiting(), problems: withTrouble(found.problems) }
-      // the node that has listed the bucket last knows of most uploads
-      const waiting = works.map((work) => work.waiting).reduce((least, one) => (one.length < least.length ? one : least))
-      const known = new Set(found.problems)
-      const problems = works.flatMap(({ node, problems: all }) => all.flatMap((one) => (known.has(one) ? [] : [`${node}: ${one}`])))
-      return { ...found, waiting, problems: [...problems, ...found.problems] }
+      return withWorks(found, works)
     },
     async work() {
       if (membership === null) return []
@@ -235,6 +251,15 @@ export async function openHistory(
       return client.close()
     },
   }
+}
+
+/** Adds what the nodes of a hive report to this node's overview. */
+function withWorks(found: HistoryOverview, works: readonly HistoryWork[]): HistoryOverview {
+  // the node that has listed the bucket last knows of most uploads
+  const waiting = works.map((work) => work.waiting).reduce((least, one) => (one.length < least.length ? one : least))
+  const known = new Set(found.problems)
+  const problems = works.flatMap(({ node, problems: all }) => all.flatMap((one) => (known.has(one) ? [] : [`${node}: ${one}`])))
+  return { ...found, waiting, problems: [...problems, ...found.problems] }
 }
 
 /** Gives the client a status. Throws if the bucket has never been used from this directory, and cannot be listed. */

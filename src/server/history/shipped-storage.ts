@@ -13,7 +13,7 @@ import { noticeMsMin } from '../storage/leaving-blocks.ts'
 import type { Storage } from '../storage/storage.ts'
 import { affecting, refuseLosses } from '../../../actors/storage-shard/shared/losses.ts'
 
-export type HiveWindows = Pick<MemberStorage, 'collectWindow' | 'collectedBlocks' | 'isClockDoubted'>
+export type HiveWindows = Pick<MemberStorage, 'collectWindow' | 'collectedBlocks' | 'isClockDoubted' | 'repair'>
 export type ShippedStorageDependencies = Readonly<{
   storage: Storage
   /** Null on a single server. */

@@ -9,6 +9,7 @@ import { ClockJump, trustAfterMs } from '../storage/clock-jump.ts'
 import type { Deleting } from '../../../actors/history/deleting.ts'
 import type { Shipping } from '../../../actors/history/shipping.ts'
 import type { StateExchange } from '../../../actors/history/state-exchange.ts'
+import type { BucketRepair } from '../../../actors/repair/bucket-repair.ts'
 
 /** How often new blocks are looked for, to upload them. */
 const uploadEveryMsUsual = 30_000
@@ -27,6 +28,7 @@ export type UploadLoopDependencies = Readonly<{
   client: HistoryClient
   shipping: Shipping
   deleting: Deleting
+  repair: BucketRepair
   /** Null on a single server. */
   hive: Readonly<{ membership: Pick<Membership, 'work' | 'clocks'>; turns: HiveShipping; exchange: StateExchange }> | null
   clock: Clock
@@ -38,6 +40,7 @@ export function startUploadLoop({
   client,
   shipping,
   deleting,
+  repair,
   hive,
   clock,
   logger,
@@ -88,6 +91,7 @@ export function startUploadLoop({
   const run = async (): Promise<void> => {
     isRunning = true
     const hasMore = !uploadJump.check() && !isClockDoubted() && (await upload())
+    void repair.run(false)
     // Compaction also applies the bucket's retention. It waits for the end of a backfill, so that it rewrites each block only once.
     if (!retentionJump.check() && !hasMore) await compact()
     isRunning = false
@@ -103,6 +107,7 @@ export function startUploadLoop({
     trouble: () => trouble,
     stop() {
       closed = true
+      repair.stop()
       timer.cancel()
       unwatch?.()
     },

@@ -78,6 +78,7 @@ import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
 import { LossReports } from '../../../actors/repair/loss-reports.ts'
 import { secretRefusal, servePeer } from './peer-route.ts'
+import { BlockOrigins } from '../../../actors/repair/block-origins.ts'
 
 export type MemberStorageDependencies = Readonly<{
   bus: Bus
@@ -107,6 +108,7 @@ function isAlone({ ready }: TableRow, node: NodeId): boolean {
 }
 
 export class MemberStorage implements HivePart {
+  readonly id: string
   readonly held: readonly ShardId[]
   readonly horizon: RetentionHorizon
   readonly #fenced = Promise.withResolvers<Fence>()
@@ -116,6 +118,7 @@ export class MemberStorage implements HivePart {
   readonly #log: HiveLog
   readonly #acks: RecordAcks
   readonly #peers: Peers
+  readonly #origins: BlockOrigins
   #replicas: ShardReplicas | null = null
   #spool: Spool | null = null
   #hints: HintSender | null = null
@@ -145,6 +148,8 @@ export class MemberStorage implements HivePart {
   constructor(deps: MemberStorageDependencies) {
     this.#deps = deps
     const { membership, disk, dataDirectory } = deps
+    this.id = membership.table.hive
+    this.#origins = new BlockOrigins({ ...deps, hive: this.id })
     this.horizon = new RetentionHorizon(deps.bus, deps.clock)
     this.#log = new HiveLog(deps.log, deps.clock)
     this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#log)
@@ -172,6 +177,8 @@ export class MemberStorage implements HivePart {
     )
     this.#found = new Map(this.held.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]))
   }
+
+  prepareBlocks: HivePart['prepareBlocks'] = (previous) => this.#origins.prepare(previous)
 
   get shards(): number {
     return this.#deps.membership.table.rows.length
@@ -374,6 +381,7 @@ export class MemberStorage implements HivePart {
     const fetcher = new ReplicaFetcher({
       ...this.#deps,
       peers,
+      hive: this.id,
       bytesPerSecond: copyBytesPerSecond,
       mergeTombstones,
       importsBlocks: () => this.importsBlocks,
@@ -422,10 +430,11 @@ export class MemberStorage implements HivePart {
     this.#responder = responder
     const repair = new ReplicaRepair({ ...this.#deps, workers, replicas, own, peers, fetcher, responder, limitBytes })
     this.repair = repair
-    this.#lossReports = new LossReports(this.#deps, workers.losses, repair.imports)
+    this.#lossReports = new LossReports(this.#deps, workers.losses, repair.imports, this.#origins)
     this.#tasks = [
       () => repair.stop(),
       this.#lossReports.stop,
+      this.#origins.watch(clock, () => void onPlaced().catch(() => {})),
       () => diskRoom.stop(),
       logDataLoss(this.#deps),
       distributeBroughtBlocks({ ...this.#deps, peers, give: (...given) => responder.give(...given), onPlaced }),

@@ -1,5 +1,5 @@
 // Deletions, snapshots and backups: on this node, and on all nodes of a hive.
-import { makeForeign } from '../../tsdb/block/directory.ts'
+import { makeForeign } from '../../tsdb/block/foreign.ts'
 import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
@@ -38,7 +38,7 @@ export type AdminDependencies = Readonly<{
   /** In a hive: resolves when this node's replicas have applied all acknowledged records. */
   catchUp?: (() => Promise<void>) | undefined
   /** Null without a bucket. */
-  history: Pick<AdminBackend, 'deleteSeries'> | null
+  history: (Pick<AdminBackend, 'deleteSeries'> & Readonly<{ repair: () => Promise<void> }>) | null
   /** Null on a node that is alone. */
   orderOthers: OrderOthers | null
   repair?: ReplicaRepair | null | undefined
@@ -56,21 +56,22 @@ export class Admin implements AdminBackend {
     this.#deps = deps
     this.#orderOthers = deps.orderOthers ?? ((_order, _only, own) => Promise.resolve(own).then(() => new Map()))
     this.#backups = new BackupFiles(deps)
-    this.#verification = new StorageVerification(deps.workers, deps.repair ?? null)
+    this.#verification = new StorageVerification(deps.workers, deps.repair ?? null, deps.history?.repair)
   }
 
   async deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void> {
-    const { appender, clock, onDeleted } = this.#deps
+    const { appender, clock, onDeleted, history, repair } = this.#deps
+    const imports = (await repair?.imports.knownKeys()) ?? []
     let isPending = false
     for (const matchers of selectors) {
-      if ((await appender.deleteSeries(matchers, startMs, endMs)).pending) isPending = true
+      if ((await appender.deleteSeries(matchers, startMs, endMs, imports)).pending) isPending = true
       onDeleted()
     }
     try {
-      await this.#deps.history?.deleteSeries(selectors, startMs, endMs)
+      await history?.deleteSeries(selectors, startMs, endMs)
     } finally {
       // The deletion is in force even while the bucket is down
-      for (const matchers of selectors) await this.#deps.repair?.imports.forwardDeletion({ matchers, startMs, endMs })
+      if (imports.length > 0) await repair!.imports.announce(selectors.map((matchers) => ({ matchers, startMs, endMs, imports })))
     }
     if (isPending) await awaitDeletions(appender, clock).then(onDeleted)
   }
@@ -182,7 +183,7 @@ export class Admin implements AdminBackend {
       const losses = [...new Set(lacking.map(printLoss))]
       if (isBackup && losses.length > 0) throw new PromhiveError('UNAVAILABLE', `${losses[0]}. Run promhive cluster verify, and try again`)
       // The server that starts on a hive's snapshot has another number of shards, and so has a hive that imports a backup
-      if (isBackup || this.#deps.orderOthers !== null) makeForeign(disk, `${all}/${temporary}`)
+      if (isBackup || this.#deps.orderOthers !== null) makeForeign(disk, `${all}/${temporary}`, dataDirectory)
       if (isBackup && order.withState === true) copyState(this.#deps, `${all}/${temporary}`)
       disk.rename(`${all}/${temporary}`, `${all}/${name}`)
       disk.syncDirectory(all)

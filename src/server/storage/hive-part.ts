@@ -8,12 +8,16 @@ import type { SeriesHolders } from '../../../actors/storage-shard/shared/operati
 import type { OtherReplicas } from '../../../actors/storage-shard/main/other-replicas.ts'
 import type { ReadableLog, StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Layout } from './layout.ts'
 
 /**
  * The functions that differ in a hive: all nodes share the log, this node has replicas of some shards,
  * and other nodes answer for the others.
  */
 export interface HivePart extends OtherReplicas {
+  readonly id: string
+  /** Called before any block is opened. @param previous the layout of the last run. */
+  prepareBlocks(previous: Pick<Layout, 'hive' | 'needs'>): void
   /** The number of shards now, and before any split. */
   readonly shards: number
   readonly firstShards: number

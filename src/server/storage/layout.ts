@@ -15,11 +15,13 @@ const layoutShape = object({
   clean: flag,
   /** The oldest release that can read the directory; missing if an early build of 0.1.0 wrote the file. */
   needs: withDefault(text, ''),
+  /** The hive whose identity all blocks of the shards have. A single server and older releases drop it when they write the file. */
+  hive: withDefault<string | undefined>(text, undefined),
   /** The CRC32C of the other fields. */
   check: withDefault<number | undefined>(integer, undefined),
 })
 export type Layout = Omit<ReturnType<typeof layoutShape>, 'check'>
-const newLayout = { version: 1, generation: 1, needs: '' } as const
+const newLayout = { version: 1, generation: 1, needs: '', hive: undefined } as const
 
 /** The number of shards in a data directory; null if it is new or its layout is damaged. */
 export function shardsOf(disk: Disk, dataDirectory: string): number | null {

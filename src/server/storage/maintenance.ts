@@ -21,13 +21,14 @@ import type { BlockMeta } from '../../tsdb/block/meta.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import { affecting } from '../../../actors/storage-shard/shared/losses.ts'
 import { importKey, isForeign } from '../../../actors/storage-shard/worker/block-owners.ts'
+import type { LocalBlock } from '../../history/coverage.ts'
 
 /** Uploads of blocks to a bucket, which retention must wait for. */
 export interface Shipping {
   /** Gets the time up to which all shards have completed their windows. Null in a hive, where no node sees all shards. */
   readonly onCut: ((untilMs: number) => void) | null
   /** Those of the storage's blocks whose samples are all in the bucket. */
-  uploaded(blocks: readonly BlockMeta[]): BlockMeta[]
+  uploaded<Block extends LocalBlock & Pick<BlockMeta, 'shard'>>(blocks: readonly Block[]): Block[]
   /** The end of the uploaded samples; Infinity if this node can't determine what the hive's other nodes have uploaded. */
   inBucketUntilMs(): number
   /** How long before their removal blocks are announced. After this time, every node knows that the bucket contains them. */
@@ -51,7 +52,6 @@ export class Maintenance {
   readonly #ended: EndedHeads
   readonly #jumps: Readonly<Record<keyof typeof trustAfterMs, ClockJump>>
   #isRetentionPaused = false
-  #damagedBlocks: ReadonlySet<string> = new Set()
   /** The limit for the blocks' size, in the form in which nodes of a hive compare it. */
   #sizeLimit = ''
   /** Null if blocks are not uploaded. */
@@ -172,21 +172,10 @@ export class Maintenance {
     return removed
   }
 
-  /**
-   * The losses of blocks that were uploaded before they were damaged. A single server sets such a block aside, and reads the bucket
-   * instead. That waits for the next run, so that running queries know of the loss. A hive prefers a repair until retention removes it.
-   * A pending import also ends when retention removes its block.
-   */
+  /** The losses and pending imports of the uploaded blocks that retention removes. */
   #inBucket(uploaded: readonly BlockMeta[], removed: ReadonlySet<string>): Loss[] {
-    const { workers, hive } = this.#deps
-    const known = this.#damagedBlocks
-    const losses = workers.losses.all.filter(({ block }) => uploaded.some(({ ulid }) => ulid === block))
-    this.#damagedBlocks = new Set(losses.map(({ block }) => block!))
     const keys = new Set(uploaded.filter((meta) => isForeign(meta) && removed.has(meta.ulid)).map(importKey))
-    return [
-      ...losses.filter(({ block }) => removed.has(block!) || (hive === undefined && known.has(block!))),
-      ...workers.losses.all.filter(({ id }) => keys.has(id)),
-    ]
+    return this.#deps.workers.losses.all.filter(({ id, block }) => keys.has(id) || (block !== undefined && removed.has(block)))
   }
 
   async #copyWindows(directory: string, plan: WholeBlockPlan): Promise<void> {

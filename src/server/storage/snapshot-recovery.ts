@@ -25,6 +25,7 @@ export type RecoveryDependencies = Readonly<{
   logger: Logger
   /** Null in a hive, whose log is not available yet. */
   log: ShardLog | null
+  hive?: string | undefined
 }>
 
 /** To be called before the storage workers start. A failure, such as a full disk, is logged and leaves the files for the next start. */
@@ -74,7 +75,7 @@ async function writeBlocks(
   { dataDirectory, chunkRangeMs, blockSegmentBytesMax: segmentBytesMax }: StorageOptions,
   snapshot: SetAsideSnapshot,
   continuing: ShardLog | null,
-  { disk, clock, logger, log }: RecoveryDependencies,
+  { disk, clock, logger, log, hive }: RecoveryDependencies,
 ): Promise<void> {
   const { shard, offset, chunksLost } = snapshot
   let isProgressDamaged = false
@@ -86,7 +87,7 @@ async function writeBlocks(
   const hasAllDeletions = hasCaughtUp || (!isProgressDamaged && deletedUntil <= (isTrimmed ? offset + 1 : 0))
   const directory = hasAllDeletions ? dataDirectory : `${dataDirectory}/promhive/recovered`
   makeDurableDirectory(disk, directory)
-  const cut = new BlockCut({ disk, clock, metrics: new BlockMetrics(), segmentBytesMax })
+  const cut = new BlockCut({ disk, clock, metrics: new BlockMetrics(), segmentBytesMax, hive })
   const blocks = finishSteps(cut.recovered(shard, offset, directory, chunkRangeMs))
   logger.warn(
     { shard: shard.id, directory, blocks, chunksLost },

@@ -146,7 +146,8 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     sweepUnfinished(disk, dataDirectory)
     sweepBlockFiles(disk, dataDirectory)
     const setAside = Array.from({ length: layout.shards }, (_, id) => id).filter((id) => setAsideNames(disk, dataDirectory, id).length > 0)
-    if (setAside.length > 0) await recoverSnapshots(options, setAside, { disk, clock, logger: deps.logger, log: await ownLog })
+    if (setAside.length > 0)
+      await recoverSnapshots(options, setAside, { disk, clock, logger: deps.logger, log: await ownLog, hive: hive?.id })
     let appender: LogAppender | null = null
     const oversized = oversizedHeads(options, deps, layout)
     const hasShrunk = oversized.areInSnapshots()
@@ -250,16 +251,17 @@ function beginLayout(
   const own = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, own)
   const found = openLayout(disk, own, shards, logger, hive !== undefined)
-  const known = found.layout
+  const known = { ...found.layout, hive: hive?.id }
   const layout = replicaTags === true ? { ...known, version: layoutVersion } : known
   if (hive !== undefined && layout.shards !== shards)
     throw new PromhiveError('CONFIG_INVALID', `cannot open ${dataDirectory}: it has ${layout.shards} shards, and the hive has ${shards}`)
   warnOfEarlierDeletions(disk, dataDirectory, layout, logger)
+  hive?.prepareBlocks(found.layout)
   disk.remove(`${own}/layout.json.tmp`)
   // after an unclean end, the file already says so, unless an older version has written it
   const isCurrent = layout.needs === neededVersion && layout.version === found.layout.version && disk.exists(`${own}/layout.json`)
   try {
-    if (layout.clean || !isCurrent) writeLayout(disk, own, { ...layout, clean: false })
+    if (layout.clean || !isCurrent || layout.hive !== found.layout.hive) writeLayout(disk, own, { ...layout, clean: false })
   } catch (thrown) {
     // Outside a hive, only a metric depends on `clean`, which is no reason to stop alerting on a full disk
     if (!isCurrent || hive !== undefined || !(thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL')) throw thrown
@@ -276,8 +278,7 @@ function oversizedHeads(options: StorageOptions, deps: StorageDependencies, layo
     // An agent has no blocks
     memory: (options.forgetsChunks === true ? undefined : options.memory) ?? memoryBudget(Infinity),
     shards: hive?.held ?? Array.from({ length: layout.shards }, (_, shard) => shard),
-    workerOf: (shard) =>
-      newWorkers({ ...options, workers: 1 }, alone, layout, { onTrimmed() {}, onApplied() {}, held: [shard] }, hive !== undefined),
+    workerOf: (shard) => newWorkers({ ...options, workers: 1 }, alone, layout, { onTrimmed() {}, onApplied() {}, held: [shard] }),
   })
 }
 
@@ -286,7 +287,6 @@ function newWorkers(
   deps: StorageDependencies,
   layout: Layout,
   heard: Pick<WorkersOptions, 'onTrimmed' | 'onApplied' | 'onHeadBytes' | 'held'>,
-  isInHive = deps.hive !== undefined,
 ): StorageWorkers {
   const { compute, clock, random, logger, hive } = deps
   const { memory = memoryBudget(Infinity) } = options
@@ -303,7 +303,7 @@ function newWorkers(
     setup: {
       dataDirectory: options.dataDirectory,
       shardsTotal: layout.shards,
-      isInHive,
+      hive: layout.hive,
       samplesPerChunk: options.samplesPerChunk,
       chunkRangeMs: options.chunkRangeMs,
       forgetsChunks: options.forgetsChunks ?? false,

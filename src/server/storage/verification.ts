@@ -9,10 +9,12 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 export class StorageVerification {
   readonly #workers: StorageWorkers
   readonly #repair: ReplicaRepair | null
+  readonly #repairFromBucket: () => Promise<void>
   #last: Omit<NodeVerification, 'losses'> = { isRunning: false, error: 'none has run since the node started', found: 0, accepted: [] }
 
   /** @param repair null outside a hive. */
-  constructor(workers: StorageWorkers, repair: ReplicaRepair | null) {
+  constructor(workers: StorageWorkers, repair: ReplicaRepair | null, repairFromBucket = async (): Promise<void> => {}) {
+    this.#repairFromBucket = repairFromBucket
     this.#workers = workers
     this.#repair = repair
   }
@@ -32,7 +34,10 @@ export class StorageVerification {
     this.#last = { isRunning: true, error, found: 0, accepted }
     try {
       await workers.requestAll(repairOperations.scrub, { shard: null })
+      if (acceptsLosses && (await this.#repair?.imports.stopWaiting()))
+        accepted.push('retention deletes the imported samples that do not fit')
       await this.#repair?.now()
+      await this.#repairFromBucket()
       for (const loss of acceptsLosses ? losses.uncovered : []) {
         // An import from an intact block only waits for its turn.
         if (this.#repair?.imports.holders(loss.id)[0]?.block.isDamaged === false) continue

@@ -4,8 +4,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { PageCache } from './pages.ts'
 import { BlockReader } from './reader.ts'
-import { readMeta, writeMeta } from './meta.ts'
-import { derivedUlid, isUlid } from './ulid.ts'
+import { isUlid } from './ulid.ts'
 import { creationSuffix, deletionSuffix } from './writer.ts'
 
 export type OpenedBlocks = Readonly<{
@@ -123,27 +122,6 @@ export function sweepBlockFiles(disk: Disk, directory: string): void {
   for (const ulid of blockNames(disk, directory)) {
     for (const name of disk.list(`${directory}/${ulid}`)) if (name.endsWith('.tmp')) disk.remove(`${directory}/${ulid}/${name}`)
   }
-}
-
-/**
- * Prepares the blocks in a directory for a storage that may divide the series differently: a block without a shard is read by all shards.
- * They are also renamed, because shards name their blocks after their windows, so that storage may have other blocks of the same names.
- * @param salt with the same salt, equal blocks of two replicas get the same name.
- */
-export function makeForeign(disk: Disk, directory: string, salt = (): string => ''): void {
-  for (const name of blockNames(disk, directory)) {
-    const meta = readMeta(disk, `${directory}/${name}`)
-    if (meta.shard === null) continue
-    const ulid = derivedUlid(name, `${meta.shard.generation} ${salt()}`)
-    writeMeta(disk, `${directory}/${name}`, {
-      ...meta,
-      ulid,
-      shard: null,
-      compaction: { ...meta.compaction, sources: [ulid], parents: [] },
-    })
-    disk.rename(`${directory}/${name}`, `${directory}/${ulid}`)
-  }
-  disk.syncDirectory(directory)
 }
 
 /** False for a block that is known to be damaged, and lacks a file that `linkBlock` needs. */

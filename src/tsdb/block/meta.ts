@@ -4,6 +4,7 @@
 //
 // `check` is a CRC32C of the members that version 0.1.0 knows, and only of these, so that a member that is added later does not look like
 // damage to older versions.
+// A hive adds its identity as `hive`, with the checksum `hiveCheck`.
 // A file that another program has written again lacks the key, and is not checked.
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
@@ -54,11 +55,16 @@ export type BlockMeta = Readonly<{
   compaction: BlockCompaction
   /**
    * The shard that wrote the block; null for blocks of other programs. `generation` is the modulus that the shard had then
-   * (protocols/bus/shard-numbers.ts), or 1 if it had never split.
+   * (protocols/bus/shard-numbers.ts), or 1 if it had never split. `hive` is missing outside a hive and before release 0.3.
    */
   shard: BlockShard | null
 }>
-export type BlockShard = Readonly<{ shard: number; generation: number }>
+export type BlockShard = Readonly<{ shard: number; generation: number; hive?: string | undefined }>
+
+/** Whether a node of this hive finds a block of a shard that is not one of the hive's. Always false on a single server. */
+export function isOfOtherStorage({ shard }: BlockMeta, hive: string | undefined): boolean {
+  return hive !== undefined && shard !== null && shard.hive !== hive
+}
 
 /** True if the block has only a part of the samples of its time: late ones, or those of some series. */
 export function isPartOfWindow({ compaction }: BlockMeta): boolean {
@@ -130,8 +136,14 @@ const metaShape = object({
     hints: withDefault(list(text), []),
   }),
   version: (value, path) => (value === 1 ? 1 : fail(path, `${JSON.stringify(value)} is not supported`)),
-  promhive: withDefault<{ shard: number; generation: number; check: number } | undefined>(
-    object({ shard: count, generation: count, check: integer }),
+  promhive: withDefault<(BlockShard & { check: number; hiveCheck: number | undefined }) | undefined>(
+    object({
+      shard: count,
+      generation: count,
+      check: integer,
+      hive: withDefault<string | undefined>(text, undefined),
+      hiveCheck: withDefault<number | undefined>(integer, undefined),
+    }),
     undefined,
   ),
 })
@@ -141,7 +153,14 @@ export function encodeMeta(meta: BlockMeta): Uint8Array {
   const plain = withoutDefaults(meta)
   if (meta.shard === null) return utf8Bytes(JSON.stringify(plain, null, '\t'))
   const check = checkOf(plain, meta.shard)
-  return utf8Bytes(JSON.stringify({ ...plain, promhive: { ...shardOf(meta.shard), check } }, null, '\t'))
+  const { hive } = meta.shard
+  return utf8Bytes(
+    JSON.stringify({ ...plain, promhive: { ...shardOf(meta.shard), check, hive, hiveCheck: hiveCheckOf(hive) } }, null, '\t'),
+  )
+}
+
+function hiveCheckOf(hive: string | undefined): number | undefined {
+  return hive === undefined ? undefined : crc32c(utf8Bytes(hive))
 }
 
 function shardOf({ shard, generation }: BlockShard): BlockShard {
@@ -194,8 +213,10 @@ export function readMeta(disk: Disk, block: string): BlockMeta {
   // A flipped bit in the key would switch off the checksum, and make the block a foreign one
   if (promhive === undefined && /"generation": \d+,\s+"check": /.test(utf8Text(bytes)))
     throw corrupt(path, 0, 'the key "promhive" is damaged')
-  const meta: BlockMeta = { ...rest, shard: promhive === undefined ? null : shardOf(promhive) }
-  if (promhive !== undefined && promhive.check !== checkOf(withoutDefaults(meta), promhive)) {
+  if (promhive === undefined) return { ...rest, shard: null }
+  const { check, hive, hiveCheck } = promhive
+  const meta: BlockMeta = { ...rest, shard: { ...shardOf(promhive), ...(hive !== undefined && { hive }) } }
+  if (check !== checkOf(withoutDefaults(meta), promhive) || hiveCheck !== hiveCheckOf(hive)) {
     throw corrupt(path, 0, 'checksum of the block description does not match')
   }
   return meta

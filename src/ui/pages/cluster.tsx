@@ -47,12 +47,19 @@ export default function ClusterPage() {
             ? `${silent.map(({ name }) => name).join(', ')} cannot be heard.`
             : status.settled
               ? 'Every shard has all its copies.'
-              : `${status.underWay.join(', ')}.`}
+              : 'The hive has not settled.'}
         </State>{' '}
         {lost > 0 && <State of="bad">{`${lost} shards have no copy that answers: queries miss their series. `}</State>}
         {short > lost && `${short - lost} of ${status.shards.length} shards have fewer than ${status.copies} copies that answer. `}
         {status.shards.length} shards, {status.copies} copies each.
       </p>
+      {!status.settled && (
+        <ul>
+          {status.underWay.map((text) => (
+            <li key={text}>{text}</li>
+          ))}
+        </ul>
+      )}
       {status.shardsWanted > status.shards.length && (
         <p>
           <progress aria-label="Progress of the split" value={status.shards.length} max={status.shardsWanted} /> Splitting:{' '}

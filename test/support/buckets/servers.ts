@@ -11,14 +11,14 @@ import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { calm } from '../../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../../src/server/simulation/hive-world.ts'
-import { makeForeign } from '../../../src/tsdb/block/directory.ts'
+import { makeForeign } from '../../../src/tsdb/block/foreign.ts'
 import { smallWorld, StorageWorld } from '../storage/world.ts'
 
 /** The files of a snapshot, by their paths in the data directory. */
 async function snapshotOf(world, { disk, storage }, isOfHive) {
   makeDurableDirectory(disk, '/snapshot')
   await world.run(storage.workers.snapshotTo('/snapshot', false))
-  if (isOfHive) makeForeign(disk, '/snapshot')
+  if (isOfHive) makeForeign(disk, '/snapshot', '/data')
   const below = (path) =>
     disk.stat(path).isDirectory
       ? disk.list(path).flatMap((name) => below(`${path}/${name}`))

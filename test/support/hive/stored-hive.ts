@@ -7,7 +7,7 @@ import { isBlockOf } from '../../../actors/storage-shard/shared/shard-files.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { calm } from '../../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../../src/server/simulation/hive-world.ts'
-import { awaitDeletions } from '../../../src/server/storage/pending-deletions.ts'
+import { Admin } from '../../../src/server/prometheus/admin.ts'
 import { blockNames } from '../../../src/tsdb/block/directory.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { writeBlock } from '../tsdb/blocks.ts'
@@ -83,9 +83,10 @@ export class StoredHive {
     for (const handle of handles) appender.release(handle)
   }
 
-  async delete(id: string, startMs = 0, endMs = this.nextMs - 1, { storage } = this.world.nodes[0]) {
-    const deletion = storage.appender.deleteSeries([named, { name: 'id', kind: '=', value: id }], startMs, endMs)
-    const applied = deletion.then((result) => result?.pending && awaitDeletions(storage.appender, this.world.clock))
+  async delete(id: string, startMs = 0, endMs = this.nextMs - 1, { name, storage, member, history } = this.world.nodes[0]) {
+    const ports = { disk: this.world.disk(name), clock: this.world.clock, dataDirectory: '/data' }
+    const admin = new Admin({ ...storage, ...ports, history, repair: member.repair, onDeleted() {} })
+    const applied = admin.deleteSeries([[named, { name: 'id', kind: '=', value: id }]], startMs, endMs)
     const isDone = await this.world.run(applied.then(() => true)).catch(() => false)
     for (const key of this.samples.keys()) {
       const [its, timeMs] = key.split(',')

@@ -50,7 +50,15 @@ it.each([
     if (isStopping) loop.stop()
     throw new Error('the thread has ended')
   }
-  const loop = startUploadLoop({ client: { call }, shipping: { run: call }, deleting: { repeatMissed: call }, hive: null, clock, logger })
+  const loop = startUploadLoop({
+    repair: { run() {}, stop() {} },
+    client: { call },
+    shipping: { run: call },
+    deleting: { repeatMissed: call },
+    hive: null,
+    clock,
+    logger,
+  })
   await clock.advance(5_000)
   loop.stop()
   expect(faults).toHaveLength(count)

@@ -14,10 +14,11 @@ import { importKey, isForeign, shardOf } from '../block-owners.ts'
 import type { WorkerBlocks } from '../blocks.ts'
 import type { Manifests } from './manifests.ts'
 import type { Shard } from '../shard.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 
 export type BlockDamageDependencies = Readonly<{
   disk: Disk
-  setup: Pick<WorkerSetup, 'dataDirectory' | 'isInHive'>
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'hive'>
   log: Logger
   shards: ReadonlyMap<number, Shard>
   blocks: WorkerBlocks
@@ -28,6 +29,8 @@ export class BlockDamage {
   readonly #deps: BlockDamageDependencies
   /** How often an open block was found damaged. */
   found = 0
+  /** For each foreign block, the deletions that `deleteInForeign` has applied, as JSON. */
+  readonly #applied = new WeakMap<BlockReader, Set<string>>()
 
   constructor(deps: BlockDamageDependencies) {
     this.#deps = deps
@@ -84,11 +87,36 @@ export class BlockDamage {
     for (const { shard, id, block } of manifests.losses) {
       if (block === undefined) continue
       // Outside a hive, an operator who removes a damaged block accepts its loss.
-      if (setup.isInHive !== true && !disk.exists(`${setup.dataDirectory}/${block}`)) manifests.removeLoss(shard, id)
+      if (setup.hive === undefined && !disk.exists(`${setup.dataDirectory}/${block}`)) manifests.removeLoss(shard, id)
       else this.#distrust(shard, block)
     }
-    if (setup.isInHive === true) for (const shard of shards.keys()) this.expect(shard, this.foreignBlocks())
+    if (setup.hive !== undefined) for (const shard of shards.keys()) this.expect(shard, this.foreignBlocks())
+    this.deleteInForeign(manifests.importDeletions)
     this.#save()
+  }
+
+  /** Applies deletions to the foreign blocks that they name. They are passed again and again, which also retries a failed write. */
+  deleteInForeign(deletions: readonly BatchDeletion[]): void {
+    const { blocks, log } = this.#deps
+    for (const { imports, ...deletion } of deletions) {
+      const [keys, text] = [new Set(imports), JSON.stringify(deletion)]
+      for (const block of blocks.all().filter(({ meta }) => isForeign(meta) && keys.has(importKey(meta)))) {
+        const applied = this.#applied.get(block) ?? new Set()
+        try {
+          if (!applied.has(text)) this.#delete(block, deletion)
+          this.#applied.set(block, applied.add(text))
+        } catch (thrown) {
+          if (damagedFileOf(thrown) !== null) this.discard(block, thrown)
+          else log.debug({ block: block.meta.ulid, err: messageOf(thrown) }, 'cannot write tombstones of a foreign block')
+        }
+      }
+    }
+  }
+
+  /** Only the worker that manages a block writes its tombstones. */
+  #delete(block: BlockReader, { matchers, startMs, endMs }: BatchDeletion): void {
+    if (this.#deps.blocks.get(block.meta.ulid) === block) block.delete(matchers, startMs, endMs)
+    else block.hide(matchers, startMs, endMs)
   }
 
   /** The foreign blocks that this worker reads, and those that it cannot open. */
@@ -137,7 +165,7 @@ export class BlockDamage {
   /** @param shard null if the block may have series of all shards. In a hive, their pending imports stand for such a loss. */
   #lose(shard: number | null, ulid: string, span: TimeSpan, cause: string): boolean {
     const { setup, shards, manifests } = this.#deps
-    const all = setup.isInHive === true ? [] : [...shards.keys()]
+    const all = setup.hive !== undefined ? [] : [...shards.keys()]
     let isNew = false
     for (const id of shard === null ? all : [shard]) isNew = manifests.addLoss(id, { ...span, id: ulid, block: ulid, cause }) || isNew
     return isNew
@@ -150,10 +178,7 @@ export class BlockDamage {
     if (block === undefined || block.isDamaged) return
     block.isDamaged = true
     try {
-      for (const { matchers, startMs, endMs } of manifests.of(shard).losses.find((loss) => loss.block === ulid)?.deletions ?? []) {
-        if (blocks.get(ulid) === block) block.delete(matchers, startMs, endMs)
-        else block.hide(matchers, startMs, endMs)
-      }
+      for (const deletion of manifests.of(shard).losses.find((loss) => loss.block === ulid)?.deletions ?? []) this.#delete(block, deletion)
     } catch (thrown) {
       this.discard(block, thrown)
     }

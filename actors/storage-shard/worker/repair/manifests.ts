@@ -14,7 +14,7 @@ import type { WorkerSetup } from '../../shared/worker-protocol.ts'
 
 export type ManifestsDependencies = Readonly<{
   disk: Disk
-  setup: Pick<WorkerSetup, 'dataDirectory' | 'isInHive'>
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'hive'>
   log: Logger
   /** Called with all losses of the worker when they have changed. */
   onLosses: (losses: readonly Loss[]) => void
@@ -75,7 +75,7 @@ export class Manifests {
   }
 
   list(meta: BlockMeta): void {
-    if (meta.shard === null || this.#deps.setup.isInHive !== true) return
+    if (meta.shard === null || this.#deps.setup.hive === undefined) return
     const { ulid, compaction } = meta
     const { blocks } = this.of(meta.shard.shard)
     if (blocks.some((block) => block.ulid === ulid)) return
@@ -83,7 +83,7 @@ export class Manifests {
   }
 
   expire(shard: number, untilMs: number): void {
-    if (this.#deps.setup.isInHive === true && untilMs > this.of(shard).expiredMs) this.change(shard, { expiredMs: untilMs })
+    if (this.#deps.setup.hive !== undefined && untilMs > this.of(shard).expiredMs) this.change(shard, { expiredMs: untilMs })
   }
 
   /** To be called before a block is removed on purpose. Its losses stay, because a block that was compacted from it lacks the same. */
@@ -109,13 +109,31 @@ export class Manifests {
     this.change(shard, { losses: this.of(shard).losses.filter((loss) => loss.id !== id) })
   }
 
-  addDeletions(shard: number, deletions: readonly BatchDeletion[]): void {
+  addDeletions(shard: number, given: readonly BatchDeletion[]): void {
+    const naming = given.filter(({ imports }) => imports !== undefined)
+    if (naming.length > 0) this.change(shard, { importDeletions: [...this.of(shard).importDeletions, ...naming] })
+    const deletions = given.map(({ imports: _, ...deletion }) => deletion)
     const losses = this.of(shard).losses.map((loss) => ({
       ...loss,
       // A partial repair narrows the range, but the damaged block may still come back whole.
       deletions: [...loss.deletions, ...deletions.filter((deletion) => loss.block !== undefined || overlaps(deletion, loss))],
     }))
     if (losses.length > 0) this.change(shard, { losses })
+  }
+
+  /** Forgets foreign blocks that no node has any more. */
+  forgetImports(shard: number, keys: readonly string[]): void {
+    const { imported, importDeletions } = this.of(shard)
+    const isKept = (key: string): boolean => !keys.includes(key)
+    if (imported.every(isKept) && importDeletions.every(({ imports }) => imports!.every(isKept))) return
+    const narrowed = importDeletions.map((deletion) => ({ ...deletion, imports: deletion.imports!.filter(isKept) }))
+    this.change(shard, { imported: imported.filter(isKept), importDeletions: narrowed.filter(({ imports }) => imports.length > 0) })
+  }
+
+  /** Those of all shards, each once. */
+  get importDeletions(): BatchDeletion[] {
+    const all = [...this.#manifests.values()].flatMap(({ importDeletions }) => importDeletions)
+    return [...new Map(all.map((deletion) => [JSON.stringify(deletion), deletion])).values()]
   }
 
   /** Sets the keys of the intact foreign blocks that this worker reads. */

@@ -90,8 +90,9 @@ export function* install(state: WorkerState, shard: Shard, { id, path, rest }: I
 
 function addBlock({ ports: { disk }, setup, blocks, manifests }: WorkerState, shard: Shard, path: string, loss: StoredLoss): void {
   const block = BlockReader.open(disk, new PageCache(cacheBytes), path)
+  const naming = manifests.of(shard.id).importDeletions.filter(({ imports }) => imports!.includes(loss.id))
   try {
-    for (const { matchers, startMs, endMs } of loss.deletions) block.delete(matchers, startMs, endMs)
+    for (const { matchers, startMs, endMs } of [...naming, ...loss.deletions]) block.delete(matchers, startMs, endMs)
   } finally {
     block.close()
   }
@@ -103,7 +104,7 @@ function addBlock({ ports: { disk }, setup, blocks, manifests }: WorkerState, sh
   while (taken.has(ulid) || disk.exists(`${setup.dataDirectory}/${ulid}`)) ulid = derivedUlid(ulid, '')
   // Like a block of late samples, it may overlap the head and other blocks.
   const hints = loss.isImport === true ? [blockHints.outOfOrder] : [blockHints.outOfOrder, repairHint]
-  writeMeta(disk, path, { ...meta, ulid, compaction: newCompaction(ulid, hints) })
+  writeMeta(disk, path, { ...meta, ulid, shard: { ...meta.shard!, hive: setup.hive }, compaction: newCompaction(ulid, hints) })
   disk.rename(path, `${setup.dataDirectory}/${ulid}`)
   blocks.add(ulid)
   disk.syncDirectory(setup.dataDirectory)

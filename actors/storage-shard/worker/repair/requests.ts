@@ -25,8 +25,8 @@ export function repairRequests(state: WorkerState): RepairHandlers {
     scrub: ({ shard }) => scrub.now(shard).then(() => done),
     summary: ({ shard }) => ifHere(shard, (found) => summaryOf(state, found)),
     countSamples: ({ shard, span }) => ifHere(shard, (found) => scrub.run(countSamples(state, found, span))),
-    addLoss({ shard, span, cause }) {
-      manifests.addLoss(shard, { ...span, id: `${span.startMs} ${span.endMs}`, cause })
+    addLoss({ shard, span, cause, id = `${span.startMs} ${span.endMs}` }) {
+      manifests.addLoss(shard, { ...span, id, cause })
       manifests.save(shard)
       return done
     },
@@ -47,19 +47,17 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       blocks.reload()
       return done
     },
-    imports({ expected, gone }) {
+    imports({ blocks: expected, deletions, gone }) {
+      damage.deleteInForeign(deletions)
       for (const shard of shards.keys()) {
-        const { imported } = manifests.of(shard)
-        if (imported.some((key) => gone.includes(key))) manifests.change(shard, { imported: imported.filter((key) => !gone.includes(key)) })
+        manifests.forgetImports(shard, gone)
         damage.expect(shard, expected)
       }
       // Other nodes remove their blocks on this response, so it lists only what is durable.
       const imported = Array.from(shards.keys(), (shard) => [shard, manifests.save(shard) ? manifests.of(shard).imported : []] as const)
-      return { body: { blocks: setup.worker === foreignBlocksWorker ? damage.foreignBlocks() : [], imported } }
-    },
-    deleteForeign(deletion) {
-      state.deletions.applyToForeign([deletion])
-      return done
+      const pending = [...new Set(manifests.losses.filter(({ isImport }) => isImport).map(({ id }) => id))]
+      const held = setup.worker === foreignBlocksWorker ? damage.foreignBlocks() : []
+      return { body: { blocks: held, imported, pending, deletions: manifests.importDeletions } }
     },
     dropImported(imported) {
       for (const { ulid } of imported) {

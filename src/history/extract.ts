@@ -1,0 +1,90 @@
+// Copies the samples of one shard back from this server's blocks in the bucket, for a repair (actors/repair/bucket-repair.ts).
+import { appendAll } from '../base/append-all.ts'
+import { ByteWriter } from '../base/bytes.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { forgetResets } from '../model/histogram-reset.ts'
+import { encodeLabels, placementHash } from '../model/label-bytes.ts'
+import { compareLabels, labelsEqual, type Labels } from '../model/labels.ts'
+import { newCompaction } from '../tsdb/block/meta.ts'
+import { lateBlockUlid } from '../tsdb/block/ulid.ts'
+import { BlockWriter } from '../tsdb/block/writer.ts'
+import { encodeChunks, type ChunkData } from '../tsdb/chunks/encode.ts'
+import { mergeChunks } from '../tsdb/compact/merge-chunks.ts'
+import type { HistoryBlock } from './blocks/description.ts'
+import { coverRange, type BlockPart, type TimeRange } from './cover.ts'
+import type { Deletion } from './deletions.ts'
+import { difference, rangeOf, touches } from './ranges.ts'
+import { seriesOf, type BucketSeries } from './window-difference.ts'
+import type { WindowDependencies } from './window.ts'
+
+export type BucketExtraction = Readonly<{
+  shard: number
+  modulus: number
+  /** As in the block's meta.json. */
+  generation: number
+  /** The times for which the bucket must have raw samples, in order. */
+  ranges: readonly TimeRange[]
+  directory: string
+}>
+export type ExtractionDependencies = Omit<WindowDependencies, 'node'> & Readonly<{ deletions: readonly Deletion[] }>
+
+const seriesPerStep = 256
+
+/** Writes a block to the directory, unless there are no samples. Throws if it could be incomplete. */
+export async function extractShard(request: BucketExtraction, deps: ExtractionDependencies): Promise<void> {
+  const { shard, modulus, generation, ranges, directory } = request
+  const { disk, clock, deletions, open } = deps
+  const [minTime, maxTime] = [ranges[0]!.startMs, ranges.at(-1)!.endMs + 1]
+  const bytes = new ByteWriter(1024)
+  const isOfShard = (labels: Labels): boolean => {
+    bytes.length = 0
+    encodeLabels(labels, bytes)
+    return (placementHash(bytes) & (modulus - 1)) === shard
+  }
+  const sources = partsFor(ranges, deps).map((part) => seriesOf(part, deletions, open, isOfShard))
+  const writer = new BlockWriter(disk, directory, lateBlockUlid(shard, minTime, maxTime, 0))
+  try {
+    let series = 0
+    for await (const [labels, chunks] of merged(sources)) {
+      writer.add(labels, chunks)
+      if (++series % seriesPerStep === 0) await clock.sleep(0) // lets queries run in between
+    }
+    const description = { minTime, maxTime, compaction: newCompaction(writer.ulid), shard: { shard, generation } }
+    for (const _ of writer.finishing(() => description)) await clock.sleep(0)
+  } catch (thrown) {
+    writer.abort()
+    throw thrown
+  } finally {
+    for (const source of sources) await source.return()
+  }
+}
+
+/** Blocks with other external labels never count, not even those of an HA partner, whose samples have other times. */
+function partsFor(ranges: readonly TimeRange[], { catalog, labels }: ExtractionDependencies): BlockPart[] {
+  const isMeant = (block: HistoryBlock): boolean => labelsEqual(block.labels, labels) && touches(ranges, rangeOf(block))
+  const damaged = catalog.damaged.find(({ block }) => isMeant(block) && block.resolutionMs === 0)
+  if (damaged !== undefined) throw new PromhiveError('UNAVAILABLE', damaged.why)
+  const parts = ranges.flatMap((range) => coverRange(catalog.blocks.filter(isMeant), range, 0))
+  if (parts.some(({ block }) => block.resolutionMs > 0) || difference(ranges, parts).length > 0)
+    throw new PromhiveError('UNAVAILABLE', 'the bucket no longer has all raw samples of that time')
+  return parts
+}
+
+async function* merged(sources: readonly AsyncGenerator<BucketSeries, void>[]): AsyncGenerator<readonly [Labels, ChunkData[]], void> {
+  const current: (BucketSeries | void)[] = []
+  for (const source of sources) current.push((await source.next()).value)
+  for (;;) {
+    let labels: Labels | null = null
+    for (const series of current) if (series && (labels === null || compareLabels(series.labels, labels) < 0)) labels = series.labels
+    if (labels === null) return
+    const chunks: ChunkData[] = []
+    for (const [i, series] of current.entries()) {
+      if (!series || !labelsEqual(series.labels, labels)) continue
+      // A counter may have been reset at a deleted sample
+      forgetResets(series.samples, 0)
+      appendAll(chunks, encodeChunks(series.samples))
+      current[i] = (await sources[i]!.next()).value
+    }
+    yield [labels, mergeChunks(chunks)]
+  }
+}

@@ -1,0 +1,51 @@
+// Prepares blocks for a storage that may divide the series differently: a block without a shard is read by all shards. They are also
+// renamed, because all servers name their blocks after their windows, so that storage may have or get other blocks of the same names.
+import { hashBytes } from '../../model/label-bytes.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { blockNames, deleteBlock, linkBlock } from './directory.ts'
+import { readMeta, writeMeta } from './meta.ts'
+import { derivedUlid } from './ulid.ts'
+
+const sampledBytes = 64 << 10
+
+/** Converts a snapshot of `dataDirectory`. Blocks that are foreign there keep their names, unlike one with the heads of several shards. */
+export function makeForeign(disk: Disk, snapshot: string, dataDirectory: string, salt?: () => string): void {
+  for (const name of blockNames(disk, snapshot))
+    if (readMeta(disk, `${snapshot}/${name}`).shard !== null || !disk.exists(`${dataDirectory}/${name}`))
+      makeBlockForeign(disk, snapshot, name, salt?.())
+}
+
+/**
+ * Returns the new name. A crash may leave the block under both names; the call can then be repeated.
+ * @param salt by default, the replicas of a block get the same name, and blocks of different servers get different ones.
+ */
+export function makeBlockForeign(disk: Disk, directory: string, name: string, salt?: string): string {
+  const path = `${directory}/${name}`
+  const meta = readMeta(disk, path)
+  const ulid = derivedUlid(name, `${meta.shard?.generation} ${salt ?? meta.shard?.hive ?? fingerprint(disk, path)}`)
+  const target = `${directory}/${ulid}`
+  if (!disk.exists(target)) {
+    disk.remove(`${target}.tmp`)
+    linkBlock(disk, path, `${target}.tmp`)
+    writeMeta(disk, `${target}.tmp`, { ...meta, ulid, shard: null, compaction: { ...meta.compaction, sources: [ulid], parents: [] } })
+    disk.rename(`${target}.tmp`, target)
+    disk.syncDirectory(directory)
+  }
+  deleteBlock(disk, directory, name)
+  return ulid
+}
+
+/** The sizes and last bytes of a block's files. An index ends with a checksum over all its label pairs. */
+function fingerprint(disk: Disk, block: string): string {
+  const bytes = new Uint8Array(sampledBytes)
+  const ofFile = (name: string): number[] => {
+    const file = disk.open(`${block}/${name}`, 'read')
+    try {
+      return [file.size(), hashBytes(bytes, 0, file.read(bytes, Math.max(0, file.size() - sampledBytes)), 0)]
+    } finally {
+      file.close()
+    }
+  }
+  const chunks = disk.list(`${block}/chunks`).map((name) => `chunks/${name}`)
+  return ['index', ...chunks.sort()].flatMap(ofFile).join()
+}

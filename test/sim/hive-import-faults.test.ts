@@ -1,0 +1,170 @@
+// Imports of blocks that belong to another Promhive's shards, and imports while nodes are down or late.
+import { expect, it, onTestFinished } from 'vitest'
+import { filesBelow } from '../../actors/hive/replica-fetcher.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { makeDurableDirectory, replaceFile } from '../../src/ports/disk.ts'
+import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { StorageVerification } from '../../src/server/storage/verification.ts'
+import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { makeForeign } from '../../src/tsdb/block/foreign.ts'
+import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
+import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
+import { writeBlock } from '../support/tsdb/blocks.ts'
+
+const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))
+const metasOn = (disk) => blockNames(disk, '/data').map((block) => readMeta(disk, `/data/${block}`))
+
+async function hiveOf(names: string, options = {}, seed = 1) {
+  const hive = await new StoredHive(seed, { shards: 1, ...options }).start(...names.split(''))
+  onTestFinished(() => hive.world.end())
+  return hive
+}
+
+function copy(source, from: string, target, to: string) {
+  for (const path of filesBelow(source, from)) {
+    const copied = to + path.slice(from.length)
+    makeDurableDirectory(target, copied.slice(0, copied.lastIndexOf('/')))
+    replaceFile(target, copied, source.read(path))
+  }
+}
+
+/** Leaves a data directory as release 0.2 writes it. */
+function downgrade(disk) {
+  const { hive: _, ...layout } = JSON.parse(Buffer.from(disk.read('/data/promhive/layout.json')).toString())
+  replaceFile(disk, '/data/promhive/layout.json', Buffer.from(JSON.stringify(layout)))
+  for (const meta of metasOn(disk))
+    writeMeta(disk, `/data/${meta.ulid}`, { ...meta, shard: meta.shard && { ...meta.shard, hive: undefined } })
+}
+
+it.each([
+  [1, 4, 'running'],
+  [4, 2, 'running'],
+  [2, 2, 'stopped'],
+])('blocks of %i shards are divided into %i, if they are put into a %s node', async (from, to, state) => {
+  const old = await hiveOf('a', { shards: from }, 2)
+  await old.write(3)
+  await old.delete('3')
+  makeDurableDirectory(old.world.disk('a'), '/snapshot')
+  await old.world.run(old.world.node('a').storage.workers.snapshotTo('/snapshot', false))
+  const hive = await hiveOf('abc', { shards: to })
+  const put = () => copy(old.world.disk('a'), '/snapshot', hive.world.disk('c'), '/data')
+  if (state === 'running') put()
+  else await hive.world.run(hive.world.restartNode('c', put))
+  for (const entry of old.samples) hive.samples.set(...entry)
+  await hive.maintain()
+  await hive.wait(21)
+  await hive.settle()
+  expect(await hive.readReplicas()).toMatchObject(equal)
+  expect(metasOn(hive.world.disk('c')).filter(({ shard }) => shard?.hive !== hive.world.node('c').member.id)).toEqual([])
+})
+
+it('a block that overwrites one of the same name is imported, and the other is repaired', async () => {
+  const hive = await hiveOf('ab')
+  await hive.write(3)
+  await hive.wait(11)
+  const [disk, [own], other] = [hive.world.disk('a'), hive.blocks('a'), hive.backfill('a')]
+  writeMeta(disk, other, { ...readMeta(disk, other), ulid: readMeta(disk, own).ulid, shard: { shard: 0, generation: 1 } })
+  copy(disk, other, disk, own)
+  disk.remove(other)
+  await hive.wait(21)
+  await hive.settle()
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it('an incomplete block of a single server is reported until it is complete', async () => {
+  const hive = await hiveOf('ab')
+  const [disk, path] = [hive.world.disk('a'), hive.backfill('a')]
+  writeMeta(disk, path, { ...readMeta(disk, path), shard: { shard: 3, generation: 1 } })
+  disk.rename(`${path}/index`, '/index')
+  await hive.wait(35)
+  expect(hive.world.node('b').member.unsettled()).toEqual([expect.stringContaining('a cannot import 1 block')])
+  disk.rename('/index', `${path}/index`)
+  await hive.wait(30)
+  expect([await hive.readReplicas(), hive.world.node('b').member.unsettled()]).toMatchObject([equal, []])
+})
+
+it('an upgrade imports neither the remains of a replica nor a foreign block that has missed a deletion', async () => {
+  const hive = await hiveOf('abc')
+  const { world } = hive
+  await hive.write(3)
+  await hive.wait(11)
+  const [blocks, foreign] = [hive.blocks('a'), hive.backfill('a')]
+  for (const path of [blocks[0], foreign]) copy(world.disk('a'), path, world.disk('c'), `/old${path}`)
+  await hive.maintain()
+  await hive.wait(30)
+  await hive.delete('3')
+  const restore = () => {
+    copy(world.disk('c'), '/old/data', world.disk('c'), '/data')
+    makeDurableDirectory(world.disk('c'), '/data/promhive/shards')
+    downgrade(world.disk('c'))
+  }
+  await world.run(world.restartNode('c', restore))
+  await world.run(world.restartNode('a', () => downgrade(world.disk('a'))))
+  await hive.wait(30)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+  expect(world.disk('c').exists(foreign.replace('/data/', '/data/outdated-'))).toBe(true)
+  expect(world.log.join()).not.toContain('another Promhive')
+})
+
+it.each([{ shard: 0, generation: 1 }, null])('backups of two servers get different names for blocks with equal counts: %j', (shard) => {
+  const nameOf = (site, value) => {
+    const disk = simulatedDisk(seededRng(1))
+    writeBlock(disk, '/snapshot', [{ labels: { site }, samples: [[1, value]] }], { shard })
+    makeForeign(disk, '/snapshot', '/data')
+    return blockNames(disk, '/snapshot')[0]
+  }
+  expect(new Set([nameOf('a', 1), nameOf('b', 1), nameOf('a', 2), nameOf('a', 1)]).size).toBe(3)
+})
+
+it.each(['a', 'b'])('a deletion on %s holds although the block’s node is down, and a replica has not heard of the block', async (name) => {
+  const hive = await hiveOf('abc')
+  const { world } = hive
+  world.crash('b')
+  const path = hive.backfill('c')
+  await world.run(world.restartNode('c', () => {}))
+  await hive.wait(15)
+  expect(await hive.read('a')).toMatchObject(equal[0])
+  world.crash('c')
+  if (name === 'b') world.startNode('b')
+  await hive.wait(10)
+  await hive.delete('3', 0, hive.nextMs, world.node(name))
+  world.startNode('c')
+  if (name === 'a') {
+    await hive.wait(10)
+    // A backup takes the block from there
+    expect(readMeta(world.disk('c'), path).stats.numTombstones).toBe(1)
+    world.startNode('b')
+  }
+  await hive.wait(5)
+  await hive.settle()
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it.each(['the other nodes', 'an operator'])('a restore that does not fit waits for %s, however long that takes', async (whom) => {
+  const blocks = { retentionBytes: 0 }
+  const hive = await hiveOf('a', { shards: 4, storage: { blocks } })
+  const { world } = hive
+  const rng = seededRng(1)
+  for (let i = 0; i < 8; i++) {
+    const samples = () => Array.from({ length: 50 }, (_, k) => [hive.startMs + i * windowMs + k, rng.next()])
+    const rows = Array.from({ length: 200 }, (_, id) => ({ labels: { __name__: 'old', id: `${id}` }, samples: samples() }))
+    const { ulid } = writeBlock(world.disk('a'), '/data', rows, { minTime: hive.startMs + i * windowMs })
+    for (const path of filesBelow(world.disk('a'), `/data/${ulid}`)) blocks.retentionBytes += 0.7 * world.disk('a').stat(path).sizeBytes
+  }
+  hive.backfill('a')
+  await world.run(world.restartNode('a', () => {}))
+  await hive.wait(20 * 60)
+  const { storage, member } = world.node('a')
+  expect(member.unsettled().join()).toMatch(/no room to import 9 blocks: add a node.*--accept-losses/)
+  if (whom === 'an operator') new StorageVerification(storage.workers, member.repair).handle('acceptLosses')
+  else
+    for (const name of 'bcd') {
+      world.startNode(name)
+      await hive.wait(20)
+      expect(await hive.read(name)).toSatisfy(({ missing, warnings }) => missing === 0 || warnings.length > 0)
+    }
+  await hive.settle()
+  await hive.maintain()
+  const stored = world.names.flatMap((name) => metasOn(world.disk(name))).reduce((sum, { stats }) => sum + stats.numSamples, 0)
+  expect(stored).toBe(whom === 'an operator' ? 50_000 : 2 * (80_000 + hive.samples.size))
+})
