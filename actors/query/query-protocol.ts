@@ -5,6 +5,7 @@ import type { Labels } from '../../src/model/labels.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
 import type { ExtendedLeaf, HiddenSteps, PackedLeafResult, QueryCost } from '../../src/promql/engine.ts'
+import type { Isolation } from '../storage-shard/shared/isolation.ts'
 
 /** A query for a storage worker. */
 export type QueryRequest = Readonly<{
@@ -46,6 +47,7 @@ export type QueryRequest = Readonly<{
   /** Whether a large response may end after its first piece, so that the rest has to be fetched with `queryMore`. */
   isStreamed?: boolean
   bucket?: BucketOptions
+  isolation?: Isolation
 }>
 
 /** A client's choices for reading the bucket. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest one in ms. */
@@ -89,6 +91,7 @@ export type FinalResponse = QueryResponse | VectorResponse | CostResponse | Plan
 export type LeavesRequest = Readonly<{
   leaves: readonly ExtendedLeaf[]
   request: Pick<QueryRequest, 'samplesMax' | 'seriesMax' | 'samplesReadMax' | 'timeoutMs'>
+  isolation?: Isolation
   remote?: readonly (readonly RemoteColumns[])[]
   /** Sent by nodes of earlier releases: for each leaf, the time from which the storage is used, because `remote` has earlier samples. */
   localFromMs?: readonly number[]

@@ -39,12 +39,15 @@ import { QuerySlots } from './query-slots.ts'
 import { responseStream } from './response-stream.ts'
 import { Read, type Queryable } from './queryable.ts'
 import { unlessLosses } from '../storage-shard/shared/losses.ts'
+import type { Isolation } from '../storage-shard/shared/isolation.ts'
 
 export type QueryServiceOptions = Readonly<{
   /** The storage workers of this node. One of them coordinates a query. */
   workers: StorageWorkers
   /** All sources of samples. */
   queryable: Queryable
+  /** The appends that a query that begins now must not see. Default: none. */
+  isolation?: () => Promise<Isolation>
   clock: Clock
   logger: Logger
   metrics: MetricsRegistry
@@ -393,7 +396,8 @@ export class QueryService {
   async #evaluate<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
     const { workers, queryable } = this.#options
     if (workers.count > 1 || !queryable.isLocal()) return this.#inStages<T>(request, signal, span)
-    const response = await unlessLosses(workers.request(0, operations.query, request, signal))
+    const isolation = (await this.#options.isolation?.()) ?? []
+    const response = await unlessLosses(workers.request(0, operations.query, { ...request, isolation }, signal))
     return response === null ? this.#inStages<T>(request, signal, span) : (this.#withStream(response, 0, signal) as T)
   }
 
@@ -408,13 +412,15 @@ export class QueryService {
     const read = new Read(signal, span)
     const coordinator = this.#turn++ % workers.count
     const pushdownFromMs = await queryable.pushdownFromMs(request)
+    const isolating = this.#options.isolation?.()
     let stage = await workers.request(coordinator, operations.queryStart, { ...request, pushdownFromMs }, signal)
     let id: number | null = null
     try {
       while (stage.kind === 'leaves') {
         id = stage.id
         const { samplesMax, seriesMax, samplesReadMax, timeoutMs } = request
-        const leaves = { leaves: stage.leaves, request: { samplesMax, seriesMax, samplesReadMax, timeoutMs } }
+        const isolation = (await isolating) ?? []
+        const leaves = { leaves: stage.leaves, isolation, request: { samplesMax, seriesMax, samplesReadMax, timeoutMs } }
         const { results, overlays, hidden } = await signal.handOver(() => queryable.leaves(leaves, request, read))
         read.check(request)
         if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')

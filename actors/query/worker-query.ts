@@ -90,14 +90,14 @@ type Coordinated = {
 export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryMore' | 'queryDrop'
 
 export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
-  const { head, blocks, pages, queryMemory, queried } = state
+  const { head, blocks, pages, queryMemory, queried, recent } = state
   /** Queries that wait for their next request. */
   const coordinated = new Map<number, Coordinated>()
   const sourceOf = (view: ReadView, { shards }: RequestContext, more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
     storedSeries(state, { view, shards, fromMs }, more)
   return {
     query(request, context) {
-      const view = head.views.open()
+      const view = head.views.open(recent.capsOf(request.isolation))
       return closing(view, () => {
         const query = begin(request, context, view)
         return serve(query, wholeSteps(query, view))
@@ -110,8 +110,8 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
       if (form !== 'cost') query.schedule = new LeafSchedule(planned, evaluation, budget, { pushdownFromMs })
       return serve(query, nextSteps(query, form === 'cost' ? sampledLeaves(planned) : []))
     },
-    *runLeaves({ leaves, request, remote, localFromMs }, context) {
-      const view = head.views.open()
+    *runLeaves({ leaves, request, remote, localFromMs, isolation }, context) {
+      const view = head.views.open(recent.capsOf(isolation))
       try {
         const budget = budgetOf(request, context.memory, view, context)
         const { total, isMeant } = blocks.hashFilter(context.shards)

@@ -28,6 +28,7 @@ export const recordFormats = {
   accounting: 3,
   repairs: 3,
   origins: 3,
+  isolation: 3,
   writtenMetadata: 3,
   newest: 3,
 } as const

@@ -10,7 +10,7 @@ import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricFamily, MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
 import { noteWork } from '../../src/base/work.ts'
-import type { AppendResult, Appender } from '../../src/model/appender.ts'
+import { Transaction, type AppendResult, type Appender } from '../../src/model/appender.ts'
 import type { Scope } from '../../src/model/scope.ts'
 import { ProtoReader } from './protobuf.ts'
 import { ReplicaAppender, type ReplicaOptions } from './replica-appender.ts'
@@ -183,6 +183,7 @@ export class WriteReceiver {
     this.#memory = new Uint8Array(1 << 16)
     this.#view = new DataView(this.#memory.buffer)
     const appends: Promise<WriteOutcome>[] = []
+    const transaction = new Transaction()
     let broken: WriteOutcome | null = null
     try {
       const nowMs = this.#options.nowMs()
@@ -194,12 +195,13 @@ export class WriteReceiver {
         this.#restrict(this.#v1, scope)
         this.#v1.decode(memory, view, end, nowMs, start)
         this.#countInvalid(this.#v1)
-        appends.push(this.#appendV1())
+        appends.push(this.#appendV1(transaction))
         start = end
       }
     } catch (thrown) {
       broken = thrown instanceof PromhiveError ? refused(400, thrown.message) : this.#failed(thrown, false)
     }
+    transaction.leave()
     const outcomes = await Promise.all(appends)
     if (memory.length > this.#memory.length) {
       this.#memory = memory
@@ -228,14 +230,14 @@ export class WriteReceiver {
     }
   }
 
-  async #appendV1(): Promise<WriteOutcome> {
+  async #appendV1(transaction?: Transaction): Promise<WriteOutcome> {
     const { columns, problems, firstInvalid } = this.#v1
     let refusal = problems[0] ?? (firstInvalid === '' ? '' : `invalid labels for series: ${firstInvalid}`)
     const samples = columns.length + columns.histograms.length
     try {
       if (samples + columns.exemplars.length > 0) {
         // one batch, which the log makes durable as a whole
-        const appending = this.#appender.append(columns.batch())
+        const appending = this.#appender.append({ ...columns.batch(), transaction })
         this.#v1.releaseLoose()
         const result = await appending
         refusal = [refusal || result.firstError, this.#v1.limited(result)].filter((text) => text !== '').join('\n')

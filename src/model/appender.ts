@@ -46,9 +46,26 @@ export type SampleBatch = Readonly<{
   lateMs?: number
   /** Default: plain. */
   origin?: Origin
+  /** Default: the batch becomes visible on its own. */
+  transaction?: Transaction | undefined
 }>
 export type HistogramSample = Readonly<{ handle: SeriesHandle; timeMs: number; histogram: Histogram; startTimeMs?: number }>
 export type ExemplarSample = Readonly<{ handle: SeriesHandle; labels: Labels; value: number; timeMs: number; hasTime: boolean }>
+
+/** Makes several appends visible to queries together: once its creator has left it, and all of them have ended. Nothing is rolled back. */
+export class Transaction {
+  #members = 1
+  get isOpen(): boolean {
+    return this.#members > 0
+  }
+  join(): this {
+    this.#members++
+    return this
+  }
+  leave(): void {
+    this.#members--
+  }
+}
 
 /** The result of an append, as numbers of samples. Each refused sample is counted under exactly one reason. */
 export type AppendResult = Readonly<{

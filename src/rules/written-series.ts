@@ -1,4 +1,4 @@
-import type { AppendResult, Appender, HistogramSample, SeriesHandle } from '../model/appender.ts'
+import { Transaction, type AppendResult, type Appender, type HistogramSample, type SeriesHandle } from '../model/appender.ts'
 import { checkHistogram } from '../model/histogram-check.ts'
 import type { Labels } from '../model/labels.ts'
 import { labelsKey } from '../model/labels.ts'
@@ -77,18 +77,22 @@ export class WrittenSeriesSet {
         values[length++] = samples.values[i]!
       }
     }
+    // Other rules must not see a new series before the marker of the one that it replaces
+    const transaction = new Transaction()
     try {
       if (length + histograms.length > 0) {
-        const batch = { length, handles: handles.subarray(0, length), values: values.subarray(0, length), times: null, timeMs, lateMs }
+        const batch = { length, handles: handles.subarray(0, length), values: values.subarray(0, length), times: null, timeMs, lateMs, transaction }
         const result = await appender.append(histograms.length === 0 ? batch : { ...batch, histograms })
         refused ||= refusal(result, length + histograms.length)
       }
       const gone: WrittenSeries[] = []
       for (const [key, series] of this.#series) if (!next.has(key)) gone.push(series)
-      if (gone.length > 0) await writeStale(gone, timeMs, appender, lateMs)
+      if (gone.length > 0) await writeStale(gone, timeMs, appender, lateMs, transaction)
     } catch (thrown) {
       for (const handle of opened) appender.release(handle)
       throw thrown
+    } finally {
+      transaction.leave()
     }
     this.#series = next
     return { refused }
@@ -101,10 +105,10 @@ function refusal(result: AppendResult, wanted: number): string {
 }
 
 /** Writes staleness markers and releases the handles. Refused markers are ignored, because another rule may write the series now. */
-export async function writeStale(series: readonly WrittenSeries[], timeMs: number, appender: Appender, lateMs = 0): Promise<void> {
+export async function writeStale(series: readonly WrittenSeries[], timeMs: number, appender: Appender, lateMs = 0, transaction?: Transaction): Promise<void> {
   if (series.length === 0) return
   const handles = Uint32Array.from(series, ({ handle }) => handle)
   const values = new Float64Array(series.length).fill(staleNaN)
-  await appender.append({ length: series.length, handles, values, times: null, timeMs, lateMs })
+  await appender.append({ length: series.length, handles, values, times: null, timeMs, lateMs, transaction })
   for (const { handle } of series) appender.release(handle)
 }

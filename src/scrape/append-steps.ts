@@ -1,6 +1,6 @@
 // Appends large batches in parts, because dividing a batch between the shards and packing it takes time on the main thread.
 import type { Steps } from '../base/steps.ts'
-import type { AppendResult, Appender } from '../model/appender.ts'
+import { Transaction, type AppendResult, type Appender } from '../model/appender.ts'
 import type { BatchBuilder } from './batch.ts'
 
 /** Samples that are appended in one step, which takes one or two milliseconds. */
@@ -17,6 +17,7 @@ export function* appendSteps(appender: Appender, builder: BatchBuilder, appends:
     return
   }
   const { handles, values, times, timeMs, startTimes = null, exemplars, length } = whole
+  const transaction = new Transaction()
   for (let from = 0; from < length; from += partLength) {
     const to = Math.min(from + partLength, length)
     appends.push(
@@ -26,12 +27,14 @@ export function* appendSteps(appender: Appender, builder: BatchBuilder, appends:
         values: values.subarray(from, to),
         times: times === null ? null : times.subarray(from, to),
         timeMs,
+        transaction,
         startTimes: startTimes === null ? null : startTimes.subarray(from, to),
         ...(to === length && exemplars !== undefined && { exemplars }),
       }),
     )
     if (to < length) yield
   }
+  transaction.leave()
 }
 
 /** Adds up the results of all parts. */

@@ -20,10 +20,12 @@ import type { AppenderOptions, RecordLog } from './appender-options.ts'
 import { HistogramOrder } from '../shared/histogram-order.ts'
 import type { OpenSeries } from './open-series.ts'
 import { PendingAppend } from './pending-append.ts'
-import { beginPart, childOutbox, endPart, failIfTooOld, failQueue, giveBackRefs, leave, newOutbox, takeRef } from './shard-outbox.ts'
-import type { RecordWaiter, Sealed, ShardOutbox } from './shard-outbox.ts'
+import { beginPart, childOutbox, endPart, failIfTooOld, failQueue, giveBackRefs, leave, newOutbox } from './shard-outbox.ts'
+import { passRefusals, takeRef, type RecordWaiter, type Sealed, type ShardOutbox } from './shard-outbox.ts'
+import { hiddenAppends, noteSealed } from './unfinished-appends.ts'
+import type { HiddenAppends } from '../shared/isolation.ts'
 import { isOwnMetric, isOwnMetricBytes, WriterLimits } from './writer-limits.ts'
-import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
+import { readRefusals, unannounced } from '../shared/refusals.ts'
 import { counted } from '../shared/counts.ts'
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
 import { markClockCheck, markModulus, WriteBatchBuilder, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
@@ -247,6 +249,7 @@ export class LogAppender implements Appender {
       const pending = this.#pending(resolve, reject, linger)
       pending.lateMs = batch.lateMs ?? 0
       if (batch.origin !== undefined) pending.origin = batch.origin
+      pending.transaction = batch.transaction?.join() ?? null
       this.#split(this.limits.withoutRefused(batch, pending), pending)
       pending.sealed = true
       pending.settle()
@@ -336,6 +339,7 @@ export class LogAppender implements Appender {
     outbox.checkClockBeforeMs = nowMs
     outbox.queue.push({ bytes: this.#marked(bytes, outbox.shard), sequence: ++outbox.sequence, parts: outbox.parts, floats, released })
     this.#outstandingBytes += bytes.length
+    noteSealed(outbox, floats, this.#options.clock.monotonicMs())
     outbox.parts = []
     outbox.owner = null
     outbox.isDue = false
@@ -365,6 +369,9 @@ export class LogAppender implements Appender {
   limitsOf(shard: number): LimitsOf {
     return (announcements) => this.limits.forRecord(shard, announcements)
   }
+
+  /** What a query that begins now must not see of this node's appends. */
+  readonly hidden = (): HiddenAppends => hiddenAppends(this.publisher, this.#outboxes)
 
   get publisher(): number {
     return this.#options.publisher
@@ -401,7 +408,9 @@ export class LogAppender implements Appender {
     this.#isFlushing = true
     queueMicrotask(() => {
       this.#isFlushing = false
-      this.#flush()
+      // A due record takes along its shard's part of the lingering scrapes, so their other parts must not stay behind
+      if (this.#outboxes.some(({ isDue, parts }) => isDue && parts.some(({ owner }) => owner.lingers))) this.#flushAll()
+      else this.#flush()
     })
   }
 
@@ -542,21 +551,7 @@ export class LogAppender implements Appender {
 
   #finish({ shard }: ShardOutbox, waiter: RecordWaiter, refusals: Uint32Array | null): void {
     this.#outstandingBytes -= waiter.size
-    if (refusals !== null) {
-      readRefusals(refusals, (index, reason, why) => {
-        const histogram = index - waiter.floats
-        const part = waiter.parts.find((p) =>
-          histogram >= 0 ? histogram >= p.histogramFrom && histogram < p.histogramTo : index >= p.from && index < p.to,
-        )
-        if (reason === overLimit) this.limits.refused(shard, why().limited!, waiter.sequence, part?.owner, histogram >= 0)
-        else if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
-        else if (part !== undefined)
-          part.owner.failure ??= new PromhiveError(
-            'UNAVAILABLE',
-            'cannot append: a replica does not know all series yet, which the next append announces',
-          )
-      })
-    }
+    if (refusals !== null) passRefusals(shard, waiter, refusals, this.limits)
     for (const { owner } of waiter.parts) {
       owner.parts--
       owner.settle()

@@ -1,6 +1,6 @@
 // Collects the result of one call of `append`. Its samples may be spread over records of several shards, one part in each. The promise
 // settles when all parts are handed out (`sealed`) and none is outstanding.
-import type { AppendResult, SeriesHandle } from '../../../src/model/appender.ts'
+import type { AppendResult, SeriesHandle, Transaction } from '../../../src/model/appender.ts'
 import { origin, type Origin } from '../../../src/model/senders/sample-origin.ts'
 import type { LimitCause } from '../../../src/model/series-limits.ts'
 import { outcome } from '../../../src/tsdb/head/head.ts'
@@ -23,6 +23,7 @@ export class PendingAppend {
   pending = false
   lateMs = 0
   origin: Origin = origin.plain
+  transaction: Transaction | null = null
   /** Time of the oldest sample. */
   oldestMs = Infinity
   firstError = ''
@@ -60,6 +61,7 @@ export class PendingAppend {
   }
   settle(): void {
     if (!this.sealed || this.parts > 0) return
+    this.transaction?.leave()
     this.#settled(this)
     if (this.failure !== null) this.reject(this.failure)
     else this.resolve(this)

@@ -7,6 +7,8 @@ import type { Clock } from '../../../src/ports/clock.ts'
 import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { OpenSeries } from './open-series.ts'
 import type { PendingAppend } from './pending-append.ts'
+import type { WriterLimits } from './writer-limits.ts'
+import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
 
 /** The samples of one append in a record: floats in [from, to), and histograms in [histogramFrom, histogramTo). */
 export type Part = { readonly owner: PendingAppend; readonly from: number; to: number; readonly histogramFrom: number; histogramTo: number }
@@ -35,6 +37,8 @@ export interface ShardOutbox {
   /** The sequence of the last record after which no ref was waiting to be released. */
   releasedAt: number
   readonly queue: Sealed[]
+  /** Records that may have samples of unfinished appends, even if this shard has applied them. */
+  unfinished: (Pick<Sealed, 'sequence' | 'parts' | 'floats'> & Readonly<{ sealedMs: number }>)[]
   sending: boolean
   /** The record that has left the queue and is not durable yet. */
   inFlight: Sealed | null
@@ -83,6 +87,7 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
     released: [],
     releasedAt: 0,
     queue: [],
+    unfinished: [],
     sending: false,
     inFlight: null,
     isDue: false,
@@ -113,7 +118,8 @@ export function childOutbox(parent: ShardOutbox, child: number, modulus: number,
   const queue = unacked.map((one): Sealed => ({ bytes: one.bytes!.slice(), sequence: one.sequence, parts: one.parts, floats: one.floats, released: [] })) // prettier-ignore
   for (const { parts } of queue) for (const { owner } of parts) owner.parts++
   const open = parent.open!.split(parent.shard, child, modulus)
-  return { ...newOutbox(child, true, recordBytesMax), sequence, unusedRefs, freeRefs, quarantinedRefs, queue, open }
+  const unfinished = [...parent.unfinished]
+  return { ...newOutbox(child, true, recordBytesMax), sequence, unusedRefs, freeRefs, quarantinedRefs, queue, unfinished, open }
 }
 
 /**
@@ -215,4 +221,21 @@ export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<A
     }
   }
   return queued.reduce((sum, { bytes }) => sum + bytes.length, 0)
+}
+
+/** Passes each rejected sample of a record to its append. */
+export function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array, limits: WriterLimits): void {
+      readRefusals(refusals, (index, reason, why) => {
+        const histogram = index - waiter.floats
+        const part = waiter.parts.find((p) =>
+          histogram >= 0 ? histogram >= p.histogramFrom && histogram < p.histogramTo : index >= p.from && index < p.to,
+        )
+        if (reason === overLimit) limits.refused(shard, why().limited!, waiter.sequence, part?.owner, histogram >= 0)
+        else if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
+        else if (part !== undefined)
+          part.owner.failure ??= new PromhiveError(
+            'UNAVAILABLE',
+            'cannot append: a replica does not know all series yet, which the next append announces',
+          )
+      })
 }

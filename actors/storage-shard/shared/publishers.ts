@@ -3,3 +3,16 @@
  * outside a hive has number 0.
  */
 export const publisherEpochs = 2 ** 32
+
+/** The known publisher of the same node that has superseded this one; 0 if there is none. */
+export function successorOf(id: number, known: ReadonlyMap<number, unknown>): number {
+  if (known.has(id)) return 0
+  const nextNode = (Math.floor(id / publisherEpochs) + 1) * publisherEpochs
+  return known.keys().find((other) => other > id && other < nextNode) ?? 0
+}
+
+/** Whether a new publisher ends an earlier one. Node 0 is a node outside a hive, so no other publisher writes at the same time. */
+export function replaces(id: number, earlier: number): boolean {
+  const [node, its] = [Math.floor(id / publisherEpochs), Math.floor(earlier / publisherEpochs)]
+  return its === node || its === 0 || node === 0
+}

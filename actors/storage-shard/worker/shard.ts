@@ -25,10 +25,11 @@ import { BatchColumns, decodeWriteBatch, isClockCheck, modulusOfRecord, wasSpool
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
 import { boundsOf, mayBeBacklog, mayHaveLate, setBackMsMax, type Bounds } from '../shared/record-bounds.ts'
+import type { RecentSamples } from './recent-samples.ts'
 import { fillsGap } from './replica-gaps.ts'
 import { judgeRecord, setReplica, type PublisherRefs } from '../shared/replica-verdicts.ts'
 import { counted, countsLength } from '../shared/counts.ts'
-import { publisherEpochs } from '../shared/publishers.ts'
+import { publisherEpochs, replaces, successorOf } from '../shared/publishers.ts'
 import { HistogramOrder } from '../shared/histogram-order.ts'
 import { OverLimitList, refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, superseded, unannounced } from '../shared/refusals.ts'
 
@@ -102,6 +103,8 @@ export class Shard {
   onCutStaleSeries: ((offset: number) => void) | null = null
   /** Called before the shard rewinds: cuts in progress must be cancelled. */
   beforeRewind: (() => void) | null = null
+  /** Null until queries read the shard. */
+  recent: RecentSamples | null = null
   /** Stale series that are being written to blocks. They are then dropped from the head, unless they are announced again meanwhile. */
   retiring: Set<number> | null = null
   /** Offset of the last record that was not skipped. */
@@ -134,7 +137,7 @@ export class Shard {
   apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): void {
     this.applied = offset
     this.#lastRecord = offset
-    const newer = this.#successorOf(publisherId)
+    const newer = successorOf(publisherId, this.publishers)
     if (newer !== 0) return void refusals.push(newer % publisherEpochs, superseded)
     const publisher = this.#publisher(publisherId)
     if (sequence <= publisher.lastSequence) return
@@ -155,6 +158,7 @@ export class Shard {
     const before = counts.slice()
     const bounds = boundsOf(batch, this)
     const verdicts = judgeRecord(batch, publisher, this.head.replicas)
+    this.recent?.note(this.id, { publisher: publisherId, sequence }, batch, publisher.refs, verdicts)
     const overLimit = new OverLimitList(refusals, (cause) => this.limiter.cause(cause))
     const isWide = this.modulus > 1 && modulusOfRecord(bytes) < this.modulus
     const applying: Applying = { publisherId, isWide, overLimit, publisher, batch, bounds, verdicts, counts, refusals }
@@ -534,26 +538,15 @@ export class Shard {
 
   /** Whether applying a record would change nothing: it is already applied, or a newer epoch of its node has superseded its publisher. */
   hasPassed(publisherId: number, sequence: number): boolean {
-    return sequence <= (this.publishers.get(publisherId)?.lastSequence ?? -Infinity) || this.#successorOf(publisherId) !== 0
-  }
-
-  /** The publisher of the same node that has superseded this one; 0 if there is none. */
-  #successorOf(id: number): number {
-    if (this.publishers.has(id)) return 0
-    const nextNode = (Math.floor(id / publisherEpochs) + 1) * publisherEpochs
-    return this.publishers.keys().find((other) => other > id && other < nextNode) ?? 0
+    return sequence <= (this.publishers.get(publisherId)?.lastSequence ?? -Infinity) || successorOf(publisherId, this.publishers) !== 0
   }
 
   /** Finds or creates a publisher. A new one retires its node's older epochs. */
   #publisher(id: number): Publisher {
     const known = this.publishers.get(id)
     if (known !== undefined) return known
-    const node = Math.floor(id / publisherEpochs)
     for (const [other, publisher] of this.publishers) {
-      const its = Math.floor(other / publisherEpochs)
-
-      // node 0 is a node outside a hive, before it founds one or after it has left one: no other publisher writes at the same time
-      if (its !== node && its !== 0 && node !== 0) continue
+      if (!replaces(id, other)) continue
       this.limiter.releaseAll(other, publisher.refs)
       this.publishers.delete(other)
     }

@@ -21,6 +21,7 @@ import type { WorkerBlocks } from './blocks.ts'
 import type { FromWorker, ToWorker, WorkerRecord, WorkerSetup } from '../shared/worker-protocol.ts'
 import type { WorkerSnapshots } from './snapshots.ts'
 import type { Manifests } from './repair/manifests.ts'
+import type { RecentSamples } from './recent-samples.ts'
 
 export type WorkerShardsDependencies = Readonly<{
   head: Head
@@ -38,6 +39,7 @@ export type WorkerShardsDependencies = Readonly<{
   snapshots: WorkerSnapshots
   schedule: SnapshotSchedule
   hinted: HintedRecords
+  recent: RecentSamples
   /** How late samples are, in seconds. */
   late: HistogramMetric
   log: Logger
@@ -111,6 +113,7 @@ export class WorkerShards {
       case 'caughtUp':
         this.#startBehindBlocks(this.#of(given.shard))
         this.#caughtUp.add(given.shard)
+        this.#of(given.shard).recent = this.#deps.recent
         this.#machines.get(given.shard)!.send({ type: 'caughtUp' })
         // a replay cuts windows only if the head grows too large, so that blocks rarely contain samples that later records delete
         if (cuts.canCut(this.#of(given.shard))) this.#machines.get(given.shard)!.send({ type: 'windowPassed' })

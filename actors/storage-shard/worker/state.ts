@@ -21,6 +21,7 @@ import type { QueriedMetrics } from './queried-metrics.ts'
 import type { Manifests } from './repair/manifests.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
 import type { Scrub } from './repair/scrub.ts'
+import type { RecentSamples } from './recent-samples.ts'
 
 /** `nextTurn` runs a function after the pending messages have been handled. Default: a timer without delay. */
 export type WorkerPorts = Readonly<{
@@ -42,6 +43,7 @@ export type WorkerState = Readonly<{
   compaction: BlockCompaction
   deletions: BlockDeletions
   hinted: HintedRecords
+  recent: RecentSamples
   ports: WorkerPorts
   log: Logger
   /** Where JSON responses are written. */

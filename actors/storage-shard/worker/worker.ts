@@ -38,6 +38,7 @@ import { BlockDamage } from './repair/block-damage.ts'
 import { Scrub } from './repair/scrub.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import { ShardLoader } from './shard-loader.ts'
+import { RecentSamples } from './recent-samples.ts'
 
 /** Starts the worker, which serves messages on the port until it is closed. */
 export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
@@ -79,6 +80,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const metrics = new MetricsRegistry()
   const runtime = new ActorRuntime({ clock, random, logger: log, metrics })
   const hinted = new HintedRecords(disk, head.options)
+  const recent = new RecentSamples(head, clock, setup.isInHive === true)
   const open = new WorkerShards({
     head,
     shards,
@@ -94,6 +96,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     snapshots,
     schedule,
     hinted,
+    recent,
     late: lateHistogram(metrics),
     log,
     send,
@@ -110,6 +113,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     compaction,
     deletions,
     hinted,
+    recent,
     ports,
     log,
     pages: new SharedPages(responsePagesMax, () => dispatcher.tasks.tookPage()),

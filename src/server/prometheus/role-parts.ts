@@ -49,6 +49,9 @@ import type { Storage } from '../storage/storage.ts'
 import { withBucket } from '../../../actors/history/queryable.ts'
 import { shardsQueryable } from '../../../actors/query/shards-queryable.ts'
 import { withRemoteRead } from '../../../actors/remote-read/queryable.ts'
+import { isolationSource } from '../../../actors/query/isolation-source.ts'
+import { withDuplicateRetries } from '../../rules/duplicate-retries.ts'
+import type { QueryFunction } from '../../rules/querying.ts'
 
 export type RolePorts = Readonly<{
   clock: Clock
@@ -119,6 +122,7 @@ export function createQueries(
     clock,
     metrics,
     queryable: withRemoteRead(own, remote),
+    isolation: isolationSource(storage.appender.hidden, clock, ports.hive),
     log,
     active,
     workers: storage.workers,
@@ -172,13 +176,14 @@ export function createRules(
   }: Readonly<{ queries: QueryService; notifier: Notifier<RelabelRule>; pauses: Pauses; firing: FiringAlerts | null }>,
 ): RuleManager {
   const { clock, metrics, logger } = ports
+  const query: QueryFunction = (...request) => queries.ruleQuery(...request)
   return new RuleManager({
     clock,
     metrics,
     runtime,
     ...workOf(ports, pauses),
     ...(firing !== null && { firing }),
-    query: (expr, timeMs, signal, origin) => queries.ruleQuery(expr, timeMs, signal, origin),
+    query: flags['web.enable-remote-write-receiver'] ? withDuplicateRetries(query, clock) : query,
     selectLast: (matchers, startMs, endMs, signal) => queries.selectLast(matchers, startMs, endMs, signal),
     appender: storage.appender,
     send: (alerts) => notifier.send(alerts),

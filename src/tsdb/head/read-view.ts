@@ -23,10 +23,12 @@ export class ReadViews {
     this.#newest = newest
   }
 
-  open(): ReadView {
+  /** @param hidden for series with samples that the query must not see: the newest time that it sees. */
+  open(hidden: ReadonlyMap<number, number> | null = null): ReadView {
     const view = new ReadView(
       () => (this.#caps ??= this.#newest()),
       () => this.#open.delete(view),
+      hidden,
     )
     this.#open.add(view)
     return view
@@ -51,16 +53,25 @@ export class ReadViews {
 
 /** The view of one query. It is closed when the query reads no more. */
 export class ReadView {
-  /** By series, the newest time that the query sees; null: no limit. */
+  /** By series, the newest time when the view was frozen; null until then. */
   caps: Float64Array | null = null
   readonly #freeze: () => Float64Array
   readonly #closed: () => void
+  readonly #hidden: ReadonlyMap<number, number> | null
   #set: ViewSet | null = null
   #isOpen = true
 
-  constructor(freeze: () => Float64Array, closed: () => void) {
+  constructor(freeze: () => Float64Array, closed: () => void, hidden: ReadonlyMap<number, number> | null) {
     this.#freeze = freeze
     this.#closed = closed
+    this.#hidden = hidden
+  }
+
+  /** The newest time that the query sees of a series. One that is not in the copied list is newer than the view. */
+  capOf(series: number): number {
+    const { caps } = this
+    const frozenMs = caps === null ? Infinity : series < caps.length ? caps[series]! : -Infinity
+    return this.#hidden === null ? frozenMs : Math.min(frozenMs, this.#hidden.get(series) ?? Infinity)
   }
 
   /** Hides all newer samples from now on. To be called before the query pauses. */

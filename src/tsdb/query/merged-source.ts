@@ -70,9 +70,7 @@ export function headPart(head: Head, { view = null, shards = null }: SourceScope
         read: (index, into) => {
           into.clear()
           const series = found[index]!
-          const caps = view === null ? null : view.caps
-          // A series that is not in the copied list is newer than the view
-          read(head, series, startMs, endMs, into, caps === null ? Infinity : series < caps.length ? caps[series]! : -Infinity)
+          read(head, series, startMs, endMs, into, view === null ? Infinity : view.capOf(series))
         },
       }
     },

@@ -1,0 +1,35 @@
+// Finds the samples of this node's unfinished appends in its records, so that queries can leave them out (shared/isolation.ts).
+import { hiddenMsMax, type EntryRange, type HiddenAppends } from '../shared/isolation.ts'
+import type { Part, ShardOutbox } from './shard-outbox.ts'
+
+/** Bounds the list of records if a transaction is abandoned. */
+const listedMsMax = 6 * hiddenMsMax
+
+const isUnfinished = ({ owner }: Part): boolean => owner.parts > 0 || !owner.sealed || owner.transaction?.isOpen === true
+
+/** Must be called when a record has been sealed, while the outbox still has its parts. */
+export function noteSealed(outbox: ShardOutbox, floats: number, nowMs: number): void {
+  const { unfinished, sequence, parts } = outbox
+  while (unfinished.length > 0 && (nowMs - unfinished[0]!.sealedMs > listedMsMax || !unfinished[0]!.parts.some(isUnfinished)))
+    unfinished.shift()
+  unfinished.push({ sequence, parts, floats, sealedMs: nowMs })
+}
+
+export function hiddenAppends(publisher: number, outboxes: readonly ShardOutbox[]): HiddenAppends {
+  const ranges: EntryRange[] = []
+  const add = (shard: number, sequence: number, from: number, to: number): void => {
+    const last = ranges.at(-1)
+    if (last?.[0] === shard && last[1] === sequence && last[3] === from) last[3] = to
+    else if (from < to) ranges.push([shard, sequence, from, to])
+  }
+  for (const outbox of outboxes) {
+    if (outbox.unfinished.length === 0) continue
+    outbox.unfinished = outbox.unfinished.filter(({ parts }) => parts.some(isUnfinished))
+    for (const { sequence, parts, floats } of outbox.unfinished) {
+      const hidden = parts.filter(isUnfinished)
+      for (const { from, to } of hidden) add(outbox.shard, sequence, from, to)
+      for (const { histogramFrom, histogramTo } of hidden) add(outbox.shard, sequence, floats + histogramFrom, floats + histogramTo)
+    }
+  }
+  return { publisher, sequences: outboxes.map(({ sequence }) => sequence), unfinished: ranges }
+}

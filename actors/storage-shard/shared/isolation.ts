@@ -1,0 +1,21 @@
+// Lets a query see each scrape, write request and rule result either whole or not at all. Such an append is divided among shards, which
+// apply their parts at different moments, and a query reads them at different moments too. It could then find a new series without the
+// staleness marker of its predecessor, or the buckets of a histogram from two scrapes.
+//
+//   query begins ─▶ each publisher lists its unfinished appends ─▶ all stages carry the lists ─▶ workers hide these and all later appends
+//                   (main/unfinished-appends.ts)                                                 (worker/recent-samples.ts)
+//
+// An append is finished when all shards have applied it, so an acknowledged sample is never hidden. Waiting for unfinished appends instead
+// would make each query as slow as the slowest disk, and would not keep out those that begin between two stages.
+
+/** The entries [from, to) of a record. Its histograms are numbered after its floats. */
+export type EntryRange = [shard: number, sequence: number, from: number, to: number]
+
+/** What a query does not see of one publisher: `unfinished`, and by shard all records after `sequences`. */
+export type HiddenAppends = Readonly<{ publisher: number; sequences: readonly number[]; unfinished: readonly EntryRange[] }>
+
+/** Nothing is hidden of a publisher that is not listed. */
+export type Isolation = readonly HiddenAppends[]
+
+/** How long a sample can be hidden after it was applied. So a shard that hangs delays the samples of the others only briefly. */
+export const hiddenMsMax = 5_000

@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest'
+import { duplicateText } from '../../../src/promql/vector.ts'
+import { withDuplicateRetries } from '../../../src/rules/duplicate-retries.ts'
+
+it('waits for duplicates to end, unless that has not helped the last time', async () => {
+  let [nowMs, failsForMs, message] = [0, 0, '']
+  const inner = async () => (nowMs < failsForMs ? Promise.reject(new Error(message)) : 'ok')
+  const query = withDuplicateRetries(inner, { sleep: async (ms) => void (nowMs += ms) })
+  const check = async (forMs: number, text = duplicateText) => {
+    ;[nowMs, failsForMs, message] = [0, forMs, text]
+    return `${await query('a * b', 0, new AbortController().signal).catch(() => 'fails')} after ${nowMs}`
+  }
+  expect(await check(100, 'query timed out')).toBe('fails after 0')
+  expect(await check(5_100)).toBe('ok after 6500')
+  expect(await check(Infinity)).toBe('fails after 6500')
+  expect(await check(Infinity)).toBe('fails after 0')
+  expect(await check(0)).toBe('ok after 0')
+  expect(await check(100)).toBe('ok after 250')
+})
