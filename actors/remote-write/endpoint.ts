@@ -401,7 +401,8 @@ export class Endpoint {
   }
 
   /** Sends the floats [from, to), the first of which has `position`. Returns the time of the newest one. */
-  #floats({ shard, offset, batch, verdicts, filter, late, exemplars }: Taking, from: number, to: number, position: number): number {
+  #floats(taking: Taking, from: number, to: number, position: number): number {
+    const { shard, offset, batch, verdicts, filter, exemplars } = taking
     const { refs, times, startTimes, bits } = batch
     const { refs: known, isWide } = this.#announced[shard]!
     const series = this.#series
@@ -419,7 +420,7 @@ export class Endpoint {
       const time = times[i]!
       const newest = series.newest[one]!
       if (time > newest) series.newest[one] = time
-      else if (!this.#takesLate(shard, i, time, newest, batch, late)) continue
+      else if (!this.#takesLate(taking, i, time, newest)) continue
       if (time > newestMs) newestMs = time
       if (time < oldestMs) {
         tooOld++
@@ -468,13 +469,13 @@ export class Endpoint {
    * out-of-order window are dropped, as in the storage, because a receiver would reject the whole request. Valid samples may be late after
    * a clock was set back, or in a hive after a NATS outage; they are added to `late` and sent in separate requests.
    */
-  #takesLate(shard: number, entry: number, timeMs: number, newestMs: number, batch: WriteBatch, late: number[]): boolean {
+  #takesLate({ shard, batch, verdicts, late }: Taking, entry: number, timeMs: number, newestMs: number): boolean {
     if (timeMs === newestMs) return false
     const announced = this.#announced[shard]!
     const isInWindow = newestMs - timeMs <= batch.outOfOrderWindowMs
     // The storage also accepts a record that newer ones have overtaken, because its writer was suspended, or a clock is or was wrong.
     const isOvertaken = newestMs > Math.min(setBackTo(batch, Math.max(newestMs, this.#rates.newestMs)), batch.appendedMs + setBackMsMax - 1)
-    if (!isInWindow && !isOvertaken) {
+    if (!isInWindow && !isOvertaken && verdicts?.[entry] !== verdict.inGap) {
       announced.refuse(entry)
       return false
     }
@@ -524,7 +525,8 @@ export class Endpoint {
   }
 
   /** Sends a histogram. Returns its time, or −Infinity if it is a duplicate, late or of an unknown series. */
-  #histogram({ shard, offset, batch, verdicts, filter, late, exemplars }: Taking, entry: number, position: number): number {
+  #histogram(taking: Taking, entry: number, position: number): number {
+    const { shard, offset, batch, verdicts, filter, exemplars } = taking
     const sample = batch.histograms[entry - batch.length]!
     const { ref, timeMs, startTimeMs, histogram } = sample
     const series = this.#series
@@ -532,7 +534,7 @@ export class Endpoint {
     if (one < 0 && !this.#announced[shard]!.isWide) this.#drop('histograms', 1, 'unintentionally_dropped_series')
     if (one < 0 || verdicts?.[entry] === verdict.duplicate) return -Infinity
     if (timeMs > series.newest[one]!) series.newest[one] = timeMs
-    else if (!this.#takesLate(shard, entry, timeMs, series.newest[one]!, batch, late)) return -Infinity
+    else if (!this.#takesLate(taking, entry, timeMs, series.newest[one]!)) return -Infinity
     const why = filter.dropsHistogram(one, sample)
     if (why !== null && why !== 'unwanted') this.#drop('histograms', 1, why)
     // A histogram that is not wanted still ends the classic series of its predecessors.

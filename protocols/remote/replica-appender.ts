@@ -5,6 +5,7 @@ import type { Appender } from '../../src/model/appender.ts'
 import type { Scope } from '../../src/model/scope.ts'
 import { ReplicaLabels } from '../../src/model/senders/replica-tag.ts'
 import { origin } from '../../src/model/senders/sample-origin.ts'
+import { Journal, type JournalLog } from './pairs/journal.ts'
 import { PairWriter, type PairWriterDependencies } from './pairs/pair-writer.ts'
 import { Sources } from './pairs/sources.ts'
 
@@ -27,6 +28,7 @@ export class ReplicaAppender implements Appender {
   /** The scope of the request whose series are being opened. Tenants have separate elections. */
   scope: Scope | null = null
   readonly #sources: Sources
+  readonly #journal: Journal
   readonly #writer: PairWriter
   readonly #appender: Appender
   readonly #options: ReplicaOptions
@@ -35,9 +37,11 @@ export class ReplicaAppender implements Appender {
   #isTagging = false
   #looksForCommon: boolean
 
-  constructor(appender: Appender, options: ReplicaOptions, heldMax: number) {
+  constructor(appender: Appender, options: ReplicaOptions, heldMax: number, targetsMax: number) {
+    this.#journal = new Journal(2 * targetsMax)
     this.#sources = new Sources(options.labels)
-    this.#writer = new PairWriter({ appender, sources: this.#sources, elect: options.elect, clock: options.clock, heldMax })
+    const { elect, clock } = options
+    this.#writer = new PairWriter({ appender, sources: this.#sources, journal: this.#journal, elect, clock, heldMax })
     this.#appender = appender
     this.#options = options
     this.#labels = new ReplicaLabels(options.labels)
@@ -62,6 +66,7 @@ export class ReplicaAppender implements Appender {
     const tagged = this.#tagged.written()
     const handle = this.#appender.openBytes(tagged)
     this.#sources.add(handle, this.scope, labels, tagged)
+    this.#journal.announce(handle, this.#sources.describe(handle, tagged))
     return handle
   }
   open: Appender['open'] = (labels) => this.#appender.open(labels)
@@ -70,6 +75,10 @@ export class ReplicaAppender implements Appender {
   append: Appender['append'] = (batch) => {
     const isElecting = this.#isTagging && batch.origin !== origin.startZero && this.#options.isElecting()
     return (isElecting ? this.#writer : this.#appender).append(batch)
+  }
+
+  resume(log: JournalLog): Promise<void> {
+    return this.#writer.resume(log)
   }
 
   close(): Promise<void> {

@@ -12,6 +12,8 @@ import type { MetricFamily, MetricsRegistry, Numbers } from '../../src/base/metr
 import { noteWork } from '../../src/base/work.ts'
 import { Transaction, type AppendResult, type Appender } from '../../src/model/appender.ts'
 import type { Scope } from '../../src/model/scope.ts'
+import { electedTargetsMax } from './pairs/elections.ts'
+import type { JournalLog } from './pairs/journal.ts'
 import { ProtoReader } from './protobuf.ts'
 import { ReplicaAppender, type ReplicaOptions } from './replica-appender.ts'
 import { cacheSize, receivedIdleMs, type SeriesCache } from './series-cache.ts'
@@ -92,7 +94,8 @@ export class WriteReceiver {
       idleMs: options.cacheIdleMs ?? receivedIdleMs,
       seed: options.seed,
     }
-    this.#replicas = options.replicas === undefined ? null : new ReplicaAppender(options.appender, options.replicas, 2 * cache.entriesMax)
+    const targetsMax = electedTargetsMax(options.headBytes ?? Infinity)
+    this.#replicas = options.replicas ? new ReplicaAppender(options.appender, options.replicas, 2 * cache.entriesMax, targetsMax) : null
     const appender = (this.#appender = this.#replicas ?? options.appender)
     this.#v1 = new WriteV1Decoder(appender, cache)
     this.#v2 = new WriteV2Decoder(appender, cache, {
@@ -210,6 +213,11 @@ export class WriteReceiver {
     // errors after which the sender should retry take precedence over errors of the sender
     const worst = outcomes.find(({ status }) => status >= 500) ?? broken ?? outcomes.find(({ status }) => status !== 204)
     return worst ?? outcomes[0]!
+  }
+
+  /** Continues the journal of HA pairs. Must be called when the storage is open, before the first request. */
+  async resume(log: JournalLog): Promise<void> {
+    await this.#replicas?.resume(log)
   }
 
   /** Releases ended, idle and refused series. Must be called every `refusedRetryMs`. */

@@ -11,6 +11,7 @@ import { equals } from '../../src/model/matcher.ts'
 import { matcherOfValues, Scope } from '../../src/model/scope.ts'
 import { promisesOnly, simulatedClock } from '../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { openPairLog } from '../../src/server/storage/pair-log.ts'
 import { isLong } from '../support/long-tests.ts'
 import { flawsOf, pairFaults } from '../support/storage/ha-pair.ts'
 import { fleetBody, fleetRequests, fleetSamples, miscounts, steadyPods, type FleetSample } from '../support/storage/pair-fleet.ts'
@@ -26,27 +27,35 @@ const options = {
   walSegmentBytes: 1 << 20,
   snapshotTailUs: 1e6,
 }
+/** Small, so that the journal is compacted often. */
+const segmentBytes = 4 << 10
 const everything = { matchers: [{ name: '__name__', kind: '!=', value: '' }], startMs: 0, endMs: 2e12, samplesMax: 1e6 }
 
-/** Plays requests, and events `{ atMs, restart: 'crash' | 'stop' }` of the store. Every request must get status 204. */
+/** Plays requests, and events `{ atMs, restart: 'crash' | 'stop' | 'election' }` or `{ atMs, act }`. By default, requests must get 204. */
 async function stored(events, { nodes = 1, rng = seededRng(1), ...more } = {}): Promise<FleetSample[]> {
   const world = new StorageWorld(simulatedDisk(rng.fork()), startMs, options)
-  let storage, receivers
+  let storage, receivers, elect
   const start = async () => {
     world.clock = simulatedClock(world.clock.nowMs(), promisesOnly())
     storage = await world.open()
     const { clock } = world
-    const replicas = { labels: ['__replica__'], isSupported: () => true, isElecting: () => true, elect: pairElections(clock, null), clock }
+    elect = pairElections(clock, null)
+    const replicas = { labels: ['__replica__'], isSupported: () => true, isElecting: () => true, elect: (claims) => elect(claims), clock }
     const shared = { appender: storage.appender.receiving(), nowMs: () => clock.nowMs(), logger, seed: 1, replicas, ...more }
     receivers = Array.from({ length: nodes }, () => new WriteReceiver({ ...shared, metrics: new MetricsRegistry() }))
+    for (const [i, one] of receivers.entries())
+      await world.run(openPairLog(`/node${i}`, { disk: world.disk, clock, logger }, segmentBytes).then((log) => one.resume(log)))
   }
   await start()
   for (const event of events.toSorted((a, b) => a.atMs - b.atMs)) {
     await world.clock.advance(Math.max(0, startMs + event.atMs - world.clock.nowMs()))
+    if (event.restart === 'election') elect = pairElections(world.clock, null)
+    await event.act?.(world)
+    if (event.act !== undefined || event.restart === 'election') continue
     if (event.restart === undefined) {
       const body = fleetBody(event, startMs, event.labels)
       const receiving = receivers[rng.below(nodes)].receive('prometheus.WriteRequest', body, event.scope)
-      expect(await world.run(receiving)).toMatchObject({ status: 204, message: '' })
+      expect(await world.run(receiving)).toMatchObject(event.outcome ?? { status: 204, message: '' })
       continue
     }
     if (event.restart === 'stop') await world.run(Promise.all(receivers.map((one) => one.close())).then(() => storage.close()))
@@ -80,7 +89,7 @@ describe.each(Array.from({ length: isLong ? 48 : 4 }, (_, seed) => seed))('seed 
   const lastMs = endMs - 2 * stepMs
   const allMiscounts = (samples) => steadyPods.flatMap((pod) => miscounts(samples, pod, settledMs, lastMs))
 
-  it('of a healthy pair, exactly the samples of the first server are stored', async () => {
+  it.each([[[]], [['crash', 'election', 'crash']]])('a healthy pair gives the samples of its first server; restarts: %j', async (kinds) => {
     const rng = seededRng(seed)
     const requests = fleetRequests(rng, { stepMs, endMs, queues })
     const lines = (samples) =>
@@ -89,7 +98,8 @@ describe.each(Array.from({ length: isLong ? 48 : 4 }, (_, seed) => seed))('seed 
         .map((one) => Object.values(one).join())
         .sort()
     const first = requests.flatMap(({ replica, samples }) => (replica === 1 ? samples : []))
-    expect(lines(await stored(requests, { nodes, rng }))).toEqual(lines(first))
+    const restarts = kinds.map((restart) => ({ restart, atMs: settledMs + rng.below(lastMs - settledMs) }))
+    expect(lines(await stored([...requests, ...restarts], { nodes, rng }))).toEqual(lines(first))
   })
 
   it('a pod counts once while either server is down or late', async () => {
@@ -144,7 +154,7 @@ it.each([600, 10_800])('a backlog of %i s fills the gap before the first sample 
   expect(await stored(events)).toHaveLength(seconds / 15 + 9)
 })
 
-it('a backlog that the partner has covered is dropped, although the election is forgotten and the samples are in blocks', async () => {
+it('a backlog that the partner has covered is dropped, after a restart and when the samples are in blocks', async () => {
   const events = [request(1, 0, 105), request(2, 7, 14_407), { atMs: 14_500_000, restart: 'stop' }, request(1, 120, 14_400, { at: 14_600 })]
   expect(await stored(events)).toHaveLength(8 + (14_407 - 112) / 15)
 })
@@ -208,4 +218,50 @@ it.each([600, 5_400, 21_600])('a backlog of %i s fills a series whose queue the 
   ])
   expect(flawsOf(of(samples, 'depth p0')).gapMs).toBeLessThanOrEqual(45_000)
   expect(of(samples, 'depth p0').length).toBeLessThanOrEqual(seconds / 15 + 7)
+})
+
+describe.each(['depth p0', 'latency p0'])('%s', (series) => {
+  const healthy = [...scrapes(1, 0, 600, { series }), ...scrapes(2, 10, 610, { series })]
+  const secondsFrom = (samples, from: number) => samples.map(({ timeMs }) => timeMs / 1000).filter((time) => time >= from)
+
+  it.each(["crash", "crash crash", "stop", "election"])('a held sample outlasts restarts: %s', async (kinds) => {
+    const events = [...healthy, ...kinds.split(" ").map((restart, i) => ({ restart, atMs: 610_001 + i * 5_000 }))]
+    expect(secondsFrom(await stored(events), 585)).toEqual([585, 600, 610])
+    expect(secondsFrom(await stored([...events, request(2, 625, 640, { series })]), 585)).toEqual([585, 600, 610, 625, 640])
+  })
+
+  it('a backlog is not stored beside the blocks of a series that has ended', async () => {
+    const ended = (one) => ({ ...one, samples: [...one.samples, { series, timeMs: one.samples.at(-1).timeMs + 15_000, value: null }] })
+    const up = { series: 'up p0' }
+    const before = [request(1, 0, 600, up), request(2, 7, 22, { ...up, at: 600 }), ended(request(1, 0, 600, { series }))]
+    const others = Array.from({ length: 12 }, (_, i) => request(1, 12_000, 12_000, { series: `other${i} p0` }))
+    const later = [{ atMs: 700_000, restart: 'crash' }, request(1, 615, 12_000, up), ...others, { atMs: 12_100_000, restart: 'crash' }]
+    const samples = await stored([...before, ...later, ended(request(2, 7, 607, { series, at: 12_200 }))])
+    expect(of(samples, series)).toEqual(before[2].samples)
+  })
+})
+
+it('a backlog supplies a target that the elected server could not reach', async () => {
+  const faults = [
+    { replica: 1, kind: 'blind', fromMs: 200_000, toMs: 400_000 },
+    { replica: 2, kind: 'held', fromMs: 150_000, toMs: 500_000 },
+  ]
+  const samples = await stored(fleetRequests(seededRng(1), { stepMs: 15_000, endMs: 700_000, queues: 2, faults }))
+  expectCounters(samples, 45_000)
+  expect(steadyPods.flatMap((pod) => [...miscounts(samples, pod, 230_000, 400_000), ...miscounts(samples, pod, 430_000, 650_000)])).toEqual([])
+})
+
+it('the journal stays small, and continues after a full disk', async () => {
+  const free = (at: number, bytes: number) => ({ atMs: at * 1000, act: ({ disk }) => disk.setFree(bytes) })
+  const samples = await stored([
+    ...scrapes(1, 0, 3_000),
+    ...scrapes(2, 10, 2_995),
+    free(3_009, 0),
+    ...[3_010, 3_011].map((at) => ({ ...request(2, 3_010, 3_010, { at }), outcome: { status: 503 } })),
+    free(3_012, 2 ** 40),
+    request(2, 3_010, 3_010, { at: 3_016 }),
+    { atMs: 3_017_000, act: (world) => expect(world.files('/node0').length).toBeLessThan(6) },
+    { atMs: 3_018_000, restart: 'crash' },
+  ])
+  expect(samples).toEqual([...request(1, 0, 3_000).samples, ...request(2, 3_010).samples])
 })

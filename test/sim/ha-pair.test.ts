@@ -12,6 +12,7 @@ import { Receiving } from '../../src/server/prometheus/receiving.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Receiver } from '../../src/server/simulation/receiver.ts'
+import { openPairLog } from '../../src/server/storage/pair-log.ts'
 import { flawsOf, pairFaults, pairSamples } from '../support/storage/ha-pair.ts'
 import { compressed, encodeV1, encodeV2, withStaleMarkers } from '../support/remote-write.ts'
 
@@ -35,28 +36,16 @@ async function live(seed, names, trouble, { failing = true } = {}) {
   await clock.advance(15_000)
 
   const receivers = new WeakMap()
-  const receiverOf = (node) =>
-    receivers.get(node) ??
-    receivers
-      .set(
-        node,
-        new WriteReceiver({
-          appender: node.storage.appender,
-          accepted: [],
-          metrics: new MetricsRegistry(),
-          nowMs: () => clock.nowMs(),
-          logger: silentLogger,
-          seed: 1,
-          typeAndUnitLabels: false,
-          startTimestampZeros: false,
-          replicas: {
-            labels: ['__replica__'],
-            clock,
-            ...new Receiving(clock, { bus: node.membership.bus, membership: node.membership }).pairs,
-          },
-        }),
-      ) // prettier-ignore
-      .get(node)
+  const openReceiver = async ({ name, storage, membership }) => {
+    const ports = { clock: world.machine(name).clock, disk: world.machine(name).disk, logger: silentLogger }
+    const { pairs } = new Receiving(ports.clock, { bus: membership.bus, membership })
+    const replicas = { labels: ['__replica__'], clock: ports.clock, ...pairs }
+    const shared = { metrics: new MetricsRegistry(), nowMs: () => clock.nowMs(), logger: silentLogger, seed: 1 }
+    const receiver = new WriteReceiver({ ...shared, appender: storage.appender, replicas })
+    await receiver.resume(await openPairLog('/data', ports))
+    return receiver
+  }
+  const receiverOf = (node) => receivers.get(node) ?? receivers.set(node, openReceiver(node)).get(node)
   const startMs = clock.nowMs()
   const refused = []
   // As Prometheus does, a queue repeats its request until it gets a response other than 5xx
@@ -68,7 +57,7 @@ async function live(seed, names, trouble, { failing = true } = {}) {
       const body = compressed(withStaleMarkers(encode([{ labels, samples: [[value ?? staleNaN, startMs + timeMs]] }])))
       for (;;) {
         const node = world.node(names[rng.below(names.length)])
-        const outcome = node && (await Promise.race([receiverOf(node).receive(message, body), clock.sleep(3_000)]))
+        const outcome = node && (await Promise.race([receiverOf(node).then((one) => one.receive(message, body)), clock.sleep(3_000)]))
         if (outcome?.status === 400 || outcome?.written?.samples === 0) refused.push(outcome.status < 500 && outcome.message)
         if (outcome?.status < 500) break
         await clock.sleep(100)
@@ -112,11 +101,7 @@ const crashes = (names) => async (world, rng) => {
 it.each(seeds.flatMap((seed) => (isLong ? ['a', 'abc'] : ['abc']).map((names) => [seed, names])))('seed %i, nodes %s crash in turn', async (seed, names) => {
   for (const { stored, passedOn } of await live(seed, names.split(""), crashes(names === "a" ? "aaa" : names))) {
     expect(flawsOf(stored).gapMs).toBeLessThanOrEqual(5 * stepMs)
-    // Late samples that fill a gap are stored, but would be out of order for the receiver
-    const inOrder = stored.filter(({ timeMs }) => passedOn.includes(timeMs))
-    expect(passedOn).toEqual(inOrder.map(({ timeMs }) => timeMs))
-    expect(flawsOf(inOrder).gapMs).toBeLessThanOrEqual(5 * stepMs)
-    expect(inOrder.at(-1)).toEqual(stored.at(-1))
+    expect(passedOn.toSorted((a, b) => a - b)).toEqual(stored.map(({ timeMs }) => timeMs))
   }
 }) // prettier-ignore
 

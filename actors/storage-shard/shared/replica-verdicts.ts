@@ -25,7 +25,7 @@ export function setReplica(publisher: PublisherRefs, ref: number, replica: numbe
   publisher.replicas![ref] = replica
 }
 
-/** The verdict on each entry of a record: its floats, then its histograms. Null if all are `store`. */
+/** The verdict on each entry of a record: its floats, then its histograms. Null if all are `store`, and none is a standby's. */
 export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: PublisherRefs, choice: HaReplicas): Uint8Array | null {
   if (replicas === undefined) return null
   const { refs, times, bits, length, histograms, origins } = batch
@@ -39,7 +39,7 @@ export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: Publis
       role === origin.plain
         ? judgeWithoutElection(choice, series, replica, timeMs, isMarker)
         : judgeWithElection(choice, series, replica, role === origin.elected, timeMs, isMarker)
-    if (result !== verdict.store) (verdicts ??= new Uint8Array(length + histograms.length))[entry] = result
+    if (result !== verdict.store || role === origin.standby) (verdicts ??= new Uint8Array(length + histograms.length))[entry] = result
   }
   const judgeHistogram = (index: number): void => {
     const { ref, timeMs, histogram } = histograms[index]!

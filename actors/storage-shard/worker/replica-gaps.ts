@@ -4,19 +4,55 @@ import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { isStaleAt } from '../../../src/model/staleness.ts'
-import { isInLastGap, spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
+import { spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
 import { verdict } from '../../../src/tsdb/head/ha-replicas.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
 import { readSeries } from '../../../src/tsdb/head/read.ts'
 import type { Bounds } from '../shared/record-bounds.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { equals } from '../../../src/model/matcher.ts'
+import { compileMatchers } from '../../../src/model/matching.ts'
+import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 
+type StoredShard = Readonly<{ head: Head; minTime: number; blocks: () => readonly SeriesPart[] }>
 type JudgedRecord = Readonly<{ batch: WriteBatch; bounds: Bounds; verdicts: Uint8Array | null }>
 
 const nearby = new SampleColumns()
 
-/** Whether an entry of a record is stored, although its verdict is not `store`. */
-export function fillsGap(
-  { head, minTime }: Readonly<{ head: Head; minTime: number }>,
+/** Whether an entry of a record is dropped in favour of the other server of its HA pair. */
+export function isCovered(shard: StoredShard, record: JudgedRecord, entry: number, series: number, timeMs: number, isMarker: boolean): boolean {
+  const { batch, bounds, verdicts } = record
+  if (verdicts === null) return false
+  if (verdicts[entry] !== verdict.store) return !fillsGap(shard, record, entry, series, timeMs, isMarker)
+  return batch.origins?.[entry] === origin.standby && timeMs < bounds.minValidMs && isInBlocks(shard, series, timeMs)
+}
+
+/** A series that has ended leaves the head with its row. The standby's backlog then looks like a series that the elected server lacks. */
+function isInBlocks({ head, blocks }: StoredShard, series: number, timeMs: number): boolean {
+  const stepMs = head.replicas.stepMs(series)
+  const [startMs, endMs] = [timeMs - standbyWaitMs(stepMs), timeMs + standbyWaitMs(stepMs)]
+  const parts = blocks().filter(({ minTime, maxTime }) => minTime <= endMs && maxTime >= startMs)
+  if (parts.length === 0) return false
+  const labels = head.labels(series)
+  const matchers = compileMatchers(Array.from({ length: labels.length / 2 }, (_, i) => equals(labels[2 * i]!, labels[2 * i + 1]!)))
+  try {
+    for (const set of parts.map((part) => part.select(matchers, startMs, endMs)))
+      for (let index = 0; index < set.length; index++) {
+        if (set.labels(index).length !== labels.length) continue
+        set.read(index, nearby)
+        const last = nearby.length - 1
+        if (last >= 0 && (nearby.times[last]! >= timeMs - stepMs * spacingSteps || isStaleAt(nearby.bits, last))) return true
+      }
+  } catch (thrown) {
+    // A block that cannot be read covers nothing. Queries and the scrub report it
+    if (!(thrown instanceof PromhiveError)) throw thrown
+  }
+  return false
+}
+
+/** Whether an entry is stored, although its verdict is not `store`. */
+function fillsGap(
+  { head, minTime }: StoredShard,
   { batch, bounds, verdicts }: JudgedRecord,
   entry: number,
   series: number,
@@ -34,17 +70,17 @@ export function fillsGap(
     return read(head, series, timeMs - stepMs / 2, timeMs + stepMs / 2) === 0
   }
   if (judged === verdict.duplicate) return false
+  if (judged === verdict.inGap) return read(head, series, timeMs - stepMs * spacingSteps, timeMs + stepMs * spacingSteps) === 0
   // The range is a whole step long, so it has a sample wherever the other server's are stored
   const fromMs = timeMs - stepMs * spacingSteps
   if (role === origin.elected) return !head.replicas.hasPartner(series) || read(head, series, fromMs, fromMs + stepMs * 1.02) === 0
   // The standby needs proof of a gap, and older samples may have left the head
   const toMs = timeMs + standbyWaitMs(stepMs)
-  const isKnownGap = isInLastGap(head.replicas, series, fromMs, toMs)
-  const oldestMs = isKnownGap ? -Infinity : bounds.minValidMs
+  const oldestMs = bounds.minValidMs
   if (isMarker || fromMs < oldestMs || read(head, series, fromMs, toMs) > 0) return false
   // The previous sample is usually near, and a long backlog must not be read again for each of its samples
   const before = read(head, series, Math.max(oldestMs, fromMs - stepMs), timeMs) || read(head, series, oldestMs, timeMs)
-  return before === 0 ? isKnownGap : !isStaleAt(nearby.bits, before - 1)
+  return before > 0 && !isStaleAt(nearby.bits, before - 1)
 }
 
 /** Reads the samples of a closed range into `nearby`, and returns their number. */

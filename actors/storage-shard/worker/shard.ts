@@ -20,13 +20,14 @@ import { outcome, type Head } from '../../../src/tsdb/head/head.ts'
 import { deleteSamples } from '../../../src/tsdb/head/delete.ts'
 import { SeriesLimiter } from '../../../src/tsdb/head/series-limiter.ts'
 import type { ShardState } from '../../../src/tsdb/head/snapshot.ts'
+import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
 import { BatchColumns, decodeWriteBatch, isClockCheck, modulusOfRecord, wasSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
 import { boundsOf, mayBeBacklog, mayHaveLate, setBackMsMax, type Bounds } from '../shared/record-bounds.ts'
 import type { RecentSamples } from './recent-samples.ts'
-import { fillsGap } from './replica-gaps.ts'
+import { isCovered } from './replica-gaps.ts'
 import { judgeRecord, setReplica, type PublisherRefs } from '../shared/replica-verdicts.ts'
 import { counted, countsLength } from '../shared/counts.ts'
 import { publisherEpochs, replaces, successorOf } from '../shared/publishers.ts'
@@ -103,6 +104,7 @@ export class Shard {
   onCutStaleSeries: ((offset: number) => void) | null = null
   /** Called before the shard rewinds: cuts in progress must be cancelled. */
   beforeRewind: (() => void) | null = null
+  blocks: () => readonly SeriesPart[] = () => []
   /** Null until queries read the shard. */
   recent: RecentSamples | null = null
   /** Stale series that are being written to blocks. They are then dropped from the head, unless they are announced again meanwhile. */
@@ -491,8 +493,7 @@ export class Shard {
 
   /** Whether an entry of the record is dropped in favour of the other server of its HA pair. This is counted, but is no error. */
   #isDuplicate(applying: Applying, entry: number, series: number, time: number, isMarker: boolean): boolean {
-    if ((applying.verdicts?.[entry] ?? verdict.store) === verdict.store) return false
-    if (fillsGap(this, applying, entry, series, time, isMarker)) return false
+    if (!isCovered(this, applying, entry, series, time, isMarker)) return false
     this.replicaDuplicates++
     return true
   }

@@ -156,6 +156,8 @@ export class WorkerShards {
       if (deletions.apply(id, offset, given) && blocks.hide(given)) this.#deps.send({ kind: 'foreignDeletions', deletions: given })
       this.#deps.hinted.delete(id, given)
     }
+    const onlyThis = new Uint8Array(id + 1).fill(1, id)
+    shard.blocks = () => blocks.parts(onlyThis)
     shard.beforeRewind = () => cuts.abandon(id)
     shard.onCutStaleSeries = (offset) => cuts.startStaleCut(shard, offset, !this.#caughtUp.has(id))
     const machine = runtime.start({

@@ -1,5 +1,5 @@
-// The elections for all targets of all HA pairs. One process runs them, in a hive too, and keeps them only in memory: the storage guards
-// each series against a wrong or forgotten result (src/tsdb/head/ha-elected.ts).
+// The elections for all targets of all HA pairs. One process runs them, in a hive too. It keeps them only in memory, because receivers
+// remind it of their last results, and the storage guards each series against a wrong one (src/tsdb/head/ha-elected.ts).
 //
 // Mimir elects one server for each value of a cluster label, and drops everything from the others. That loses data where the label is
 // missing or means something else. Here, servers compete only after they have sent an equal series, and only for targets that both send.
@@ -63,12 +63,14 @@ export class Elections {
       const partners = this.#partnersOf(claim, replica).add(partner)
       if (partners.size > partnersMax) partners.delete(partners.values().next().value!)
     }
+    const pairWith = (replica: string): void => {
+      add(replica, claim.replica)
+      add(claim.replica, replica)
+    }
+    const earlier = claim.known?.terms.findLast(({ replica }) => replica !== claim.replica)
+    if (earlier !== undefined) pairWith(earlier.replica)
     for (const { candidates } of elections)
-      for (const [replica, { probeRank }] of candidates) {
-        if (replica === claim.replica || probeRank !== claim.probe?.rank) continue
-        add(replica, claim.replica)
-        add(claim.replica, replica)
-      }
+      for (const [replica, { probeRank }] of candidates) if (replica !== claim.replica && probeRank === claim.probe?.rank) pairWith(replica)
   }
 
   /** Finds or starts an election. If a server had one of its own before its partner was known, the older one counts from then on. */

@@ -1,10 +1,11 @@
 // Groups the open series of HA pairs by their source: one target, as one server sends it. Remote write does not say which labels are a
 // target's, so the usual names count. Either mistake is tolerable: the parts of a divided target prefer the same server, and where targets
 // are mixed, the storage lets each series fail over on its own.
+import { ByteWriter } from '../../../src/base/bytes.ts'
 import { growTo } from '../../../src/base/grow-column.ts'
 import { limits } from '../../../src/base/limits.ts'
-import type { SeriesHandle } from '../../../src/model/appender.ts'
-import { decodeLabels, hashBytes, labelBytes, labelEnd } from '../../../src/model/label-bytes.ts'
+import type { Appender, SeriesHandle } from '../../../src/model/appender.ts'
+import { decodeLabels, encodeLabels, hashBytes, labelBytes, labelEnd } from '../../../src/model/label-bytes.ts'
 import { labelValue } from '../../../src/model/labels.ts'
 import type { Scope } from '../../../src/model/scope.ts'
 import { ReplicaLabels, taggedReplica, untagged } from '../../../src/model/senders/replica-tag.ts'
@@ -22,6 +23,7 @@ export class Sources {
   readonly #replicaLabels: readonly string[]
   readonly #byKey = new Map<string, Source>()
   readonly #byHandle: (Source | null)[] = []
+  readonly #description = new ByteWriter(1024)
   #ranks = new Uint32Array(0)
 
   constructor(replicaLabels: readonly string[]) {
@@ -35,7 +37,32 @@ export class Sources {
 
   /** @param sent the canonical labels with replica labels. @param tagged the same with a replica tag instead. */
   add(handle: SeriesHandle, scope: Scope | null, sent: Uint8Array, tagged: Uint8Array): void {
-    const tenant = scope === null ? '' : this.#tenantOf(scope, sent)
+    this.#add(handle, tagged, scope === null ? '' : this.#tenantOf(scope, sent), () => {
+      const labels = decodeLabels(sent)
+      return this.#replicaLabels.toSorted().map((name) => labelValue(labels, name)).join('\n')
+    })
+  }
+
+  /** What `reopen` needs of a series: its tenant and replica in the form of a label, then `tagged`. Valid until the next call. */
+  describe(handle: SeriesHandle, tagged: Uint8Array): Uint8Array {
+    const { tenant, replica } = this.#byHandle[handle]!
+    this.#description.length = 0
+    encodeLabels([tenant, replica], this.#description)
+    this.#description.raw(tagged)
+    return this.#description.written()
+  }
+
+  /** Opens and adds a series of an earlier run. */
+  reopen(description: Uint8Array, appender: Appender): SeriesHandle {
+    const end = labelEnd(description, 0)
+    const [tenant, replica] = decodeLabels(description.subarray(0, end))
+    const tagged = description.subarray(end)
+    const handle = appender.openBytes(tagged)
+    this.#add(handle, tagged, tenant!, () => replica!)
+    return handle
+  }
+
+  #add(handle: SeriesHandle, tagged: Uint8Array, tenant: string, replicaOf: () => string): void {
     const start = untagged(tagged, 0, tagged.length)
     let [site, high, low, isUp] = [0, 1, 2, false]
     for (let at = start, end = at; at < tagged.length; at = end) {
@@ -53,12 +80,7 @@ export class Sources {
     const key = keyOf(target)
     let source = this.#byKey.get(key)
     if (source === undefined) {
-      const labels = decodeLabels(sent)
-      const replica = this.#replicaLabels
-        .toSorted()
-        .map((name) => labelValue(labels, name))
-        .join('\n')
-      this.#byKey.set(key, (source = { key, tenant, site, target, replica, handles: 0 }))
+      this.#byKey.set(key, (source = { key, tenant, site, target, replica: replicaOf(), handles: 0 }))
     }
     source.handles++
     while (this.#byHandle.length <= handle) this.#byHandle.push(null)

@@ -4,8 +4,9 @@
 //   - when it reaches the target and the leader does not;
 //   - when it has the lower name and has caught up, so that all targets of a healthy pair come from one server.
 // A time between two terms goes to the first backlog that has it.
+import { limits } from '../../../src/base/limits.ts'
 import { failoverMs, nextStepMs, unknownStepMs } from '../../../src/model/senders/pair-timing.ts'
-import { termAt, type Term, type Timeline } from './terms.ts'
+import { endOf, mergeTerm, termAt, termsMax, type Term, type Timeline } from './terms.ts'
 
 /** What a request has of one target from one server. */
 export type Claim = Readonly<{
@@ -22,13 +23,15 @@ export type Claim = Readonly<{
   probe: Probe | null
   /** The samples have waited for so long that the leader is not expected to cover them. */
   isOverdue: boolean
+  /** The last result that the receiver has for this source. It lets an election continue after a restart, or on another node. */
+  known?: Timeline | undefined
 }>
 export type Probe = Readonly<{ rank: number; times: number[]; values: number[] }>
 
 /** A rank is a hash of a series' labels. Those below this number belong to `up`, which every scrape has. */
 export const upRanks = 2 ** 29
 
-const termsMax = 32
+const failuresMax = 8
 const waitingMax = 1_024
 /** Scrapes that are further apart belong to different terms, so that the partner's backlog can fill the gap. */
 const gapSteps = 2.5
@@ -61,6 +64,7 @@ class Candidate {
 export class TargetElection {
   readonly candidates = new Map<string, Candidate>()
   readonly #terms: Term[] = []
+  #failures: Timeline['failures'] = []
   #leader: string
   #learnedStepMs = 0
   #distanceMs = 0
@@ -76,6 +80,8 @@ export class TargetElection {
 
   /** @param onFailure called with a leader that has failed, and the time at which its next scrape was due. */
   claim(claim: Claim, onFailure: (replica: string, dueMs: number) => void): Timeline {
+    // Terms from a clock that was far ahead are given up
+    if (claim.known && endOf(claim.known) < claim.times.at(-1)! + limits.backlogMsMax) this.#adopt(claim.known)
     const candidate = this.#note(claim)
     const endMs = this.#terms.at(-1)?.toMs ?? candidate.waiting[0]!
     if (claim.replica !== this.#leader && this.#hasLeaderFailed(claim, candidate, endMs)) {
@@ -90,13 +96,22 @@ export class TargetElection {
     }
     const terms = this.#terms.map((term) => ({ ...term }))
     this.#terms.splice(0, terms.length - termsMax)
-    return { terms, stepMs: this.#stepMs, hasEnded: candidate.hasEnded }
+    return { terms, failures: this.#failures, stepMs: this.#stepMs, hasEnded: candidate.hasEnded }
+  }
+
+  #adopt(known: Timeline): void {
+    if (endOf(known) > endOf({ terms: this.#terms })) {
+      this.#leader = known.terms.at(-1)!.replica
+      this.#failures = known.failures
+    }
+    if (this.#learnedStepMs === 0 && known.stepMs !== unknownStepMs) this.#learnedStepMs = this.#distanceMs = known.stepMs
+    for (const term of known.terms) mergeTerm(this.#terms, term)
   }
 
   #note({ replica, times, sampleMs, probe }: Claim): Candidate {
     let candidate = this.candidates.get(replica)
     if (candidate === undefined) this.candidates.set(replica, (candidate = new Candidate()))
-    if (probe !== null) this.#noteProbe(candidate, probe)
+    if (probe !== null) this.#noteProbe(replica, candidate, probe)
     for (const timeMs of times) {
       if (timeMs - candidate.newestMs > 1.5 * this.#stepMs) candidate.steadyFromMs = timeMs
       candidate.newestMs = Math.max(candidate.newestMs, timeMs)
@@ -106,7 +121,7 @@ export class TargetElection {
     return candidate
   }
 
-  #noteProbe(candidate: Candidate, { rank, times, values }: Probe): void {
+  #noteProbe(replica: string, candidate: Candidate, { rank, times, values }: Probe): void {
     const hasProbeEnded = times[0]! - candidate.probeMs > 3 * failoverMs(this.#stepMs)
     if (rank > candidate.probeRank && !hasProbeEnded) return
     if (rank !== candidate.probeRank) [candidate.probeRank, candidate.probeMs] = [rank, -Infinity]
@@ -120,6 +135,7 @@ export class TargetElection {
       candidate.probeMs = timeMs
       const isUp = rank >= upRanks || values[i] !== 0
       if (isUp !== candidate.isUp || distanceMs === Infinity) [candidate.isUp, candidate.sameFromMs] = [isUp, timeMs]
+      else if (!isUp) this.#noteFailure({ replica, fromMs: candidate.sameFromMs, toMs: timeMs })
       if (isUp && candidate.isCutOff) [candidate.isCutOff, candidate.steadyFromMs] = [false, timeMs]
     }
     // A target that goes down or comes up is seen so by one server first. Only a failure between two successes of another one counts.
@@ -128,6 +144,11 @@ export class TargetElection {
       for (const { probeRank, isUp, sameFromMs, probeMs } of this.candidates.values())
         failed.isCutOff ||= isUp && probeRank === failed.probeRank && sameFromMs < failed.probeMs && failed.sameFromMs <= probeMs
     }
+  }
+
+  #noteFailure(failure: Term): void {
+    const others = this.#failures.filter(({ replica, fromMs }) => replica !== failure.replica || fromMs !== failure.fromMs)
+    this.#failures = [...others, failure].slice(-failuresMax)
   }
 
   #hasLeaderFailed({ isOverdue, times }: Claim, candidate: Candidate, endMs: number): boolean {

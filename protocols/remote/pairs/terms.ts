@@ -4,11 +4,22 @@
 //   a       ● ● ● ●             ● ● ● ● ●
 //   b        ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○
 //   terms   ├─ a ─┤  ├──── b ────┤  ├ a ┤└ undecided, until a sends its next scrape or fails
+import { limits } from '../../../src/base/limits.ts'
+
+export const termsMax = 32
 
 /** The closed range from a server's first elected scrape to its last. */
 export type Term = { readonly replica: string; fromMs: number; toMs: number }
-/** `terms` are sorted and do not overlap. `stepMs` is the estimated scrape interval. `hasEnded`: the server has dropped the target. */
-export type Timeline = Readonly<{ terms: readonly Readonly<Term>[]; stepMs: number; hasEnded: boolean }>
+export type Timeline = Readonly<{
+  /** Sorted, and without overlaps. */
+  terms: readonly Readonly<Term>[]
+  /** The last ranges in which several scrapes in a row have failed. */
+  failures: readonly Readonly<Term>[]
+  /** The estimated scrape interval. */
+  stepMs: number
+  /** Whether the server has dropped the target. */
+  hasEnded: boolean
+}>
 export type Role = 'elected' | 'standby' | 'undecided'
 
 /** The index of the last term that begins at or before a time; −1 if there is none. */
@@ -22,10 +33,45 @@ export function termAt(terms: Timeline['terms'], timeMs: number): number {
   return low - 1
 }
 
-export function roleOfSample({ terms }: Timeline, replica: string, timeMs: number): Role {
-  if (terms.length === 0 || timeMs > terms[terms.length - 1]!.toMs) return 'undecided'
-  const index = termAt(terms, timeMs)
-  return index >= 0 && terms[index]!.replica === replica && timeMs <= terms[index]!.toMs ? 'elected' : 'standby'
+export function roleOfSample(timeline: Timeline, replica: string, timeMs: number): Role {
+  const { terms } = timeline
+  if (timeMs > endOf(timeline)) return 'undecided'
+  const term = terms[termAt(terms, timeMs)]
+  if (term === undefined || timeMs > term.toMs) return 'standby'
+  // Failed scrapes cover nothing. The storage keeps their `up`, because that series has no gap
+  return term.replica === replica || hasFailed(timeline, term.replica, timeMs, 0) ? 'elected' : 'standby'
+}
+
+function hasFailed({ failures }: Timeline, replica: string, timeMs: number, marginMs: number): boolean {
+  for (const one of failures) if (one.replica === replica && one.fromMs < timeMs && timeMs < one.toMs + marginMs) return true
+  return false
+}
+
+export function endOf({ terms }: Pick<Timeline, 'terms'>): number {
+  return terms[terms.length - 1]?.toMs ?? -Infinity
+}
+
+/** The part of a timeline that a backlog may still need. */
+export function recentPart(timeline: Timeline): Timeline {
+  const isRecent = ({ toMs }: Term): boolean => toMs >= endOf(timeline) - limits.backlogMsMax
+  return { ...timeline, terms: timeline.terms.slice(-termsMax).filter(isRecent), failures: timeline.failures.filter(isRecent) }
+}
+
+export function isSameTimeline(a: Timeline, b: Timeline): boolean {
+  const areSame = (x: Timeline['terms'], y: Timeline['terms']): boolean =>
+    x.length === y.length && x.every(({ fromMs, toMs }, i) => fromMs === y[i]!.fromMs && toMs === y[i]!.toMs)
+  return a.stepMs === b.stepMs && areSame(a.terms, b.terms) && areSame(a.failures, b.failures)
+}
+
+/** Adds a term of another election to sorted terms, as far as these leave room for it. */
+export function mergeTerm(terms: Term[], { replica, fromMs, toMs }: Term): void {
+  const index = termAt(terms, toMs)
+  const own = terms[index]
+  const startAfter = (previous: Term | undefined): number => Math.max(fromMs, (previous?.toMs ?? -Infinity) + 1)
+  if (own?.replica === replica && own.toMs >= fromMs) {
+    own.fromMs = Math.min(own.fromMs, startAfter(terms[index - 1]))
+    own.toMs = Math.max(own.toMs, toMs)
+  } else if (startAfter(own) <= toMs) terms.splice(index + 1, 0, { replica, fromMs: startAfter(own), toMs })
 }
 
 /**
@@ -39,6 +85,8 @@ export function placeMarker(timeline: Timeline, replica: string, timeMs: number)
   const index = termAt(terms, timeMs)
   const [current, next] = [terms[index], terms[index + 1]]
   if (current === undefined) return { role, timeMs }
+  // After failed scrapes, a server does not know the series that its partner has supplied meanwhile
+  if (timeMs <= current.toMs && hasFailed(timeline, current.replica, timeMs, 2 * stepMs)) return { role: 'elected', timeMs }
   // Of two scrapes at nearly the same time, the earlier one may have seen the later state
   const isAtEnd = timeMs > current.toMs - stepMs / 2
   if (isAtEnd && next?.replica === replica) return { role: 'elected', timeMs: next.fromMs - 1 }

@@ -39,7 +39,7 @@ import { cardinalityRoutes } from './cardinality-routes.ts'
 export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifications: Notifications }>
 
 /** `releaseIdle` makes remote write release the series that were not sent for this time. */
-export type PrometheusApi = Api & Readonly<{ releaseIdle(idleMs: number): void }>
+export type PrometheusApi = Api & Readonly<{ releaseIdle(idleMs: number): void; resumePairs: WriteReceiver['resume'] }>
 
 const apiPrefix = '/api/v1/'
 
@@ -82,6 +82,7 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
     return {
       addresses: api.addresses,
       releaseIdle: (idleMs) => receiver?.sweep(idleMs),
+      resumePairs: (log) => receiver?.resume(log) ?? log.close(),
       close: async (graceMs) => {
         await api.close(graceMs)
         sweeps?.cancel()

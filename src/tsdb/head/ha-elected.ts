@@ -1,7 +1,7 @@
 // Decides which samples of an HA pair a series stores. The receiver has elected a server for each target (protocols/remote/pairs/), and
-// normally this rule just follows it. But the election is kept in memory and knows no single series, so the rule guards against two errors:
+// normally this rule just follows it. But the election can be lost, and knows no single series, so the rule guards against two errors:
 //
-//   - Both servers are elected, after a restart or in a partitioned hive. A sample that closely follows one of the other server is dropped.
+//   - Both servers are elected, for example in a partitioned hive. A sample that closely follows one of the other server is dropped.
 //     A timestamp marks the start of a scrape, so the later one may have read the lower value, which would look like a counter reset.
 //   - The elected server does not send the series, or its queue is stuck. The standby's samples are then stored.
 //
@@ -28,12 +28,6 @@ const unknownSpacingMs = 450
 /** How long a series waits for the elected server. This is longer than the election waits, so that whole targets fail over first. */
 export function standbyWaitMs(stepMs: number): number {
   return failoverMs(stepMs) + Math.min(stepMs / 2, 30_000)
-}
-
-/** Whether a closed range lies within the last gap between a series' in-order samples. Unlike these samples, the row outlasts cuts. */
-export function isInLastGap({ times, words }: HaReplicas, series: number, startMs: number, endMs: number): boolean {
-  const t = series * rowTimes
-  return (words[series * rowWords + word.flags]! & gapBit) !== 0 && startMs > times[t + time.gapStart]! && endMs < times[t + time.gapless]!
 }
 
 /** Must be called for every sample of a replica, in the order of the log. */
@@ -70,6 +64,12 @@ export function judgeWithElection(
   if (leadMs <= 0) {
     // Without a partner, a sender gets the same responses to repeated samples as one without a replica label
     if (timeMs >= times[t + time.gapless]!) return isElected && !rows.hasPartner(series) && !isMarker ? verdict.store : verdict.duplicate
+    // Unlike the samples around it, the row's gap outlasts cuts. A backlog fills it from its start
+    const marginMs = isElected ? stepMs * spacingSteps : standbyWaitMs(stepMs)
+    if ((isElected || !isMarker) && timeMs - stepMs * spacingSteps > gapStartMs && timeMs + marginMs < times[t + time.gapless]!) {
+      times[t + time.gapStart] = timeMs
+      return verdict.inGap
+    }
     return isActive && isElected ? verdict.late : verdict.lateOfPartner
   }
   if (isMarker) {

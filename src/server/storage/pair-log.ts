@@ -1,0 +1,36 @@
+// The files of the journal of HA pairs (protocols/remote/pairs/journal.ts): a write-ahead log with one shard.
+import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
+import type { JournalLog } from '../../../protocols/remote/pairs/journal.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+
+type Ports = Readonly<{ disk: Disk; clock: Clock; logger: Logger }>
+
+export async function openPairLog(dataDirectory: string, { disk, clock, logger }: Ports, segmentBytes = 4 << 20): Promise<JournalLog> {
+  const directory = `${dataDirectory}/promhive/pairs`
+  const log = await openEmbeddedLog({ disk, directory, segmentBytes, pause: () => clock.sleep(0) })
+  const report = (err: string): void => logger.error({ directory, err }, 'The journal of HA pairs is damaged: a failover may leave a gap')
+  for (const damage of log.damage) report(damage)
+  return {
+    segmentBytes,
+    end: () => log.end(0),
+    async append(record) {
+      const outcome = await log.append(0, record, { publisher: 0, sequence: 0 })
+      if (outcome.kind === 'ok') return
+      const why = outcome.kind === 'tooBig' ? `a record has ${record.length} bytes` : outcome.why
+      throw new PromhiveError(outcome.kind === 'full' ? 'STORAGE_FULL' : 'UNAVAILABLE', `cannot write to ${directory}: ${why}`)
+    },
+    async *read(from) {
+      try {
+        yield* log.read(0, from)
+      } catch (thrown) {
+        report(messageOf(thrown))
+      }
+    },
+    trim: (before) =>
+      log.trim(0, before).catch((thrown: unknown) => logger.warn({ directory, err: messageOf(thrown) }, 'Cannot trim the journal of HA pairs')),
+    close: () => log.close(),
+  }
+}
