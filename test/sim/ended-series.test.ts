@@ -4,6 +4,8 @@ import { silentLogger } from '../../src/base/logger.ts'
 import { memoryBudget } from '../../src/base/memory-budget.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'
+import { equals } from '../../src/model/matcher.ts'
+import { Scope } from '../../src/model/scope.ts'
 import { staleNaN } from '../../src/model/staleness.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { DeletedSeries } from '../../src/server/prometheus/deleted-series.ts'
@@ -32,6 +34,7 @@ const worldOf = (options = {}, seed = 1) =>
 /** A sender of remote write with pods of twenty series. It remembers what was acknowledged. */
 class Sender {
   sent = new Map()
+  scope = null
   constructor(world, storage) {
     this.world = world
     this.connect(storage)
@@ -50,7 +53,7 @@ class Sender {
   async send(from, to, value = 1, timeMs = Math.round(this.world.clock.nowMs())) {
     const names = Array.from({ length: (to - from) * 20 }, (_, i) => `m${from * 20 + i}`)
     const series = names.map((name) => ({ labels: Object.entries({ __name__: name, job: 'app' }), samples: [[value, timeMs]] }))
-    const outcome = await this.world.run(this.receiver.receive('prometheus.WriteRequest', compressed(encodeV1(series))))
+    const outcome = await this.world.run(this.receiver.receive('prometheus.WriteRequest', compressed(encodeV1(series)), this.scope))
     if (outcome?.status === 204) for (const name of names) this.sent.set(name, (this.sent.get(name) ?? new Map()).set(timeMs, value))
     return outcome?.status
   }
@@ -231,4 +234,23 @@ it('in a hive, rollouts lose nothing on any replica, although nodes crash', asyn
     expect(storage.workers.headBytes).toBeLessThan(memory.headBytes * 1.05)
   }
   world.end()
+})
+
+it.each([
+  [400_000, true],
+  [4_000_000, false],
+])('with %i bytes for the head, a backlog goes to blocks while it arrives: %s', async (headBytes, isCut) => {
+  const limits = { seriesMax: 500, labels: [] }
+  const world = worldOf({ shards: 1, memory: { ...memory, headBytes }, seriesLimits: limits })
+  const storage = await world.open()
+  const sender = Object.assign(new Sender(world, storage), { scope: new Scope([equals('job', 'app')]) })
+  await sender.send(0, 1)
+  const fromMs = Math.round(world.clock.nowMs()) - 6 * 3_600_000
+  for (let i = 0; i < 40; i++) expect(await sender.send(1, 25, i, fromMs + i * 60_000)).toBe(204)
+  expect(world.files().some((path) => path.endsWith('meta.json'))).toBe(isCut)
+  expect(await world.run(readAll(storage))).toEqual(sender.sent)
+  expect(await sender.send(25, 26, 1, fromMs), 'its series count for the limits').toBe(400)
+  world.crash()
+  expect(await world.run(readAll(await world.open()))).toEqual(sender.sent)
+  expect(world.errors).toEqual([])
 })

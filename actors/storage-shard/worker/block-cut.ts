@@ -259,6 +259,8 @@ export class BlockCut {
       if (!whole || versionOf([shard]) !== version) continue
       shard.head.views.beforeRemoval()
       late.drop(frozen)
+      // Another cut may have frozen the same chunks, and must start over
+      shard.collections++
       return
     }
   }

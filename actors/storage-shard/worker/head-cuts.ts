@@ -65,7 +65,7 @@ export class HeadCuts {
 
   /** Cancels the work in progress for a shard. */
   abandon(shard: number): void {
-    for (const job of ['cut', 'stale cut']) this.#deps.jobs.cancel(`${job} ${shard}`)
+    for (const job of ['cut', 'stale cut', 'late cut']) this.#deps.jobs.cancel(`${job} ${shard}`)
     this.#afterMs.delete(shard)
   }
 
@@ -96,7 +96,7 @@ export class HeadCuts {
 
   /** Synchronously finishes all cuts that are running or due, because they may hold up a snapshot. */
   finish(shard: Shard): void {
-    for (const job of ['stale cut', 'cut']) this.#deps.jobs.finish(`${job} ${shard.id}`)
+    for (const job of ['late cut', 'stale cut', 'cut']) this.#deps.jobs.finish(`${job} ${shard.id}`)
     if (this.canCut(shard)) finishSteps(this.#cutSteps(shard))
   }
 
@@ -134,6 +134,29 @@ export class HeadCuts {
     if (!replaying && !shard.limiter.needsUnused) return
     jobs.finish(`cut ${shard.id}`)
     jobs.finish(name)
+  }
+
+  /** Writes late samples to blocks when they take half of their memory, and synchronously when they take all of it. */
+  limitLateSamples(shard: Shard): void {
+    const { jobs, deletions } = this.#deps
+    const used = shard.head.outOfOrder.bytesOf(shard.id) / shard.limiter.lateBytesMax
+    if (used < 0.5 || this.#hasJustFailed(shard) || deletions.areAhead(shard.id, shard.applied)) return
+    jobs.start(`late cut ${shard.id}`, this.#lateSteps(shard), { urgent: true })
+    if (used >= 1) jobs.finish(`late cut ${shard.id}`)
+  }
+
+  *#lateSteps(shard: Shard): Steps {
+    const { clock, log, metrics, onCut } = this.#deps
+    const target = this.#target(shard)
+    try {
+      if (!target.dropped()) return
+      yield* this.#cut.lateSamples(shard, target)
+      onCut()
+    } catch (thrown) {
+      metrics.compactionFailures++
+      this.#afterMs.set(shard.id, clock.monotonicMs() + cutRetryMs)
+      log.error({ shard: shard.id, err: messageOf(thrown) }, 'cannot cut late samples: they stay in the head')
+    }
   }
 
   *#unusedSteps(shard: Shard): Steps {

@@ -227,6 +227,7 @@ export class WorkerShards {
         this.#machines.get(record.shard)!.send({ type: 'windowPassed' })
         cuts.catchUp(shard)
       }
+      cuts.limitLateSamples(shard)
       if (shard.limiter.hasManyUnused && !this.#deps.deletions.areAhead(shard.id, shard.applied))
         cuts.removeUnused(shard, !this.#caughtUp.has(shard.id))
     })

@@ -6,18 +6,26 @@
 // Chunks of one series may overlap each other and the chunks of samples in order, so readers sort.
 // If two samples have the same time, the first one to arrive counts, whenever chunks are closed.
 // Cutting a block freezes the chunks, and drops them once the block is written. Source: prometheus tsdb/ooo_head.go.
-import { unpooled } from '../../model/bucket-pool.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 import { copySample, encodeChunks } from '../chunks/encode.ts'
 import { chunkSpanMsMax, type ChunkStore } from './chunk-store.ts'
+import { LateLists, type LateValue } from './late-lists.ts'
 
 /** How many late samples Prometheus keeps open for a series. */
 const outOfOrderSamplesMax = 32
 
-type Late = { readonly shard: number; readonly open: SampleColumns; newest: number }
+/** Memory in bytes, with the room that columns keep for growth. */
+const lateCost = { series: 110, sample: 25, chunk: 30, histogram: 700 } as const
+
+function sampleBytes(histogram: Histogram | null): number {
+  return histogram === null ? lateCost.sample : lateCost.histogram + 8 * (histogram.positiveBuckets.length + histogram.negativeBuckets.length)
+}
+
+/** `open`: its list of open samples. `newest`: its newest chunk (entry + 1). */
+type Late = { readonly shard: number; open: number; openLength: number; newest: number; bytes: number }
 
 /** Chunks that are being cut into blocks: for each series, the newest of them (entry + 1). */
 export type FrozenChunks = ReadonlyMap<number, number>
@@ -34,6 +42,9 @@ export type LateState = Readonly<{
 export class OutOfOrder {
   readonly #chunks: ChunkStore
   readonly #series = new Map<number, Late>()
+  readonly #lists = new LateLists()
+  /** By shard. */
+  readonly #bytes: number[] = []
   readonly #scratch = new SampleColumns()
   readonly #sorted = new SampleColumns()
   readonly #before = new SampleColumns()
@@ -52,38 +63,44 @@ export class OutOfOrder {
   }
 
   /** Returns false if an open sample has the same time; the new sample is then dropped. */
-  insert(
-    shard: number,
-    series: number,
-    time: number,
-    given: Readonly<{ high: number; low: number; histogram: Histogram | null }>,
-  ): boolean {
-    let late = this.#series.get(series)
-    if (late === undefined) this.#series.set(series, (late = { shard, open: new SampleColumns(4), newest: 0 }))
-    const { open } = late
-    let at = open.length
-    while (at > 0 && open.times[at - 1]! > time) at--
-    if (at > 0 && open.times[at - 1] === time) return false
-    if (open.length >= outOfOrderSamplesMax) {
-      this.#close(late)
-      at = 0
-    }
-    open.push(time, 0, given.histogram)
-    // Copied as bits, so that the staleness marker survives
-    const { times, bits, histograms } = open
-    const end = open.length - 1
-    times.copyWithin(at + 1, at, end)
-    bits.copyWithin((at + 1) * 2, at * 2, end * 2)
-    times[at] = time
-    bits[at * 2] = given.low
-    bits[at * 2 + 1] = given.high
-    // Readers find a histogram's staleness marker in the column of values
-    if (given.histogram !== null) open.values[at] = given.histogram.sum
-    if (histograms !== null) {
-      histograms.copyWithin(at + 1, at, end)
-      histograms[at] = given.histogram && unpooled(given.histogram)
-    }
+  insert(shard: number, series: number, time: number, given: LateValue): boolean {
+    const late = this.#series.get(series) ?? this.#add(shard, series, 0)
+    if (this.#lists.has(late.open, time, time)) return false
+    if (late.openLength >= outOfOrderSamplesMax) this.#close(late)
+    late.open = this.#lists.insert(late.open, time, given)
+    late.openLength++
+    this.#charge(late, sampleBytes(given.histogram))
     return true
+  }
+
+  #add(shard: number, series: number, newest: number): Late {
+    const late = { shard, open: 0, openLength: 0, newest, bytes: 0 }
+    this.#series.set(series, late)
+    this.#charge(late, lateCost.series + this.#chunkBytes(newest))
+    return late
+  }
+
+  #remove(series: number, late: Late): void {
+    this.#release(late.newest)
+    if (late.open !== 0) this.#lists.release(late.open)
+    this.#charge(late, -late.bytes)
+    this.#series.delete(series)
+  }
+
+  /** About the memory of a shard's late samples. The data of chunks is not included, because the chunk store bounds it. */
+  bytesOf(shard: number): number {
+    return this.#bytes[shard] ?? 0
+  }
+
+  #charge(late: Late, bytes: number): void {
+    late.bytes += bytes
+    this.#bytes[late.shard] = this.bytesOf(late.shard) + bytes
+  }
+
+  #chunkBytes(newest: number): number {
+    let bytes = 0
+    for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!) bytes += lateCost.chunk
+    return bytes
   }
 
   /**
@@ -92,9 +109,9 @@ export class OutOfOrder {
    */
   adopt(shard: number, series: number, newest: number): void {
     if (newest === 0) return
-    const late = this.#series.get(series)
-    if (late === undefined) this.#series.set(series, { shard, open: new SampleColumns(4), newest })
-    else if (late.newest === 0) late.newest = newest
+    const late = this.#series.get(series) ?? this.#add(shard, series, 0)
+    this.#charge(late, this.#chunkBytes(newest))
+    if (late.newest === 0) late.newest = newest
     else {
       const { previous } = this.#chunks
       let oldest = late.newest
@@ -107,8 +124,7 @@ export class OutOfOrder {
   overlaps(series: number, startMs: number, endMs: number): boolean {
     const late = this.#series.get(series)
     if (late === undefined) return false
-    const { open } = late
-    if (open.length > 0 && open.times[0]! <= endMs && open.times[open.length - 1]! >= startMs) return true
+    if (this.#lists.has(late.open, startMs, Infinity) && this.#lists.has(late.open, -Infinity, endMs)) return true
     for (let link = late.newest; link !== 0; link = this.#chunks.previous[link - 1]!) {
       if (this.#chunks.minTimes[link - 1]! <= endMs && this.#chunks.maxTime(link - 1) >= startMs) return true
     }
@@ -141,7 +157,7 @@ export class OutOfOrder {
 
   /** Frozen late samples of a series in the closed range, sorted and without duplicate times. Valid until the next call. */
   frozen(newest: number, range: Readonly<{ startMs: number; endMs: number }>): SampleColumns {
-    return this.#read(newest, null, range)
+    return this.#read(newest, 0, range)
   }
 
   /** Encodes the open samples, and returns all chunks of a shard for a block. */
@@ -149,7 +165,7 @@ export class OutOfOrder {
     const out = new Map<number, number>()
     for (const [series, late] of this.#series) {
       if (late.shard !== shard) continue
-      if (late.open.length > 0) this.#close(late)
+      if (late.open !== 0) this.#close(late)
       if (late.newest !== 0) out.set(series, late.newest)
     }
     return out
@@ -160,7 +176,7 @@ export class OutOfOrder {
     const starts = new Set<number>()
     const always = { startMs: -Infinity, endMs: Infinity }
     for (const newest of frozen.values()) {
-      const { times, length } = this.#read(newest, null, always)
+      const { times, length } = this.#read(newest, 0, always)
       let end = -Infinity
       for (let i = 0; i < length; i++) {
         if (times[i]! < end) continue
@@ -177,7 +193,7 @@ export class OutOfOrder {
     let oldest = Infinity
     for (const { shard: own, open, newest } of this.#series.values()) {
       if (own !== shard) continue
-      if (open.length > 0) oldest = Math.min(oldest, open.times[0]!)
+      if (open !== 0) oldest = Math.min(oldest, this.#lists.read(open).times[0]!)
       for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!)
         oldest = Math.min(oldest, this.#chunks.minTimes[link - 1]!)
     }
@@ -187,9 +203,9 @@ export class OutOfOrder {
   /** Time of the newest late sample of a shard; −Infinity if there is none. After a rewind, it may be newer than all in-order samples. */
   newestTime(shard: number): number {
     let time = -Infinity
-    for (const { shard: own, open, newest } of this.#series.values()) {
+    for (const { shard: own, open, openLength, newest } of this.#series.values()) {
       if (own !== shard) continue
-      if (open.length > 0) time = Math.max(time, open.times[open.length - 1]!)
+      if (open !== 0) time = Math.max(time, this.#lists.read(open).times[openLength - 1]!)
       for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!) time = Math.max(time, this.#chunks.maxTime(link - 1))
     }
     return time
@@ -207,8 +223,9 @@ export class OutOfOrder {
         if (link === 0) continue // the series was deleted meanwhile
         this.#chunks.previous[link - 1] = 0
       }
+      this.#charge(late, -this.#chunkBytes(newest))
       this.#release(newest)
-      if (late.newest === 0 && late.open.length === 0) this.#series.delete(series)
+      if (late.newest === 0 && late.open === 0) this.#remove(series, late)
     }
   }
 
@@ -220,8 +237,7 @@ export class OutOfOrder {
     const kept = new SampleColumns(all.length)
     for (let i = 0; i < all.length; i++) if (all.times[i]! < startMs || all.times[i]! > endMs) copySample(all, i, kept)
     if (kept.length === all.length) return false
-    this.#release(late.newest)
-    this.#series.delete(series)
+    this.#remove(series, late)
     for (let i = 0; i < kept.length; i++) {
       const given = { high: kept.bits[i * 2 + 1]!, low: kept.bits[i * 2]!, histogram: kept.histograms?.[i] ?? null }
       this.insert(late.shard, series, kept.times[i]!, given)
@@ -231,8 +247,9 @@ export class OutOfOrder {
 
   /** Series of a shard with the newest of their chunks, for snapshots. */
   *entries(shard: number): Generator<{ newest: number; state: LateState }> {
-    for (const [series, { shard: own, open, newest }] of this.#series) {
+    for (const [series, { shard: own, open: list, newest }] of this.#series) {
       if (own !== shard) continue
+      const open = this.#lists.read(list)
       const times = [...open.times.subarray(0, open.length)]
       const bits = [...open.bits.subarray(0, open.length * 2)]
       const histograms = open.histograms === null ? null : open.histograms.slice(0, open.length)
@@ -244,21 +261,26 @@ export class OutOfOrder {
   restore(shard: number, { series, times, bits, histograms }: LateState, newest: number): void {
     // All its chunks were lost to damage. No cut would ever remove an empty entry
     if (newest === 0 && times.length === 0) return
-    this.#series.set(series, { shard, open: new SampleColumns(4), newest })
+    this.#add(shard, series, newest)
     times.forEach((time, i) =>
       this.insert(shard, series, time, { low: bits[i * 2]!, high: bits[i * 2 + 1]!, histogram: histograms?.[i] ?? null }),
     )
   }
 
   #close(late: Late): void {
-    const { times, length } = late.open
+    const open = this.#lists.read(late.open)
+    const { times, length } = open
     // With a long out-of-order window, the samples may be further apart than one chunk can span
     for (let from = 0, to = 0; from < length; from = to) {
       while (to < length && times[to]! - times[from]! <= chunkSpanMsMax) to++
-      for (const { encoding, minTime, maxTime, bytes } of encodeChunks(late.open, from, to))
+      for (const { encoding, minTime, maxTime, bytes } of encodeChunks(open, from, to)) {
         late.newest = this.#chunks.add(late.shard, encoding, bytes, minTime, maxTime, late.newest)
+        this.#charge(late, lateCost.chunk)
+      }
     }
-    late.open.clear()
+    for (let i = 0; i < length; i++) this.#charge(late, -sampleBytes(open.histograms?.[i] ?? null))
+    this.#lists.release(late.open)
+    late.open = late.openLength = 0
   }
 
   #release(newest: number): void {
@@ -269,7 +291,7 @@ export class OutOfOrder {
     }
   }
 
-  #read(newest: number, open: SampleColumns | null, { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>): SampleColumns {
+  #read(newest: number, list: number, { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>): SampleColumns {
     const all = this.#scratch
     all.clear()
     const entries: number[] = []
@@ -277,7 +299,8 @@ export class OutOfOrder {
       if (this.#chunks.minTimes[link - 1]! <= endMs && this.#chunks.maxTime(link - 1) >= startMs) entries.push(link - 1)
     }
     for (const entry of entries.reverse()) decodeChunk(this.#chunks.encoding(entry), this.#chunks.data(entry), startMs, endMs, all)
-    if (open !== null) {
+    if (this.#lists.has(list, startMs, endMs)) {
+      const open = this.#lists.read(list)
       for (let i = 0; i < open.length; i++) if (open.times[i]! >= startMs && open.times[i]! <= endMs) copySample(open, i, all)
     }
     const { times } = all

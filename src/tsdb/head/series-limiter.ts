@@ -35,6 +35,8 @@ const sampleEvery = 61
 const shownValueLengthMax = 200
 /** Series that no longer count are removed from the head when they take this part of the memory. */
 const unusedMax = 0.03
+/** In a full head, late samples may still take this part of the memory, and this size. With less, a backlog would make tiny blocks. */
+const lateLeast = { part: 0.05, bytes: 256 << 10 }
 /** Marks a refused ref whose cause is not known, because snapshots do not keep causes. */
 const forgotten = 0xffffffff
 const jobName = [3, 106, 111, 98]
@@ -260,6 +262,12 @@ export class SeriesLimiter {
   get needsUnused(): boolean {
     const memory = this.#memory
     return memory !== null && this.hasManyUnused && this.unusedBytes > memory.freeBytes
+  }
+
+  /** The memory for late samples: what the series leave. Late samples never cause a refusal, because replicas differ in them. */
+  get lateBytesMax(): number {
+    const memory = this.#memory
+    return memory === null ? Infinity : Math.max(memory.freeBytes, memory.bytesMax * lateLeast.part, lateLeast.bytes)
   }
 
   /** The number of series that would make room for new ones. */
