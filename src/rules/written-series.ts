@@ -81,7 +81,15 @@ export class WrittenSeriesSet {
     const transaction = new Transaction()
     try {
       if (length + histograms.length > 0) {
-        const batch = { length, handles: handles.subarray(0, length), values: values.subarray(0, length), times: null, timeMs, lateMs, transaction }
+        const batch = {
+          length,
+          handles: handles.subarray(0, length),
+          values: values.subarray(0, length),
+          times: null,
+          timeMs,
+          lateMs,
+          transaction,
+        }
         const result = await appender.append(histograms.length === 0 ? batch : { ...batch, histograms })
         refused ||= refusal(result, length + histograms.length)
       }
@@ -105,7 +113,13 @@ function refusal(result: AppendResult, wanted: number): string {
 }
 
 /** Writes staleness markers and releases the handles. Refused markers are ignored, because another rule may write the series now. */
-export async function writeStale(series: readonly WrittenSeries[], timeMs: number, appender: Appender, lateMs = 0, transaction?: Transaction): Promise<void> {
+export async function writeStale(
+  series: readonly WrittenSeries[],
+  timeMs: number,
+  appender: Appender,
+  lateMs = 0,
+  transaction?: Transaction,
+): Promise<void> {
   if (series.length === 0) return
   const handles = Uint32Array.from(series, ({ handle }) => handle)
   const values = new Float64Array(series.length).fill(staleNaN)

@@ -224,8 +224,8 @@ describe.each(['depth p0', 'latency p0'])('%s', (series) => {
   const healthy = [...scrapes(1, 0, 600, { series }), ...scrapes(2, 10, 610, { series })]
   const secondsFrom = (samples, from: number) => samples.map(({ timeMs }) => timeMs / 1000).filter((time) => time >= from)
 
-  it.each(["crash", "crash crash", "stop", "election"])('a held sample outlasts restarts: %s', async (kinds) => {
-    const events = [...healthy, ...kinds.split(" ").map((restart, i) => ({ restart, atMs: 610_001 + i * 5_000 }))]
+  it.each(['crash', 'crash crash', 'stop', 'election'])('a held sample outlasts restarts: %s', async (kinds) => {
+    const events = [...healthy, ...kinds.split(' ').map((restart, i) => ({ restart, atMs: 610_001 + i * 5_000 }))]
     expect(secondsFrom(await stored(events), 585)).toEqual([585, 600, 610])
     expect(secondsFrom(await stored([...events, request(2, 625, 640, { series })]), 585)).toEqual([585, 600, 610, 625, 640])
   })
@@ -248,7 +248,9 @@ it('a backlog supplies a target that the elected server could not reach', async 
   ]
   const samples = await stored(fleetRequests(seededRng(1), { stepMs: 15_000, endMs: 700_000, queues: 2, faults }))
   expectCounters(samples, 45_000)
-  expect(steadyPods.flatMap((pod) => [...miscounts(samples, pod, 230_000, 400_000), ...miscounts(samples, pod, 430_000, 650_000)])).toEqual([])
+  expect(steadyPods.flatMap((pod) => [...miscounts(samples, pod, 230_000, 400_000), ...miscounts(samples, pod, 430_000, 650_000)])).toEqual(
+    [],
+  )
 })
 
 it('the journal stays small, and continues after a full disk', async () => {

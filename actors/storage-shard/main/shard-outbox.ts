@@ -225,17 +225,17 @@ export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<A
 
 /** Passes each rejected sample of a record to its append. */
 export function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array, limits: WriterLimits): void {
-      readRefusals(refusals, (index, reason, why) => {
-        const histogram = index - waiter.floats
-        const part = waiter.parts.find((p) =>
-          histogram >= 0 ? histogram >= p.histogramFrom && histogram < p.histogramTo : index >= p.from && index < p.to,
-        )
-        if (reason === overLimit) limits.refused(shard, why().limited!, waiter.sequence, part?.owner, histogram >= 0)
-        else if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
-        else if (part !== undefined)
-          part.owner.failure ??= new PromhiveError(
-            'UNAVAILABLE',
-            'cannot append: a replica does not know all series yet, which the next append announces',
-          )
-      })
+  readRefusals(refusals, (index, reason, why) => {
+    const histogram = index - waiter.floats
+    const part = waiter.parts.find((p) =>
+      histogram >= 0 ? histogram >= p.histogramFrom && histogram < p.histogramTo : index >= p.from && index < p.to,
+    )
+    if (reason === overLimit) limits.refused(shard, why().limited!, waiter.sequence, part?.owner, histogram >= 0)
+    else if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
+    else if (part !== undefined)
+      part.owner.failure ??= new PromhiveError(
+        'UNAVAILABLE',
+        'cannot append: a replica does not know all series yet, which the next append announces',
+      )
+  })
 }

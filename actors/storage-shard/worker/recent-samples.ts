@@ -106,7 +106,9 @@ export class RecentSamples {
   #divide(isolation: Isolation): Record<'hidden' | 'shown', [from: number, to: number][]> {
     const hidden: [number, number][] = []
     const shown: [number, number][] = []
-    const publishers = new Map(isolation.map((one) => [one.publisher, { ...one, bySequence: Map.groupBy(one.unfinished, (range) => range[1]) }]))
+    const publishers = new Map(
+      isolation.map((one) => [one.publisher, { ...one, bySequence: Map.groupBy(one.unfinished, (range) => range[1]) }]),
+    )
     for (const { shard, publisher, sequence, start, length } of this.#records) {
       const own = publishers.get(publisher)
       if (sequence > (own?.sequences[shard] ?? Infinity)) {

@@ -20,7 +20,14 @@ type JudgedRecord = Readonly<{ batch: WriteBatch; bounds: Bounds; verdicts: Uint
 const nearby = new SampleColumns()
 
 /** Whether an entry of a record is dropped in favour of the other server of its HA pair. */
-export function isCovered(shard: StoredShard, record: JudgedRecord, entry: number, series: number, timeMs: number, isMarker: boolean): boolean {
+export function isCovered(
+  shard: StoredShard,
+  record: JudgedRecord,
+  entry: number,
+  series: number,
+  timeMs: number,
+  isMarker: boolean,
+): boolean {
   const { batch, bounds, verdicts } = record
   if (verdicts === null) return false
   if (verdicts[entry] !== verdict.store) return !fillsGap(shard, record, entry, series, timeMs, isMarker)

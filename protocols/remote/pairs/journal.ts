@@ -97,8 +97,8 @@ export class Journal {
     }
   }
 
-  timelineOf(key: string): Timeline | undefined {
-    return this.#timelines.get(key)
+  get timelines(): ReadonlyMap<string, Timeline> {
+    return this.#timelines
   }
 
   setTimeline(key: string, timeline: Timeline): void {
@@ -149,7 +149,13 @@ export class Journal {
   }
 
   #seal(): void {
-    const record: JournalRecord = { version, base: this.#base, floor: this.#floor, timelines: this.#changed, batch: this.#builder.encode(0) }
+    const record: JournalRecord = {
+      version,
+      base: this.#base,
+      floor: this.#floor,
+      timelines: this.#changed,
+      batch: this.#builder.encode(0),
+    }
     const bytes = new Uint8Array(codec.pack(record))
     this.#queue.push(bytes)
     this.#writtenBytes += bytes.length

@@ -13,7 +13,7 @@ import { isStale } from '../../../src/model/staleness.ts'
 import { WriteColumns } from '../write-columns.ts'
 import type { Elect } from './elections.ts'
 import type { Journal, JournalLog } from './journal.ts'
-import type { Source, Sources } from './sources.ts'
+import { reminderOf, type Source, type Sources } from './sources.ts'
 import type { Claim } from './target-election.ts'
 import { endOf, placeMarker, recentPart, roleOfSample, type Timeline } from './terms.ts'
 
@@ -70,7 +70,7 @@ export class PairWriter {
 
   /** Continues with the samples that the previous run has held. Must be called before any series is opened. */
   async resume(log: JournalLog): Promise<void> {
-    const { appender, sources, journal } = this.#deps
+    const { appender, sources, journal, elect } = this.#deps
     const timelines = new Map<Source, Timeline>()
     const samples = await journal.open(log, (description) => {
       const handle = sources.reopen(description, appender)
@@ -79,11 +79,14 @@ export class PairWriter {
       timelines.set(sources.of(handle)!, noTimeline)
       return handle
     })
-    for (const source of timelines.keys()) timelines.set(source, journal.timelineOf(source.key) ?? noTimeline)
+    for (const source of timelines.keys()) timelines.set(source, journal.timelines.get(source.key) ?? noTimeline)
     // Those that were elected already may not have reached the log
     const sorted = { elected: new WriteColumns(), standby: new WriteColumns() }
     this.#sort(samples, timelines, sorted, 'held')
     this.#holdAgain(sorted.elected, timelines)
+    // The elected server never sends a target again that has ended, but its partner's backlog may
+    const reminders = [...journal.timelines].flatMap(([key, known]) => (known.terms.length === 0 ? [] : [reminderOf(key, known)]))
+    while (reminders.length > 0) await elect(reminders.splice(-claimsPerPollMax))
     this.#pollLater()
   }
 
@@ -139,7 +142,7 @@ export class PairWriter {
       Array.from(claims, ([source, claim]) => {
         const held = this.#held.get(source)
         const times = held === undefined ? claim.times : [...new Set([...held.times, ...claim.times])].sort((a, b) => a - b)
-        return { ...claim, times, known: journal.timelineOf(source.key) }
+        return { ...claim, times, known: journal.timelines.get(source.key) }
       }),
     )
     return new Map(claims.keys().map((source, i) => [source, results[i]!]))
@@ -237,8 +240,8 @@ export class PairWriter {
     if (this.#isPolling || this.#isClosed) return
     this.#isPolling = true
     this.#deps.clock.after(pollEveryMs, () => {
- if (!this.#isClosed) this.#polled = this.#poll(this.#deps.clock.monotonicMs())
-})
+      if (!this.#isClosed) this.#polled = this.#poll(this.#deps.clock.monotonicMs())
+    })
   }
 
   /** Looks after held samples whose server has stopped, or sends to other nodes now. Markers are urgent, because queries fail without. */
@@ -246,7 +249,7 @@ export class PairWriter {
     const due: Source[] = []
     // On a full disk, each attempt would add the samples to the journal's queue again
     if (!this.#deps.journal.hasFailed || this.#isClosed)
-    for (const [source, held] of this.#held) if (held.hasMarkers || held.overdueAtMs <= nowMs) due.push(source)
+      for (const [source, held] of this.#held) if (held.hasMarkers || held.overdueAtMs <= nowMs) due.push(source)
     for (let from = 0; from < due.length; from += claimsPerPollMax) {
       const claims = new Map<Source, Claim>()
       for (const source of due.slice(from, from + claimsPerPollMax)) {

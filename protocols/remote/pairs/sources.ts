@@ -12,6 +12,7 @@ import { ReplicaLabels, taggedReplica, untagged } from '../../../src/model/sende
 import { isStale } from '../../../src/model/staleness.ts'
 import type { WriteColumns } from '../write-columns.ts'
 import { upRanks, type Claim, type Probe } from './target-election.ts'
+import type { Timeline } from './terms.ts'
 
 export type Source = Pick<Claim, 'tenant' | 'site' | 'target' | 'replica'> & { readonly key: string; handles: number }
 
@@ -39,7 +40,10 @@ export class Sources {
   add(handle: SeriesHandle, scope: Scope | null, sent: Uint8Array, tagged: Uint8Array): void {
     this.#add(handle, tagged, scope === null ? '' : this.#tenantOf(scope, sent), () => {
       const labels = decodeLabels(sent)
-      return this.#replicaLabels.toSorted().map((name) => labelValue(labels, name)).join('\n')
+      return this.#replicaLabels
+        .toSorted()
+        .map((name) => labelValue(labels, name))
+        .join('\n')
     })
   }
 
@@ -116,6 +120,13 @@ export class Sources {
     for (const { handle, timeMs, histogram } of histograms) draftOf(handle).add(this.#ranks[handle]!, timeMs, histogram.sum)
     return new Map(drafts.values().map((one) => [one.source, one.finish(isOverdue)]))
   }
+}
+
+/** A claim without samples, which only passes on the last timeline of the source with this key. The timeline must have a term. */
+export function reminderOf(key: string, known: Timeline): Claim {
+  const [target, , ...tenant] = key.split(' ')
+  const { replica, toMs } = known.terms.at(-1)!
+  return { tenant: tenant.join(' '), site: 0, target: Number(target), replica, times: [toMs], sampleMs: null, probe: null, isOverdue: false, known }
 }
 
 class ClaimDraft {

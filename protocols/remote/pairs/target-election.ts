@@ -66,6 +66,8 @@ export class TargetElection {
   readonly #terms: Term[] = []
   #failures: Timeline['failures'] = []
   #leader: string
+  /** Adopted terms may be out of date, so the wait for their leader begins anew, with the next samples. Null until these arrive. */
+  #resumedMs: number | null = -Infinity
   #learnedStepMs = 0
   #distanceMs = 0
 
@@ -82,6 +84,7 @@ export class TargetElection {
   claim(claim: Claim, onFailure: (replica: string, dueMs: number) => void): Timeline {
     // Terms from a clock that was far ahead are given up
     if (claim.known && endOf(claim.known) < claim.times.at(-1)! + limits.backlogMsMax) this.#adopt(claim.known)
+    this.#resumedMs ??= claim.sampleMs
     const candidate = this.#note(claim)
     const endMs = this.#terms.at(-1)?.toMs ?? candidate.waiting[0]!
     if (claim.replica !== this.#leader && this.#hasLeaderFailed(claim, candidate, endMs)) {
@@ -103,6 +106,7 @@ export class TargetElection {
     if (endOf(known) > endOf({ terms: this.#terms })) {
       this.#leader = known.terms.at(-1)!.replica
       this.#failures = known.failures
+      this.#resumedMs = null
     }
     if (this.#learnedStepMs === 0 && known.stepMs !== unknownStepMs) this.#learnedStepMs = this.#distanceMs = known.stepMs
     for (const term of known.terms) mergeTerm(this.#terms, term)
@@ -152,7 +156,7 @@ export class TargetElection {
   }
 
   #hasLeaderFailed({ isOverdue, times }: Claim, candidate: Candidate, endMs: number): boolean {
-    if (candidate.sampleMs - endMs > failoverMs(this.#stepMs)) return true
+    if (candidate.sampleMs - Math.max(endMs, this.#resumedMs ?? Infinity) > failoverMs(this.#stepMs)) return true
     // The servers drop a target at different times, and the leader may never see one that exists only briefly
     if (!isOverdue || (candidate.hasEnded && this.candidates.get(this.#leader)?.hasEnded !== false)) return false
     return this.#terms.length === 0 || times.at(-1)! - endMs > afterSteps * this.#stepMs

@@ -30,7 +30,9 @@ export async function openPairLog(dataDirectory: string, { disk, clock, logger }
       }
     },
     trim: (before) =>
-      log.trim(0, before).catch((thrown: unknown) => logger.warn({ directory, err: messageOf(thrown) }, 'Cannot trim the journal of HA pairs')),
+      log
+        .trim(0, before)
+        .catch((thrown: unknown) => logger.warn({ directory, err: messageOf(thrown) }, 'Cannot trim the journal of HA pairs')),
     close: () => log.close(),
   }
 }

@@ -21,7 +21,9 @@ const outOfOrderSamplesMax = 32
 const lateCost = { series: 110, sample: 25, chunk: 30, histogram: 700 } as const
 
 function sampleBytes(histogram: Histogram | null): number {
-  return histogram === null ? lateCost.sample : lateCost.histogram + 8 * (histogram.positiveBuckets.length + histogram.negativeBuckets.length)
+  return histogram === null
+    ? lateCost.sample
+    : lateCost.histogram + 8 * (histogram.positiveBuckets.length + histogram.negativeBuckets.length)
 }
 
 /** `open`: its list of open samples. `newest`: its newest chunk (entry + 1). */
