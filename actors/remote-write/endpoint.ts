@@ -20,6 +20,7 @@ import { mixedOrder } from './entry-order.ts'
 import { WriteShard } from './write-shard.ts'
 import { exemplarsByRef } from './exemplars.ts'
 import { setBackMsMax, setBackTo } from '../storage-shard/shared/record-bounds.ts'
+import { mayFillGap } from '../storage-shard/shared/replica-verdicts.ts'
 import { later, type EndpointPositions, type Positions } from './positions.ts'
 import type { DropReason, SampleKind } from './metrics.ts'
 import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
@@ -475,7 +476,7 @@ export class Endpoint {
     const isInWindow = newestMs - timeMs <= batch.outOfOrderWindowMs
     // The storage also accepts a record that newer ones have overtaken, because its writer was suspended, or a clock is or was wrong.
     const isOvertaken = newestMs > Math.min(setBackTo(batch, Math.max(newestMs, this.#rates.newestMs)), batch.appendedMs + setBackMsMax - 1)
-    if (!isInWindow && !isOvertaken && verdicts?.[entry] !== verdict.inGap) {
+    if (!isInWindow && !isOvertaken && !mayFillGap(batch, verdicts, entry)) {
       announced.refuse(entry)
       return false
     }

@@ -34,7 +34,7 @@ export const faultTests = [
   'test/e2e/{alertmanager-storage,bad-input,chaos,disk-full,history-access,hive-fencing,hostile-query,kill}.test.ts',
   'test/bench/neighbours.test.ts',
   'test/e2e/{non-interference,team-routes}.test.ts',
-  'test/sim/bucket-model.test.ts',
+  'test/sim/{bucket-model,isolation}.test.ts',
   'test/e2e/many-senders.test.ts',
   'test/fuzz/*.test.ts',
 ]

@@ -54,3 +54,8 @@ export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: Publis
   order?.rest(judgeHistogram)
   return verdicts
 }
+
+/** Whether a late entry fills a gap, as far as a reader of the log can tell without the stored samples. */
+export function mayFillGap({ origins }: WriteBatch, verdicts: Uint8Array | null, entry: number): boolean {
+  return verdicts?.[entry] === verdict.inGap || (verdicts?.[entry] === verdict.late && origins?.[entry] === origin.elected)
+}

@@ -42,9 +42,12 @@ export class Elections {
     for (const map of [this.#targets, this.#partners, this.#progress]) map.expire(nowMs)
     const lists = claims.map(({ tenant, target }) => this.#targets.get(`${target} ${tenant}`))
     claims.forEach((claim, i) => this.#findPartners(claim, lists[i]!))
+    for (const claim of claims) {
+      const term = claim.known?.terms.at(-1)
+      if (term !== undefined) this.#noteProgress(claim, term.replica, term.toMs)
+    }
     return claims.map((claim, i) => {
-      const progress = this.#progressOf(claim, claim.replica)
-      progress.newestMs = Math.max(progress.newestMs, claim.times.at(-1)!)
+      this.#noteProgress(claim, claim.replica, claim.times.at(-1)!)
       const election = this.#electionOf(claim, lists[i]!)
       return election.claim(claim, (replica, dueMs) => (this.#progressOf(claim, replica).dueMs = dueMs))
     })
@@ -56,6 +59,11 @@ export class Elections {
 
   #progressOf({ tenant, site }: Claim, replica: string): Progress {
     return this.#progress.get(`${site} ${replica.length} ${replica}${tenant}`)
+  }
+
+  #noteProgress(claim: Claim, replica: string, timeMs: number): void {
+    const progress = this.#progressOf(claim, replica)
+    progress.newestMs = Math.max(progress.newestMs, timeMs)
   }
 
   #findPartners(claim: Claim, elections: readonly TargetElection[]): void {

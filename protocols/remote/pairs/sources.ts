@@ -126,7 +126,17 @@ export class Sources {
 export function reminderOf(key: string, known: Timeline): Claim {
   const [target, , ...tenant] = key.split(' ')
   const { replica, toMs } = known.terms.at(-1)!
-  return { tenant: tenant.join(' '), site: 0, target: Number(target), replica, times: [toMs], sampleMs: null, probe: null, isOverdue: false, known }
+  return {
+    tenant: tenant.join(' '),
+    site: 0,
+    target: Number(target),
+    replica,
+    times: [toMs],
+    sampleMs: null,
+    probe: null,
+    isOverdue: false,
+    known,
+  }
 }
 
 class ClaimDraft {

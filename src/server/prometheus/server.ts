@@ -42,6 +42,7 @@ import { apiOptions } from './api-options.ts'
 import { buildInfo } from './build-info.ts'
 import { reloadConfiguration, sharedChecksumOf, type Loaded } from './configuration.ts'
 import { ConfigurationInUse, type Configuration } from './configuration-in-use.ts'
+import { openPairLog } from '../storage/pair-log.ts'
 import { Receiving } from './receiving.ts'
 import { processMetrics } from './process-metrics.ts'
 import { profilesBackend } from './profiles.ts'
@@ -192,6 +193,8 @@ export class Server {
     const { roles } = (this.#opened = await this.#open(storage))
     await this.#documents.start()
     await this.#configuration.apply()
+    if (flags['web.remote-write-receiver.replica-label'].length > 0)
+      await this.#api!.resumePairs(await openPairLog(dataDirectory, { disk: this.#disk, clock: this.#clock, logger: this.#logger }))
     roles.start()
     if (flags['kubernetes.dashboards'] !== '') await this.#followDashboards(roles.discoveryPorts)
     if (flags['kubernetes.monitors']) await this.#followMonitors(roles.discoveryPorts)
