@@ -70,7 +70,7 @@ export async function join(
     throw new PromhiveError(
       'CONFIG_INVALID',
       `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory. ` +
-        'If a new node has founded that hive, see "A new node on empty servers" in docs/hive.md',
+        'If a new node has founded that hive, see "A new node on empty servers" in docs/runbook.md',
     )
   // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts finds out.
   if (found === null && known !== null && localTable.table !== null) return { number: known.number, localTable }

@@ -1,4 +1,4 @@
-// The runbook's repair of a damaged block in a hive: the node copies its replica again (docs/hive.md#a-block-is-damaged).
+// The runbook's repair of a damaged block in a hive: the node copies its replica again (docs/runbook.md#a-block-is-damaged).
 import { expect, it } from 'vitest'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { isBlockOf } from '../../actors/storage-shard/shared/shard-files.ts'
