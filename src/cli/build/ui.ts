@@ -34,6 +34,8 @@ export async function buildUi(sources: string, target: string): Promise<void> {
     format: 'esm',
     entryFileNames: '[name]-[hash].js',
     chunkFileNames: '[name]-[hash].js',
+    // The modules that every page loads compress better in one file
+    codeSplitting: { groups: [{ name: 'shared', tags: ['$initial'] }] },
     comments: { legal: true, annotation: false, jsdoc: false },
     minify: true,
   })
