@@ -32,6 +32,8 @@ type Description = Readonly<{
   description: string
   tags: readonly string[]
   variables: readonly Variable[]
+  /** Adds the variable `filters`, whose matchers apply to all queries. */
+  hasFilters?: boolean
   rows: readonly Row[]
   from?: string
 }>
@@ -61,7 +63,7 @@ export const gauge = (title: string, queries: Queries, worse: readonly [number, 
 const source = { type: 'prometheus', uid: '${datasource}' }
 const columns = 24
 
-export function dashboard({ uid, title, description, tags, variables, rows, from = 'now-1h' }: Description): Json {
+export function dashboard({ uid, title, description, tags, variables, hasFilters = false, rows, from = 'now-1h' }: Description): Json {
   const panels: Json[] = []
   let [id, top] = [1, 0]
   for (const row of rows) {
@@ -98,6 +100,7 @@ export function dashboard({ uid, title, description, tags, variables, rows, from
       list: [
         { name: 'datasource', label: 'Data source', type: 'datasource', query: 'prometheus', current: {}, hide: 0 },
         ...variables.map(variableOf),
+        ...(hasFilters ? [{ name: 'filters', label: 'Filters', type: 'adhoc', datasource: source, filters: [] }] : []),
       ],
     },
     annotations: { list: [] },

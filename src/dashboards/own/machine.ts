@@ -7,7 +7,9 @@ const systems = `${of}, fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660", mou
 const networks = `${of}, device!~"lo|veth.*|br-.*|docker.*|cali.*"`
 const available = `node_filesystem_avail_bytes{${systems}}`
 const used = `1 - ${available} / node_filesystem_size_bytes{${systems}}`
-const busy = `1 - avg(rate(node_cpu_seconds_total{${of}, mode="idle"}[$__rate_interval]))`
+const idle = `node_cpu_seconds_total{${of}, mode="idle"}`
+// `rate` would count the time without samples as busy. Without `and`, a machine that is down would keep its value for the whole range
+const busy = `1 - avg(irate(${idle}[$__rate_interval]) and ${idle})`
 const memory = `1 - node_memory_MemAvailable_bytes{${of}} / node_memory_MemTotal_bytes{${of}}`
 
 const cpus = `scalar(count(count by (cpu) (node_cpu_seconds_total{${of}})))`
@@ -20,6 +22,8 @@ export const machine = dashboard({
   description: 'What a machine is busy with, and what it will run out of.',
   tags: ['machine', 'node_exporter'],
   variables: [{ name: 'instance', label: 'Machine', query: 'label_values(node_uname_info, instance)' }],
+  // Machines of several tenants or clusters may have the same address
+  hasFilters: true,
   rows: [
     {
       title: 'Now',

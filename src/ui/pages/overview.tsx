@@ -13,6 +13,7 @@ import { countText } from '../text.ts'
 import { AlertLines } from './parts/alert-lines.tsx'
 import { linesOf, rowsOf } from './parts/alert-rows.ts'
 import { useBegins } from './parts/alert-since.ts'
+import { Machines } from './parts/machines.tsx'
 import { NextStep } from './parts/next-step.tsx'
 
 const linesMax = 8
@@ -21,6 +22,7 @@ const dashboardsMax = 12
 export default function OverviewPage() {
   const rules = useApi<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
   const targets = useApi<TargetsOverview>('api/v1/targets/overview', { health: 'down' }, 10_000)
+  const alerts = useAlerts(rules)
   const counts = targets.answer?.data.counts
   return (
     <>
@@ -31,7 +33,8 @@ export default function OverviewPage() {
           hasRules={rules.answer.data.groups.some((group) => group.rules.length > 0)}
         />
       )}
-      <Firing {...rules} />
+      <Firing {...rules} {...alerts} />
+      <Machines firing={alerts.firing} />
       <div class="columns two">
         <DownTargets {...targets} />
         <Dashboards />
@@ -40,17 +43,23 @@ export default function OverviewPage() {
   )
 }
 
-function Firing({ answer, problem }: Loaded<RulesData>) {
+/** The alerts of the rules, with what the Alertmanager knows of them. */
+function useAlerts({ answer }: Loaded<RulesData>) {
   const isShown = showsAlertmanager(useFlags())
   const groups = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000).answer
-  const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
-  const silences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000).answer?.data ?? []
   const sent = useMemo(() => alertsOf(groups?.data ?? []), [groups])
-  const lost = useMemo(() => lostMessages(history?.data), [history])
   const beganAt = useBegins('')
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
   const all = useMemo(() => rowsOf(rules, sent, beganAt), [answer, sent, beganAt])
   const firing = useMemo(() => all.filter(({ alert }) => alert.state === 'firing'), [all])
+  return { rules, sent, all, firing }
+}
+
+function Firing({ answer, problem, rules, sent, all, firing }: Loaded<RulesData> & ReturnType<typeof useAlerts>) {
+  const isShown = showsAlertmanager(useFlags())
+  const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
+  const silences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000).answer?.data ?? []
+  const lost = useMemo(() => lostMessages(history?.data), [history])
   const shown = useMemo(() => linesOf(firing, true).slice(0, linesMax).flat(), [firing])
   const failing = rules.filter(({ health }) => health === 'err').length
   return (

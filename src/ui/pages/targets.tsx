@@ -10,6 +10,7 @@ import { Button, Chips, Filter, Labels, Problem, State } from '../parts/elements
 import { OrderButton, PauseButton } from '../parts/order-button.tsx'
 import { agoText, countText, durationText } from '../text.ts'
 import { AddTarget } from './parts/add-target.tsx'
+import { targetHint } from './parts/target-hint.ts'
 
 type Pool = TargetsOverview['pools'][number]
 
@@ -106,6 +107,7 @@ function PoolBox({ pool, isOpen, showAlone, scraped }: PoolBoxProps) {
           {scraped !== null && <Orders pool={name} of={target} done={scraped} />}
           {/* without the URL, which is displayed above */}
           {target.lastError !== '' && <p class="error">{target.lastError.replace(/^Get "[^"]*": /, '')}</p>}
+          {!isTenant && <Hint of={target} />}
         </div>
       ))}
       {open && (
@@ -119,6 +121,16 @@ function PoolBox({ pool, isOpen, showAlone, scraped }: PoolBoxProps) {
         </p>
       )}
     </details>
+  )
+}
+
+function Hint({ of: { scrapeUrl, lastError } }: { of: Pool['targets'][number] }) {
+  const hint = targetHint(scrapeUrl, lastError)
+  if (hint === null) return null
+  return (
+    <div class="why name">
+      {hint.text} <code>{hint.command}</code>
+    </div>
   )
 }
 

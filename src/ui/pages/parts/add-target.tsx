@@ -15,6 +15,10 @@ export function AddTarget({ isOpen }: { isOpen: boolean }) {
       <summary>How to add a target</summary>
       {flags['kubernetes.monitors'] === 'true' && <p>On Kubernetes, create a ServiceMonitor or PodMonitor for it. For other targets:</p>}
       <p>
+        If <code>promhive init</code> has set up this server, run <code>promhive add HOST</code> for a machine, or{' '}
+        <code>promhive add URL</code> for a web site.
+      </p>
+      <p>
         A target is an address that serves <code>/metrics</code>, such as an exporter. Add a job to{' '}
         <code class="name">{flags['config.file'] ?? 'prometheus.yml'}</code>, or another address to the targets of a job:
       </p>

@@ -1,0 +1,141 @@
+// The machines of the overview, from one query over the metrics of node_exporter. A query, unlike the list of targets, also finds
+// machines whose samples arrive by remote write, and the server restricts it to the caller's tenants.
+import type { WireSample } from '../../../../protocols/http/prometheus-responses.ts'
+import { largest } from '../../extremes.ts'
+import { levelOf } from '../../severity.ts'
+import { commonLabels, type LabelSet } from '../../text.ts'
+import type { Row } from './alert-rows.ts'
+
+/** Every node exporter has this series once, with only the labels of its target. */
+const marker = 'node_boot_time_seconds'
+const windowSeconds = 3600
+const seen = `count_over_time(${marker}[${windowSeconds}s])`
+const disks = '{fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660", mountpoint!~"/(run|sys|proc)($|/.*)"}'
+const diskLabels = ['device', 'device_error', 'fstype', 'mountpoint']
+
+const expressions = {
+  seen,
+  age: `time() - timestamp(${marker})`,
+  // A target that has not responded within the window is recognized by its port, or by its job unless that has other exporters too
+  down: `up == 0 and on (job, instance) ${seen} or up{instance=~".+:9100"} == 0
+    or (up == 0 and on (job) ${seen} or up{job=~"(.*/)?node(s|.?exporter)?"} == 0)
+      unless on (job) (up == 1 unless on (job, instance) ${seen})`,
+  name: 'node_uname_info',
+  // `rate` would count the time before a machine's first sample as busy
+  cpu: '1 - avg without (cpu, mode) (irate(node_cpu_seconds_total{mode="idle"}[5m]))',
+  memory: '1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes',
+  disk: `topk without (${diskLabels.join()}) (1, 1 - node_filesystem_avail_bytes${disks} / (node_filesystem_size_bytes${disks} > 0))`,
+}
+/** The label that says which expression a series of the result comes from. */
+const tag = 'promhive_expression'
+
+export const machinesQuery = Object.entries(expressions)
+  .map(([name, expr]) => `label_replace(${expr}, "${tag}", "${name}", "", "")`)
+  .join(' or ')
+
+export type MachineSample = Readonly<{ metric: LabelSet; value: WireSample }>
+
+/** From these ratios on, a resource is a warning, and then bad. They are those of the dashboard Machine. */
+const thresholds = { cpu: [0.8, 0.95], memory: [0.8, 0.92], disk: [0.8, 0.9] } as const
+export type Resource = keyof typeof thresholds
+export const resources = ['cpu', 'memory', 'disk'] as const
+
+export type Usage = Readonly<{ ratio: number; level: 'good' | 'warning' | 'bad'; /** '' except for a disk. */ mountpoint: string }>
+
+export type Machine = {
+  readonly key: string
+  readonly instance: string
+  readonly labels: LabelSet
+  /** `missing`: its samples have stopped without a failed scrape, because it was removed or its sender is down. */
+  readonly state: 'up' | 'down' | 'missing'
+  /** Empty unless it is up. */
+  readonly usage: Partial<Record<Resource, Usage>>
+  readonly alerts: Row[]
+  hostname: string
+  /** The labels in which it differs from other machines with this `instance`, such as a tenant or a cluster. */
+  distinction: LabelSet
+}
+
+const otherLabels = new Set([tag, '__name__', '__type__', '__unit__', 'cpu', 'mode', ...diskLabels])
+const targetLabels = (labels: LabelSet): LabelSet => Object.fromEntries(Object.entries(labels).filter(([name]) => !otherLabels.has(name)))
+const keyOf = (labels: LabelSet): string => JSON.stringify(targetLabels(labels))
+const instanceOf = (labels: LabelSet): string => labels['instance'] ?? labels['job'] ?? ''
+
+/** The worst first. @param firing each machine gets those with its `instance`, in this order. */
+export function machinesOf(samples: readonly MachineSample[], firing: readonly Row[]): readonly Machine[] {
+  const results = Map.groupBy(samples, ({ metric }) => metric[tag])
+  const resultOf = (name: keyof typeof expressions): readonly MachineSample[] => results.get(name) ?? []
+  const machines = withStates(resultOf('seen'), resultOf('age'), resultOf('down'))
+  for (const resource of resources)
+    for (const sample of resultOf(resource)) {
+      const machine = machines.get(keyOf(sample.metric))
+      if (machine?.state === 'up' && Number.isFinite(Number(sample.value[1]))) machine.usage[resource] = usageOf(resource, sample)
+    }
+  const byInstance = Map.groupBy(machines.values(), ({ instance }) => instance)
+  const ownersOf = (labels: LabelSet): readonly Machine[] => closest(byInstance.get(instanceOf(labels)) ?? [], labels)
+  for (const { metric } of resultOf('name')) for (const machine of ownersOf(metric)) machine.hostname = metric['nodename'] ?? ''
+  for (const row of firing) for (const machine of ownersOf(row.alert.labels)) machine.alerts.push(row)
+  for (const namesakes of byInstance.values()) {
+    if (namesakes.length === 1) continue
+    const common = commonLabels(namesakes.map(({ labels }) => labels))
+    const names = [...new Set(namesakes.flatMap(({ labels }) => Object.keys(labels)))].filter((name) => !(name in common))
+    for (const one of namesakes) one.distinction = Object.fromEntries(names.map((name) => [name, one.labels[name] ?? '']))
+  }
+  return Array.from(machines.values(), (machine) => ({ machine, urgency: urgencyOf(machine) }))
+    .sort((a, b) => b.urgency - a.urgency || byName(a.machine, b.machine))
+    .map(({ machine }) => machine)
+}
+
+function withStates(
+  counts: readonly MachineSample[],
+  ages: readonly MachineSample[],
+  failures: readonly MachineSample[],
+): ReadonlyMap<string, Machine> {
+  const machines = new Map<string, Machine>()
+  const set = (metric: LabelSet, state: Machine['state']): void => {
+    const [key, labels] = [keyOf(metric), targetLabels(metric)]
+    machines.set(key, { key, instance: instanceOf(labels), labels, state, usage: {}, alerts: [], hostname: '', distinction: {} })
+  }
+  // A sender that dies writes no staleness markers, so queries return its last values for another five minutes
+  const intervals = new Map(counts.map(({ metric, value }) => [keyOf(metric), windowSeconds / Number(value[1])]))
+  for (const { metric, value } of ages)
+    set(metric, Number(value[1]) > Math.max(60, 3 * (intervals.get(keyOf(metric)) ?? 0)) ? 'missing' : 'up')
+  for (const { metric } of failures) set(metric, 'down')
+  // A machine that has only gained or lost a label is not missing
+  const current = Map.groupBy(machines.values(), ({ instance }) => instance)
+  for (const { metric } of counts) {
+    const isSame = ({ labels }: Machine): boolean => Object.entries(labels).every(([name, value]) => (metric[name] ?? value) === value)
+    if (!machines.has(keyOf(metric)) && !(current.get(instanceOf(metric)) ?? []).some(isSame)) set(metric, 'missing')
+  }
+  return machines
+}
+
+function usageOf(resource: Resource, { metric, value }: MachineSample): Usage {
+  const ratio = Math.max(0, Math.min(1, Number(value[1])))
+  const [warning, bad] = thresholds[resource]
+  return { ratio, level: ratio >= bad ? 'bad' : ratio >= warning ? 'warning' : 'good', mountpoint: metric['mountpoint'] ?? '' }
+}
+
+/** The machines that fit these labels best. Equality would be too strict, because rules drop and replace labels. */
+function closest(machines: readonly Machine[], labels: LabelSet): readonly Machine[] {
+  const scores = machines.map((one) =>
+    Object.entries(one.labels).reduce((sum, [name, value]) => sum + (labels[name] === value ? 1 : -1), 0),
+  )
+  const best = largest(scores)
+  return machines.filter((_, i) => scores[i] === best)
+}
+
+/** Suppressed alerts are neutral. */
+export const alertLevel = ({ alert, fate }: Row): ReturnType<typeof levelOf> => (fate === 'active' ? levelOf(alert.labels) : 'off')
+
+function urgencyOf({ state, usage, alerts }: Machine): number {
+  const hasAlert = (level: string): boolean => alerts.some((row) => alertLevel(row) === level)
+  const hasUsage = (level: string): boolean => Object.values(usage).some((one) => one.level === level)
+  const causes = [true, hasUsage('warning'), state === 'missing', hasUsage('bad'), hasAlert('warning'), hasAlert('bad'), state === 'down']
+  // CPU, or fractions of a percent, would change the order at every refresh
+  const fullest = Math.round(100 * Math.max(usage.memory?.ratio ?? 0, usage.disk?.ratio ?? 0))
+  return 1000 * causes.lastIndexOf(true) + fullest
+}
+
+const collator = new Intl.Collator('en', { numeric: true })
+export const byName = (a: Machine, b: Machine): number => collator.compare(a.instance, b.instance) || collator.compare(a.key, b.key)

@@ -1,0 +1,52 @@
+// test/e2e/machines.test.ts runs the query itself.
+import { expect, it } from 'vitest'
+import { machinesOf } from '../../../src/ui/pages/parts/machine-rows.ts'
+
+const results = (instance, values, labels = {}) =>
+  Object.entries(values).map(([name, value]) => ({ metric: { instance, ...labels, promhive_expression: name }, value: [0, String(value)] }))
+const healthy = { seen: 240, age: 5, cpu: 0.1, memory: 0.2, disk: 0.3 }
+const alert = (labels, fate = 'active') => ({ alert: { labels }, fate })
+
+it('puts the worst first', () => {
+  const changes = {
+    down: { down: 0 },
+    paged: {},
+    warned: {},
+    full: { disk: 0.9 },
+    late: { age: 61 },
+    busy: { cpu: 0.8 },
+    half: { memory: 0.5 },
+    m2: {},
+    m10: {},
+  }
+  const samples = Object.entries(changes).flatMap(([name, change]) => results(name, { ...healthy, ...change }))
+  const alerts = [alert({ instance: 'paged' }), alert({ instance: 'warned', severity: 'warning' }), alert({ instance: 'm10' }, 'silenced')]
+  expect(machinesOf(samples.toReversed(), alerts).map(({ instance }) => instance)).toEqual(Object.keys(changes))
+})
+
+it.each([
+  [{ ...healthy, down: 0 }, 'down', 0],
+  [{ seen: 100, cpu: 0.5 }, 'missing', 0],
+  [{ ...healthy, age: 60 }, 'up', 3],
+  [{ ...healthy, age: 61 }, 'missing', 0],
+  [{ ...healthy, seen: 60, age: 180 }, 'up', 3],
+  [{ ...healthy, seen: 60, age: 181 }, 'missing', 0],
+  [{ ...healthy, memory: NaN }, 'up', 2],
+])('%j is %s with %i values', (values, state, count) => {
+  expect(machinesOf(results('a', values), []).map((one) => [one.state, Object.keys(one.usage).length])).toEqual([[state, count]])
+})
+
+it('keeps machines with one address apart, and their alerts', () => {
+  const samples = [...results('a', healthy, { team: 'x' }), ...results('a', { down: 0 }, { team: 'y' }), ...results('a', healthy)]
+  const machines = machinesOf(samples, [alert({ instance: 'a', team: 'x' })])
+  expect(machines.map(({ distinction, state, alerts }) => [distinction, state, alerts.length])).toEqual([
+    [{ team: 'y' }, 'down', 0],
+    [{ team: 'x' }, 'up', 1],
+    [{ team: '' }, 'up', 0],
+  ])
+})
+
+it('shows a machine once after it has got another label', () => {
+  const samples = [...results('a', healthy, { rack: '1' }), ...results('a', { seen: 9, cpu: 1 })]
+  expect(machinesOf(samples, [])).toMatchObject([{ state: 'up', usage: { cpu: { ratio: 0.1 } } }])
+})
