@@ -15,6 +15,10 @@ export type DashboardEdit = Readonly<
       type?: string | undefined
       unit?: string | undefined
       thresholds?: readonly ThresholdData[] | undefined
+      stacking?: string | undefined
+      /** Null lets the values decide. */
+      min?: number | null | undefined
+      max?: number | null | undefined
     }
   /** An index after the last query adds one. */
   | { kind: 'query'; path: string; index: number; expr?: string | undefined; legend?: string | undefined }
@@ -22,6 +26,8 @@ export type DashboardEdit = Readonly<
   | { kind: 'json'; path: string; json: string }
   /** The line counts from the top of the panel's row. */
   | { kind: 'place'; path: string; place: Place }
+  /** Moves a panel into another row. The rows of DashboardData count from 1; 0 is above the first. */
+  | { kind: 'move'; path: string; row: number; place: Place }
   | { kind: 'duplicate' | 'remove'; path: string }
   /** Adds or changes a variable whose options come from a query such as `label_values(up, job)`. */
   | { kind: 'variable'; name: string; query: string; isMulti: boolean }

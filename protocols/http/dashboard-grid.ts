@@ -37,3 +37,9 @@ export function rearranged<T extends Readonly<{ place: Place }>>(
     compacted(panels).map((one) => (isMoved(one) ? { ...one, place: [x, y + (y > one.place[1] ? 0.5 : -0.5), width, height] } : one)),
   )
 }
+
+/** Adds a panel, above those that begin at its line. That line counts like those of `compacted`. */
+export function inserted<T extends Readonly<{ place: Place }>>(panels: readonly T[], added: T): readonly T[] {
+  const [x, y, width, height] = added.place
+  return compacted([...compacted(panels), { ...added, place: [x, y - 0.5, width, height] }])
+}

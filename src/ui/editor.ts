@@ -23,7 +23,7 @@ const colors = HighlightStyle.define([
   { tag: tags.function(tags.variableName), color: 'var(--main)' },
   { tag: [tags.keyword, tags.modifier, tags.operator], color: 'var(--waiting)' },
   { tag: [tags.string, tags.labelName], color: 'var(--good)' },
-  { tag: tags.number, color: 'var(--bad)' },
+  { tag: tags.number, color: 'light-dark(#7b35b8, #d2a8ff)' },
   { tag: tags.comment, color: 'var(--quiet)' },
   { tag: tags.invalid, textDecoration: 'underline wavy var(--bad)' },
 ])

@@ -14,9 +14,25 @@ import { isOn } from './settings.ts'
 const tokens =
   /"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?|`[^`]*`?|#.*|0[xX][\da-fA-F_]+|\d[\d_]*\.(?![\d.])|\d\w*|pi\s*\(\s*\)|[\p{L}_][\p{L}\d_.:]*/gu
 
+/** Finds strings and comments, and outside of them the variables of dashboards with the text that is joined to them, as in `${days}d`. */
+const variables = /"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?|`[^`]*`?|#.*|((?:\$\{[^}]*\}\w*|\$\w+|\[\[\w+\]\]\w*)+)/g
+
+/** Replaces each variable by a duration, a number or a name of its length. `isGuess`: one of them may stand for anything. */
+function withoutVariables(query: string): Readonly<{ text: string; isGuess: boolean }> {
+  let isGuess = false
+  const text = query.replace(variables, (token, variable: string | undefined, at: number) => {
+    if (variable === undefined) return token
+    if (/(\[[^[\]"]*|\boffset[\s-]+)$/i.test(query.slice(0, at))) return 's'.padStart(token.length, '1')
+    if (/^\$\{?__/.test(token)) return '1'.repeat(token.length)
+    isGuess = true
+    return 'z'.repeat(token.length)
+  })
+  return { text, isGuess }
+}
+
 /** All characters keep their positions, so that positions in the tree are valid in the original text. */
 export function inOlderWords(text: string): string {
-  return text.replace(tokens, (token) => {
+  return withoutVariables(text).text.replace(tokens, (token) => {
     if (/^["'`#]/.test(token)) return token
     if (/^0x/i.test(token)) return `0x${token.slice(2).replaceAll('_', '0')}`
     if (/^\d/.test(token)) return token.replace('.', '0')
@@ -77,9 +93,8 @@ export function newerCompletion(found: CompletionResult): CompletionResult {
 export function mistakesOf(promql: PromQLExtension): LintSource {
   // The package has the types of CodeMirror's CommonJS build, which are the same under other names
   const found = promql.getLinter().promQL() as unknown as LintSource
-  // The variables of dashboards, such as `[$__rate_interval]`, are not PromQL, and would be marked as errors
   return async (view) =>
-    (/\[\s*\$|\$\{?__/.test(view.state.doc.toString()) ? [] : await found(view)).map((one) => ({
+    (withoutVariables(view.state.doc.toString()).isGuess ? [] : await found(view)).map((one) => ({
       ...one,
       message: one.message.replace(/"(?:Cosh|Sinh)"/, (name) => name.toLowerCase()),
     }))

@@ -233,6 +233,71 @@ describe.skipIf(missing !== '')(`editing dashboards${missing === '' ? '' : ` (${
     await eventually(() => field('Title').inputValue()).toBe('New panel')
   })
 
+  it('imports a file, drags a new panel into a row, and sets its scale', async () => {
+    const panel = (title, type, x, y, w, h) => ({
+      title,
+      type,
+      description: 'About',
+      gridPos: { x, y, w, h },
+      targets: [{ expr: 'stock' }],
+    })
+    const row = (title, y, more) => ({ title, type: 'row', gridPos: { x: 0, y, w: 24, h: 1 }, ...more })
+    const panels = [
+      row('Now', 0),
+      panel('Uptime', 'stat', 0, 1, 2, 2),
+      panel('In stock', 'gauge', 2, 1, 3, 4),
+      row('History', 5),
+      panel('Tall', 'timeseries', 0, 6, 24, 24),
+      row('Details', 30, { collapsed: true, panels: [panel('Hidden', 'stat', 0, 31, 6, 4)] }),
+    ]
+    const text = JSON.stringify({ uid: 'rows', title: 'Rows', panels }, null, 1)
+    await page.setViewportSize({ width: 320, height: 700 })
+    await page.goto(`${nodes[0].url}/dashboards`)
+    await button('Import').click()
+    await page.getByLabel('File').setInputFiles({ name: 'rows.json', mimeType: 'application/json', buffer: Buffer.from(text) })
+    await eventually(() => page.locator('dialog textarea').inputValue()).toBe(text)
+    await screenshot(page, 'import-320')
+    await button('Import', page.getByRole('dialog')).click()
+    await page.setViewportSize({ width: 1440, height: 900 })
+    await button('Edit').click()
+    await button('Edit Uptime').click()
+    await field('Minimum').click()
+    expect(await page.locator('.tile h3').evaluateAll((all) => all.filter((one) => one.scrollWidth > one.clientWidth).length)).toBe(0)
+    await save()
+    expect(await source(0, 'rows')).toBe(text)
+
+    await button('Edit').click()
+    await button('Add a panel').click()
+    await page.locator('.sheet .cm-content').fill('rate(orders_total[$__rate_interval])')
+    await tile('New panel').locator('canvas').waitFor()
+    await button('Move New panel').hover()
+    await page.mouse.down()
+    await page.mouse.move(900, 20, { steps: 3 })
+    await page.waitForFunction(() => scrollY === 0)
+    await page.mouse.move(900, (await tile('Uptime').boundingBox()).y + 10)
+    await page.getByText('Into Now').waitFor()
+    await screenshot(page, 'into-row-1440')
+    await page.mouse.up()
+    await tile('New panel', page.locator('[data-title="Now"]')).waitFor()
+    await field('Minimum').fill('-0,5')
+    await field('Maximum').fill('20 GB')
+    await page.getByText('"20 GB" was not applied').waitFor()
+    await field('Maximum').fill('20')
+    await page.locator('.sheet').getByLabel('Stacking').selectOption('normal')
+    await panelsSettled(page)
+    await screenshot(page, 'scale-1440')
+    await page.setViewportSize({ width: 320, height: 700 })
+    await page.getByRole('combobox', { name: /^Row/ }).selectOption('Details')
+    await tile('New panel', page.locator('[data-title="Details"]')).waitFor()
+    await field('Minimum').scrollIntoViewIfNeeded()
+    await screenshot(page, 'scale-320')
+    await save()
+    expect(JSON.parse(await source(2, 'rows')).panels.at(-1).panels).toMatchObject([
+      { title: 'Hidden' },
+      { title: 'New panel', fieldConfig: { defaults: { min: -0.5, max: 20, custom: { stacking: { mode: 'normal' } } } } },
+    ])
+  })
+
   it("keeps it through the loss of a node's disk and of NATS' storage, and a restart of all", async () => {
     await page.close()
     const before = await source(0)

@@ -1,5 +1,5 @@
 // Edits Grafana's classic format. Its oldest variant, with `rows`, has no positions, and is converted when an edit needs them.
-import { compacted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
+import { compacted, inserted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import { migratedPanel } from '../old-panels.ts'
 import { pathOf } from '../panel-paths.ts'
@@ -7,6 +7,7 @@ import { allPanels } from '../rows.ts'
 import { sourcesOf } from '../sources.ts'
 import {
   bottomOf,
+  cannotEdit,
   freePlace,
   listAt,
   mutable,
@@ -29,6 +30,12 @@ function setPlace(panel: Mutable, [x, y, w, h]: Place): void {
 const isRow = (panel: Json): boolean => panel['type'] === 'row'
 
 type Located = Readonly<{ path: string; list: unknown[]; panel: Mutable }>
+type Placed = Readonly<{ panel: Mutable; place: Place }>
+/**
+ * The panels below a title, or those without one. `list` is where the file has them: in a collapsed row, or else at the top level.
+ * It is null while there are none.
+ */
+type Section = { readonly row: Mutable | null; list: unknown[] | null; panels: readonly Placed[] }
 
 export class ClassicFormat implements Format {
   readonly #root: Mutable
@@ -75,6 +82,30 @@ export class ClassicFormat implements Format {
     return path
   }
 
+  move(given: string, row: number, place: Place): string {
+    const { list, panel } = this.#locate(this.#convertRows(given))
+    const outer = listAt(this.#root, 'panels')
+    const sections = this.#sections()
+    const target = sections[row]
+    if (target === undefined) throw cannotEdit(`it has no row ${row}`)
+    list.splice(list.indexOf(panel), 1)
+    for (const section of sections) section.panels = section.panels.filter((one) => one.panel !== panel)
+    target.list ??= target.row?.['collapsed'] === true ? listAt(target.row, 'panels') : outer
+    const at = target.list.indexOf(target.panels.at(-1)?.panel ?? target.row) + 1
+    target.list.splice(at, 0, panel)
+    target.panels = inserted(target.panels, { panel, place })
+    // Only its line says to which open row a panel belongs, so all of these get new lines
+    let top = 0
+    for (const section of sections) {
+      if (section.row !== null) objectAt(section.row, 'gridPos')['y'] = top++
+      if (section.list !== outer && section !== target) continue
+      const panels = compacted(section.panels)
+      for (const one of panels) setPlace(one.panel, [one.place[0], top + one.place[1], one.place[2], one.place[3]])
+      if (section.list === outer) top += bottomOf(panels.map((one) => one.place))
+    }
+    return target.list === outer ? `panels/${at}` : `panels/${outer.indexOf(target.row)}/panels/${at}`
+  }
+
   setVariable(name: string, query: string): Mutable {
     const list = listAt(objectAt(this.#root, 'templating'), 'list')
     let variable = list.map(mutable).find((one) => one['name'] === name)
@@ -98,6 +129,22 @@ export class ClassicFormat implements Format {
     const panel = mutable(list[Number(steps.at(-1))])
     if (!list.includes(panel) || isRow(panel)) throw noPanel(path)
     return { path, list, panel }
+  }
+
+  /** In the order of the page, beginning with the panels above the first row. */
+  #sections(): readonly Section[] {
+    const outer = listOf(this.#root['panels'])
+    const groups: { row: Mutable | null; members: Located[] }[] = [{ row: null, members: [] }]
+    for (const one of allPanels(this.#root)) {
+      const index = /^panels\/(\d+)$/.exec(pathOf(one))?.[1]
+      if (isRow(one)) groups.push({ row: index === undefined ? null : mutable(outer[Number(index)]), members: [] })
+      else groups.at(-1)!.members.push(this.#locate(pathOf(one)))
+    }
+    return groups.map(({ row, members }) => ({
+      row,
+      list: members.at(-1)?.list ?? null,
+      panels: members.map(({ panel }) => ({ panel, place: placeOf(panel) })),
+    }))
   }
 
   /** Gives new places to the panels of the row that has this panel. If the row has grown, later rows move down. */

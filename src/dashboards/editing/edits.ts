@@ -87,6 +87,8 @@ function apply({ root, format, metadata }: File, edit: DashboardEdit): string | 
       const path = format.place(edit.path, edit.place)
       return path === edit.path ? undefined : path
     }
+    case 'move':
+      return format.move(edit.path, edit.row, edit.place)
     case 'duplicate':
       return format.duplicate(edit.path)
     case 'remove':
@@ -107,12 +109,15 @@ function apply({ root, format, metadata }: File, edit: DashboardEdit): string | 
 
 function changePanel(
   panel: EditablePanel,
-  { title, type, unit, thresholds }: Omit<Extract<DashboardEdit, { kind: 'panel' }>, 'kind' | 'path'>,
+  { title, type, unit, thresholds, stacking, min, max }: Omit<Extract<DashboardEdit, { kind: 'panel' }>, 'kind' | 'path'>,
 ): void {
   if (title !== undefined) panel.setTitle(title)
   if (type !== undefined && type !== panel.type) changeType(panel, type)
   if (unit !== undefined) panel.setUnit(unit)
   if (thresholds !== undefined) setThresholds(panel, thresholds)
+  if (stacking !== undefined) objectAt(panel.fieldDefaults(), 'custom', 'stacking')['mode'] = stacking
+  if (min !== undefined) panel.fieldDefaults()['min'] = min ?? undefined
+  if (max !== undefined) panel.fieldDefaults()['max'] = max ?? undefined
 }
 
 /** Tables need the newest value of each series as a row, and heat maps need buckets. All other kinds need series. */

@@ -15,6 +15,8 @@ export interface Format {
   duplicate(path: string): string
   remove(path: string): void
   place(path: string, place: Place): string
+  /** @param row counts from 1; 0 is above the first row. */
+  move(path: string, row: number, place: Place): string
   /** Adds a variable of this name if there is none. Returns the object that has its `multi` and `includeAll`. */
   setVariable(name: string, query: string): Mutable
   removeVariable(name: string): void

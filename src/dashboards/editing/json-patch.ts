@@ -54,14 +54,20 @@ function rewritten(source: Source, node: Node, before: unknown, after: unknown):
   return children.length === 0 ? printed(source, node, after) : joined(source, node, children)
 }
 
-/** Items that are equal at the beginning and at the end are matched with each other, and those between them by their positions. */
+const idOf = (item: unknown): number | undefined => (isObject(item) && typeof item['id'] === 'number' ? item['id'] : undefined)
+
+/** Items that are equal at the beginning and at the end are matched with each other, and those between them by `id` or by position. */
 function itemsOf(source: Source, nodes: readonly Node[], before: readonly unknown[], after: readonly unknown[]): readonly Child[] {
   const common = Math.min(before.length, after.length)
   let [head, tail] = [0, 0]
   while (head < common && isEqual(before[head], after[head])) head++
   while (head + tail < common && isEqual(before.at(-1 - tail), after.at(-1 - tail))) tail++
+  const byId = Map.groupBy(before.keys(), (i) => idOf(before[i]))
+  byId.delete(undefined)
   return after.map((value, i) => {
-    const was = i >= after.length - tail ? i + before.length - after.length : i < before.length - tail ? i : -1
+    const position = i >= after.length - tail ? i + before.length - after.length : i < before.length - tail ? i : -1
+    const sameId = byId.get(idOf(value)) ?? []
+    const was = sameId.length === 1 ? sameId[0]! : position
     return was < 0 ? { text: printed(source, nodes[0]!, value) } : { text: rewritten(source, nodes[was]!, before[was], value), was }
   })
 }

@@ -1,7 +1,8 @@
 // Edits the format that Grafana writes since version 13: panels are in `elements`, and a tree of layouts refers to them by name.
-import { compacted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
+import { compacted, inserted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import {
+  bottomOf,
   cannotEdit,
   freePlace,
   listAt,
@@ -27,17 +28,25 @@ const positionOf = ([x, y, width, height]: Place): Json => ({ x, y, width, heigh
 /** The items of one layout. Unless they have places, they get equal sizes. */
 type Grid = Readonly<{ items: unknown[]; hasPlaces: boolean }>
 
-function gridsOf(layout: Json): readonly Grid[] {
+/** In the first versions of the format, a grid could have rows among its items. */
+const rowsAmong = (items: unknown): readonly Json[] =>
+  recordsOf(items)
+    .filter(({ kind }) => kind === 'GridLayoutRow')
+    .toSorted((a, b) => placeOf(a)[1] - placeOf(b)[1])
+
+/** The grids of a layout and the titles of its rows, in the order of the page. */
+function partsOf(layout: Json): readonly (Grid | 'title')[] {
   const spec = specOf(layout)
   if (layout['kind'] === 'RowsLayout' || layout['kind'] === 'TabsLayout')
-    return recordsOf(spec['rows'] ?? spec['tabs']).flatMap((one) => gridsOf(recordOf(specOf(one)['layout'])))
-  const items = Array.isArray(spec['items']) ? [spec['items'] as unknown[]] : []
-  // In the first versions of the format, a grid could have rows among its items
-  const ofRows = recordsOf(spec['items']).flatMap((one) =>
-    one['kind'] === 'GridLayoutRow' ? [listOf(specOf(one)['elements']) as unknown[]] : [],
-  )
-  return [...items, ...ofRows].map((list) => ({ items: list, hasPlaces: layout['kind'] !== 'AutoGridLayout' }))
+    return recordsOf(spec['rows'] ?? spec['tabs'])
+      .map(specOf)
+      .flatMap((row) => [...(row['hideHeader'] === true ? [] : ['title' as const]), ...partsOf(recordOf(row['layout']))])
+  const grid = (items: unknown): readonly Grid[] =>
+    Array.isArray(items) ? [{ items, hasPlaces: layout['kind'] !== 'AutoGridLayout' }] : []
+  return [...grid(spec['items']), ...rowsAmong(spec['items']).flatMap((row) => ['title' as const, ...grid(specOf(row)['elements'])])]
 }
+
+const gridsOf = (layout: Json): readonly Grid[] => partsOf(layout).filter((part) => part !== 'title')
 
 export class ResourceFormat implements Format {
   readonly #root: Mutable
@@ -78,7 +87,7 @@ export class ResourceFormat implements Format {
     const element = this.#insert(structuredClone(original))
     const spec = { ...structuredClone(specOf(item)), element }
     grid.items.splice(grid.items.indexOf(item) + 1, 0, { ...item, spec })
-    if (grid.hasPlaces) arrange(grid, compacted)
+    if (grid.hasPlaces) this.#arrange(grid, compacted)
     return `elements/${element.name}`
   }
 
@@ -91,7 +100,23 @@ export class ResourceFormat implements Format {
   place(path: string, place: Place): string {
     const { grid, item } = this.#locate(path)
     if (!grid.hasPlaces) throw cannotEdit('this panel is in an automatic layout, which decides its place and size')
-    arrange(grid, (items) => rearranged(items, (one) => one.item === item, place))
+    this.#arrange(grid, (items) => rearranged(items, (one) => one.item === item, place))
+    return path
+  }
+
+  move(path: string, row: number, place: Place): string {
+    const { grid, item } = this.#locate(path)
+    const parts = partsOf(recordOf(this.#root['layout']))
+    const starts = [0, ...parts.flatMap((part, i) => (part === 'title' ? [i + 1] : []))]
+    const target = parts[starts[row] ?? -1]
+    if (target === undefined || target === 'title') throw cannotEdit(`it has no row ${row} that can hold panels`)
+    removeWhere(grid.items, (one) => one === item)
+    if (grid.hasPlaces) this.#arrange(grid, compacted)
+    item['kind'] = target.hasPlaces ? 'GridLayoutItem' : 'AutoGridLayoutItem'
+    target.items.push(item)
+    const isOther = (one: Placed): boolean => one.item !== item
+    if (target.hasPlaces) this.#arrange(target, (items) => inserted(items.filter(isOther), { item, place }))
+    else for (const key of Object.keys(positionOf(place))) delete specOf(item)[key]
     return path
   }
 
@@ -120,6 +145,20 @@ export class ResourceFormat implements Format {
     throw noPanel(path)
   }
 
+  /** Gives new places to the panels of a grid. Rows among the items of a grid move down if the panels above them need the room. */
+  #arrange(grid: Grid, arranged: (panels: readonly Placed[]) => readonly Placed[]): void {
+    for (const { item, place } of arranged(panelsAmong(grid.items))) Object.assign(specOf(item), positionOf(place))
+    const heightOf = (items: unknown): number => bottomOf(panelsAmong(items).map(({ place }) => place))
+    for (const { items } of gridsOf(recordOf(this.#root['layout']))) {
+      let top = heightOf(items)
+      for (const row of rowsAmong(items)) {
+        top = Math.max(top, placeOf(row)[1])
+        specOf(row)['y'] = top
+        top += 1 + heightOf(specOf(row)['elements'])
+      }
+    }
+  }
+
   /** Adds an element with a new id, and returns a reference to it. */
   #insert(element: Mutable): Readonly<{ kind: string; name: string }> {
     const elements = objectAt(this.#root, 'elements')
@@ -132,13 +171,11 @@ export class ResourceFormat implements Format {
   }
 }
 
-function arrange(
-  { items }: Grid,
-  arranged: <T extends Readonly<{ item: unknown; place: Place }>>(items: readonly T[]) => readonly T[],
-): void {
-  const panels = items.filter((item) => nameIn(item) !== '').map((item) => ({ item, place: placeOf(item) }))
-  for (const { item, place } of arranged(panels)) Object.assign(specOf(item), positionOf(place))
-}
+type Placed = Readonly<{ item: unknown; place: Place }>
+const panelsAmong = (items: unknown): readonly Placed[] =>
+  listOf(items)
+    .filter((item) => nameIn(item) !== '')
+    .map((item) => ({ item, place: placeOf(item) }))
 
 const dataQuery = (): Mutable => ({ kind: 'DataQuery', group: 'prometheus', version: 'v0', spec: {} })
 

@@ -13,7 +13,15 @@ export type Placed = Readonly<{
   place: Place
 }>
 /** The panels below the title of a row, or before the first row. Lines are counted from the top of the section. */
-export type Section = Readonly<{ key: string; row: PanelData | null; scope: Scope; panels: readonly Placed[]; height: number }>
+export type Section = Readonly<{
+  key: string
+  /** Rows count from 1. */
+  index: number
+  row: PanelData | null
+  scope: Scope
+  panels: readonly Placed[]
+  height: number
+}>
 
 /** Limit of panels, because a file could request millions. */
 const panelsMax = 500
@@ -44,7 +52,7 @@ export function arranged(
       if (room.length === 0 && all.length > 0) continue
       const placed = compacted(room)
       const height = Math.max(0, largest(placed.map(({ place: [, y, , h] }) => y + h)))
-      sections.push({ key: `${at}${copy.key}`, row: group.row, scope: copy.scope, panels: placed, height })
+      sections.push({ key: `${at}${copy.key}`, index: at, row: group.row, scope: copy.scope, panels: placed, height })
     }
   }
   return { sections, isCut }

@@ -78,7 +78,7 @@ export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, view
           <Problem text={`This dashboard has no panel "${viewed}". The parameter panelId chooses one.`} />
         ) : (
           sections.map((section) => (
-            <Row key={section.key} section={section} scope={scope}>
+            <Row key={`${section.key} ${section.row?.title}`} section={section} scope={scope} isEdited={toolsOf !== null}>
               {(isOpen) =>
                 isOpen &&
                 section.panels.map((placed) => (
@@ -102,23 +102,31 @@ export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, view
 
 /** A title with panels below it. The panels of a collapsed row load no data. */
 function Row({
-  section: { row, scope: own, panels, height },
+  section: { index, row, scope: own, panels, height },
   scope,
+  isEdited,
   children,
 }: {
   section: Section
   scope: Scope
+  isEdited: boolean
   children: (isOpen: boolean) => ComponentChildren
 }) {
   const [isOpen, setOpen] = useState(row?.isCollapsed !== true)
   const hasTitle = row !== null && !row.isTransparent
+  const title = hasTitle ? readable(row.title, { ...scope, ...own }) || 'Row' : ''
+  // A panel that the editor puts into a collapsed row must stay visible
+  const count = useRef(panels.length)
+  useEffect(() => {
+    if (isEdited && panels.length > count.current) setOpen(true)
+    count.current = panels.length
+  }, [panels.length])
   return (
-    <>
+    <div data-row={index} data-title={title}>
       {hasTitle && (
         <h2 class="row-title">
           <Button aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
-            {isOpen ? '▾' : '▸'} {readable(row.title, { ...scope, ...own }) || 'Row'}{' '}
-            {!isOpen && <span class="quiet">({panels.length} panels)</span>}
+            {isOpen ? '▾' : '▸'} {title} {!isOpen && <span class="quiet">({panels.length} panels)</span>}
           </Button>
         </h2>
       )}
@@ -127,6 +135,6 @@ function Row({
           {children(isOpen)}
         </div>
       )}
-    </>
+    </div>
   )
 }

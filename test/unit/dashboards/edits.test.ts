@@ -48,6 +48,9 @@ const resource = {
   metadata: { name: 'u' },
   spec: { title: 'T', elements: { a: element('a', 1), b: element('b', 2), c: element('c', 3) }, layout },
 }
+const gridRow = (title, y, ...elements) => ({ kind: 'GridLayoutRow', spec: { title, y, elements } })
+const withLayout = (kind, spec) => ({ ...resource, spec: { ...resource.spec, layout: { kind, spec } } })
+const gridRows = withLayout('GridLayout', { items: [gridRow('first', 0, item('a', 0), item('b', 12)), gridRow('second', 9, item('c', 0))] })
 
 /** Each row with its panels and their places. */
 const drawn = (text) =>
@@ -55,91 +58,133 @@ const drawn = (text) =>
     panels.map(({ panel, place }) => `${panel.title} ${place.join()}`).join('; '),
   )
 
-describe.each(Object.entries({ classic, 'a response of the API': { meta: {}, dashboard: classic }, 'old rows': oldRows, resource }))(
-  '%s',
-  (_, json) => {
-    const text = `${JSON.stringify(json, null, 2)}\n`
-    const [a, b, c] = panelsOf(text).map(({ path }) => path)
-    const first = (...edits) => panelsOf(edit(text, ...edits.map((one) => ({ path: a, ...one }))))[0]
+describe.each(
+  Object.entries({
+    classic,
+    'a response of the API': { meta: {}, dashboard: classic },
+    'old rows': oldRows,
+    resource,
+    'rows in a grid': gridRows,
+  }),
+)('%s', (_, json) => {
+  const text = `${JSON.stringify(json, null, 2)}\n`
+  const [a, b, c] = panelsOf(text).map(({ path }) => path)
+  const first = (...edits) => panelsOf(edit(text, ...edits.map((one) => ({ path: a, ...one }))))[0]
 
-    it.each(Object.entries(spellings))('changes one line for a title or an expression, %s', (_, spell) => {
-      for (const one of [
-        { kind: 'dashboard', title: 'new' },
-        { kind: 'panel', path: c, title: 'new' },
-        { kind: 'query', path: b, index: 0, expr: 'new' },
-      ])
-        expect(changedLines(spell(text), edit(spell(text), one))).toEqual([expect.stringContaining('"new"')])
-    })
+  it.each(Object.entries(spellings))('changes one line for a title or an expression, %s', (_, spell) => {
+    for (const one of [
+      { kind: 'dashboard', title: 'new' },
+      { kind: 'panel', path: c, title: 'new' },
+      { kind: 'query', path: b, index: 0, expr: 'new' },
+    ])
+      expect(changedLines(spell(text), edit(spell(text), one))).toEqual([expect.stringContaining('"new"')])
+  })
 
-    it.each(Object.entries(spellings))('writes new parts like the rest of the file, %s', (_, spell) => {
-      const add = { kind: 'add', title: 'd', type: 'stat', unit: '', exprs: ['up'] }
-      expect(edit(spell(text), add)).toBe(spell(edit(text, add)))
-    })
+  it.each(Object.entries(spellings))('writes new parts like the rest of the file, %s', (_, spell) => {
+    const add = { kind: 'add', title: 'd', type: 'stat', unit: '', exprs: ['up'] }
+    expect(edit(spell(text), add)).toBe(spell(edit(text, add)))
+  })
 
-    it('sets kind, unit, thresholds and queries', () => {
-      const thresholds = [
-        { color: 'green', value: null },
-        { color: 'red', value: 9 },
-        { color: 'orange', value: -5 },
-      ]
-      expect(first({ kind: 'panel', unit: 'bytes' }).field.unit).toBe('bytes')
-      expect(first({ kind: 'panel', thresholds }).field).toMatchObject({
-        thresholdsStyle: 'dashed',
-        thresholds: { steps: [thresholds[0], thresholds[2], thresholds[1]] },
-      })
-      expect(first({ kind: 'panel', type: 'table' })).toMatchObject({
-        kind: 'table',
-        queries: [{ format: 'table', isInstant: true, isRange: false }],
-      })
-      expect(first({ kind: 'panel', type: 'table' }, { kind: 'panel', type: 'stat' })).toMatchObject({
-        kind: 'stat',
-        queries: first().queries,
-      })
-      const { queries } = first({ kind: 'query', index: 1, expr: 'x', legend: '{{job}}' }, { kind: 'removeQuery', index: 0 })
-      expect(queries).toMatchObject([{ ref: 'B', expr: 'x', legend: '{{job}}' }])
+  it('sets kind, unit, thresholds and queries', () => {
+    const thresholds = [
+      { color: 'green', value: null },
+      { color: 'red', value: 9 },
+      { color: 'orange', value: -5 },
+    ]
+    expect(first({ kind: 'panel', unit: 'bytes' }).field.unit).toBe('bytes')
+    expect(first({ kind: 'panel', thresholds }).field).toMatchObject({
+      thresholdsStyle: 'dashed',
+      thresholds: { steps: [thresholds[0], thresholds[2], thresholds[1]] },
     })
+    expect(first({ kind: 'panel', type: 'table' })).toMatchObject({
+      kind: 'table',
+      queries: [{ format: 'table', isInstant: true, isRange: false }],
+    })
+    expect(first({ kind: 'panel', type: 'table' }, { kind: 'panel', type: 'stat' })).toMatchObject({
+      kind: 'stat',
+      queries: first().queries,
+    })
+    const { queries } = first({ kind: 'query', index: 1, expr: 'x', legend: '{{job}}' }, { kind: 'removeQuery', index: 0 })
+    expect(queries).toMatchObject([{ ref: 'B', expr: 'x', legend: '{{job}}' }])
+  })
 
-    it('patches a panel by its JSON', () => {
-      const { json: own } = edited({ text, edits: [], path: b }).panel
-      expect(changedLines(text, edit(text, { kind: 'json', path: b, json: own.replace('kept', 'other') }))).toEqual([
-        expect.stringContaining('other'),
-      ])
-      for (const wrong of ['{', '[]', '1']) expect(() => edit(text, { kind: 'json', path: b, json: wrong })).toThrow("the panel's JSON")
-    })
+  it('patches a panel by its JSON', () => {
+    const { json: own } = edited({ text, edits: [], path: b }).panel
+    expect(changedLines(text, edit(text, { kind: 'json', path: b, json: own.replace('kept', 'other') }))).toEqual([
+      expect.stringContaining('other'),
+    ])
+    for (const wrong of ['{', '[]', '1']) expect(() => edit(text, { kind: 'json', path: b, json: wrong })).toThrow("the panel's JSON")
+  })
 
-    it('moves, resizes, duplicates and deletes', () => {
-      expect(drawn(text)).toEqual(['a 0,0,12,8; b 12,0,12,8', 'c 0,0,12,8'])
-      const widened = edit(text, { kind: 'place', path: a, place: [0, 0, 24, 4] })
-      expect(drawn(widened)).toEqual(['a 0,0,24,4; b 12,4,12,8', 'c 0,0,12,8'])
-      expect(drawn(edit(widened, { kind: 'place', path: panelsOf(widened)[0].path, place: [0, 4, 24, 4] }))[0]).toBe(
-        'b 12,0,12,8; a 0,8,24,4',
-      )
-      expect(drawn(edit(text, { kind: 'place', path: c, place: [6, 0, 6, 3] }))[1]).toBe('c 6,0,6,3')
-      const copied = edit(text, { kind: 'duplicate', path: a })
-      expect(drawn(copied)).toEqual(['a 0,0,12,8; b 12,0,12,8; a 0,8,12,8', 'c 0,0,12,8'])
-      expect([copied.match(/kept/g).length, panelsOf(copied)[2].id > panelsOf(copied)[0].id]).toEqual([4, true])
-      expect(drawn(edit(text, { kind: 'remove', path: b }))).toEqual(['a 0,0,12,8', 'c 0,0,12,8'])
-    })
+  it('moves, resizes, duplicates and deletes', () => {
+    expect(drawn(text)).toEqual(['a 0,0,12,8; b 12,0,12,8', 'c 0,0,12,8'])
+    const widened = edit(text, { kind: 'place', path: a, place: [0, 0, 24, 4] })
+    expect(drawn(widened)).toEqual(['a 0,0,24,4; b 12,4,12,8', 'c 0,0,12,8'])
+    expect(drawn(edit(widened, { kind: 'place', path: panelsOf(widened)[0].path, place: [0, 4, 24, 4] }))[0]).toBe(
+      'b 12,0,12,8; a 0,8,24,4',
+    )
+    expect(drawn(edit(text, { kind: 'place', path: c, place: [6, 0, 6, 3] }))[1]).toBe('c 6,0,6,3')
+    const copied = edit(text, { kind: 'duplicate', path: a })
+    expect(drawn(copied)).toEqual(['a 0,0,12,8; b 12,0,12,8; a 0,8,12,8', 'c 0,0,12,8'])
+    expect([copied.match(/kept/g).length, panelsOf(copied)[2].id > panelsOf(copied)[0].id]).toEqual([4, true])
+    expect(drawn(edit(text, { kind: 'remove', path: b }))).toEqual(['a 0,0,12,8', 'c 0,0,12,8'])
+  })
 
-    it('adds, changes and removes a variable', () => {
-      const variable = { kind: 'variable', name: 'job', query: 'label_values(job)', isMulti: true }
-      const added = edit(text, variable)
-      expect(opened(added).variables).toMatchObject([
-        { name: 'job', kind: 'query', query: 'label_values(job)', isMulti: true, hasAll: true },
-      ])
-      expect(changedLines(added, edit(added, { ...variable, query: 'label_values(up, job)' }))).toHaveLength(1)
-      expect(opened(edit(added, { kind: 'removeVariable', name: 'job' })).variables).toEqual([])
-    })
+  it('sets and clears stacking, minimum and maximum', () => {
+    const set = { kind: 'panel', stacking: 'percent', min: 0, max: 1.5 }
+    expect(first(set).field).toMatchObject({ stacking: 'percent', min: 0, max: 1.5 })
+    const { stacking, min, max } = first(set, { kind: 'panel', stacking: 'none', min: null }).field
+    expect([stacking, min, max]).toEqual(['none', undefined, 1.5])
+  })
 
-    it('changes the uid where the file has it', () => {
-      expect(changedLines(text, edit(text, { kind: 'dashboard', uid: 'copy' }))).toHaveLength(1)
-    })
+  it('moves panels between rows, also a new one and into an empty row', () => {
+    let now = edit(text, { kind: 'add', title: 'd', type: 'stat', unit: '', exprs: ['up'] })
+    const move = (title, row, place) => {
+      const pathOf = () => panelsOf(now).find((one) => one.title === title).path
+      const result = edited({ text: now, path: '', edits: [{ kind: 'move', path: pathOf(), row, place }] })
+      now = result.text
+      expect(result.panel.path).toBe(pathOf())
+      return drawn(now)
+    }
+    expect(move('d', 1, [12, 0, 12, 20])).toEqual(['a 0,0,12,8; d 12,0,12,20; b 12,20,12,8', 'c 0,0,12,8'])
+    expect(move('c', 1, [0, 8, 6, 4])).toEqual(['a 0,0,12,8; d 12,0,12,20; c 0,8,6,4; b 12,20,12,8', ''])
+    expect(move('d', 2, [3, 5, 6, 4])).toEqual(['a 0,0,12,8; b 12,0,12,8; c 0,8,6,4', 'd 3,0,6,4'])
+    expect(move('a', 2, [0, 4, 6, 4])).toEqual(['c 0,0,6,4; b 12,0,12,8', 'd 3,0,6,4; a 0,4,6,4'])
+    expect(now.match(/kept/g)).toHaveLength(3)
+    expect(() => move('a', 3, [0, 0, 6, 4])).toThrow('it has no row 3')
+  })
 
-    it.each(['', 'panels/99', 'panels/0', 'elements/constructor', '__proto__'])('has no panel at %j', (path) => {
-      expect(() => edit(text, { kind: 'panel', path, title: 'x' })).toThrow('it has no panel')
-    })
-  },
-)
+  it('adds, changes and removes a variable', () => {
+    const variable = { kind: 'variable', name: 'job', query: 'label_values(job)', isMulti: true }
+    const added = edit(text, variable)
+    expect(opened(added).variables).toMatchObject([{ name: 'job', kind: 'query', query: 'label_values(job)', isMulti: true, hasAll: true }])
+    expect(changedLines(added, edit(added, { ...variable, query: 'label_values(up, job)' }))).toHaveLength(1)
+    expect(opened(edit(added, { kind: 'removeVariable', name: 'job' })).variables).toEqual([])
+  })
+
+  it('changes the uid where the file has it', () => {
+    expect(changedLines(text, edit(text, { kind: 'dashboard', uid: 'copy' }))).toHaveLength(1)
+  })
+
+  it.each(['', 'panels/99', 'panels/0', 'elements/constructor', '__proto__'])('has no panel at %j', (path) => {
+    expect(() => edit(text, { kind: 'panel', path, title: 'x' })).toThrow('it has no panel')
+  })
+})
+
+it('moves a panel into an automatic layout and out of it', () => {
+  const automatic = { spec: { title: 'second', layout: { kind: 'AutoGridLayout', spec: { items: [] } } } }
+  const text = JSON.stringify(withLayout('TabsLayout', { tabs: [rowOf('first', item('a', 0)), automatic] }))
+  const move = { kind: 'move', path: 'elements/a', place: [0, 0, 12, 8] }
+  const moved = edit(text, { ...move, row: 2 })
+  expect(drawn(moved)).toEqual(['', 'a 0,0,24,9'])
+  expect(JSON.parse(edit(moved, { ...move, row: 1 }))).toEqual(JSON.parse(text))
+})
+
+it('keeps the spelling of panels whose order changes', () => {
+  const panels = [row('first', 0), panel('a', 0, 1, { max: 7 }), row('second', 9), panel('b', 0, 10)].map((one, id) => ({ id, ...one }))
+  const text = JSON.stringify({ panels }).replace('"max":7', '"max":7.00')
+  expect(edit(text, { kind: 'move', path: 'panels/1', row: 2, place: [12, 0, 12, 8] })).toContain('"max":7.00')
+})
 
 it('fills a new dashboard from left to right', () => {
   const text = edit('', ...['a', 'b', 'c'].map((title) => ({ kind: 'add', title, type: 'timeseries', unit: '', exprs: ['up'] })))

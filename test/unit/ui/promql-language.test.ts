@@ -34,6 +34,16 @@ it.each([
 ])('finds nothing wrong with %s', async (query) => expect(await mistakes(query)).toEqual([]))
 
 it.each([
+  'rate(a{job=~"$job"}[$__rate_interval])',
+  'max_over_time(a[${__range}:$__interval] offset ${days}d) / $__range_s',
+  'topk($n, sum by ($label) (rate(node_${kind}_total[[[step]]])))',
+])('neither reports nor underlines the variables in %s', async (query) => {
+  expect(await mistakes(query)).toEqual([])
+  expect(String(promqlLanguage.parser.parse(query))).not.toContain('⚠')
+})
+
+it.each([
+  ['sum(1) + rate(a{b="$c"}[$__rate_interval])', '4-5 expected type vector in aggregation expression, got scalar'],
   ['sum(pi())', '4-8 expected type vector in aggregation expression, got scalar'],
   ['cosh(1)', '5-6 expected type vector in call to function "cosh", got scalar'],
   ['été.x + sum(1)', '12-13 expected type vector in aggregation expression, got scalar'],

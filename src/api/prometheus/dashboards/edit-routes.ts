@@ -83,20 +83,29 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
 }
 
 const optional = <T>(shape: Shape<T>): Shape<T | undefined> => withDefault<T | undefined>(shape, undefined)
-const threshold = object({
-  color: text,
-  value: (value, at) => (value === null || Number.isFinite(value) ? (value as number | null) : fail(at, 'not a number')),
-})
+const numberOrNull: Shape<number | null> = (value, at) =>
+  value === null || Number.isFinite(value) ? (value as number | null) : fail(at, 'not a number')
+const threshold = object({ color: text, value: numberOrNull })
 const place: Shape<Place> = (value, at) => (list(count)(value, at).length === 4 ? (value as Place) : fail(at, 'not four numbers'))
 
 const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
   dashboard: object({ title: optional(text), uid: optional(text), tags: optional(list(text)) }),
   add: object({ title: text, type: text, unit: text, exprs: atMost(editsMax, text) }),
-  panel: object({ path: text, title: optional(text), type: optional(text), unit: optional(text), thresholds: optional(list(threshold)) }),
+  panel: object({
+    path: text,
+    title: optional(text),
+    type: optional(text),
+    unit: optional(text),
+    thresholds: optional(list(threshold)),
+    stacking: optional(text),
+    min: optional(numberOrNull),
+    max: optional(numberOrNull),
+  }),
   query: object({ path: text, index: count, expr: optional(text), legend: optional(text) }),
   removeQuery: object({ path: text, index: count }),
   json: object({ path: text, json: text }),
   place: object({ path: text, place }),
+  move: object({ path: text, row: count, place }),
   duplicate: object({ path: text }),
   remove: object({ path: text }),
   variable: object({ name: text, query: text, isMulti: flag }),

@@ -1,9 +1,11 @@
-// Dialogs that create a dashboard: an empty one, a copy, or one from pasted JSON.
+// Dialogs that create a dashboard: an empty one, a copy, or one from a file or pasted JSON.
 import { useState } from 'preact/hooks'
 import type { DashboardData } from '../../../../protocols/http/dashboards.ts'
 import { goTo } from '../../address.ts'
+import { Problem } from '../../parts/elements.tsx'
 import { FormDialog, TitleInput } from './fields.tsx'
-import { dashboardLink, drafted, failureKind, save, saveAsNew, sourceOf } from './requests.ts'
+import { fileText } from './file-text.ts'
+import { dashboardLink, drafted, failureKind, messageOf, save, saveAsNew, sourceOf } from './requests.ts'
 
 type Closable = Readonly<{ close: () => void }>
 
@@ -32,6 +34,15 @@ export function CopyDashboard({ dashboard, close }: Closable & Readonly<{ dashbo
 export function ImportDashboard({ close }: Closable) {
   const [text, setText] = useState('')
   const [isTaken, setTaken] = useState(false)
+  const [fileProblem, setFileProblem] = useState('')
+  const show = (next: string, problem = ''): void => {
+    setText(next)
+    setTaken(false)
+    setFileProblem(problem)
+  }
+  const load = (file: File | undefined): void => {
+    if (file !== undefined) fileText(file).then(show, (thrown: unknown) => show('', messageOf(thrown)))
+  }
   const act = async (): Promise<void> => {
     const { uid, title } = (await drafted(text)).dashboard
     if (isTaken || !/^[\w-]{1,40}$/.test(uid))
@@ -47,14 +58,13 @@ export function ImportDashboard({ close }: Closable) {
   return (
     <FormDialog title="Import a dashboard" action={isTaken ? 'Import as a copy' : 'Import'} act={act} close={close}>
       <label>
+        File
+        <input type="file" class="wide" accept=".json,application/json" onChange={(event) => load(event.currentTarget.files?.[0])} />
+      </label>
+      <Problem text={fileProblem} />
+      <label>
         JSON, as Grafana exports it
-        <textarea
-          class="json"
-          required
-          spellcheck={false}
-          value={text}
-          onInput={(event) => (setText(event.currentTarget.value), setTaken(false))}
-        />
+        <textarea class="json" required spellcheck={false} value={text} onInput={(event) => show(event.currentTarget.value)} />
       </label>
     </FormDialog>
   )

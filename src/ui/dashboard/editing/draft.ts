@@ -9,7 +9,7 @@ const typingPauseMs = 300
 const undoStepsMax = 50
 
 /** Edits after which a path may name another panel. */
-const changesPaths = ({ kind }: DashboardEdit): boolean => kind === 'duplicate' || kind === 'remove'
+const changesPaths = ({ kind }: DashboardEdit): boolean => kind === 'duplicate' || kind === 'remove' || kind === 'move'
 /** Equal for edits that set the same value. */
 const targetOf = (edit: DashboardEdit): string =>
   JSON.stringify(Object.entries(edit).map(([key, value]) => (['kind', 'path', 'index', 'name'].includes(key) ? value : key)))

@@ -54,7 +54,7 @@ export function Editor({ uid, parameters, close }: Props) {
         section={section}
         isSelected={isSelected}
         edit={edit}
-        move={(place) => draft.apply({ kind: 'place', path, place })}
+        move={(place, row) => draft.apply(row === undefined ? { kind: 'place', path, place } : { kind: 'move', path, row, place })}
       />
     )
   }
@@ -149,14 +149,13 @@ function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> &
 type SheetProps = Readonly<{ draft: Draft; data: DraftData; close: () => void }>
 
 function PanelSheet({ draft, data: { dashboard, panel: source }, close }: SheetProps) {
-  const placed = arranged(dashboard.panels, {})
-    .sections.flatMap(({ panels }) => panels)
-    .find(({ panel }) => panel.path === source?.path)
+  const { sections } = arranged(dashboard.panels, {})
+  const placed = sections.flatMap(({ panels }) => panels).find(({ panel }) => panel.path === source?.path)
   const isGone = source === null || placed === undefined
   useEffect(() => void (isGone && close()), [isGone])
   if (isGone) return null
   const tabs = {
-    Panel: <PanelSettings draft={draft} source={source} panel={placed.panel} place={placed.place} />,
+    Panel: <PanelSettings draft={draft} source={source} panel={placed.panel} place={placed.place} sections={sections} />,
     JSON: <PanelJson draft={draft} source={source} />,
   }
   return <Sheet label="Settings of the panel" tabs={tabs} close={close} />

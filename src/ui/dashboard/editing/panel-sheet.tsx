@@ -3,8 +3,9 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import type { EditedPanel } from '../../../../protocols/http/dashboard-edits.ts'
 import type { Place } from '../../../../protocols/http/dashboard-grid.ts'
 import type { PanelData, ThresholdData } from '../../../../protocols/http/dashboards.ts'
-import { Button, Choice } from '../../parts/elements.tsx'
+import { Button, Choice, Problem } from '../../parts/elements.tsx'
 import { Expression } from '../../parts/expression.tsx'
+import type { Section } from '../arrange.ts'
 import type { Draft } from './draft.ts'
 import { JsonField, KindField, TextField } from './fields.tsx'
 
@@ -23,12 +24,14 @@ const units = Object.entries({
   dateTimeAsIso: 'time, from milliseconds',
 })
 const colors = ['green', 'yellow', 'orange', 'red', 'blue', 'purple', 'transparent']
+const stackings = Object.entries({ none: 'Off', normal: 'Stacked', percent: 'To 100 %' })
+const kindsWithScale = ['timeseries', 'stat', 'gauge', 'bargauge']
 const placeNames = ['Column', 'Line', 'Width', 'Height']
 
 /** `place` is the one on the page. */
-type Props = Readonly<{ draft: Draft; source: EditedPanel; panel: PanelData; place: Place }>
+type Props = Readonly<{ draft: Draft; source: EditedPanel; panel: PanelData; place: Place; sections: readonly Section[] }>
 
-export function PanelSettings({ draft, source: { path, type, queries }, panel, place }: Props) {
+export function PanelSettings({ draft, source: { path, type, queries }, panel, place, sections }: Props) {
   const { isBusy } = draft
   return (
     <>
@@ -54,7 +57,9 @@ export function PanelSettings({ draft, source: { path, type, queries }, panel, p
           ))}
         </datalist>
       </div>
+      {kindsWithScale.includes(type) && <Scale draft={draft} panel={panel} />}
       <Thresholds draft={draft} path={path} thresholds={panel.field.thresholds} />
+      {sections.length > 1 && <RowField draft={draft} panel={panel} place={place} sections={sections} />}
       <div class="fields">
         {placeNames.map((name, i) => (
           <TextField
@@ -128,6 +133,66 @@ function Query({ draft, path, index, query: { ref, expr, legend } }: QueryProps)
 /** Reads `0,5` like `0.5`; NaN for `1,000`, which has two meanings. */
 const numberOf = (text: string): number =>
   text.trim() === '' || /^\s*-?[1-9]\d{0,2},\d{3}\s*$/.test(text) ? NaN : Number(text.replace(',', '.'))
+
+function Scale({ draft, panel: { path, kind, field } }: Pick<Props, 'draft' | 'panel'>) {
+  const [problem, setProblem] = useState('')
+  const set = (key: 'min' | 'max', text: string): void => {
+    const value = text.trim() === '' ? null : numberOf(text)
+    const isValid = value === null || Number.isFinite(value)
+    setProblem(isValid || text.trim() === '-' ? '' : `"${text}" was not applied. Write a plain number, such as 1000 or 0.5.`)
+    if (isValid) draft.type({ kind: 'panel', path, [key]: value })
+  }
+  const isEmpty = (field.min ?? -Infinity) >= (field.max ?? Infinity)
+  return (
+    <>
+      <div class="fields">
+        <TextField
+          label="Minimum"
+          placeholder="auto"
+          value={String(field.min ?? '')}
+          isBusy={draft.isBusy}
+          set={(text) => set('min', text)}
+        />
+        <TextField
+          label="Maximum"
+          placeholder="auto"
+          value={String(field.max ?? '')}
+          isBusy={draft.isBusy}
+          set={(text) => set('max', text)}
+        />
+        {kind === 'graph' && (
+          <label>
+            Stacking
+            <Choice
+              value={field.stacking || 'none'}
+              options={stackings}
+              choose={(stacking) => draft.apply({ kind: 'panel', path, stacking })}
+            />
+          </label>
+        )}
+      </div>
+      <Problem text={problem || (isEmpty ? 'The minimum must be below the maximum.' : '')} />
+    </>
+  )
+}
+
+/** Moves the panel to the end of another row, for keyboards and phones. */
+function RowField({ draft, panel, place: [x, , width, height], sections }: Omit<Props, 'source'>) {
+  const choose = (value: string): void => {
+    const section = sections[Number(value)]!
+    draft.apply({ kind: 'move', path: panel.path, row: section.index, place: [x, section.height, width, height] })
+  }
+  return (
+    <label>
+      Row
+      <Choice
+        value={String(sections.findIndex(({ panels }) => panels.some((one) => one.panel === panel)))}
+        options={sections.map(({ row }, i) => [String(i), row === null || row.isTransparent ? 'None' : row.title || 'Row'] as const)}
+        choose={choose}
+      />
+    </label>
+  )
+}
 
 function Thresholds({ draft, path, thresholds }: Readonly<{ draft: Draft; path: string; thresholds: PanelData['field']['thresholds'] }>) {
   const saved = thresholds?.steps ?? []

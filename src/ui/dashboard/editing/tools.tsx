@@ -25,7 +25,14 @@ function linesToNeighbour({ place: [x, y, width] }: Placed, { panels }: Section,
   return distances.length === 0 ? 0 : direction > 0 ? smallest(distances) : largest(distances)
 }
 
-type Props = Readonly<{ placed: Placed; section: Section; isSelected: boolean; edit: () => void; move: (place: Place) => void }>
+type Props = Readonly<{
+  placed: Placed
+  section: Section
+  isSelected: boolean
+  edit: () => void
+  /** @param row the index of another section, from whose top the line then counts. */
+  move: (place: Place, row?: number) => void
+}>
 
 export function PanelTools({ placed, section, isSelected, edit, move }: Props) {
   const name = placed.panel.title || 'this panel'
@@ -36,7 +43,7 @@ export function PanelTools({ placed, section, isSelected, edit, move }: Props) {
   return (
     <span ref={element} class={`panel-tools ${isSelected ? 'selected' : ''}`}>
       <Handle grip="Move" name={name} placed={placed} section={section} move={move} />
-      <Button class="plain" aria-label={`Edit ${name}`} title="Edit" onClick={edit}>
+      <Button class="plain edit" aria-label={`Edit ${name}`} title="Edit" onClick={edit}>
         ✎
       </Button>
       <Handle grip="Resize" name={name} placed={placed} section={section} move={move} />
@@ -51,7 +58,41 @@ const arrows: Readonly<Record<string, readonly [right: number, down: number]>> =
   ArrowDown: [0, 1],
 }
 
-type Drag = Readonly<{ pageX: number; pageY: number; columnPx: number; wanted: Place }>
+/** Where the drag began on the page, and where the pointer is now in the window. */
+type Drag = Readonly<{ pageX: number; pageY: number; clientX: number; clientY: number; columnPx: number }>
+/** `outline` counts its line from the panel's present row, and `place` from `row` if there is one. */
+type Drop = Readonly<{ place: Place; outline: Place; row?: Readonly<{ index: number; title: string }> }>
+
+/** A moved panel goes to the row under the pointer. */
+function dropOf({ pageX, pageY, clientX, clientY, columnPx }: Drag, grip: Grip, from: Place, section: Section): Drop {
+  const down = Math.round((clientY + scrollY - pageY) / linePx)
+  const place = changed(from, grip, Math.round((clientX + scrollX - pageX) / columnPx), down)
+  const rows = [...document.querySelectorAll<HTMLElement>('.panels > [data-row]')]
+  const row = rows.findLast((one) => one.getBoundingClientRect().top <= clientY) ?? rows[0]!
+  const index = Number(row.dataset['row'])
+  if (grip === 'Resize' || index === section.index) return { place, outline: place }
+  const [x, , width, height] = place
+  const topPx = row.querySelector('.tiles')?.getBoundingClientRect().top ?? clientY
+  return {
+    place: [x, Math.max(0, Math.floor((clientY - topPx) / linePx)), width, height],
+    outline: [x, from[1] + down, width, height],
+    row: { index, title: row.dataset['title'] ?? '' },
+  }
+}
+
+/** Scrolls while the pointer is near the top or bottom of the window, so that a drag reaches every row. */
+function useEdgeScrolling(drag: Drag | null, scrolled: () => void): void {
+  const hasMoved = drag !== null && Math.abs(drag.clientY + scrollY - drag.pageY) > gapPx
+  const direction = !hasMoved ? 0 : drag.clientY < 2 * linePx ? -1 : drag.clientY > innerHeight - linePx ? 1 : 0
+  useEffect(() => {
+    if (direction === 0) return
+    const timer = window.setInterval(() => {
+      scrollBy(0, direction * linePx)
+      scrolled()
+    }, 50)
+    return () => window.clearInterval(timer)
+  }, [direction])
+}
 
 function Handle({
   grip,
@@ -70,8 +111,7 @@ function Handle({
     wantsFocus.current = false
   }, [place.join()])
   const finish = (wanted: Place): void => void (wanted.join() === place.join() || move(wanted))
-  const draggedTo = ({ pageX, pageY }: PointerEvent, from: Drag): Place =>
-    changed(place, grip, Math.round((pageX - from.pageX) / from.columnPx), Math.round((pageY - from.pageY) / linePx))
+  useEdgeScrolling(drag, () => setDrag((now) => now && { ...now }))
   return (
     <>
       <button
@@ -79,13 +119,18 @@ function Handle({
         type="button"
         class={`plain ${grip.toLowerCase()}`}
         aria-label={`${grip} ${name}`}
-        title={`${grip}: drag, or use the arrow keys`}
-        onPointerDown={({ pageX, pageY, pointerId, currentTarget }) => {
+        title={`${grip} ${name}: drag, or use the arrow keys`}
+        onPointerDown={({ pageX, pageY, clientX, clientY, pointerId, currentTarget }) => {
           currentTarget.setPointerCapture(pointerId)
-          setDrag({ pageX, pageY, columnPx: (currentTarget.closest('.tiles')!.clientWidth + gapPx) / gridColumns, wanted: place })
+          setDrag({ pageX, pageY, clientX, clientY, columnPx: (currentTarget.closest('.tiles')!.clientWidth + gapPx) / gridColumns })
         }}
-        onPointerMove={(event) => drag !== null && setDrag({ ...drag, wanted: draggedTo(event, drag) })}
-        onPointerUp={(event) => drag !== null && finish(draggedTo(event, drag))}
+        onPointerMove={({ clientX, clientY }) => drag !== null && setDrag({ ...drag, clientX, clientY })}
+        onPointerUp={({ clientX, clientY }) => {
+          if (drag === null) return
+          const drop = dropOf({ ...drag, clientX, clientY }, grip, place, section)
+          if (drop.row === undefined) finish(drop.place)
+          else move(drop.place, drop.row.index)
+        }}
         onLostPointerCapture={() => setDrag(null)}
         onKeyDown={(event) => {
           const [right, down] = arrows[event.key] ?? [0, 0]
@@ -97,24 +142,23 @@ function Handle({
       >
         {grip === 'Move' ? '✥' : '◢'}
       </button>
-      {drag !== null && <Outline from={place} drag={drag} />}
+      {drag !== null && <Outline from={place} columnPx={drag.columnPx} drop={dropOf(drag, grip, place, section)} />}
     </>
   )
 }
 
 /** Shows where a dragged panel will be. */
-function Outline({
-  from,
-  drag: {
-    columnPx,
-    wanted: [x, y, width, height],
-  },
-}: Readonly<{ from: Place; drag: Drag }>) {
+function Outline({ from, columnPx, drop: { outline, row } }: Readonly<{ from: Place; columnPx: number; drop: Drop }>) {
+  const [x, y, width, height] = outline
   const style = {
     left: `${(x - from[0]) * columnPx}px`,
     top: `${(y - from[1]) * linePx}px`,
     width: `${width * columnPx - gapPx}px`,
     height: `${height * linePx - gapPx}px`,
   }
-  return <i class="outline" style={style} />
+  return (
+    <i class="outline" style={style}>
+      {row !== undefined && <b>{row.title === '' ? 'Out of its row' : `Into ${row.title}`}</b>}
+    </i>
+  )
 }
