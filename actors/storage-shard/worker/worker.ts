@@ -80,7 +80,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const metrics = new MetricsRegistry()
   const runtime = new ActorRuntime({ clock, random, logger: log, metrics })
   const hinted = new HintedRecords(disk, head.options)
-  const recent = new RecentSamples(head, clock, setup.isInHive === true)
+  const recent = new RecentSamples(head, clock, setup.hive !== undefined)
   const open = new WorkerShards({
     head,
     shards,
