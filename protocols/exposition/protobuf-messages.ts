@@ -10,20 +10,11 @@ import { sortedLabels, type Exemplar } from './entries.ts'
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 /** For exemplars: an invalid one doesn't fail a scrape. */
 const lenientUtf8 = new TextDecoder('utf-8', { ignoreBOM: true })
-const latin1 = new TextDecoder('latin1')
 
-export type MetricMessage = {
-  labelKey: string
-  labels: () => readonly string[]
-  values: { counter: number; gauge: number; untyped: number }
-  exemplar: Exemplar | null
-  summary: SummaryMessage | null
-  histogram: HistogramMessage | null
-  timeMs: number
-  startTimeMs: number
-}
+/** The offsets of an Exemplar message in the body. It is decoded only if exemplars are stored. */
+export type ExemplarPlace = Readonly<{ start: number; end: number }>
 export type SummaryMessage = { count: number; sum: number; quantiles: number[] }
-export type BucketMessage = { count: number; upperBound: number; exemplar: Exemplar | null }
+export type BucketMessage = { count: number; upperBound: number; exemplar: ExemplarPlace | null }
 export type HistogramMessage = {
   count: number
   countFloat: number
@@ -39,7 +30,7 @@ export type HistogramMessage = {
   positiveSpans: Span[]
   positiveDeltas: number[]
   positiveCounts: number[]
-  exemplars: Exemplar[]
+  exemplars: ExemplarPlace[]
 }
 
 export const emptySummary: SummaryMessage = { count: 0, sum: 0, quantiles: [] }
@@ -63,56 +54,92 @@ export function emptyHistogram(): HistogramMessage {
   }
 }
 
-/** Reads the Metric message in bytes[start, end). Throws RangeError if it is invalid. */
-export function readMetricMessage(body: Uint8Array, start: number, end: number): MetricMessage {
-  const reader = protobuf.Reader.create(body)
-  reader.pos = start
-  const ranges: number[] = []
-  const metric: MetricMessage = {
-    labelKey: '',
-    labels: () => readLabelPairs(body, ranges),
-    values: { counter: 0, gauge: 0, untyped: 0 },
-    exemplar: null,
-    summary: null,
-    histogram: null,
-    timeMs: 0,
-    startTimeMs: 0,
+/** One object can read many messages in turn. */
+export class MetricMessage {
+  /** Start and end offset of each LabelPair message. The list may be longer. */
+  readonly labelRanges: number[] = []
+  labelCount = 0
+  readonly values = { counter: 0, gauge: 0, untyped: 0 }
+  exemplar: ExemplarPlace | null = null
+  summary: SummaryMessage | null = null
+  histogram: HistogramMessage | null = null
+  timeMs = 0
+  startTimeMs = 0
+  readonly #reader: Reader
+
+  constructor(body: Uint8Array) {
+    this.#reader = protobuf.Reader.create(body)
   }
-  while (reader.pos < end) {
-    const tag = reader.uint32()
-    switch (tag) {
-      case 10: {
-        const labelEnd = messageEnd(reader, end)
-        // enough labels to show that the series has too many; other series are not affected
-        if (ranges.length <= limits.labelsPerSeriesMax * 2) ranges.push(reader.pos, labelEnd)
-        reader.pos = labelEnd
-        break
+
+  /** Becomes the message in body[start, end). Throws RangeError if it is invalid. */
+  read(start: number, end: number): this {
+    const reader = this.#reader
+    reader.pos = start
+    this.values.counter = this.values.gauge = this.values.untyped = 0
+    this.labelCount = this.timeMs = this.startTimeMs = 0
+    this.exemplar = this.summary = this.histogram = null
+    while (reader.pos < end) {
+      const tag = reader.uint32()
+      switch (tag) {
+        case 10: {
+          const labelEnd = messageEnd(reader, end)
+          // enough labels to show that the series has too many; other series are not affected
+          if (this.labelCount <= limits.labelsPerSeriesMax) {
+            this.labelRanges[this.labelCount * 2] = reader.pos
+            this.labelRanges[this.labelCount++ * 2 + 1] = labelEnd
+          }
+          reader.pos = labelEnd
+          break
+        }
+        case 18:
+          this.values.gauge = readValue(reader, messageEnd(reader, end), this)
+          break
+        case 26:
+          this.values.counter = readValue(reader, messageEnd(reader, end), this)
+          break
+        case 34:
+          this.summary = readSummary(reader, messageEnd(reader, end), this)
+          break
+        case 42:
+          this.values.untyped = readValue(reader, messageEnd(reader, end), this)
+          break
+        case 48:
+          this.timeMs = int64(reader)
+          break
+        case 58:
+          this.histogram = readHistogram(reader, messageEnd(reader, end), this)
+          break
+        default:
+          skip(reader, tag, end, 7)
       }
-      case 18:
-        metric.values.gauge = readValue(reader, messageEnd(reader, end), metric)
-        break
-      case 26:
-        metric.values.counter = readValue(reader, messageEnd(reader, end), metric)
-        break
-      case 34:
-        metric.summary = readSummary(reader, messageEnd(reader, end), metric)
-        break
-      case 42:
-        metric.values.untyped = readValue(reader, messageEnd(reader, end), metric)
-        break
-      case 48:
-        metric.timeMs = toNumber(reader.int64())
-        break
-      case 58:
-        metric.histogram = readHistogram(reader, messageEnd(reader, end), metric)
-        break
-      default:
-        skip(reader, tag, end, 7)
     }
+    return this
   }
-  // the key is the raw bytes of the pairs: the same labels in another order give another key, which does no harm
-  for (let i = 0; i < ranges.length; i += 2) metric.labelKey += `${latin1.decode(body.subarray(ranges[i], ranges[i + 1]))}\xff`
+
+  labels(): readonly string[] {
+    return readLabelPairs(this.#reader.buf, this.labelRanges.slice(0, this.labelCount * 2))
+  }
+
+  exemplarAt({ start, end }: ExemplarPlace): Exemplar {
+    this.#reader.pos = start
+    return readExemplarMessage(this.#reader, end)
+  }
+}
+
+/** Reads the Metric message in bytes[start, end). Throws RangeError if it is invalid, even in an exemplar. */
+export function readMetricMessage(body: Uint8Array, start: number, end: number): MetricMessage {
+  const metric = new MetricMessage(body).read(start, end)
+  const { exemplars = [], buckets = [] } = metric.histogram ?? {}
+  for (const place of [metric.exemplar, ...exemplars, ...buckets.map(({ exemplar }) => exemplar)])
+    if (place !== null) metric.exemplarAt(place)
   return metric
+}
+
+function skipExemplar(reader: Reader, outerEnd: number): ExemplarPlace {
+  const end = messageEnd(reader, outerEnd)
+  const start = reader.pos
+  reader.pos = end
+  return { start, end }
 }
 
 /** Reads Gauge, Counter or Untyped: in each, field 1 is the value. Only a Counter has an exemplar and a start time. */
@@ -121,7 +148,7 @@ function readValue(reader: Reader, end: number, metric: MetricMessage): number {
   while (reader.pos < end) {
     const tag = reader.uint32()
     if (tag === 9) value = reader.double()
-    else if (tag === 18) metric.exemplar = readExemplarMessage(reader, messageEnd(reader, end))
+    else if (tag === 18) metric.exemplar = skipExemplar(reader, end)
     else if (tag === 26) metric.startTimeMs = readTimestamp(reader, messageEnd(reader, end))
     else skip(reader, tag, end, 3)
   }
@@ -198,7 +225,7 @@ function readHistogram(reader: Reader, end: number, metric: MetricMessage): Hist
         metric.startTimeMs = readTimestamp(reader, messageEnd(reader, end))
         break
       case 130:
-        out.exemplars.push(readExemplarMessage(reader, messageEnd(reader, end)))
+        out.exemplars.push(skipExemplar(reader, end))
         break
       default:
         skip(reader, tag, end, 16)
@@ -221,12 +248,12 @@ function readBucket(reader: Reader, end: number): BucketMessage {
   let count = 0
   let countFloat = 0
   let upperBound = 0
-  let exemplar: Exemplar | null = null
+  let exemplar: ExemplarPlace | null = null
   while (reader.pos < end) {
     const tag = reader.uint32()
     if (tag === 8) count = uvarint(reader)
     else if (tag === 17) upperBound = reader.double()
-    else if (tag === 26) exemplar = readExemplarMessage(reader, messageEnd(reader, end))
+    else if (tag === 26) exemplar = skipExemplar(reader, end)
     else if (tag === 33) countFloat = reader.double()
     else skip(reader, tag, end, 4)
   }
@@ -250,7 +277,7 @@ function readDeltas(reader: Reader, tag: number, end: number, into: number[]): v
   do {
     if (reader.pos >= packedEnd && (tag & 7) === 2) return
     const zigzag = uvarint(reader)
-    into.push(zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2)
+    into.push((zigzag & 1) === 0 ? zigzag / 2 : -(zigzag + 1) / 2)
   } while (reader.pos < packedEnd && (tag & 7) === 2)
 }
 
@@ -286,7 +313,7 @@ function readTimestamp(reader: Reader, end: number): number {
   let nanos = 0
   while (reader.pos < end) {
     const tag = reader.uint32()
-    if (tag === 8) seconds = toNumber(reader.int64())
+    if (tag === 8) seconds = int64(reader)
     else if (tag === 16) nanos = reader.int32()
     else skip(reader, tag, end, 2)
   }
@@ -330,6 +357,11 @@ export function broken(thrown: unknown, familyAt: number, at: number): PromhiveE
 
 /** Reads an unsigned varint of at most 10 bytes as a double, which is exact up to 2^53. */
 export function uvarint(reader: Reader): number {
+  if (reader.pos < reader.len && reader.buf[reader.pos]! < 0x80) return reader.buf[reader.pos++]!
+  return longUvarint(reader)
+}
+
+function longUvarint(reader: Reader): number {
   const { buf, len } = reader
   let value = 0
   let scale = 1
@@ -373,6 +405,11 @@ export function skip(reader: Reader, tag: number, end: number, known: number): v
   if (reader.pos > end) throw new RangeError('field reaches over the end of its message')
 }
 
-function toNumber(value: number | { low: number; high: number }): number {
+function int64(reader: Reader): number {
+  const start = reader.pos
+  const unsigned = uvarint(reader)
+  if (unsigned <= Number.MAX_SAFE_INTEGER) return unsigned
+  reader.pos = start
+  const value = reader.int64() as number | { low: number; high: number }
   return typeof value === 'number' ? value : value.high * 4294967296 + (value.low >>> 0)
 }

@@ -3,25 +3,30 @@
 // Source: prometheus client_model metrics.proto; model/textparse/protobufparse.go for the conversion to series.
 import protobuf from 'protobufjs/minimal.js'
 import type { Reader } from 'protobufjs'
-import { counterReset, type Histogram } from '../../src/model/histogram.ts'
+import { viewOf } from '../../src/base/byte-ranges.ts'
+import { growTo } from '../../src/base/grow-column.ts'
+import { pooledBuckets } from '../../src/model/bucket-pool.ts'
+import { counterReset, type Histogram, type Span } from '../../src/model/histogram.ts'
 import { compact } from '../../src/model/histogram-arithmetic.ts'
 import { ClassicHistogram } from '../../src/model/histogram-classic.ts'
-import type { Labels } from '../../src/model/labels.ts'
+import { labelsKey, type Labels } from '../../src/model/labels.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
-import { sortedLabels, type Exemplar, type HistogramEntry, type MetricEntry, type ReadOptions, type SampleEntry } from './entries.ts'
+import type { ExpositionCursor } from './cursor.ts'
+import { sortedLabels, type Exemplar, type MetricEntry, type ReadOptions } from './entries.ts'
+import { Fingerprint } from './fingerprint.ts'
 import { printBoundLabel } from './numbers.ts'
 import {
   broken,
   emptyHistogram,
   emptySummary,
   messageEnd,
-  readMetricMessage,
+  MetricMessage,
   skip,
-  text,
   uvarint,
+  type ExemplarPlace,
   type HistogramMessage,
-  type MetricMessage,
 } from './protobuf-messages.ts'
+import { sharedText } from './shared-texts.ts'
 
 const wireTypes = ['counter', 'gauge', 'summary', 'untyped', 'histogram', 'gaugehistogram'] as const
 type WireType = (typeof wireTypes)[number]
@@ -30,139 +35,238 @@ type WireType = (typeof wireTypes)[number]
  * All entries of a body. If the body is invalid, yields the entries before the problem, then throws PromhiveError SCRAPE with the offset.
  */
 export function* readProtobufEntries(body: Uint8Array, options: ReadOptions): Generator<MetricEntry> {
-  const reader = protobuf.Reader.create(body)
-  const family = new Family(options)
-  while (reader.pos < body.length) {
-    const at = reader.pos
-    try {
-      const length = uvarint(reader)
-      if (length > body.length - reader.pos) throw new RangeError(`message of ${length} bytes, ${body.length - reader.pos} left`)
-      family.read(reader, reader.pos + length)
-    } catch (thrown) {
-      throw broken(thrown, at, reader.pos)
+  const cursor = new ProtobufCursor(body, options, 0)
+  for (let found = cursor.next(); found !== 'end'; found = cursor.next()) {
+    if (found === 'metadata') {
+      const { family, help, unit, type } = cursor.metadata
+      yield { kind: 'help', family, help }
+      if (unit !== '') yield { kind: 'unit', family, unit }
+      yield { kind: 'type', family, type }
+      continue
     }
-    if (family.metricCount === 0) continue
-    yield { kind: 'help', family: family.name, help: family.help }
-    if (family.unit !== '') yield { kind: 'unit', family: family.name, unit: family.unit }
-    yield { kind: 'type', family: family.name, type: family.type }
-    for (let i = 0; i < family.metricCount; i++) {
-      const out: (SampleEntry | HistogramEntry)[] = []
-      try {
-        family.readMetric(body, i, out)
-      } catch (thrown) {
-        throw broken(thrown, at, family.metrics[i * 2]!)
-      }
-      yield* out
-    }
+    const { value, histogram, timeMs, startTimeMs } = cursor
+    const labels = cursor.labels()
+    const series = { key: labelsKey(labels), labels, timeMs, startTimeMs, exemplars: cursor.exemplars() }
+    yield histogram === null ? { kind: 'sample', value, ...series } : { kind: 'histogram', histogram, ...series }
   }
 }
 
-class Family {
-  name = ''
-  help = ''
-  unit = ''
-  type: MetricType = 'unknown'
-  wireType: WireType = 'counter'
-  /** Start and end offset of each metric, in turn. */
-  metrics = new Int32Array(64)
-  metricCount = 0
+/** The series that a Metric message can stand for. */
+const part = { value: 0, histogram: 1, count: 2, sum: 3, quantile: 4, bucket: 5 } as const
+const suffixes = ['', '', '_count', '_sum', '', '_bucket'] as const
+const noExemplars: readonly Exemplar[] = []
+
+export class ProtobufCursor implements ExpositionCursor {
+  readonly metadata = { family: '', help: '', unit: '', type: 'unknown' as MetricType }
+  readonly fingerprint = new Fingerprint()
+  value = 0
+  histogram: Histogram | null = null
+  timeMs: number | null = null
+  startTimeMs = 0
   readonly #options: ReadOptions
+  readonly #seed: number
+  readonly #reader: Reader
+  readonly #view: DataView
   readonly #classic = new ClassicHistogram()
 
-  constructor(options: ReadOptions) {
+  // The current family
+  #familyAt = 0
+  #wireType: WireType = 'counter'
+  /** By suffix, the fingerprint of the name. */
+  readonly #ofNames = suffixes.map(() => new Fingerprint())
+  /** Start and end offset of each metric, in turn. */
+  readonly #metrics: number[] = []
+  #metricCount = 0
+  #metricsRead = 0
+
+  // The current metric, with its series in columns
+  readonly #metric: MetricMessage
+  readonly #ofLabels = new Fingerprint()
+  #labels: readonly string[] | null = null
+  #histogram: Histogram | null = null
+  readonly #parts: number[] = []
+  #values = new Float64Array(8)
+  readonly #bounds: number[] = []
+  readonly #exemplars: (ExemplarPlace | null)[] = []
+  #seriesCount = 0
+  #series = 0
+
+  constructor(body: Uint8Array, options: ReadOptions, seed: number) {
     this.#options = options
+    this.#seed = seed
+    this.#reader = protobuf.Reader.create(body)
+    this.#view = viewOf(body)
+    this.#metric = new MetricMessage(body)
   }
 
-  read(reader: Reader, end: number): void {
-    this.name = this.help = this.unit = ''
-    this.metricCount = 0
+  next(): 'metadata' | 'series' | 'end' {
+    if (++this.#series >= this.#seriesCount) {
+      if (this.#metricsRead === this.#metricCount) return this.#nextFamily()
+      try {
+        this.#readMetric(this.#metricsRead++)
+      } catch (thrown) {
+        throw this.#brokenMetric(thrown)
+      }
+    }
+    const { fingerprint } = this
+    const which = this.#parts[this.#series]!
+    fingerprint.copy(this.#ofNames[suffixes[which] === '' ? part.value : which]!)
+    fingerprint.addWord(this.#ofLabels.high)
+    fingerprint.addWord(this.#ofLabels.low)
+    if (which >= part.quantile) fingerprint.addFloat(this.#bounds[this.#series]!)
+    this.value = this.#values[this.#series]!
+    this.histogram = which === part.histogram ? this.#histogram : null
+    return 'series'
+  }
+
+  labels(): Labels {
+    const { family, type, unit } = this.metadata
+    const which = this.#parts[this.#series]!
+    const pairs = ['__name__', family + suffixes[which]!]
+    if (this.#options.typeAndUnitLabels && type !== 'unknown') pairs.push('__type__', type)
+    if (this.#options.typeAndUnitLabels && unit !== '') pairs.push('__unit__', unit)
+    const reserved = pairs.length > 2 ? pairs.filter((_, i) => i % 2 === 0) : []
+    const own = (this.#labels ??= this.#metric.labels())
+    for (let i = 0; i < own.length; i += 2) if (!reserved.includes(own[i]!)) pairs.push(own[i]!, own[i + 1]!)
+    if (which >= part.quantile) pairs.push(which === part.bucket ? 'le' : 'quantile', printBoundLabel(this.#bounds[this.#series]!))
+    return sortedLabels(pairs)
+  }
+
+  /** A histogram has those of its native part if there are any, else those of its classic buckets; only exemplars with a time. */
+  exemplars(): readonly Exemplar[] {
+    const metric = this.#metric
+    try {
+      if (this.histogram === null) {
+        const place = this.#exemplars[this.#series] ?? null
+        return place === null ? noExemplars : [metric.exemplarAt(place)]
+      }
+      const { exemplars, buckets } = metric.histogram ?? emptyHistogram()
+      const places = exemplars.length > 0 ? exemplars : buckets.flatMap(({ exemplar }) => exemplar ?? [])
+      return places.map((place) => metric.exemplarAt(place)).filter(({ timeMs }) => timeMs !== null)
+    } catch (thrown) {
+      throw this.#brokenMetric(thrown)
+    }
+  }
+
+  #brokenMetric(thrown: unknown): Error {
+    return broken(thrown, this.#familyAt, this.#metrics[this.#metricsRead * 2 - 2]!)
+  }
+
+  /** Skips families without metrics. */
+  #nextFamily(): 'metadata' | 'end' {
+    const reader = this.#reader
+    while (reader.pos < reader.len) {
+      this.#familyAt = reader.pos
+      try {
+        const length = uvarint(reader)
+        if (length > reader.len - reader.pos) throw new RangeError(`message of ${length} bytes, ${reader.len - reader.pos} left`)
+        this.#readFamily(reader.pos + length)
+      } catch (thrown) {
+        throw broken(thrown, this.#familyAt, reader.pos)
+      }
+      if (this.#metricCount > 0) return 'metadata'
+    }
+    return 'end'
+  }
+
+  #readFamily(end: number): void {
+    const reader = this.#reader
+    const { metadata } = this
+    metadata.family = metadata.help = metadata.unit = ''
+    this.#metricCount = this.#metricsRead = 0
     let wireType = 0
     while (reader.pos < end) {
       const tag = reader.uint32()
-      switch (tag) {
-        case 10:
-          this.name = text(reader, end)
-          break
-        case 18:
-          this.help = text(reader, end)
-          break
-        case 24:
-          wireType = reader.uint32()
-          break
-        case 34: {
-          const metricEnd = messageEnd(reader, end)
-          const i = this.metricCount++ * 2
-          if (i === this.metrics.length) {
-            const grown = new Int32Array(i * 2)
-            grown.set(this.metrics)
-            this.metrics = grown
-          }
-          this.metrics[i] = reader.pos
-          this.metrics[i + 1] = metricEnd
-          reader.pos = metricEnd
-          break
-        }
-        case 42:
-          this.unit = text(reader, end)
-          break
-        default:
-          skip(reader, tag, end, 5)
-      }
+      if (tag === 34) {
+        const metricEnd = messageEnd(reader, end)
+        this.#metrics[this.#metricCount * 2] = reader.pos
+        this.#metrics[this.#metricCount++ * 2 + 1] = reader.pos = metricEnd
+      } else if (tag === 10) metadata.family = this.#text(end)
+      else if (tag === 18) metadata.help = this.#text(end)
+      else if (tag === 24) wireType = reader.uint32()
+      else if (tag === 42) metadata.unit = this.#text(end)
+      else skip(reader, tag, end, 5)
     }
     if (reader.pos !== end) throw new RangeError('field reaches over the end of its message')
-    if (this.metricCount === 0) return
-    if (this.name === '') throw new RangeError('invalid metric name: empty')
+    if (this.#metricCount === 0) return
+    if (metadata.family === '') throw new RangeError('invalid metric name: empty')
     const known = wireTypes[wireType]
-    if (known === undefined) throw new RangeError(`unknown metric type for metric "${this.name}": ${wireType}`)
-    this.wireType = known
-    this.type = known === 'untyped' ? 'unknown' : known
+    if (known === undefined) throw new RangeError(`unknown metric type for metric "${metadata.family}": ${wireType}`)
+    this.#wireType = known
+    metadata.type = known === 'untyped' ? 'unknown' : known
+    this.#hashName(part.value)
+    if (known === 'counter' || known === 'gauge' || known === 'untyped') return
+    for (const which of [part.count, part.sum, part.bucket]) this.#hashName(which)
   }
 
-  readMetric(body: Uint8Array, index: number, out: (SampleEntry | HistogramEntry)[]): void {
-    const metric = readMetricMessage(body, this.metrics[index * 2]!, this.metrics[index * 2 + 1]!)
-    const { wireType } = this
-    const timeMs = metric.timeMs === 0 ? null : metric.timeMs // proto3 does not distinguish 0 from a missing time
-    const sample = (suffix: string, value: number, exemplar: Exemplar | null, bound = '', boundLabel = ''): void => {
-      out.push(new ProtobufSample(this, metric, suffix, boundLabel, bound, value, timeMs, exemplar, this.#options.typeAndUnitLabels))
-    }
-    if (wireType === 'summary') {
-      const summary = metric.summary ?? emptySummary
-      sample('_count', summary.count, null)
-      sample('_sum', summary.sum, null)
-      for (let i = 0; i < summary.quantiles.length; i += 2) {
-        sample('', summary.quantiles[i + 1]!, null, printBoundLabel(summary.quantiles[i]!), 'quantile')
-      }
-      return
-    }
-    if (wireType !== 'histogram' && wireType !== 'gaugehistogram') {
-      sample('', metric.values[wireType], wireType === 'counter' ? metric.exemplar : null)
-      return
-    }
-    const histogram = metric.histogram ?? emptyHistogram()
-    const { nativeHistograms, keepClassic, convertClassic, typeAndUnitLabels } = this.#options
-    const native = nativeHistograms && isNative(histogram)
-    const push = (value: Histogram): void => {
-      out.push(new ProtobufHistogram(this, metric, value, timeMs, nativeExemplars(histogram), typeAndUnitLabels))
-    }
-    if (native) push(toHistogram(histogram, wireType, this.name))
-    if (native ? keepClassic && histogram.buckets.length > 0 : keepClassic || !convertClassic) this.#classicSeries(histogram, sample)
-    if (!native && convertClassic) push(this.#convert(histogram, wireType))
+  #hashName(which: number): void {
+    this.#ofNames[which]!.reset(this.#seed)
+    this.#ofNames[which]!.addText(this.metadata.family + suffixes[which]!)
   }
 
-  #classicSeries(
-    histogram: HistogramMessage,
-    sample: (suffix: string, value: number, exemplar: Exemplar | null, bound?: string, label?: string) => void,
-  ): void {
+  #text(outerEnd: number): string {
+    const reader = this.#reader
+    const end = messageEnd(reader, outerEnd)
+    const text = sharedText(this.#view, reader.pos, end)
+    reader.pos = end
+    return text
+  }
+
+  /** Every metric has at least one series. */
+  #readMetric(index: number): void {
+    const metric = this.#metric.read(this.#metrics[index * 2]!, this.#metrics[index * 2 + 1]!)
+    const { labelRanges, labelCount, values } = metric
+    // The same labels in another order have another fingerprint, which does no harm
+    this.#ofLabels.reset(this.#seed)
+    for (let i = 0; i < labelCount * 2; i += 2) this.#ofLabels.addBytes(this.#view, labelRanges[i]!, labelRanges[i + 1]!)
+    this.#labels = null
+    this.#series = this.#seriesCount = 0
+    this.timeMs = metric.timeMs === 0 ? null : metric.timeMs // proto3 does not distinguish 0 from a missing time
+    this.startTimeMs = metric.startTimeMs
+    const wireType = this.#wireType
+    if (wireType === 'counter') this.#push(part.value, values.counter, 0, metric.exemplar)
+    else if (wireType === 'gauge') this.#push(part.value, values.gauge)
+    else if (wireType === 'untyped') this.#push(part.value, values.untyped)
+    else if (wireType === 'summary') {
+      const { count, sum, quantiles } = metric.summary ?? emptySummary
+      this.#push(part.count, count)
+      this.#push(part.sum, sum)
+      for (let i = 0; i < quantiles.length; i += 2) this.#push(part.quantile, quantiles[i + 1]!, quantiles[i])
+    } else this.#pushHistogram(metric.histogram ?? emptyHistogram())
+  }
+
+  #push(which: number, value: number, bound = 0, exemplar: ExemplarPlace | null = null): void {
+    const n = this.#seriesCount++
+    if (n === this.#values.length) this.#values = growTo(this.#values, n * 2)
+    this.#parts[n] = which
+    this.#values[n] = value
+    this.#bounds[n] = bound
+    this.#exemplars[n] = exemplar
+  }
+
+  #pushHistogram(message: HistogramMessage): void {
+    const { nativeHistograms, keepClassic, convertClassic } = this.#options
+    if (nativeHistograms && isNative(message)) {
+      this.#histogram = toHistogram(message, this.#wireType, this.metadata.family)
+      this.#push(part.histogram, 0)
+      if (keepClassic && message.buckets.length > 0) this.#pushClassic(message)
+      return
+    }
+    if (keepClassic || !convertClassic) this.#pushClassic(message)
+    if (!convertClassic) return
+    this.#histogram = this.#convert(message, this.#wireType)
+    this.#push(part.histogram, 0)
+  }
+
+  #pushClassic(histogram: HistogramMessage): void {
     const count = histogram.countFloat === 0 ? histogram.count : histogram.countFloat
-    sample('_count', count, null)
-    sample('_sum', histogram.sum, null)
-    let last = NaN
+    this.#push(part.count, count)
+    this.#push(part.sum, histogram.sum)
     for (const bucket of histogram.buckets) {
-      last = bucket.upperBound
-      sample('_bucket', bucket.count, bucket.exemplar, printBoundLabel(last), 'le')
-      if (last === Infinity) return
+      this.#push(part.bucket, bucket.count, bucket.upperBound, bucket.exemplar)
+      if (bucket.upperBound === Infinity) return
     }
-    sample('_bucket', count, null, '+Inf', 'le')
+    this.#push(part.bucket, count, Infinity)
   }
 
   #convert(histogram: HistogramMessage, wireType: WireType): Histogram {
@@ -172,93 +276,8 @@ class Family {
     classic.setSum(histogram.sum)
     for (const bucket of histogram.buckets) classic.addBucket(bucket.upperBound, bucket.count)
     const converted = classic.convert()
-    if (typeof converted === 'string') throw new RangeError(`histogram "${this.name}": ${converted}`)
+    if (typeof converted === 'string') throw new RangeError(`histogram "${this.metadata.family}": ${converted}`)
     return wireType === 'gaugehistogram' ? { ...converted, counterReset: counterReset.gauge } : converted
-  }
-}
-
-/** The labels of a series as bytes of the body; strings are created on demand. */
-class SeriesBase {
-  readonly key: string
-  readonly timeMs: number | null
-  readonly startTimeMs: number
-  readonly #metric: MetricMessage
-  readonly #name: string
-  readonly #boundLabel: string
-  readonly #bound: string
-  readonly #extra: readonly string[]
-  #labels: Labels | null = null
-  constructor(
-    family: Family,
-    metric: MetricMessage,
-    suffix: string,
-    boundLabel: string,
-    bound: string,
-    timeMs: number | null,
-    typeAndUnit: boolean,
-  ) {
-    this.#metric = metric
-    this.#name = family.name + suffix
-    this.#boundLabel = boundLabel
-    this.#bound = bound
-    this.timeMs = timeMs
-    this.startTimeMs = metric.startTimeMs
-    this.key = `${this.#name}\xff${bound}\xff${metric.labelKey}`
-    const extra: string[] = []
-    if (typeAndUnit && family.type !== 'unknown') extra.push('__type__', family.type)
-    if (typeAndUnit && family.unit !== '') extra.push('__unit__', family.unit)
-    this.#extra = extra
-  }
-  get labels(): Labels {
-    if (this.#labels !== null) return this.#labels
-    const pairs = ['__name__', this.#name, ...this.#extra]
-    const own = this.#metric.labels()
-    for (let i = 0; i < own.length; i += 2) {
-      if (this.#extra.length > 0 && (own[i] === '__name__' || this.#extra[0] === own[i] || this.#extra[2] === own[i])) continue
-      pairs.push(own[i]!, own[i + 1]!)
-    }
-    if (this.#boundLabel !== '') pairs.push(this.#boundLabel, this.#bound)
-    return (this.#labels = sortedLabels(pairs))
-  }
-}
-
-class ProtobufSample extends SeriesBase implements SampleEntry {
-  readonly kind = 'sample'
-  readonly value: number
-  readonly exemplars: readonly Exemplar[]
-  constructor(
-    family: Family,
-    metric: MetricMessage,
-    suffix: string,
-    boundLabel: string,
-    bound: string,
-    value: number,
-    timeMs: number | null,
-    exemplar: Exemplar | null,
-    typeAndUnit: boolean,
-  ) {
-    super(family, metric, suffix, boundLabel, bound, timeMs, typeAndUnit)
-    this.value = value
-    this.exemplars = exemplar === null ? noExemplars : [exemplar]
-  }
-}
-const noExemplars: readonly Exemplar[] = []
-
-class ProtobufHistogram extends SeriesBase implements HistogramEntry {
-  readonly kind = 'histogram'
-  readonly histogram: Histogram
-  readonly exemplars: readonly Exemplar[]
-  constructor(
-    family: Family,
-    metric: MetricMessage,
-    histogram: Histogram,
-    timeMs: number | null,
-    exemplars: readonly Exemplar[],
-    typeAndUnit: boolean,
-  ) {
-    super(family, metric, '', '', '', timeMs, typeAndUnit)
-    this.histogram = histogram
-    this.exemplars = exemplars
   }
 }
 
@@ -280,15 +299,8 @@ export function toHistogram(message: HistogramMessage, wireType: WireType, name:
   const isFloat = message.countFloat > 0 || message.zeroCountFloat > 0 || hasFloats
   const positive = isFloat ? message.positiveCounts : message.positiveDeltas
   const negative = isFloat ? message.negativeCounts : message.negativeDeltas
-  for (const [side, spans, buckets] of [
-    ['positive', message.positiveSpans, positive],
-    ['negative', message.negativeSpans, negative],
-  ] as const) {
-    let total = 0
-    for (const span of spans) total += span.length
-    if (total !== buckets.length)
-      throw new RangeError(`histogram "${name}": ${side} side: spans require ${total} buckets, have ${buckets.length}`)
-  }
+  checkSide(name, 'positive', message.positiveSpans, positive.length)
+  checkSide(name, 'negative', message.negativeSpans, negative.length)
   return compact({
     isFloat,
     schema: message.schema,
@@ -305,15 +317,15 @@ export function toHistogram(message: HistogramMessage, wireType: WireType, name:
   })
 }
 
+function checkSide(name: string, side: string, spans: readonly Span[], buckets: number): void {
+  let total = 0
+  for (const span of spans) total += span.length
+  if (total !== buckets) throw new RangeError(`histogram "${name}": ${side} side: spans require ${total} buckets, have ${buckets}`)
+}
+
 function fromDeltas(deltas: readonly number[]): Float64Array {
-  const out = new Float64Array(deltas.length)
+  const out = pooledBuckets(deltas.length)
   let count = 0
   for (let i = 0; i < deltas.length; i++) out[i] = count += deltas[i]!
   return out
-}
-
-/** The exemplars of the native part if it has any, else those of the classic buckets; only exemplars with a time. */
-function nativeExemplars(histogram: HistogramMessage): readonly Exemplar[] {
-  const all: readonly (Exemplar | null)[] = histogram.exemplars.length > 0 ? histogram.exemplars : histogram.buckets.map((b) => b.exemplar)
-  return all.filter((exemplar): exemplar is Exemplar => exemplar !== null && exemplar.timeMs !== null)
 }

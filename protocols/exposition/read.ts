@@ -1,9 +1,10 @@
 // Reads an exposition of any format as entries.
 import { convertClassicHistograms } from './classic.ts'
+import { EntryCursor, type ExpositionCursor } from './cursor.ts'
 import { readTextEntries, type MetricEntry, type ReadOptions } from './entries.ts'
 import type { ExpositionFormat } from './formats.ts'
 import { readOpenMetrics2Entries } from './openmetrics2.ts'
-import { readProtobufEntries } from './protobuf.ts'
+import { ProtobufCursor, readProtobufEntries } from './protobuf.ts'
 
 /** Throws PromhiveError SCRAPE with a position where the body is broken; entries before that are yielded. */
 export function readEntries(body: Uint8Array, format: ExpositionFormat, options: ReadOptions): Iterable<MetricEntry> {
@@ -11,4 +12,9 @@ export function readEntries(body: Uint8Array, format: ExpositionFormat, options:
   if (format === 'openmetrics2') return readOpenMetrics2Entries(body, options)
   const entries = readTextEntries(body, format, options)
   return options.convertClassic ? convertClassicHistograms(entries, options.keepClassic) : entries
+}
+
+/** @param seed of the fingerprints. */
+export function openCursor(body: Uint8Array, format: ExpositionFormat, options: ReadOptions, seed: number): ExpositionCursor {
+  return format === 'protobuf' ? new ProtobufCursor(body, options, seed) : new EntryCursor(readEntries(body, format, options), seed)
 }

@@ -4,12 +4,12 @@ import { metricName, type Labels } from '../model/labels.ts'
 import { metricTypeLabel, metricUnitLabel, type Metadata } from '../model/metadata.ts'
 import type { MetadataRelabeling } from '../relabel/relabel.ts'
 import { mergePairs, overrideLabels } from '../model/label-changes.ts'
+import type { Fingerprint } from '../../protocols/exposition/fingerprint.ts'
 import type { FamilyMetadata } from './series-cache.ts'
 import type { SampleLabels } from './sample-labels.ts'
 import { familyOf, isOfFamily } from './stored-names.ts'
 
 const unknown: Metadata = { type: 'unknown', unit: '', help: '' }
-type Exposed = Readonly<{ key: string; labels: Labels }>
 
 export class DescribedSeries {
   readonly #labels: SampleLabels
@@ -18,8 +18,6 @@ export class DescribedSeries {
   readonly #isLabelled: boolean
   #family = ''
   #metadata: Metadata = unknown
-  /** Metadata of series that are not dropped, by their keys. */
-  readonly #kept = new Map<string, FamilyMetadata>()
 
   constructor(labels: SampleLabels, relabel: MetadataRelabeling, isLabelled: boolean) {
     this.#labels = labels
@@ -37,14 +35,14 @@ export class DescribedSeries {
     return isOfFamily(name, this.#family) ? this.#metadata : unknown
   }
 
-  /** The key of a series. The same labels with other metadata are another series. */
-  keyOf({ key, labels }: Exposed): string {
-    const { type, unit, help } = this.#metadataOf(metricName(labels))
-    return `${key}\xfe${type}\xfe${unit}\xfe${help}`
+  /** Adds the metadata to the fingerprint of a series, because the same labels with other metadata are another series. */
+  extend(fingerprint: Fingerprint, exposed: Labels): void {
+    const { type, unit, help } = this.#metadataOf(metricName(exposed))
+    for (const text of [type, unit, help]) fingerprint.addText(text)
   }
 
-  /** The labels to be stored, or null if the series is dropped. Throws the errors of SampleLabels. */
-  of({ labels: exposed }: Exposed, key: string): Labels | null {
+  /** What is to be stored, or null if the series is dropped. Throws the errors of SampleLabels. */
+  of(exposed: Labels): Readonly<{ labels: Labels; metadata: FamilyMetadata }> | null {
     const name = metricName(exposed)
     const made = this.#relabel(this.#labels.merged(exposed), this.#metadataOf(name))
     if (made === null || made.labels.length === 0) return null
@@ -53,15 +51,6 @@ export class DescribedSeries {
     const labels = this.#labels.checked(said.length === 0 ? made.labels : overrideLabels(made.labels, said))
     if (labels === null) return null
     const suffix = this.#family !== '' && isOfFamily(name, this.#family) ? name.slice(this.#family.length) : ''
-    this.#kept.set(key, { family: familyOf(metricName(labels), suffix === '' ? name : this.#family, suffix), ...made.metadata })
-    return labels
-  }
-
-  forget(key: string): void {
-    this.#kept.delete(key)
-  }
-
-  metadata(): readonly FamilyMetadata[] {
-    return [...new Map(Array.from(this.#kept.values(), (one) => [one.family, one])).values()]
+    return { labels, metadata: { family: familyOf(metricName(labels), suffix === '' ? name : this.#family, suffix), ...made.metadata } }
   }
 }

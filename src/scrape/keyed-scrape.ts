@@ -1,22 +1,26 @@
-// Reads responses with a map from exposed series to handles, and an object for each series.
+// Reads responses series by series, and finds each by the fingerprint of its bytes. Only a new series has its labels decoded.
 // This is for protobuf, for conversion of classic histograms, and for feature flags that need more than one line at a time (start times,
 // type and unit labels). LayoutScrape reads plain formats faster.
 import { PromhiveError } from '../base/errors.ts'
 import type { Steps } from '../base/steps.ts'
 import type { Appender, SeriesHandle } from '../model/appender.ts'
+import { unpooled } from '../model/bucket-pool.ts'
 import type { Histogram } from '../model/histogram.ts'
 import { checkHistogram } from '../model/histogram-check.ts'
 import { labelValue } from '../model/labels.ts'
 import type { MetricType } from '../model/metadata.ts'
 import { staleNaN } from '../model/staleness.ts'
-import type { HistogramEntry, MetricEntry, ReadOptions, SampleEntry } from '../../protocols/exposition/entries.ts'
+import type { ExpositionCursor } from '../../protocols/exposition/cursor.ts'
+import type { ReadOptions } from '../../protocols/exposition/entries.ts'
 import type { ExpositionFormat } from '../../protocols/exposition/formats.ts'
-import { readEntries } from '../../protocols/exposition/read.ts'
+import { openCursor } from '../../protocols/exposition/read.ts'
 import type { BatchBuilder } from './batch.ts'
 import type { ScrapeBuffers } from './buffers.ts'
 import type { DescribedSeries } from './described-series.ts'
 import { limitHistogram } from './histogram-limits.ts'
 import { labelsIdentity } from './identity.ts'
+import { KeyedSeries } from './keyed-series.ts'
+import { hasHash, mergeHashes } from './sorted-hashes.ts'
 import type { SampleLabels } from './sample-labels.ts'
 import { isCumulative, StartSynthesis } from './start-synthesis.ts'
 import {
@@ -49,23 +53,29 @@ export type KeyedRules = Readonly<{
 /** Entries read in one step. */
 const stepLength = 256
 
-type Series = {
-  readonly handle: SeriesHandle
-  readonly dropped: boolean
-  /** Identifies the labels, because the same series may have another key in a later scrape. */
-  readonly identity: number
-  /** Number of the last scrape with this series. */
-  round: number
-  /** Whether its last sample had the time of the scrape, so that the series gets a staleness marker when it ends. */
-  tracked: boolean
-  /** The value for `tracked` once the scrape has succeeded. */
-  trackedNow: boolean
-  histogram: boolean
+const flag = {
+  dropped: 1,
+  /** Its last sample had the time of the scrape, so the series gets a staleness marker when it ends. */
+  tracked: 2,
+  histogram: 4,
+  /** The current response has the series. */
+  seen: 8,
+  /** The value for `tracked` once the current scrape has succeeded. */
+  trackedNow: 16,
+} as const
+const lastingFlags = flag.dropped | flag.tracked | flag.histogram
+
+/** What a series needs for start times and for the relabelling of metadata. */
+type Extra = {
   startTimeMs: number
   startTimeMsNow: number
   /** Null if the target gives a start time, or if the series has none. */
   synthesis: StartSynthesis | null
+  metadata: FamilyMetadata | undefined
 }
+const extraBytes = 100
+const noHashes: Uint32Array = new Uint32Array(0)
+
 type Family = { type: MetricType; help: string; unit: string; round: number }
 
 /** Metadata is kept for this many scrapes after its family has disappeared. */
@@ -93,17 +103,19 @@ export class KeyedScrape implements SeriesCache {
   readonly #rules: KeyedRules
   /** Samples of value 0 at start times, of the current scrape. */
   #starts: BatchBuilder | null = null
-  readonly #series = new Map<string, Series>()
+  readonly #series = new KeyedSeries<Extra>()
+  readonly #hasExtras: boolean
   readonly #families = new Map<string, Family>()
   /** The current family. */
-  #lastType: Readonly<{ name: string; type: MetricType }> = { name: '', type: 'unknown' }
+  readonly #lastType = { name: '', type: 'unknown' as MetricType }
   #round = 0
   #live = false
   #vanished: SeriesHandle[] = []
   #taken = 0
   #objectsMax = Infinity
-  /** Keys of series that failed scrapes have counted as new, so that the next scrape does not count them again. */
-  #counted = new Set<string>()
+  #exceedsBucketLimit = false
+  /** Sorted hashes of series that failed scrapes have counted as new, so that the next scrape does not count them again. */
+  #counted = noHashes
 
   /** @param described with metadata-relabeling: makes the labels from a series and its metadata. */
   constructor(labels: SampleLabels, appender: Appender, rules: KeyedRules, described: DescribedSeries | null = null) {
@@ -111,12 +123,13 @@ export class KeyedScrape implements SeriesCache {
     this.#labels = labels
     this.#appender = appender
     this.#rules = rules
+    this.#hasExtras = rules.zeroAtStart || rules.synthesizesStarts || described !== null
   }
 
   *ingest(
     body: Uint8Array,
     format: ExpositionFormat,
-    { batch, starts }: ScrapeBuffers,
+    { batch, starts, scratch }: ScrapeBuffers,
     nowMs: number,
     counts: ScrapeCounts,
     objectsMax = Infinity,
@@ -126,55 +139,84 @@ export class KeyedScrape implements SeriesCache {
     counts.scraped = counts.kept = counts.added = counts.duplicates = counts.outOfBounds = 0
     this.#round++
     this.#taken = 0
-    const fresh: string[] = []
+    this.#exceedsBucketLimit = false
+    const known = this.#series.length
     let good = false
     try {
-      yield* this.#read(readEntries(body, format, this.#rules.reading), batch, nowMs, counts, fresh)
+      const cursor = openCursor(body, format, this.#rules.reading, scratch.hashSeed)
+      while (this.#readSome(cursor, batch, nowMs + aheadMsMax, counts)) yield
+      this.#checkLimits()
       good = true
     } finally {
-      if (!good) this.#undo(batch, fresh)
+      if (!good) this.#undo(batch, known)
     }
-    const written = new Set<number>()
-    for (const key of fresh) {
-      const { identity, trackedNow } = this.#series.get(key)!
-      if (trackedNow) written.add(identity)
-    }
-    for (const [key, series] of this.#series) {
-      if (series.round === this.#round) {
-        if (series.tracked && !series.trackedNow && this.#live) this.#pushStale(batch, series)
-        series.tracked = series.trackedNow
-        series.startTimeMs = series.startTimeMsNow
-        continue
-      }
-      this.#series.delete(key)
-      this.#described?.forget(key)
-      if (series.dropped) continue
-      if (this.#live && series.tracked && !written.has(series.identity)) this.#pushStale(batch, series)
-      this.#vanished.push(series.handle)
-    }
-    for (const [name, family] of this.#families) if (this.#round - family.round > metadataRoundsMax) this.#families.delete(name)
-    this.#live = true
-    this.#counted.clear()
+    this.#endMissing(batch, known)
+    this.#commit(batch)
   }
 
-  /** Undoes the changes of a failed or interrupted scrape. */
-  #undo(batch: BatchBuilder, fresh: readonly string[]): void {
+  #checkLimits(): void {
+    const { sampleLimit, bucketLimit } = this.#rules
+    if (sampleLimit > 0 && this.#taken > sampleLimit)
+      throw new PromhiveError('SCRAPE', 'sample limit exceeded', { limit: sampleLimit, samples: this.#taken })
+    if (this.#exceedsBucketLimit) throw new PromhiveError('SCRAPE', 'histogram bucket limit exceeded', { limit: bucketLimit })
+  }
+
+  /** Ends the series that the response lacks. @param known the number of rows before this scrape. */
+  #endMissing(batch: BatchBuilder, known: number): void {
+    const { flags, identities, handles, length } = this.#series
+    let first = 0
+    while (first < known && (flags[first]! & flag.seen) !== 0) first++
+    if (first === known) return
+    const written = new Set<number>()
+    for (let row = known; row < length; row++) if ((flags[row]! & flag.trackedNow) !== 0) written.add(identities[row]!)
+    for (let row = first; row < known; row++) {
+      if ((flags[row]! & (flag.seen | flag.dropped)) !== 0) continue
+      if (this.#live && (flags[row]! & flag.tracked) !== 0 && !written.has(identities[row]!)) this.#pushStale(batch, row)
+      this.#vanished.push(handles[row]!)
+    }
+    this.#series.retain((row) => (flags[row]! & flag.seen) !== 0)
+  }
+
+  #commit(batch: BatchBuilder): void {
+    const { flags, extras, length } = this.#series
+    for (let row = 0; row < length; row++) {
+      const isTracked = (flags[row]! & flag.trackedNow) !== 0
+      if (!isTracked && (flags[row]! & flag.tracked) !== 0 && this.#live) this.#pushStale(batch, row)
+      flags[row] = (flags[row]! & (flag.dropped | flag.histogram)) | (isTracked ? flag.tracked : 0)
+    }
+    for (const extra of extras) extra.startTimeMs = extra.startTimeMsNow
+    this.#families.forEach(({ round }, name) => this.#round - round > metadataRoundsMax && this.#families.delete(name))
+    this.#live = true
+    this.#counted = noHashes
+  }
+
+  /** Undoes the changes of a failed or interrupted scrape. @param known the number of rows before it. */
+  #undo(batch: BatchBuilder, known: number): void {
+    const series = this.#series
     batch.truncate()
     this.#starts?.truncate()
-    for (const key of fresh) {
-      const series = this.#series.get(key)!
-      if (!series.dropped) this.#appender.release(series.handle)
-      this.#series.delete(key)
-      this.#described?.forget(key)
-    }
-    if (this.#counted.size > fresh.length * 2 + 1000) this.#counted.clear()
-    for (const key of fresh) this.#counted.add(key)
+    this.#counted = mergeHashes(
+      this.#counted,
+      Uint32Array.from({ length: series.length - known }, (_, i) => series.hashOf(known + i)),
+    )
+    this.#releaseWhere((row) => row >= known)
+    for (let row = 0; row < known; row++) series.flags[row]! &= lastingFlags
+  }
+
+  #releaseWhere(isReleased: (row: number) => boolean): void {
+    const { flags, handles } = this.#series
+    this.#series.retain((row) => {
+      if (!isReleased(row)) return true
+      if ((flags[row]! & flag.dropped) === 0) this.#appender.release(handles[row]!)
+      return false
+    })
   }
 
   markStale(batch: BatchBuilder): void {
     if (!this.#live) return
     this.#live = false
-    for (const series of this.#series.values()) if (series.tracked) this.#pushStale(batch, series)
+    const { flags, length } = this.#series
+    for (let row = 0; row < length; row++) if ((flags[row]! & flag.tracked) !== 0) this.#pushStale(batch, row)
   }
 
   releaseVanished(): void {
@@ -183,23 +225,21 @@ export class KeyedScrape implements SeriesCache {
   }
 
   forgetRefused(): void {
-    for (const [key, { dropped, handle }] of this.#series) {
-      if (dropped || !this.#appender.isRefused(handle)) continue
-      this.#appender.release(handle)
-      this.#series.delete(key)
-      this.#described?.forget(key)
-    }
+    const { flags, handles } = this.#series
+    this.#releaseWhere((row) => (flags[row]! & flag.dropped) === 0 && this.#appender.isRefused(handles[row]!))
   }
 
   release(): void {
-    for (const series of this.#series.values()) if (!series.dropped) this.#appender.release(series.handle)
-    this.#series.clear()
+    this.#releaseWhere(() => true)
     this.#families.clear()
     this.#live = false
   }
 
   metadata(): readonly FamilyMetadata[] {
-    if (this.#described !== null) return this.#described.metadata()
+    if (this.#described !== null) {
+      const described = this.#series.extras.flatMap(({ metadata }) => metadata ?? [])
+      return [...new Map(described.map((one) => [one.family, one])).values()]
+    }
     const families = Array.from(this.#families, ([family, { type, help, unit }]) => ({ family, type, help, unit }))
     return this.#labels.names?.apply(families) ?? families
   }
@@ -211,144 +251,135 @@ export class KeyedScrape implements SeriesCache {
   }
 
   get bytes(): number {
-    return this.#series.size * 300
+    return this.#series.bytes + (this.#series.extras.length + this.#families.size) * extraBytes
   }
 
-  *#read(entries: Iterable<MetricEntry>, batch: BatchBuilder, nowMs: number, counts: ScrapeCounts, fresh: string[]): Steps {
-    const { honorTimestamps, trackTimestampsStaleness, sampleLimit } = this.#rules
-    const latestMs = nowMs + aheadMsMax
-    let bucketLimitHit = false
-    let left = stepLength
-    const described = this.#described
-    for (const item of entries) {
-      if (--left === 0) {
-        left = stepLength
-        yield
-      }
-      if (item.kind !== 'sample' && item.kind !== 'histogram') {
-        this.#describe(item)
+  /** Reads for one step. @returns whether more is to be read. */
+  #readSome(cursor: ExpositionCursor, batch: BatchBuilder, latestMs: number, counts: ScrapeCounts): boolean {
+    const series = this.#series
+    for (let left = stepLength; left > 0; left--) {
+      const found = cursor.next()
+      if (found === 'end') return false
+      if (found === 'metadata') {
+        this.#describe(cursor.metadata)
         continue
       }
       counts.scraped++
-      const own = honorTimestamps && item.timeMs !== null
-      const key = described === null ? item.key : described.keyOf(item)
-      let series = this.#series.get(key)
-      if (series === undefined) {
-        if (counts.scraped > this.#objectsMax)
-          throw new PromhiveError('SCRAPE', `the response is too large for the memory limit: stopped after ${counts.scraped} series`)
-        const labels = described === null ? this.#labels.of(item.labels) : described.of(item, key)
-        const overLimit = sampleLimit > 0 && this.#taken >= sampleLimit
-        if (labels !== null && overLimit) {
-          counts.kept++
-          if (++this.#taken > sampleLimit + countedBeyondLimit) break
-          continue
-        }
-        series = {
-          handle: labels === null ? 0 : this.#appender.open(labels),
-          dropped: labels === null,
-          identity: labels === null ? 0 : labelsIdentity(labels),
-          round: 0,
-          tracked: false,
-          trackedNow: false,
-          histogram: false,
-          startTimeMs: 0,
-          startTimeMsNow: 0,
-          synthesis: null,
-        }
-        this.#series.set(key, series)
-        fresh.push(key)
-        if (labels !== null && !this.#counted.has(key)) counts.added++
+      this.#described?.extend(cursor.fingerprint, cursor.labels())
+      let row = series.find(cursor.fingerprint)
+      if (row < 0) row = this.#open(cursor, counts)
+      if (row >= 0) this.#take(cursor, row, batch, latestMs, counts)
+      else {
+        counts.kept++
+        if (++this.#taken > this.#rules.sampleLimit + countedBeyondLimit) return false
       }
-      const again = series.round === this.#round
-      series.round = this.#round
-      if (series.dropped) continue
-      counts.kept++
-      if (again && !own) {
-        counts.duplicates++
-        continue
-      }
-      if (item.startTimeMs > 0) series.synthesis = null
-      else if (this.#rules.synthesizesStarts && series.synthesis === null && this.#countsUp(item)) series.synthesis = new StartSynthesis()
-      const { synthesis } = series
-      series.trackedNow = !own || trackTimestampsStaleness || synthesis !== null || (again && series.trackedNow)
-      this.#taken++
-      const timeMs = own ? item.timeMs! : batch.timeMs
-      if (timeMs > latestMs) {
-        counts.outOfBounds++
-        continue
-      }
-      if (item.kind === 'sample') {
-        series.histogram = false
-        const value = synthesis === null ? item.value : synthesis.float(item.value, timeMs)
-        if (value === null) continue
-        if (own) batch.pushAt(series.handle, value, timeMs)
-        else batch.push(series.handle, value)
-        const startTimeMs = synthesis === null ? item.startTimeMs : synthesis.startTimeMs
-        if (startTimeMs > 0 && this.#rules.keepsStarts) batch.startedAt(startTimeMs)
-      } else if (!this.#pushHistogram(batch, series, item, timeMs)) bucketLimitHit = true
-      this.#pushStart(series, item, timeMs)
-      this.#pushExemplars(batch, series.handle, item, timeMs)
     }
-    if (sampleLimit > 0 && this.#taken > sampleLimit)
-      throw new PromhiveError('SCRAPE', 'sample limit exceeded', { limit: sampleLimit, samples: this.#taken })
-    if (bucketLimitHit) throw new PromhiveError('SCRAPE', 'histogram bucket limit exceeded', { limit: this.#rules.bucketLimit })
-  }
-
-  /** @returns false if the histogram cannot be brought within the bucket limit. */
-  #pushHistogram(batch: BatchBuilder, series: Series, item: HistogramEntry, timeMs: number): boolean {
-    const problem = checkHistogram(item.histogram)
-    if (problem !== null) throw new PromhiveError('SCRAPE', problem)
-    const histogram = limitHistogram(item.histogram, this.#rules.schemaMax, this.#rules.bucketLimit)
-    if (histogram === null) return false
-    series.histogram = true
-    const { synthesis } = series
-    const counted = synthesis === null ? histogram : synthesis.histogram(histogram, timeMs)
-    const startTimeMs = synthesis === null ? item.startTimeMs : synthesis.startTimeMs
-    if (counted !== null) batch.histograms.push({ handle: series.handle, timeMs, histogram: counted, startTimeMs })
     return true
   }
 
-  #countsUp({ labels }: SampleEntry | HistogramEntry): boolean {
+  /** @returns the row of a new series; −1 if it is beyond the sample limit. */
+  #open(cursor: ExpositionCursor, counts: ScrapeCounts): number {
+    if (counts.scraped > this.#objectsMax)
+      throw new PromhiveError('SCRAPE', `the response is too large for the memory limit: stopped after ${counts.scraped} series`)
+    const series = this.#series
+    const { sampleLimit } = this.#rules
+    const described = this.#described?.of(cursor.labels())
+    const labels = described === undefined ? this.#labels.of(cursor.labels()) : (described?.labels ?? null)
+    if (labels !== null && sampleLimit > 0 && this.#taken >= sampleLimit) return -1
+    const row =
+      labels === null
+        ? series.add(cursor.fingerprint, 0, 0, flag.dropped)
+        : series.add(cursor.fingerprint, this.#appender.open(labels), labelsIdentity(labels), 0)
+    if (this.#hasExtras) series.extras.push({ startTimeMs: 0, startTimeMsNow: 0, synthesis: null, metadata: described?.metadata })
+    if (labels !== null && !hasHash(this.#counted, series.hashOf(row))) counts.added++
+    return row
+  }
+
+  #take(cursor: ExpositionCursor, row: number, batch: BatchBuilder, latestMs: number, counts: ScrapeCounts): void {
+    const rules = this.#rules
+    const { flags, handles, extras } = this.#series
+    const before = flags[row]!
+    flags[row] = before | flag.seen
+    if ((before & flag.dropped) !== 0) return
+    counts.kept++
+    const own = rules.honorTimestamps && cursor.timeMs !== null
+    if ((before & flag.seen) !== 0 && !own) return void counts.duplicates++
+    const synthesis = rules.synthesizesStarts ? this.#synthesisOf(cursor, extras[row]!) : null
+    if (!own || rules.trackTimestampsStaleness || synthesis !== null) flags[row] |= flag.trackedNow
+    this.#taken++
+    const timeMs = own ? cursor.timeMs : batch.timeMs
+    if (timeMs > latestMs) return void counts.outOfBounds++
+    const handle = handles[row]!
+    if (cursor.histogram === null) {
+      flags[row] &= ~flag.histogram
+      const value = synthesis === null ? cursor.value : synthesis.float(cursor.value, timeMs)
+      if (value === null) return
+      if (own) batch.pushAt(handle, value, timeMs)
+      else batch.push(handle, value)
+      if (rules.keepsStarts && (synthesis ?? cursor).startTimeMs > 0) batch.startedAt((synthesis ?? cursor).startTimeMs)
+    } else this.#pushHistogram(batch, row, cursor, synthesis, timeMs)
+    if (this.#starts !== null) pushStart(this.#starts, handle, extras[row]!, cursor, timeMs)
+    if (rules.exemplars) pushExemplars(batch, handle, cursor, timeMs)
+  }
+
+  #pushHistogram(batch: BatchBuilder, row: number, cursor: ExpositionCursor, synthesis: StartSynthesis | null, timeMs: number): void {
+    const problem = checkHistogram(cursor.histogram!)
+    if (problem !== null) throw new PromhiveError('SCRAPE', problem)
+    const limited = limitHistogram(cursor.histogram!, this.#rules.schemaMax, this.#rules.bucketLimit)
+    this.#exceedsBucketLimit ||= limited === null
+    if (limited === null) return
+    const { flags, handles } = this.#series
+    flags[row]! |= flag.histogram
+    const histogram = synthesis === null ? limited : synthesis.histogram(unpooled(limited), timeMs)
+    if (histogram !== null)
+      batch.histograms.push({ handle: handles[row]!, timeMs, histogram, startTimeMs: (synthesis ?? cursor).startTimeMs })
+  }
+
+  #synthesisOf(cursor: ExpositionCursor, extra: Extra): StartSynthesis | null {
     const { name, type } = this.#lastType
-    return isCumulative(labelValue(labels, '__name__'), name, type)
+    if (cursor.startTimeMs > 0) extra.synthesis = null
+    else if (extra.synthesis === null && isCumulative(labelValue(cursor.labels(), '__name__'), name, type))
+      extra.synthesis = new StartSynthesis()
+    return extra.synthesis
   }
 
-  /** Adds a sample of value 0 at the start time of a counter, once for each start time. */
-  #pushStart(series: Series, item: SampleEntry | HistogramEntry, timeMs: number): void {
-    const { startTimeMs } = item
-    series.startTimeMsNow = startTimeMs
-    const starts = this.#starts
-    if (starts === null || startTimeMs <= 0 || startTimeMs >= timeMs || startTimeMs === series.startTimeMs) return
-    if (item.kind === 'sample') starts.pushAt(series.handle, 0, startTimeMs)
-    else {
-      const { isFloat, schema, zeroThreshold, customBounds, counterReset } = item.histogram
-      const histogram = { ...staleHistogram, sum: 0, isFloat, schema, zeroThreshold, customBounds, counterReset }
-      starts.histograms.push({ handle: series.handle, timeMs: startTimeMs, histogram })
-    }
+  #pushStale(batch: BatchBuilder, row: number): void {
+    const handle = this.#series.handles[row]!
+    if ((this.#series.flags[row]! & flag.histogram) !== 0)
+      batch.histograms.push({ handle, timeMs: batch.timeMs, histogram: staleHistogram })
+    else batch.pushStale(handle)
   }
 
-  #pushExemplars(batch: BatchBuilder, handle: SeriesHandle, item: SampleEntry | HistogramEntry, timeMs: number): void {
-    if (!this.#rules.exemplars || item.exemplars.length === 0) return
-    const taken = item.exemplars
-      .filter(({ labels }) => exemplarFits(labels))
-      .map(({ labels, value, timeMs: at }) => ({ handle, labels, value, timeMs: at ?? timeMs, hasTime: at !== null }))
-    for (const exemplar of taken.sort((a, b) => a.timeMs - b.timeMs || a.value - b.value)) batch.exemplars.push(exemplar)
-  }
-
-  #pushStale(batch: BatchBuilder, series: Series): void {
-    if (series.histogram) batch.histograms.push({ handle: series.handle, timeMs: batch.timeMs, histogram: staleHistogram })
-    else batch.pushStale(series.handle)
-  }
-
-  #describe(item: Exclude<MetricEntry, SampleEntry | HistogramEntry>): void {
-    let family = this.#families.get(item.family)
-    if (family === undefined) this.#families.set(item.family, (family = { type: 'unknown', help: '', unit: '', round: 0 }))
+  #describe({ family: name, type, help, unit }: ExpositionCursor['metadata']): void {
+    let family = this.#families.get(name)
+    if (family === undefined) this.#families.set(name, (family = { type: 'unknown', help: '', unit: '', round: 0 }))
     family.round = this.#round
-    if (item.kind === 'type') {
-      family.type = item.type
-      this.#lastType = { name: item.family, type: item.type }
-    } else if (item.kind === 'help') family.help = item.help
-    else family.unit = item.unit
-    this.#described?.enter(item.family, family)
+    if (type !== undefined) {
+      this.#lastType.name = name
+      this.#lastType.type = family.type = type
+    }
+    family.help = help ?? family.help
+    family.unit = unit ?? family.unit
+    this.#described?.enter(name, family)
   }
+}
+
+/** Adds a sample of value 0 at the start time of a counter, once for each start time. */
+function pushStart(starts: BatchBuilder, handle: SeriesHandle, extra: Extra, cursor: ExpositionCursor, timeMs: number): void {
+  const { startTimeMs } = cursor
+  extra.startTimeMsNow = startTimeMs
+  if (startTimeMs <= 0 || startTimeMs >= timeMs || startTimeMs === extra.startTimeMs) return
+  if (cursor.histogram === null) return starts.pushAt(handle, 0, startTimeMs)
+  const { isFloat, schema, zeroThreshold, customBounds, counterReset } = cursor.histogram
+  const histogram = { ...staleHistogram, sum: 0, isFloat, schema, zeroThreshold, customBounds, counterReset }
+  starts.histograms.push({ handle, timeMs: startTimeMs, histogram })
+}
+
+function pushExemplars(batch: BatchBuilder, handle: SeriesHandle, cursor: ExpositionCursor, timeMs: number): void {
+  const exemplars = cursor.exemplars()
+  if (exemplars.length === 0) return
+  const taken = exemplars
+    .filter(({ labels }) => exemplarFits(labels))
+    .map(({ labels, value, timeMs: at }) => ({ handle, labels, value, timeMs: at ?? timeMs, hasTime: at !== null }))
+  for (const exemplar of taken.sort((a, b) => a.timeMs - b.timeMs || a.value - b.value)) batch.exemplars.push(exemplar)
 }

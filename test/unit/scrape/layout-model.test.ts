@@ -10,11 +10,17 @@ import { SampleLabels } from '../../../src/scrape/sample-labels.ts'
 import { compileRelabel } from '../../../src/relabel/relabel.ts'
 import { defaultScrapeOptions } from '../../support/default-options.ts'
 import { MemoryAppender } from '../../support/memory-appender.ts'
+import { encodeFamilies, protoTypes } from '../../support/metric-family.ts'
 import { expectSameLines, modelSeed } from '../../support/tsdb/series-model.ts'
 
 const rules = { honorTimestamps: true, trackTimestampsStaleness: false, sampleLimit: 0, exemplars: false }
 
-function target(kind: 'layout' | 'keyed') {
+function asProtobuf(lines) {
+  const metrics = lines.map((line) => ({ labels: { a: line.split('"')[1] }, value: Number(line.split(' ')[1]) }))
+  return encodeFamilies([{ name: 'm', type: protoTypes.gauge, metrics }])
+}
+
+function target(kind: 'layout' | 'keyed' | 'protobuf') {
   const appender = new MemoryAppender()
   const buffers = new ScrapeBuffers()
   const labels = new SampleLabels([], defaultScrapeOptions, compileRelabel([]), () => {})
@@ -25,6 +31,7 @@ function target(kind: 'layout' | 'keyed') {
   const ingest = (lines: readonly string[]) => {
     buffers.batch.begin(1)
     const counts = { scraped: 0, kept: 0, added: 0, duplicates: 0, outOfBounds: 0 }
+    if (kind === 'protobuf') return cache.ingest(asProtobuf(lines), kind, buffers, 1, counts)
     return cache.ingest(Buffer.from(`${lines.join('\n')}\n`), 'text', buffers, 1, counts)
   }
   const scrape = (lines: readonly string[]): string[] => {
@@ -42,6 +49,9 @@ it.each([
   ['layout', 8193, 0],
   ['layout', 5, 66_000],
   ['keyed', 257, 0],
+  ['protobuf', 16, 1],
+  ['protobuf', 17, 2],
+  ['protobuf', 1025, 3],
   ...(process.env['LONG'] === '1'
     ? ([
         ['layout', 8192, 0],
@@ -49,6 +59,7 @@ it.each([
         ['layout', 32_769, 0],
         ['layout', 100_000, 0],
         ['keyed', 10_000, 0],
+        ['protobuf', 100_000, 0],
       ] as const)
     : []),
 ] as const)('%s: %i series with %i common bytes change', (kind, count, commonBytes) => {
@@ -64,6 +75,8 @@ it.each([
     (series) => series.toSpliced(rng.below(count), 17, ...fresh(17)),
     (series) => [...series.slice(count >> 1), ...series.slice(0, count >> 1)],
     (series) => series.filter(() => rng.chance(0.6)),
+    (series) => series.slice(0, 1 + (count >> 4)),
+    (series) => series.toReversed(),
   ]
   let before: string[] = []
   for (const change of changes) {

@@ -1,0 +1,100 @@
+// The series of one target in columns, found by their fingerprints. Targets expose their series in the same order each time, so the
+// row after the last one found is tried before the hash table.
+import { firstCapacity, growTo } from '../base/grow-column.ts'
+import type { SeriesHandle } from '../model/appender.ts'
+import type { Fingerprint } from '../../protocols/exposition/fingerprint.ts'
+
+export class KeyedSeries<Extra> {
+  length = 0
+  handles = new Uint32Array(firstCapacity)
+  flags = new Uint8Array(firstCapacity)
+  /** Identifies the stored labels, because the same series may have another fingerprint in a later scrape. */
+  identities = new Float64Array(firstCapacity)
+  /** For what only some features need. Either empty, or with an entry for each row. */
+  readonly extras: Extra[] = []
+  #highs = new Int32Array(firstCapacity)
+  #lows = new Int32Array(firstCapacity)
+  /** Rows plus one, with linear probing; 0: empty. */
+  #table = new Uint32Array(firstCapacity * 2)
+  #next = 0
+
+  get bytes(): number {
+    return this.handles.length * 21 + this.#table.byteLength
+  }
+
+  /** Half of the row's fingerprint. */
+  hashOf(row: number): number {
+    return this.#lows[row]! >>> 0
+  }
+
+  /** The row of a series; −1 if it has none. */
+  find({ high, low }: Fingerprint): number {
+    let row = this.#next
+    if (row >= this.length || this.#lows[row] !== low || this.#highs[row] !== high) row = this.#table[this.#slotOf(high, low)]! - 1
+    if (row >= 0) this.#next = row + 1
+    return row
+  }
+
+  /** Adds a series that has no row, after all others. */
+  add({ high, low }: Fingerprint, handle: SeriesHandle, identity: number, flags: number): number {
+    if (this.length === this.handles.length) this.#resize(this.length * 2)
+    const row = this.length++
+    this.#highs[row] = high
+    this.#lows[row] = low
+    this.handles[row] = handle
+    this.identities[row] = identity
+    this.flags[row] = flags
+    this.#table[this.#slotOf(high, low)] = row + 1
+    return row
+  }
+
+  /** Removes the other rows, and renumbers these. */
+  retain(isKept: (row: number) => boolean): void {
+    const { handles, flags, identities, extras } = this
+    let length = 0
+    for (let row = 0; row < this.length; row++) {
+      if (!isKept(row)) continue
+      this.#highs[length] = this.#highs[row]!
+      this.#lows[length] = this.#lows[row]!
+      handles[length] = handles[row]!
+      identities[length] = identities[row]!
+      flags[length] = flags[row]!
+      if (extras.length > 0) extras[length] = extras[row]!
+      length++
+    }
+    if (length === this.length) return
+    this.length = length
+    if (extras.length > 0) extras.length = length
+    let capacity = handles.length
+    while (capacity > Math.max(firstCapacity, length * 4)) capacity /= 2
+    if (capacity < handles.length) this.#resize(capacity)
+    else this.#index()
+  }
+
+  /** The slot with this fingerprint, or the empty one where it belongs. */
+  #slotOf(high: number, low: number): number {
+    const table = this.#table
+    const mask = table.length - 1
+    for (let slot = (high ^ (low >>> 11)) & mask; ; slot = (slot + 1) & mask) {
+      const row = table[slot]! - 1
+      if (row < 0 || (this.#lows[row] === low && this.#highs[row] === high)) return slot
+    }
+  }
+
+  /** @param capacity a power of two. */
+  #resize(capacity: number): void {
+    const { length } = this
+    this.#highs = growTo(this.#highs.subarray(0, length), capacity)
+    this.#lows = growTo(this.#lows.subarray(0, length), capacity)
+    this.handles = growTo(this.handles.subarray(0, length), capacity)
+    this.identities = growTo(this.identities.subarray(0, length), capacity)
+    this.flags = growTo(this.flags.subarray(0, length), capacity)
+    this.#table = new Uint32Array(capacity * 2)
+    this.#index()
+  }
+
+  #index(): void {
+    this.#table.fill(0)
+    for (let row = 0; row < this.length; row++) this.#table[this.#slotOf(this.#highs[row]!, this.#lows[row]!)] = row + 1
+  }
+}
