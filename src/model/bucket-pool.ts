@@ -1,4 +1,4 @@
-// Bucket arrays for histograms that are on their way to the storage. An array with its own buffer costs more to allocate and collect than
+// Bucket arrays for histograms that only pass through a write or a query. An array with its own buffer costs more to allocate than
 // the rest of decoding, so these are views of shared pages. Whoever keeps one for long must copy it, because it holds its whole page.
 import type { Histogram } from './histogram.ts'
 
@@ -29,5 +29,15 @@ export function unpooled(histogram: Histogram): Histogram {
     positiveBuckets: own(positiveBuckets),
     negativeBuckets: own(negativeBuckets),
     customBounds: customBounds && own(customBounds),
+  }
+}
+
+/** Replaces the histograms by copies that hold no page. Neighbours that are the same object stay so. */
+export function unpoolAll(histograms: (Histogram | undefined)[]): void {
+  let before: Histogram | undefined
+  for (let i = 0; i < histograms.length; i++) {
+    const histogram = histograms[i]
+    if (histogram !== undefined) histograms[i] = histogram === before ? histograms[i - 1] : unpooled(histogram)
+    before = histogram
   }
 }

@@ -1,4 +1,5 @@
 // Sums of native histograms with compensated rounding (Kahan–Neumaier) in every count. Source: prometheus FloatHistogram.KahanAdd.
+import { unpooled } from './bucket-pool.ts'
 import { Compensated } from './compensated.ts'
 import { counterReset, type Histogram } from './histogram.ts'
 import {
@@ -24,9 +25,9 @@ export type HistogramSum = Readonly<{ value: Histogram; compensation: Histogram 
 
 const kahan = new Compensated()
 
-/** Starts a sum with one histogram. */
+/** Starts a sum with a copy of one histogram. */
 export function startSum(histogram: Histogram): HistogramSum {
-  return { value: histogram, compensation: zeroesLike(histogram) }
+  return { value: unpooled(histogram), compensation: zeroesLike(histogram) }
 }
 
 function zeroesLike(histogram: Histogram): Histogram {

@@ -20,6 +20,8 @@ export class SampleColumns {
   weights: Float64Array | null = null
   /** The number of samples in the storage that are missing here, because others stand for them (`countsOnly`). */
   uncounted = 0
+  /** Whether decoders may pool the buckets of histograms (bucket-pool.ts), because the reader copies those that it keeps. */
+  allowsPooling = false
   constructor(capacity = 256) {
     this.times = new Float64Array(capacity)
     this.values = new Float64Array(capacity)

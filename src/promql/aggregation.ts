@@ -1,5 +1,6 @@
 // sum, avg, count, group, min, max, stddev and stdvar, computed in columns for all groups and steps. All but stddev and stdvar can be
 // divided: each shard aggregates its own series, and the partial results are merged. Source of the arithmetic: prometheus promql/engine.go.
+import { addInPlace } from './functions/histogram-kernels.ts'
 import { counterReset, type Histogram } from '../model/histogram.ts'
 import { divide, multiply, overflows } from '../model/histogram-arithmetic.ts'
 import { addToSum, mergeSums, startSum, type HistogramSum } from '../model/histogram-sum.ts'
@@ -351,6 +352,7 @@ export class Accumulator {
     if (known === undefined) return // the group already has floats at this step, so it has no result there
     if (histogram.counterReset === counterReset.reset) known.resetSeen = true
     if (histogram.counterReset === counterReset.notReset) known.notResetSeen = true
+    if (this.#op === 'sum' && addInPlace(known.sum, histogram)) return
     if (known.mean === null) {
       const added = addToSum(known.sum, histogram)
       if (added === null) return this.#markIncompatible(cell, metricName(labels))

@@ -1,6 +1,7 @@
 // Range functions on native histograms, one window at a time. Source: prometheus promql/functions.go. A window is the range [a, b) of a
 // series' histograms. Results are new histograms, or null if there is none.
 import { growthFactor, growthFactorFromStart, startedAnew, startOverlaps } from '../../kernels/counter.ts'
+import { scaledDifference } from './histogram-kernels.ts'
 import { counterReset, type Histogram } from '../../model/histogram.ts'
 import {
   add,
@@ -38,6 +39,12 @@ export function histogramGrowth(
 ): Histogram | null {
   const { times, histograms, starts } = series
   const first = histograms[a]!
+  if (isCounter && starts === null && b - a > 1 && onlyGrows(histograms, a, b)) {
+    const last = histograms[b - 1]!
+    const factor = growthFactor(last.count - first.count, first.count, times[a]!, times[b - 1]!, b - a - 1, endMs, rangeMs, true, perSecond)
+    const difference = scaledDifference(last, first, factor)
+    if (difference !== null) return difference
+  }
   let growth = b - a > 1 ? rawGrowth(series, a, b, isCounter, noting) : null
   if (b - a > 1 && growth === null) return null
   const began = starts === null || !isCounter ? 0 : starts[a]!
@@ -52,6 +59,17 @@ export function histogramGrowth(
   if (growth === null) return null
   const factor = growthFactor(growth.count, first.count, times[a]!, times[b - 1]!, b - a - 1, endMs, rangeMs, isCounter, perSecond)
   return multiply(growth, factor)
+}
+
+/** Whether the histograms are those of a counter, with one schema and no reset. */
+function onlyGrows(histograms: readonly Histogram[], a: number, b: number): boolean {
+  const { schema } = histograms[a]!
+  for (let i = a; i < b; i++) {
+    const current = histograms[i]!
+    if (current.counterReset === counterReset.gauge || current.schema !== schema) return false
+    if (i > a && detectReset(current, histograms[i - 1]!)) return false
+  }
+  return true
 }
 
 function rawGrowth(series: HistogramSeries, a: number, b: number, isCounter: boolean, noting: Noting): Histogram | null {

@@ -6,6 +6,7 @@
 import type { SampleColumns, StepWindows } from '../../model/samples.ts'
 import { SampleColumns as Columns, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
 import { firstAfter, newestSamples } from '../../kernels/window.ts'
+import { unpoolAll } from '../../model/bucket-pool.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { histogramSize, withCounterReset, usesCustomBuckets } from '../../model/histogram-arithmetic.ts'
 import { counterReset } from '../../model/histogram.ts'
@@ -137,6 +138,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
     result.raw = yield* rawSteps(leaf, work, set, read, columns, stats, budget)
   } else {
     const rows = new LeafRows(leaf, read, estimate?.rows ?? null, annotations, stats, budget)
+    columns.allowsPooling = true
     const isInOrder = isAll && (!inAnyOrder || set.isInCreationOrder === true)
     for (let i = 0; i < read; i++) {
       set.read(i, columns)
@@ -287,6 +289,7 @@ class LeafRows {
       return
     }
     this.#budget.reserve(8 + labelSetBytes(labels) + (row === null ? 0 : histogramRowBytes(row)))
+    if (row !== null) unpoolAll(row)
     pushRow(vector, labels, row, this.#dropsName && delayed, createdUs)
   }
 

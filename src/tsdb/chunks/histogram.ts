@@ -7,12 +7,13 @@
 //   later ones     ΔΔtime, ΔΔcount, ΔΔzero count <varbit int> │ sum <xor> │ ΔΔbuckets <varbit int>; a stale one ends after its sum
 //
 // Buckets are stored as differences between neighbours; Histogram holds absolute counts. Counts are exact up to 2^53.
+import { pooledBuckets } from '../../model/bucket-pool.ts'
 import { counterReset, type CounterReset, type Histogram } from '../../model/histogram.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { isStaleAt } from '../../model/staleness.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
-import { bucketCount, emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema, type HistogramLayout } from './histogram-layout.ts'
+import { bucketCount, emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'
 import { putVarbitInt, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
@@ -65,6 +66,9 @@ export function resetHint(header: ResetHeader, index: number): CounterReset {
 
 const reader = new BitReader()
 const starts = new StartTimes()
+const sum = new XorValues(1, true)
+/** The state of the decoder, unless a chunk needs more: the difference of each bucket from its neighbour, then how these last changed. */
+const usualState = new Float64Array(1024)
 
 /**
  * Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the damage were appended.
@@ -75,11 +79,9 @@ export function decodeHistogram(chunk: Uint8Array, startMs: number, endMs: numbe
   reader.reset(chunk, histogramHeaderBytes)
   starts.reset(header.start)
   const layout = readLayout(reader)
-  const positive = new Float64Array(bucketCount(layout.positiveSpans))
-  const negative = new Float64Array(bucketCount(layout.negativeSpans))
-  const positiveDeltas = new Float64Array(positive.length)
-  const negativeDeltas = new Float64Array(negative.length)
-  const sum = new XorValues(1, true)
+  const positives = bucketCount(layout.positiveSpans)
+  const buckets = positives + bucketCount(layout.negativeSpans)
+  const state = buckets * 2 <= usualState.length ? usualState.fill(0, buckets, buckets * 2) : new Float64Array(buckets * 2)
   let time = 0
   let delta = 0
   let count = 0
@@ -94,8 +96,7 @@ export function decodeHistogram(chunk: Uint8Array, startMs: number, endMs: numbe
       count = readVarbitUint(reader)
       zeroCount = readVarbitUint(reader)
       sum.readFirst(reader, 0)
-      for (let b = 0; b < positive.length; b++) positive[b] = readVarbitInt(reader)
-      for (let b = 0; b < negative.length; b++) negative[b] = readVarbitInt(reader)
+      for (let b = 0; b < buckets; b++) state[b] = readVarbitInt(reader)
       stale = isStaleAt(sum.bits, 0)
     } else {
       delta += readVarbitInt(reader)
@@ -106,59 +107,41 @@ export function decodeHistogram(chunk: Uint8Array, startMs: number, endMs: numbe
       zeroCount += zeroDelta
       sum.read(reader, 0)
       stale = isStaleAt(sum.bits, 0)
-      if (!stale) {
-        readBuckets(positive, positiveDeltas)
-        readBuckets(negative, negativeDeltas)
-      }
+      if (!stale) readBuckets(state, buckets)
     }
     if (time > chunkTimeMax || time < -chunkTimeMax)
       throw new PromhiveError('DECODE', `cannot decode histogram chunk: time ${time} of sample ${i}`)
     starts.read(reader, i, time, timeBefore)
     if (time > endMs) return
     if (time < startMs) continue
-    into.push(
-      time,
-      sum.numbers[0]!,
-      intHistogram(layout, stale, count, zeroCount, sum.numbers[0]!, positive, negative, resetHint(header.reset, i)),
-      starts.value,
-    )
+    const histogram: Histogram = stale
+      ? { isFloat: false, ...staleHistogram, sum: sum.numbers[0]! }
+      : withKnownSchema({
+          isFloat: false,
+          schema: layout.schema,
+          zeroThreshold: layout.zeroThreshold,
+          zeroCount,
+          count,
+          sum: sum.numbers[0]!,
+          positiveSpans: layout.positiveSpans,
+          negativeSpans: layout.negativeSpans,
+          positiveBuckets: absolute(state, 0, positives, into.allowsPooling),
+          negativeBuckets: absolute(state, positives, buckets - positives, into.allowsPooling),
+          customBounds: layout.customBounds,
+          counterReset: resetHint(header.reset, i),
+        })
+    into.push(time, sum.numbers[0]!, histogram, starts.value)
   }
 }
 
-function readBuckets(buckets: Float64Array, deltas: Float64Array): void {
-  for (let b = 0; b < buckets.length; b++) {
-    deltas[b] = deltas[b]! + readVarbitInt(reader)
-    buckets[b] = buckets[b]! + deltas[b]!
-  }
+function readBuckets(state: Float64Array, buckets: number): void {
+  for (let b = 0; b < buckets; b++) state[b]! += state[buckets + b]! += readVarbitInt(reader)
 }
 
-function intHistogram(
-  layout: HistogramLayout,
-  stale: boolean,
-  count: number,
-  zeroCount: number,
-  sum: number,
-  positive: Float64Array,
-  negative: Float64Array,
-  hint: CounterReset,
-): Histogram {
-  if (stale) return { isFloat: false, ...staleHistogram, sum }
-  return withKnownSchema({
-    isFloat: false,
-    ...layout,
-    zeroCount,
-    count,
-    sum,
-    positiveBuckets: absolute(positive),
-    negativeBuckets: absolute(negative),
-    counterReset: hint,
-  })
-}
-
-function absolute(differences: Float64Array): Float64Array {
-  const out = new Float64Array(differences.length)
-  let sum = 0
-  for (let b = 0; b < out.length; b++) out[b] = sum += differences[b]!
+function absolute(differences: Float64Array, from: number, length: number, isPooled: boolean): Float64Array {
+  const out = isPooled || length === 0 ? pooledBuckets(length) : new Float64Array(length)
+  let count = 0
+  for (let b = 0; b < length; b++) out[b] = count += differences[from + b]!
   return out
 }
 

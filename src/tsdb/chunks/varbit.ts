@@ -58,6 +58,21 @@ function readRow(reader: BitReader): number {
 
 /** Exact within ±2^53, rounded beyond. */
 export function readVarbitInt(reader: BitReader): number {
+  const { bytes, position } = reader
+  if (position + 24 > reader.end) return readAnyInt(reader)
+  // The fast path: three bytes have the at most 17 bits of a number of up to 12 bits with its prefix
+  const at = position >>> 3
+  const word = ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8)) << (position & 7)
+  const ones = Math.clz32(~word)
+  if (ones > 4) return readAnyInt(reader)
+  const width = ones * 3
+  reader.position = position + ones + 1 + width
+  const value = (word >>> (31 - ones - width)) & ((1 << width) - 1)
+  // Subtracts 2^width from the upper half without a branch, which the processor could not predict
+  return value - ((((1 << width) - value * 2) >> 31) & (1 << width))
+}
+
+function readAnyInt(reader: BitReader): number {
   const width = readRow(reader)
   if (width === 0) return 0
   const low = reader.low >>> 0

@@ -29,6 +29,7 @@ export class XorValues {
     writer.put64(this.bits[i * 2 + 1]!, this.bits[i * 2]!, 64)
   }
   readFirst(reader: BitReader, i: number): void {
+    this.#leading[i] = this.#trailing[i] = 0
     reader.bits64(64)
     this.bits[i * 2] = reader.low
     this.bits[i * 2 + 1] = reader.high

@@ -18,8 +18,13 @@ export function readSeries(head: Head, series: number, startMs: number, endMs: n
 export function readNewest(head: Head, series: number, startMs: number, endMs: number, into: SampleColumns, capMs = Infinity): void {
   const { xor } = head
   const time = xor.times[series]!
-  if (xor.counts[series] === 0 || time > endMs || time > capMs || head.outOfOrder.size > 0)
-    return readSeries(head, series, startMs, endMs, into, capMs)
+  if (time > endMs || time > capMs || head.outOfOrder.size > 0) return readSeries(head, series, startMs, endMs, into, capMs)
+  if (xor.counts[series] === 0) {
+    // The first histogram of a chunk does not know whether it follows a reset, so it comes with the one before
+    const open = head.openHistogram(series)
+    const isEnough = open?.maxTime === time && open.minTime < time
+    return readSeries(head, series, isEnough ? Math.max(startMs, time) : startMs, endMs, into, capMs)
+  }
   if (time < startMs) return
   into.reserve(1)
   const n = into.length++

@@ -1,0 +1,110 @@
+// The two operations behind `sum(rate(…))` on native histograms, for the usual case in which no bucket has to be added or merged.
+// They give the same bits as the general operations of src/model/, without their temporary arrays.
+import { pooledBuckets } from '../../model/bucket-pool.ts'
+import { Compensated } from '../../model/compensated.ts'
+import { counterReset, type Histogram, type Span } from '../../model/histogram.ts'
+import { boundsMatch, collision, combinedReset, usesCustomBuckets, type MutableHistogram } from '../../model/histogram-arithmetic.ts'
+import { exponentialBound } from '../../model/histogram-bounds.ts'
+import { noBuckets, noSpans, spansOf } from '../../model/histogram-buckets.ts'
+import type { HistogramSum } from '../../model/histogram-sum.ts'
+
+/** Larger histograms are left to the general operations. */
+export const bucketsMax = 1024
+/** Set by `contains`: the index of each bucket of the outer histogram, and where each bucket of the inner one is among them. */
+const indexes = new Int32Array(bucketsMax)
+const places = new Int32Array(bucketsMax)
+const counts = new Float64Array(bucketsMax)
+const kahan = new Compensated()
+
+/** Whether `outer` has all buckets of `inner`, and neither has negative ones. */
+function contains(outer: Histogram, inner: Histogram): boolean {
+  const { schema, zeroThreshold, positiveBuckets } = outer
+  if (inner.schema !== schema || inner.zeroThreshold !== zeroThreshold || !boundsMatch(outer.customBounds, inner.customBounds)) return false
+  if (outer.negativeBuckets.length + inner.negativeBuckets.length > 0) return false
+  const { length } = inner.positiveBuckets
+  if (positiveBuckets.length > bucketsMax || length > positiveBuckets.length) return false
+  if (expand(outer.positiveSpans, indexes) !== positiveBuckets.length || expand(inner.positiveSpans, places) !== length) return false
+  if (length > 0 && zeroThreshold !== 0 && (usesCustomBuckets(outer) || exponentialBound(places[0]!, schema) <= zeroThreshold)) return false
+  for (let i = 0, at = 0; i < length; i++) {
+    while (at < positiveBuckets.length && indexes[at]! < places[i]!) at++
+    if (at === positiveBuckets.length || indexes[at] !== places[i]) return false
+    places[i] = at++
+  }
+  return true
+}
+
+/** Writes the index of each bucket. @returns their number. */
+function expand(spans: readonly Span[], into: Int32Array): number {
+  let n = 0
+  let index = 0
+  for (const { offset, length } of spans) {
+    if (n + length > into.length) return -1
+    index += offset
+    for (let i = 0; i < length; i++) into[n++] = index++
+  }
+  return n
+}
+
+/** (last − first) × factor as a gauge without empty buckets. Its buckets are pooled. Null if the general operations are needed. */
+export function scaledDifference(last: Histogram, first: Histogram, factor: number): Histogram | null {
+  if (!contains(last, first)) return null
+  const { length } = last.positiveBuckets
+  for (let i = 0; i < length; i++) counts[i] = last.positiveBuckets[i]!
+  for (let i = 0; i < first.positiveBuckets.length; i++) counts[places[i]!]! -= first.positiveBuckets[i]!
+  let kept = 0
+  for (let i = 0; i < length; i++) {
+    if (counts[i] === 0) continue
+    indexes[kept] = indexes[i]!
+    counts[kept++] = counts[i]!
+  }
+  const positiveBuckets = pooledBuckets(kept)
+  for (let i = 0; i < kept; i++) positiveBuckets[i] = counts[i]! * factor
+  return {
+    isFloat: true,
+    schema: last.schema,
+    zeroThreshold: last.zeroThreshold,
+    zeroCount: (usesCustomBuckets(last) ? last.zeroCount : last.zeroCount - first.zeroCount) * factor,
+    count: (last.count - first.count) * factor,
+    sum: (last.sum - first.sum) * factor,
+    positiveSpans: spansOf(indexes, kept),
+    negativeSpans: noSpans,
+    positiveBuckets,
+    negativeBuckets: noBuckets,
+    customBounds: last.customBounds,
+    counterReset: counterReset.gauge,
+  }
+}
+
+/** Changes a sum to which nothing else refers. Returns false, and changes nothing, if `addToSum` is needed. */
+export function addInPlace(sum: HistogramSum, other: Histogram): boolean {
+  if (!contains(sum.value, other)) return false
+  const value: MutableHistogram = sum.value
+  const rest: MutableHistogram = sum.compensation
+  const hint = combinedReset(value.counterReset, other.counterReset)
+  value.counterReset = hint === collision ? counterReset.unknown : hint
+  value.isFloat = true
+  if (!usesCustomBuckets(value)) {
+    value.zeroCount = added(value.zeroCount, rest.zeroCount, other.zeroCount)
+    // The compensation of `other`, which turns −0 into 0
+    value.zeroCount = added(value.zeroCount, kahan.rest, 0)
+    rest.zeroCount = kahan.rest
+  }
+  value.count = added(value.count, rest.count, other.count)
+  rest.count = kahan.rest
+  value.sum = added(value.sum, rest.sum, other.sum)
+  rest.sum = kahan.rest
+  const [sums, rests] = [value.positiveBuckets, rest.positiveBuckets]
+  for (let i = 0; i < other.positiveBuckets.length; i++) {
+    const at = places[i]!
+    sums[at] = added(sums[at]!, rests[at]!, other.positiveBuckets[i]!)
+    rests[at] = kahan.rest
+  }
+  return true
+}
+
+/** The new sum. Its compensation is in `kahan.rest`. */
+function added(sum: number, rest: number, value: number): number {
+  kahan.set(sum, rest)
+  kahan.add(value)
+  return kahan.sum
+}
