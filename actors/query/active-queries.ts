@@ -126,6 +126,8 @@ function entryText(slot: Uint8Array): string | null {
 
 /** Escapes a query for a JSON string, cut off so that it takes at most `bytesMax` bytes. */
 function trimmed(query: string, bytesMax: number): string {
+  const whole = query.length <= bytesMax ? escaped(query) : null
+  if (whole !== null && Buffer.byteLength(whole) <= bytesMax) return whole
   let bytes = 0
   for (let i = 0; i < query.length; i++) {
     const pair = query.codePointAt(i)! > 0xffff

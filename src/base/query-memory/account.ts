@@ -8,6 +8,11 @@ const chargeBytes = 64 << 10
 /** The share of the pool that the garbage of all threads may have. Less than the minimum is never worth a collection. */
 const garbageShare = 1 / 4
 const garbageBytesMin = 8 << 20
+/**
+ * The garbage of smaller queries is left to V8, which frees most of it with the young objects. A forced collection also discards the
+ * compiled code of the query engine, so the many small queries of rules must not add up to one.
+ */
+export const youngGarbageBytes = 2 << 20
 
 export class ThreadMemory {
   readonly pool: MemoryPool
@@ -49,6 +54,7 @@ export class MemoryAccount {
   readonly #slot: number
   #used = 0
   #charged = 0
+  #garbageBytes = 0
 
   constructor(thread: ThreadMemory, slot: number) {
     this.#thread = thread
@@ -84,10 +90,17 @@ export class MemoryAccount {
     return true
   }
 
+  addGarbage(bytes: number): void {
+    const counted = (): number => (this.#garbageBytes > youngGarbageBytes ? this.#garbageBytes : 0)
+    const before = counted()
+    this.#garbageBytes += bytes
+    this.#thread.addGarbage(counted() - before)
+  }
+
   /** Counts memory as garbage. The query may reserve its room again. */
   release(bytes: number): void {
     this.#used -= bytes
-    this.#thread.addGarbage(bytes)
+    this.addGarbage(bytes)
     this.#thread.limitGarbage()
   }
 
@@ -104,7 +117,7 @@ export class MemoryAccount {
 
   /** Counts all memory as garbage of this thread. The slot stays charged, because results may be on their way to another thread. */
   close(): void {
-    this.#thread.addGarbage(this.#used)
+    this.addGarbage(this.#used)
     this.#used = this.#charged = 0
   }
 }

@@ -62,7 +62,7 @@ export class Reservation extends Cancel {
       const bytes = pool.usedBytes(this.slot) - before
       pool.discharge(this.slot, bytes)
       // The results have been copied to this thread, even if the work has failed since
-      this.#thread.addGarbage(bytes - this.#account.usedBytes)
+      this.#account.addGarbage(bytes - this.#account.usedBytes)
       this.#account.close()
       this.#account = outer
     }

@@ -3,7 +3,9 @@
 import { setFlagsFromString } from 'node:v8'
 import { residentBytes } from './resident-memory.ts'
 
-const checkMs = 250
+/** The memory is measured before growth at this speed could use up a quarter of what is free, but within these bounds. */
+const growthBytesPerMs = 1 << 18
+const checkMs = { min: 250, max: 5_000 }
 /** Below this, a thread would do little else than collect. */
 const percentMin = 10
 /** V8 itself chooses up to this. */
@@ -18,10 +20,14 @@ const shrinkFrom = 0.95
 export function limitGarbage(limitBytes: number, usualPercent: number): void {
   if (limitBytes === Infinity) return
   let current = garbageFlags(limitBytes, 1, usualPercent)
-  setInterval(() => {
-    const flags = garbageFlags(limitBytes, residentBytes(), usualPercent)
+  const check = (): void => {
+    const usedBytes = residentBytes()
+    const flags = garbageFlags(limitBytes, usedBytes, usualPercent)
     if (flags !== current) setFlagsFromString((current = flags))
-  }, checkMs).unref()
+    const safeMs = Math.floor((limitBytes - usedBytes) / 4 / growthBytesPerMs)
+    setTimeout(check, Math.min(checkMs.max, Math.max(checkMs.min, safeMs))).unref()
+  }
+  setTimeout(check, checkMs.min).unref()
 }
 
 /** Garbage may take a third of the free memory. The rest is for series, scrapes and queries. */

@@ -1,12 +1,23 @@
-import { readFileSync } from 'node:fs'
+import { openSync, readSync } from 'node:fs'
+
+/** Stays open, because opening the file costs more than reading it. Null where there is none. */
+let statm: number | null | undefined
+let pageBytes = 0
+const line = Buffer.alloc(128)
 
 /** The resident memory of this process in bytes. On Linux, without the pages of mapped files, which the kernel can drop. */
 export function residentBytes(): number {
-  const all = process.memoryUsage.rss()
+  if (statm === null) return process.memoryUsage.rss()
   try {
-    const [, resident, mapped] = readFileSync('/proc/self/statm', 'latin1').split(' ').map(Number)
-    return all * (1 - mapped! / resident!)
+    statm ??= openSync('/proc/self/statm', 'r')
+    const [, resident, mapped] = line
+      .toString('latin1', 0, readSync(statm, line, 0, line.length, 0))
+      .split(' ')
+      .map(Number)
+    pageBytes ||= 2 ** Math.round(Math.log2(process.memoryUsage.rss() / resident!))
+    return (resident! - mapped!) * pageBytes
   } catch {
-    return all
+    statm = null
+    return process.memoryUsage.rss()
   }
 }

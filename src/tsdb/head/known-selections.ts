@@ -1,6 +1,6 @@
 // The series that selectors have found. Dashboards and rules repeat their selectors every few seconds, and the answer stays the same until
-// a series is added or removed.
-import { labelsKey, type Labels } from '../../model/labels.ts'
+// a series of the selected metric is added, or any series is removed.
+import { labelsKey, metricNameLabel, type Labels } from '../../model/labels.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { byCreation } from './creation-order.ts'
 import type { Head } from './head.ts'
@@ -31,10 +31,9 @@ export function knownSelections(head: Head): KnownSelections {
 
 class KnownSelections {
   readonly #head: Head
-  readonly #selections = new Map<string, Selection>()
+  readonly #selections = new Map<string, Selection & Readonly<{ version: number }>>()
   #entries = 0
-  /** Numbers of series that had been created and removed when the first selection was kept. */
-  #created = 0
+  /** Number of series that had been removed when the first selection was kept. */
   #removed = 0
 
   constructor(head: Head) {
@@ -44,26 +43,35 @@ class KnownSelections {
   /** Series of all shards that pass the matchers, by creation unless there are many and `inAnyOrder` allows to leave them unsorted. */
   find(matchers: readonly CompiledMatcher[], inAnyOrder: boolean): Selection {
     const head = this.#head
-    if (head.seriesCreated !== this.#created || head.seriesRemoved !== this.#removed) {
+    if (head.seriesRemoved !== this.#removed) {
       this.#clear()
-      this.#created = head.seriesCreated
       this.#removed = head.seriesRemoved
     }
     let key = ''
     for (const { name, kind, value } of matchers) key += `${name.length} ${name}${kind}${value.length} ${value}`
     const known = this.#selections.get(key)
-    if (known !== undefined) return known
+    const version = this.#versionOf(matchers)
+    if (known?.version === version) return known
     const found = selectSeries(head, matchers, null)
     const isKept = found.length <= seriesMax && key.length <= selectorMax
     const isInCreationOrder = isKept || !inAnyOrder
     // A copy, because the found series may be the beginning of a much longer array
     const series = isInCreationOrder ? byCreation(head, isKept ? found.slice() : found) : found
-    const selection = { series, isInCreationOrder, someLabels: isKept ? new Map() : null }
+    const selection = { series, isInCreationOrder, someLabels: isKept ? new Map() : null, version }
     if (isKept) {
       this.#count(series.length + key.length + 16)
       this.#selections.set(key, selection)
     }
     return selection
+  }
+
+  /** A number that grows when a series is added that may pass the matchers. */
+  #versionOf(matchers: readonly CompiledMatcher[]): number {
+    const { pairs, postings, seriesCreated } = this.#head
+    const metric = matchers.find(({ name, kind, value }) => name === metricNameLabel && kind === '=' && value !== '')
+    if (metric === undefined) return seriesCreated
+    const pair = pairs.find(metricNameLabel, metric.value)
+    return pair === -1 ? 0 : postings.count(pair)
   }
 
   /**

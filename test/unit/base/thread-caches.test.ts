@@ -97,3 +97,26 @@ it('spare buffers follow the limit of the thread', () => {
   for (const piece of range(40).map(() => memory.take(1000))) memory.give(piece, 1000)
   expect(memory.spareBytes).toBe(4000)
 })
+
+it('a selection outlasts new series of other metrics, and follows those of its own', () => {
+  const head = headOf(0)
+  const add = (name, a) => {
+    const bytes = labelBytes(['__name__', name, 'a', a])
+    return head.series(bytes, 0, bytes.length, 0, head.seriesCreated)
+  }
+  const find = (kind) => knownSelections(head).find(compileMatchers([{ name: '__name__', kind, value: 'm' }]), false)
+  const expectValues = (...values) => {
+    for (const kind of ['=', '=~']) expect(Array.from(find(kind).series, (series) => head.labels(series)[3])).toEqual(values)
+  }
+  expectValues()
+  const first = add('m', '1')
+  const selection = find('=')
+  add('other', '1')
+  expect(find('=')).toBe(selection)
+  add('m', '2')
+  expectValues('1', '2')
+  head.removeSeries(new Set([first]))
+  add('other', '2')
+  add('m', '3')
+  expectValues('2', '3')
+})

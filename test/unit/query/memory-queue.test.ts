@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { MemoryQueue } from '../../../actors/query/memory-queue.ts'
 import { QuerySlots } from '../../../actors/query/query-slots.ts'
 import { Cancel } from '../../../src/base/cancel.ts'
-import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
+import { ThreadMemory, youngGarbageBytes } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup, priorities } from '../../../src/base/query-memory/pool.ts'
 import { ReservedBody } from '../../../src/ports/reserved-body.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -148,4 +148,19 @@ it('rules run while clients have all slots, and wait ahead of them', async () =>
   const waiting = ['client', 'rule'].map((kind) => slots.wait('', priorities[kind], 1000, new Cancel()).then(() => kind))
   leave()
   expect(await Promise.race(waiting)).toBe('rule')
+})
+
+it.each([
+  [youngGarbageBytes, 0],
+  [youngGarbageBytes + 1, 1],
+])('a hundred queries of %i bytes cause %i collections', (bytes, expected) => {
+  let collections = 0
+  const thread = new ThreadMemory(rig().pool, () => collections++)
+  for (let i = 0; i < 100; i++) {
+    const account = thread.open(0)
+    account.reserve(bytes)
+    account.close()
+  }
+  thread.trim()
+  expect(collections).toBe(expected)
 })
