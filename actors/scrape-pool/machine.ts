@@ -1,7 +1,7 @@
 // The state machine of a scrape job. It passes discovery updates and reloads to the pool (pool.ts), under the runtime's supervision.
 import { fromCallback, sendTo, setup, type AnyEventObject } from 'xstate'
 import type { TargetGroup } from '../../src/model/target-group.ts'
-import type { JobSupplies } from '../../src/scrape/target-scrape.ts'
+import type { JobSupplies } from '../../src/scrape/supplies.ts'
 import type { ScrapePool } from './pool.ts'
 
 export type PoolEvent =

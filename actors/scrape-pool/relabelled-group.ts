@@ -3,7 +3,7 @@
 import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
-import type { JobSupplies } from '../../src/scrape/target-scrape.ts'
+import type { JobSupplies } from '../../src/scrape/supplies.ts'
 import { discoveredLabels, populateGroup, populateTarget, type Target } from '../../src/scrape/target.ts'
 
 /** `index`: its position in the group. `target` is null while another node owns it. */

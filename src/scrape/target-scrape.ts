@@ -9,79 +9,26 @@
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { limits } from '../base/limits.ts'
-import type { Logger } from '../base/logger.ts'
 import { takeSlice, takeSlices } from '../base/slices.ts'
 import type { Steps } from '../base/steps.ts'
 import { noteWork } from '../base/work.ts'
-import type { AppendResult, Appender } from '../model/appender.ts'
-import type { BodyBuffer, BodyMemory } from '../ports/body-buffer.ts'
-import type { Clock } from '../ports/clock.ts'
-import type { HttpResponse, HttpClient } from '../ports/http.ts'
-import { compileMetadataRelabel, compileRelabel, type MetadataRelabeling, type Relabeling } from '../relabel/relabel.ts'
+import type { AppendResult } from '../model/appender.ts'
+import type { BodyBuffer } from '../ports/body-buffer.ts'
+import type { HttpResponse } from '../ports/http.ts'
 import { formatOf, type ExpositionFormat } from '../../protocols/exposition/formats.ts'
 import { appendSteps, sumResults } from './append-steps.ts'
 import { BatchBuilder } from './batch.ts'
-import type { BufferPool, ScrapeBuffers } from './buffers.ts'
-import { schemaOfFactor } from './histogram-limits.ts'
-import { DescribedSeries } from './described-series.ts'
-import { KeyedScrape } from './keyed-scrape.ts'
-import { LayoutScrape } from './layout-scrape.ts'
-import type { ScrapeMetrics } from './metrics.ts'
-import type { ScrapeFeatures, ScrapeOptions } from './options.ts'
+import type { ScrapeBuffers } from './buffers.ts'
+import { cacheKindFor, cacheRulesText, newCache, type CacheKind } from './cache-choice.ts'
 import { ReportSeries } from './report-series.ts'
 import { requestHeaders } from './request-headers.ts'
-import { SampleLabels } from './sample-labels.ts'
 import { sampleLimitError, ScrapeMemory, type BodyWatch } from './scrape-memory.ts'
 import type { FamilyMetadata, MetadataSize, ScrapeCounts, SeriesCache } from './series-cache.ts'
 import { SeriesIdentities } from './series-identities.ts'
 import { statusText } from './status-text.ts'
+import type { JobSupplies, ScrapeSupplies } from './supplies.ts'
 import { TargetLimits } from './target-limits.ts'
 import type { Target } from './target.ts'
-
-/** Logs failed scrapes (`scrape_failure_log_file`). The adapter writes lines of JSON with the time. */
-export interface FailureLog {
-  write(record: Readonly<Record<string, unknown>>): void
-}
-
-/** What all targets of a thread share. */
-export type ScrapeSupplies = Readonly<{
-  appender: Appender
-  clock: Clock
-  metrics: ScrapeMetrics
-  features: ScrapeFeatures
-  buffers: BufferPool
-  /** Memory for responses. It is released when the response has been parsed. */
-  bodies: BodyMemory
-  /** Default: no limit. */
-  memory?: ScrapeMemory
-  userAgent: string
-}>
-
-/** What all targets of a job share. */
-export type JobSupplies = Readonly<{
-  options: ScrapeOptions
-  relabeling: Relabeling
-  /** Compiled `metric_relabel_configs`. */
-  sampleRelabeling: Relabeling
-  /** The same rules with --enable-feature=metadata-relabeling; compiled when the first target needs them. */
-  metadataRelabeling: () => MetadataRelabeling
-  client: HttpClient
-  failureLog: FailureLog | null
-  logger: Logger
-}>
-
-export function jobSupplies(options: ScrapeOptions, client: HttpClient, failureLog: FailureLog | null, logger: Logger): JobSupplies {
-  let metadataRelabeling: MetadataRelabeling | null = null
-  return {
-    options,
-    relabeling: compileRelabel(options.relabelRules),
-    sampleRelabeling: compileRelabel(options.metricRelabelRules),
-    metadataRelabeling: () => (metadataRelabeling ??= compileMetadataRelabel(options.metricRelabelRules)),
-    client,
-    failureLog,
-    logger,
-  }
-}
 
 /** The result of a request: a response or an error. */
 type Fetched = Readonly<{
@@ -92,8 +39,6 @@ type Fetched = Readonly<{
   bodyBytes: number
   watch: BodyWatch
 }>
-
-type CacheKind = 'layout' | 'keyed' | 'protobuf' | 'openmetrics2'
 
 export type TargetHealth = 'up' | 'down' | 'unknown'
 export type ScrapeOutcome = Readonly<{ ok: boolean; durationMs: number; error: string }>
@@ -142,7 +87,7 @@ export class TargetScrape {
     this.#reports = new ReportSeries(supplies.appender)
     this.#limits = new TargetLimits(supplies.memory ?? new ScrapeMemory())
     this.#headers = requestHeaders(job.options, target, supplies)
-    this.#cacheRules = this.#rulesText('layout')
+    this.#cacheRules = cacheRulesText('layout', this.#target, this.#job.options)
     this.#cache = this.#newCache('layout')
   }
 
@@ -164,7 +109,7 @@ export class TargetScrape {
   }
 
   #followRules(): void {
-    if (this.#rulesText(this.#cacheKind) !== this.#cacheRules) this.#replaceCache(this.#cacheKind)
+    if (cacheRulesText(this.#cacheKind, this.#target, this.#job.options) !== this.#cacheRules) this.#replaceCache(this.#cacheKind)
   }
 
   metadata(): readonly FamilyMetadata[] {
@@ -386,7 +331,7 @@ export class TargetScrape {
     }
     try {
       const format = this.#formatOf(response.headers['content-type'] ?? '')
-      const kind = this.#cacheKindFor(format)
+      const kind = cacheKindFor(format, this.#target, this.#supplies.features)
       if (kind !== this.#cacheKind) this.#replaceCache(kind)
       yield* this.#cache.ingest(response.body, format, buffers, clock.nowMs(), counts, watch.keyedSeriesMax)
       this.#identities?.dropContinued(batch, batch)
@@ -479,101 +424,20 @@ export class TargetScrape {
     this.#lastStartMs = startMs
   }
 
-  /**
-   * The quick cache (LayoutScrape) if it can read this format under these options. Protobuf and OpenMetrics 2.0 have caches of their own,
-   * because they name series differently than text.
-   */
-  #cacheKindFor(format: ExpositionFormat): CacheKind {
-    const { features } = this.#supplies
-    if (format === 'protobuf' || format === 'openmetrics2') return format
-    const keyed =
-      this.#target.convertClassicHistogramsToNhcb ||
-      features.typeAndUnitLabels ||
-      features.metadataRelabeling ||
-      features.synthesizesStarts ||
-      (format === 'openmetrics' && readsStarts(features))
-    return keyed ? 'keyed' : 'layout'
-  }
-
   #replaceCache(kind: CacheKind): void {
     this.#retiring.push(this.#cache)
     this.#cacheKind = kind
-    this.#cacheRules = this.#rulesText(kind)
+    this.#cacheRules = cacheRulesText(kind, this.#target, this.#job.options)
     this.#cache = this.#newCache(kind)
   }
 
-  /** A text of everything that the cache depends on. While it stays the same, the cache can be used. */
-  #rulesText(kind: CacheKind): string {
-    const { options } = this.#job
-    return JSON.stringify([
-      kind,
-      this.#target.labels,
-      options.honorLabels,
-      options.honorTimestamps,
-      options.trackTimestampsStaleness,
-      options.sampleLimit,
-      options.labelLimit,
-      options.labelNameLengthLimit,
-      options.labelValueLengthLimit,
-      options.metricNameValidationScheme,
-      // JSON has no bigint
-      options.metricRelabelRules.map((rule) => ({ ...rule, modulus: String(rule.modulus) })),
-      kind !== 'layout' && [
-        options.nativeHistogramBucketLimit,
-        options.nativeHistogramMinBucketFactor,
-        this.#target.scrapeNativeHistograms,
-        this.#target.alwaysScrapeClassicHistograms,
-        this.#target.convertClassicHistogramsToNhcb,
-      ],
-    ])
-  }
-
   #newCache(kind: CacheKind): SeriesCache {
-    const { features, metrics } = this.#supplies
-    const { options, sampleRelabeling } = this.#job
+    const { options } = this.#job
     let { appender } = this.#supplies
     if (options.honorTimestamps && options.trackTimestampsStaleness)
       appender = (this.#identities ??= new SeriesIdentities(appender)).appender
-    const labels = new SampleLabels(
-      this.#target.labels,
-      options,
-      sampleRelabeling,
-      () => metrics.exceededLabelLimits.inc(),
-      (why) => {
-        metrics.seriesTooLarge.inc()
-        this.#job.logger.warn({ target: this.#target.url, err: why }, 'Series refused')
-      },
-    )
-    const rules = {
-      honorTimestamps: options.honorTimestamps,
-      trackTimestampsStaleness: options.trackTimestampsStaleness,
-      sampleLimit: options.sampleLimit,
-      exemplars: features.exemplarStorage,
-    }
-    if (kind === 'layout') return new LayoutScrape(labels, appender, rules)
-    const reading = {
-      nativeHistograms: this.#target.scrapeNativeHistograms,
-      keepClassic: this.#target.alwaysScrapeClassicHistograms,
-      convertClassic: this.#target.convertClassicHistogramsToNhcb,
-      startTimes: readsStarts(features),
-      typeAndUnitLabels: features.typeAndUnitLabels,
-    }
-    const keyed = {
-      ...rules,
-      schemaMax: schemaOfFactor(options.nativeHistogramMinBucketFactor),
-      bucketLimit: options.nativeHistogramBucketLimit,
-      reading,
-      zeroAtStart: features.createdTimestampZeroIngestion,
-      keepsStarts: features.startTimes,
-      synthesizesStarts: features.synthesizesStarts,
-    }
-    if (!features.metadataRelabeling) return new KeyedScrape(labels, appender, keyed)
-    return new KeyedScrape(labels, appender, keyed, new DescribedSeries(labels, this.#job.metadataRelabeling(), features.typeAndUnitLabels))
+    return newCache(kind, this.#target, this.#job, { ...this.#supplies, appender })
   }
-}
-
-function readsStarts({ createdTimestampZeroIngestion, startTimes }: ScrapeFeatures): boolean {
-  return createdTimestampZeroIngestion || startTimes
 }
 
 function isCode(thrown: unknown, code: string): boolean {

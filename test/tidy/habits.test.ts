@@ -54,7 +54,7 @@ it('files are small', () => {
 /** Files that may have a long function, with the reason. */
 const longFunctions = {
   'src/tsdb/chunks/xor.ts': 'the decoder keeps its state in local variables',
-  'src/scrape/layout-scrape.ts': 'the loop over the lines of a scrape keeps its state in local variables',
+  'src/scrape/layout-changes.ts': 'the loop over the lines of a scrape keeps its state in local variables',
 }
 
 it('functions are small', () => {

@@ -1,0 +1,96 @@
+// Which SeriesCache reads a target's responses, and when it has to be replaced.
+import type { ExpositionFormat } from '../../protocols/exposition/formats.ts'
+import { schemaOfFactor } from './histogram-limits.ts'
+import { DescribedSeries } from './described-series.ts'
+import { KeyedScrape } from './keyed-scrape.ts'
+import { LayoutScrape } from './layout-scrape.ts'
+import type { ScrapeFeatures, ScrapeOptions } from './options.ts'
+import { SampleLabels } from './sample-labels.ts'
+import type { SeriesCache } from './series-cache.ts'
+import type { Target } from './target.ts'
+import type { JobSupplies, ScrapeSupplies } from './supplies.ts'
+
+export type CacheKind = 'layout' | 'keyed' | 'protobuf' | 'openmetrics2'
+
+/**
+ * The quick cache (LayoutScrape) if it can read this format under these options. Protobuf and OpenMetrics 2.0 have caches of their own,
+ * because they name series differently than text.
+ */
+export function cacheKindFor(format: ExpositionFormat, target: Target, features: ScrapeFeatures): CacheKind {
+  if (format === 'protobuf' || format === 'openmetrics2') return format
+  const keyed =
+    target.convertClassicHistogramsToNhcb ||
+    features.typeAndUnitLabels ||
+    features.metadataRelabeling ||
+    features.synthesizesStarts ||
+    (format === 'openmetrics' && readsStarts(features))
+  return keyed ? 'keyed' : 'layout'
+}
+
+/** A text of everything that the cache depends on. While it stays the same, the cache can be used. */
+export function cacheRulesText(kind: CacheKind, target: Target, options: ScrapeOptions): string {
+  return JSON.stringify([
+    kind,
+    target.labels,
+    options.honorLabels,
+    options.honorTimestamps,
+    options.trackTimestampsStaleness,
+    options.sampleLimit,
+    options.labelLimit,
+    options.labelNameLengthLimit,
+    options.labelValueLengthLimit,
+    options.metricNameValidationScheme,
+    // JSON has no bigint
+    options.metricRelabelRules.map((rule) => ({ ...rule, modulus: String(rule.modulus) })),
+    kind !== 'layout' && [
+      options.nativeHistogramBucketLimit,
+      options.nativeHistogramMinBucketFactor,
+      target.scrapeNativeHistograms,
+      target.alwaysScrapeClassicHistograms,
+      target.convertClassicHistogramsToNhcb,
+    ],
+  ])
+}
+
+export function newCache(kind: CacheKind, target: Target, job: JobSupplies, { appender, features, metrics }: ScrapeSupplies): SeriesCache {
+  const { options, sampleRelabeling } = job
+  const labels = new SampleLabels(
+    target.labels,
+    options,
+    sampleRelabeling,
+    () => metrics.exceededLabelLimits.inc(),
+    (why) => {
+      metrics.seriesTooLarge.inc()
+      job.logger.warn({ target: target.url, err: why }, 'Series refused')
+    },
+  )
+  const rules = {
+    honorTimestamps: options.honorTimestamps,
+    trackTimestampsStaleness: options.trackTimestampsStaleness,
+    sampleLimit: options.sampleLimit,
+    exemplars: features.exemplarStorage,
+  }
+  if (kind === 'layout') return new LayoutScrape(labels, appender, rules)
+  const reading = {
+    nativeHistograms: target.scrapeNativeHistograms,
+    keepClassic: target.alwaysScrapeClassicHistograms,
+    convertClassic: target.convertClassicHistogramsToNhcb,
+    startTimes: readsStarts(features),
+    typeAndUnitLabels: features.typeAndUnitLabels,
+  }
+  const keyed = {
+    ...rules,
+    schemaMax: schemaOfFactor(options.nativeHistogramMinBucketFactor),
+    bucketLimit: options.nativeHistogramBucketLimit,
+    reading,
+    zeroAtStart: features.createdTimestampZeroIngestion,
+    keepsStarts: features.startTimes,
+    synthesizesStarts: features.synthesizesStarts,
+  }
+  if (!features.metadataRelabeling) return new KeyedScrape(labels, appender, keyed)
+  return new KeyedScrape(labels, appender, keyed, new DescribedSeries(labels, job.metadataRelabeling(), features.typeAndUnitLabels))
+}
+
+function readsStarts({ createdTimestampZeroIngestion, startTimes }: ScrapeFeatures): boolean {
+  return createdTimestampZeroIngestion || startTimes
+}

@@ -1,0 +1,117 @@
+// The hot path of scraping: lines in which only the number has changed. Nothing is allocated or hashed for them.
+import { readSimpleNumber } from '../../protocols/exposition/numbers.ts'
+import type { BatchBuilder } from './batch.ts'
+import { flag, type Layout } from './layout.ts'
+
+import { endsPrefix, SPACE, type LayoutScan } from './layout-scan.ts'
+
+/** How a step ended: the whole body has the lines of the last one, lines are left to compare, or a line differs. */
+export const aligned = { whole: 0, more: 1, changed: 2 } as const
+/** Lines in one step, which takes a millisecond or two. */
+const alignedLines = 1 << 15
+const plainSample = flag.sample | flag.tracked
+
+/** Reads lines that are where they were in the last body, from `scan.at` on, up to the first one that differs or for one step. */
+export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilder): number {
+  const { count, shared, ends, suffixes, handles: known, flags } = layout
+  const { bytes, view, end, at } = scan
+  const { honorTimestamps, trackTimestampsStaleness } = scan.rules
+  const reader = scan.scratch.readers[scan.dialect]
+  const number = scan.scratch.number
+  const stop = Math.min(count, at.entry + alignedLines)
+  batch.reserve(count - at.entry + 16)
+  const suffixView = new DataView(suffixes.buffer, suffixes.byteOffset, suffixes.byteLength)
+  let { handles, values } = batch
+  let scraped = 0
+  let dropped = 0
+  let quick = batch.times === null // false once a sample has its own time, because the batch then has another column
+  let n = batch.length
+  let position = at.line
+  let before = at.lineBefore
+  let from = at.suffix
+  let k = at.entry
+  let ended = false
+  for (; k < stop; k++) {
+    const to = ends[k]!
+    const take = shared[k]!
+    const prefixEnd = position + take + (to - from)
+    const f = flags[k]!
+    if (prefixEnd > end || !same(view, before, view, position, take) || !same(suffixView, from, view, position + take, to - from)) break
+    if (f === plainSample) {
+      const numberEnd = bytes[prefixEnd] === SPACE ? readSimpleNumber(bytes, prefixEnd + 1, values, n) : -1
+      if (numberEnd >= 0 && bytes[numberEnd] === 10 && quick) {
+        handles[n++] = known[k]!
+        scraped++
+        before = position
+        position = numberEnd + 1
+        from = to
+        continue
+      }
+    } else if (f === flag.text || f === (flag.text | flag.type)) {
+      before = position
+      position = prefixEnd
+      from = to
+      continue
+    } else if (f === flag.dropped) {
+      const numberEnd = bytes[prefixEnd] === SPACE ? readSimpleNumber(bytes, prefixEnd + 1, number, 0) : -1
+      if (numberEnd >= 0 && bytes[numberEnd] === 10) {
+        scraped++
+        dropped++
+        before = position
+        position = numberEnd + 1
+        from = to
+        continue
+      }
+    }
+    if ((f & flag.eof) !== 0) {
+      if (prefixEnd !== end) break
+      position = prefixEnd
+      ended = true
+      k++
+      break
+    }
+    // Unusual numbers, times, exemplars and repeated series are read by the slower code
+    reader.start = position
+    if (!endsPrefix(bytes, prefixEnd) || !reader.readTail(prefixEnd)) break
+    if ((f & flag.sample) !== 0) {
+      const own = honorTimestamps && reader.hasTime
+      if (((f & flag.tracked) !== 0) !== (!own || trackTimestampsStaleness)) break
+      batch.length = n
+      if (own || (f & flag.duplicate) === 0) scan.push(batch, known[k]!, reader, own)
+      else scan.duplicates++
+      n = batch.length
+      handles = batch.handles
+      values = batch.values
+      quick = batch.times === null
+    } else dropped++
+    scraped++
+    before = position
+    position = reader.position
+    from = to
+  }
+  batch.length = n
+  scan.scraped += scraped
+  scan.kept += scraped - dropped
+  scan.taken = n + scan.outOfBounds
+  at.entry = k
+  at.line = position
+  at.lineBefore = before
+  at.suffix = from
+  if (k === stop && stop < count && !ended) return aligned.more
+  return k === count && (ended || (scan.dialect === 'text' && position >= end && count > 0)) ? aligned.whole : aligned.changed
+}
+
+/** Whether x[a, a + length) equals y[b, b + length). Compares eight bytes at a time, then four. */
+function same(x: DataView, a: number, y: DataView, b: number, length: number): boolean {
+  let i = 0
+  for (const last = length - 8; i <= last; i += 8) {
+    // Optimized code compares these as machine words, without making a BigInt
+    if (x.getBigInt64(a + i, true) !== y.getBigInt64(b + i, true)) return false
+  }
+  if (i <= length - 4) {
+    if (x.getInt32(a + i, true) !== y.getInt32(b + i, true)) return false
+    i += 4
+  }
+  for (; i < length; i++) if (x.getUint8(a + i) !== y.getUint8(b + i)) return false
+  return true
+}

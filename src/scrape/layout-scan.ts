@@ -1,0 +1,78 @@
+// One response while it is compared with a layout: the position in both, the counts, and how samples get into the batch.
+import { PromhiveError } from '../base/errors.ts'
+import type { SeriesHandle } from '../model/appender.ts'
+import { readExemplar } from '../../protocols/exposition/entries.ts'
+import { terminated, type Dialect, type LineReader } from '../../protocols/exposition/line-reader.ts'
+import type { BatchBuilder } from './batch.ts'
+import type { LayoutScratch } from './buffers.ts'
+import { aheadMsMax, exemplarFits } from './series-cache.ts'
+
+export type LayoutRules = Readonly<{
+  honorTimestamps: boolean
+  trackTimestampsStaleness: boolean
+  sampleLimit: number
+  exemplars: boolean
+}>
+
+export const SPACE = 32
+
+export class LayoutScan {
+  readonly dialect: Dialect
+  readonly rules: LayoutRules
+  readonly scratch: LayoutScratch
+  readonly bytes: Uint8Array
+  readonly view: DataView
+  readonly end: number
+  /** The next entry of the layout, the start of its suffix, and the starts of the current and the previous line. */
+  readonly at = { entry: 0, suffix: 0, line: 0, lineBefore: 0 }
+  /** The handles of new series, and of those that have ended. */
+  readonly opened: SeriesHandle[] = []
+  readonly vanished: SeriesHandle[] = []
+  scraped = 0
+  kept = 0
+  added = 0
+  taken = 0
+  duplicates = 0
+  outOfBounds = 0
+  readonly #latestMs: number
+
+  constructor(body: Uint8Array, dialect: Dialect, rules: LayoutRules, scratch: LayoutScratch, nowMs: number) {
+    this.dialect = dialect
+    this.rules = rules
+    this.scratch = scratch
+    this.bytes = terminated(body)
+    this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.byteLength)
+    this.end = dialect === 'text' ? this.bytes.length : body.length
+    this.#latestMs = nowMs + aheadMsMax
+  }
+
+  take(batch: BatchBuilder, handle: SeriesHandle, reader: LineReader, own: boolean): void {
+    this.taken++
+    this.push(batch, handle, reader, own)
+  }
+
+  push(batch: BatchBuilder, handle: SeriesHandle, reader: LineReader, own: boolean): void {
+    if (own && reader.time > this.#latestMs) {
+      this.outOfBounds++
+      return
+    }
+    if (own) batch.pushAt(handle, reader.value, reader.time)
+    else batch.push(handle, reader.value)
+    if (!reader.hasExemplar || !this.rules.exemplars) return
+    const { labels, value, timeMs } = readExemplar(reader)
+    if (!exemplarFits(labels)) return
+    const at = own ? reader.time : batch.timeMs
+    batch.exemplars.push({ handle, labels, value, timeMs: timeMs ?? at, hasTime: timeMs !== null })
+  }
+
+  checkSampleLimit(): void {
+    const { sampleLimit } = this.rules
+    if (sampleLimit > 0 && this.taken > sampleLimit)
+      throw new PromhiveError('SCRAPE', 'sample limit exceeded', { limit: sampleLimit, samples: this.taken })
+  }
+}
+
+/** Whether a whole series ends here, and not only the beginning of a longer name: a space follows, or the last character is a brace. */
+export function endsPrefix(bytes: Uint8Array, at: number): boolean {
+  return bytes[at] === SPACE || bytes[at] === 9 || bytes[at - 1] === 125
+}

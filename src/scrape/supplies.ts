@@ -1,0 +1,56 @@
+// What scrapes share.
+import type { Logger } from '../base/logger.ts'
+import type { Appender } from '../model/appender.ts'
+import type { BodyMemory } from '../ports/body-buffer.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { HttpClient } from '../ports/http.ts'
+import { compileMetadataRelabel, compileRelabel, type MetadataRelabeling, type Relabeling } from '../relabel/relabel.ts'
+import type { BufferPool } from './buffers.ts'
+import type { ScrapeMetrics } from './metrics.ts'
+import type { ScrapeFeatures, ScrapeOptions } from './options.ts'
+import type { ScrapeMemory } from './scrape-memory.ts'
+
+/** Logs failed scrapes (`scrape_failure_log_file`). The adapter writes lines of JSON with the time. */
+export interface FailureLog {
+  write(record: Readonly<Record<string, unknown>>): void
+}
+
+/** What all targets of a thread share. */
+export type ScrapeSupplies = Readonly<{
+  appender: Appender
+  clock: Clock
+  metrics: ScrapeMetrics
+  features: ScrapeFeatures
+  buffers: BufferPool
+  /** Memory for responses. It is released when the response has been parsed. */
+  bodies: BodyMemory
+  /** Default: no limit. */
+  memory?: ScrapeMemory
+  userAgent: string
+}>
+
+/** What all targets of a job share. */
+export type JobSupplies = Readonly<{
+  options: ScrapeOptions
+  relabeling: Relabeling
+  /** Compiled `metric_relabel_configs`. */
+  sampleRelabeling: Relabeling
+  /** The same rules with --enable-feature=metadata-relabeling; compiled when the first target needs them. */
+  metadataRelabeling: () => MetadataRelabeling
+  client: HttpClient
+  failureLog: FailureLog | null
+  logger: Logger
+}>
+
+export function jobSupplies(options: ScrapeOptions, client: HttpClient, failureLog: FailureLog | null, logger: Logger): JobSupplies {
+  let metadataRelabeling: MetadataRelabeling | null = null
+  return {
+    options,
+    relabeling: compileRelabel(options.relabelRules),
+    sampleRelabeling: compileRelabel(options.metricRelabelRules),
+    metadataRelabeling: () => (metadataRelabeling ??= compileMetadataRelabel(options.metricRelabelRules)),
+    client,
+    failureLog,
+    logger,
+  }
+}
