@@ -255,8 +255,7 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
         env,
       )
       const packages = readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.'))
-      // npm reads the dependencies of a git address from the repository's package.json
-      if (from === 'a file') expect(packages).toEqual(['promhive'])
+      expect(packages).toEqual(['promhive'])
 
       const port = await freePort()
       const flags = [`--storage.tsdb.path=${folder}/data`, `--web.listen-address=127.0.0.1:${port}`]

@@ -44,7 +44,10 @@ it('paths of the code in the pages for contributors exist', () => {
 })
 
 it('the dependencies in package.json are the packages that the program imports, and each has its line in ARCHITECTURE.md', () => {
-  const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<string, object>
+  const { inlinedDependencies: dependencies, ...manifest } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<
+    string,
+    object
+  >
   const section = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8').split('## Dependencies')[1]!.split('\n## ')[0]!
   const rows = Array.from(section.matchAll(/^\| (`[^|]+`) \|/gm), ([, names]) => names!.replaceAll('`', '').split(', ')).flat()
   const program = sourceFiles().filter(({ path }) => /^(src|actors|cluster|protocols)\/(?!cli\/build\/)/.test(path))
@@ -53,4 +56,7 @@ it('the dependencies in package.json are the packages that the program imports, 
   )
   expect(new Set(Object.keys(dependencies!))).toEqual(new Set(imported))
   expect(new Set(rows)).toEqual(new Set(Object.keys(dependencies!)))
+  expect(manifest.devDependencies).toMatchObject(dependencies)
+  // Any other kind makes a global install from git fail at random: see src/cli/build/global-install.js
+  expect(Object.keys(manifest).filter((key) => /dependencies$/i.test(key))).toEqual(['devDependencies'])
 })

@@ -3,12 +3,18 @@
 // For a git address, npm clones the repository and runs `npm install` in the clone, but passes --global on to it.
 // So the packages that the build needs are not installed, and the global folder of Promhive becomes a link to the clone. npm then runs the
 // build a second time, unpacks the result through that link, and deletes the clone.
+//
+// The folder is replaced before any script runs, while the outer npm unpacks the `dependencies` into it, which then fails at random.
+// So package.json must have none: what the build bundles is in `devDependencies`, and is listed again as `inlinedDependencies`.
 import { spawnSync } from 'node:child_process'
 import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
 
 const { env } = process
 const isGlobal = env['npm_config_global'] === 'true' || env['npm_config_location'] === 'global'
+
+/** @param {string} root of the checkout */
+export const isTemporaryClone = (root) => basename(root).startsWith('git-clone')
 
 /**
  * The environment for an npm that installs in a folder. The npm that runs the build passes its settings as variables, among them --global.
@@ -40,7 +46,7 @@ export function providePackages(root) {
 export function unlinkTemporaryClone(root) {
   const prefix = env['npm_config_global_prefix']
   const isFirstRun = env['_PACOTE_NO_PREPARE_'] !== undefined
-  if (!isGlobal || isFirstRun || prefix === undefined || !basename(root).startsWith('git-clone')) return
+  if (!isGlobal || isFirstRun || prefix === undefined || !isTemporaryClone(root)) return
   const folder = join(prefix, process.platform === 'win32' ? '' : 'lib', 'node_modules/promhive')
   if (!existsSync(folder) || !lstatSync(folder).isSymbolicLink() || realpathSync(folder) !== realpathSync(root)) return
   unlinkSync(folder)

@@ -2,12 +2,12 @@
 // which all its scripts then use as `node`.
 // This file itself runs on old versions of Node.
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
 import { hasNodePackage, isNewEnough, oldestNode } from '../node-version.js'
 import { localEnvironment } from './global-install.js'
 
-/** The version that all tests use. */
+/** The version that all tests use, and that packages include. */
 const version = '24.21.0'
 
 /**
@@ -22,27 +22,36 @@ export function nodeFor(root) {
     console.error(`${problem} npm has none for this machine: install it from https://nodejs.org, and then run npm ci again.`)
     return null
   }
+  console.error(`${problem} It uses Node ${version} in node_modules/.node instead.`)
+  const program = testedNode(root)
+  if (program === null) {
+    console.error(`Node ${version} cannot be installed: install it from https://nodejs.org, and then run npm ci again.`)
+    return null
+  }
+  const link = join(root, 'node_modules/.bin/node')
+  mkdirSync(dirname(link), { recursive: true })
+  rmSync(link, { force: true })
+  symlinkSync(relative(dirname(link), program), link)
+  return program
+}
+
+/**
+ * The path of the tested version of Node for Linux, which is installed into node_modules if it is not there. Null if that fails.
+ * @param {string} root of the checkout
+ */
+export function testedNode(root) {
   // npm removes packages that it did not install itself, unless their names begin with a dot
   const home = join(root, 'node_modules/.node')
   const name = `node-linux-${process.arch}`
   const program = join(home, 'node_modules', name, 'bin/node')
-  if (!existsSync(program)) {
-    console.error(`${problem} Node ${version} is being installed in ${home}.`)
-    mkdirSync(home, { recursive: true })
-    const flags = ['--no-save', '--no-package-lock', '--no-audit', '--no-fund', '--prefix', home]
-    const { status } = spawnSync('npm', ['install', ...flags, `${name}@${version}`], {
-      cwd: home,
-      env: localEnvironment(),
-      stdio: ['ignore', 'inherit', 'inherit'],
-    })
-    if (status !== 0 || !existsSync(program)) {
-      console.error(`${problem} Node ${version} cannot be installed: install it from https://nodejs.org, and then run npm ci again.`)
-      return null
-    }
-  }
-  const link = join(root, 'node_modules/.bin/node')
-  mkdirSync(join(root, 'node_modules/.bin'), { recursive: true })
-  rmSync(link, { force: true })
-  symlinkSync(`../.node/node_modules/${name}/bin/node`, link)
-  return program
+  const isInstalled = () => spawnSync(program, ['--version'], { encoding: 'utf8' }).stdout?.trim() === `v${version}`
+  if (isInstalled()) return program
+  mkdirSync(home, { recursive: true })
+  const flags = ['--no-save', '--no-package-lock', '--no-audit', '--no-fund', '--prefix', home]
+  spawnSync('npm', ['install', ...flags, `${name}@${version}`], {
+    cwd: home,
+    env: localEnvironment(),
+    stdio: ['ignore', 'inherit', 'inherit'],
+  })
+  return isInstalled() ? program : null
 }

@@ -1,0 +1,52 @@
+// `npm run package`: a tarball and a Debian package for Linux on this machine's processor. Both include Node.
+import { Command } from 'commander'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { hash } from 'node:crypto'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { buildInfo } from '../../server/prometheus/build-info.ts'
+import { isBuilt } from '../build/inputs.js'
+import { testedNode } from '../build/own-node.js'
+import { hasNodePackage } from '../node-version.js'
+import { writeDebianPackage } from './debian.ts'
+import { writeProgramTree } from './program-tree.ts'
+
+const root = fileURLToPath(new URL('../../..', import.meta.url))
+const command: Command = new Command('npm run package --')
+  .option('--output <directory>', 'where to write the packages', 'dist-packages')
+  .option('--quick', 'for tests: use an up-to-date dist/ as it is, and compress little', false)
+const { output, quick } = command.parse().opts<{ output: string; quick: boolean }>()
+
+if (process.platform !== 'linux' || !hasNodePackage()) command.error('Packages are built on Linux with glibc, on x64 or arm64.')
+const node = testedNode(root) ?? command.error('The Node for the packages cannot be installed.')
+// By the Node of the packages, because no other can use the compiled code
+if (!quick || !isBuilt(root)) execFileSync(node, [join(root, 'src/cli/build/main.js')], { stdio: 'inherit' })
+
+const { version } = buildInfo
+const architecture = process.arch === 'x64' ? 'amd64' : 'arm64'
+const name = `promhive-${version}.linux-${architecture}`
+const stage = mkdtempSync(join(tmpdir(), 'promhive-package-'))
+
+function writeWithChecksum(file: string, write: (path: string) => unknown): void {
+  const path = resolve(output, file)
+  write(path)
+  writeFileSync(`${path}.sha256`, `${hash('sha256', readFileSync(path))}  ${file}\n`)
+  console.log(path)
+}
+
+try {
+  mkdirSync(output, { recursive: true })
+  const tree = join(stage, name)
+  writeProgramTree(root, node, tree)
+  const tarFlags = ['--sort=name', '--owner=0', '--group=0', '--mode=u+w,go=rX', `--use-compress-program=gzip -${quick ? 1 : 6}`]
+  writeWithChecksum(`${name}.tar.gz`, (path) => execFileSync('tar', [...tarFlags, '-cf', path, '-C', stage, name]))
+  if (spawnSync('dpkg-deb', ['--version']).status !== 0) console.error('No Debian package is built, because dpkg-deb is not installed.')
+  else
+    writeWithChecksum(`promhive_${version}_${architecture}.deb`, (path) =>
+      writeDebianPackage(tree, join(stage, 'debian'), path, { version, architecture, compression: quick ? 'none' : 'xz' }),
+    )
+} finally {
+  rmSync(stage, { recursive: true, force: true })
+}

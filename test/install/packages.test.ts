@@ -1,0 +1,97 @@
+// `npm run test:install`: each way to install Promhive gives a server that works. Installs from git use the last commit.
+// test/e2e/package.test.ts repeats some of them with pnpm and other versions of Node.
+import { execFile } from 'node:child_process'
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { beforeAll, describe, expect, it } from 'vitest'
+import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
+import { node, root } from '../support/server.ts'
+import { skipReason } from './skip-reason.ts'
+
+let directory
+const options = { timeout: 900_000, concurrent: true }
+const run = async (cwd, command, ...args) => (await promisify(execFile)(command, args, { cwd, maxBuffer: 1 << 26 })).stdout
+
+function newFolder(name) {
+  mkdirSync(join(directory.path, name))
+  return join(directory.path, name)
+}
+
+/** @returns the build information of the server. */
+async function expectServer(promhive, folder, env = {}) {
+  const address = `127.0.0.1:${await freePort()}`
+  const config = join(folder, 'prometheus.yml')
+  writeFileSync(config, `scrape_configs: [{job_name: a, scrape_interval: 1s, static_configs: [{targets: ['${address}']}]}]`)
+  const server = new Process(
+    promhive,
+    [`--config.file=${config}`, `--storage.tsdb.path=${folder}/data`, `--web.listen-address=${address}`],
+    env,
+  )
+  const get = async (path) => (await fetch(`http://${address}${path}`)).text()
+  try {
+    await until('it has scraped itself', async () => server.ended || (await get('/api/v1/query?query=up')).includes(',"1"]'), 120_000)
+    expect(server.ended, server.log).toBe(false)
+    expect(await get('/overview')).toContain('<script type="module"')
+    return JSON.parse(await get('/api/v1/status/buildinfo')).data
+  } finally {
+    await server.stop('SIGKILL')
+  }
+}
+
+async function expectInstall(name, source, scope) {
+  const folder = newFolder(`${name} ${scope}`)
+  const isGlobal = scope === 'global'
+  writeFileSync(join(folder, 'package.json'), '{}')
+  await run(
+    folder,
+    'npm',
+    'install',
+    '--no-audit',
+    '--no-fund',
+    '--prefer-offline',
+    ...(isGlobal ? ['--global', `--prefix=${folder}`] : []),
+    source,
+  )
+  const packages = join(folder, isGlobal ? 'lib' : '', 'node_modules')
+  expect(readdirSync(packages).filter((one) => !one.startsWith('.'))).toEqual(['promhive'])
+  expect(existsSync(join(packages, 'promhive/node_modules'))).toBe(false)
+  await expectServer(join(folder, isGlobal ? 'bin' : 'node_modules/.bin', 'promhive'), folder)
+}
+
+const missing = skipReason('npm', 'git', 'dpkg-deb')
+
+describe.skipIf(missing)(`packages ${missing}`, () => {
+  beforeAll(() => (directory = temporaryDirectory()).remove)
+
+  it.each(['global', 'local'])('npm installs from git: %s', options, (scope) => expectInstall('git', `git+file://${root}`, scope))
+
+  it('npm installs the packed file, globally and locally', options, async () => {
+    // Without scripts, because a build would replace dist/ while other tests read it
+    const file = await run(root, 'npm', 'pack', '--silent', '--ignore-scripts', `--pack-destination=${directory.path}`)
+    for (const scope of ['global', 'local']) await expectInstall('file', join(directory.path, file.trim()), scope)
+  })
+
+  it(`the tarball runs without Node, and the Debian package has the same program`, options, async () => {
+    const folder = newFolder('own node')
+    const find = (pattern) => join(folder, globSync(pattern, { cwd: folder })[0])
+    await run(root, node, 'src/cli/package/main.ts', '--quick', `--output=${folder}`)
+    await run(folder, 'sh', '-ec', 'sha256sum --check *.sha256; tar -xf *.tar.gz; dpkg-deb --raw-extract *.deb debian')
+    const bin = newFolder('bin')
+    for (const tool of ['dirname', 'readlink']) symlinkSync((await run(root, 'which', tool)).trim(), join(bin, tool))
+    symlinkSync(find('promhive-*/promhive'), join(bin, 'promhive'))
+    expect(await expectServer(join(bin, 'promhive'), folder, { PATH: bin })).toMatchObject({
+      revision: expect.stringMatching(/^[\da-f]{40}$/),
+    })
+
+    await run(folder, 'sh', '-ec', 'diff -r -x "*.code*" promhive-*/ debian/usr/lib/promhive')
+    const listing = await run(folder, 'dpkg-deb', '--contents', find('*.deb'))
+    expect(new Set(listing.match(/^\S+ \S+/gm))).toEqual(
+      new Set(['drwxr-xr-x', '-rwxr-xr-x', '-rw-r--r--'].map((mode) => `${mode} root/root`)),
+    )
+    expect(listing).toContain('./usr/lib/systemd/system/promhive.service')
+    expect(readFileSync(find('debian/usr/share/doc/promhive/copyright'), 'utf8')).toMatch(
+      /==> node-linux[^]*==> fastify [^]*==> find-my-way /,
+    )
+  })
+})
