@@ -36,7 +36,9 @@ const main = built ? 'main.cjs' : 'main.ts'
 
 const usage = `promhive <command> [flags]
 
-  init          write the configuration and the first alerts for this machine
+  init          write the configuration and the first alerts for this machine; with --service, also start a service
+  add           check a machine or a web site, and monitor it
+  remove        stop monitoring it
   serve         scrape, store, query and alert (default); its flags are those of Prometheus
   alertmanager  receive alerts, group them and send notifications; its flags are those of Alertmanager
   pushgateway   store metrics that batch jobs push; its flags are those of Pushgateway
@@ -59,7 +61,7 @@ async function run() {
   if (command === 'alertmanager') return (await load('alertmanager')).alertmanager(rest)
   if (command === 'tool') return (await load('tool')).tool(rest)
   if (command === 'cluster') return (await load('tool')).cluster(rest)
-  if (command === 'init') return (await load('tool')).init(rest)
+  if (command === 'init' || command === 'add' || command === 'remove') return (await load('tool')).setup(command, rest)
   if (command === 'completion') return (await load('tool')).completion(rest, load)
   if (command === 'amtool') return (await load('amtool')).amtool(rest)
   if (command === 'sim') return (await load('sim')).sim(rest)

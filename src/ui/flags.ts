@@ -47,7 +47,7 @@ export const editsDashboards = (found: Flags | null): boolean => found?.['web.en
 
 /** Whether silences can be created in the Alertmanager inside the server. */
 export const setsSilences = (found: Flags | null): boolean =>
-  showsAlertmanager(found) && (caller === null ? takesOrders(found) : may('silence'))
+  showsAlertmanager(found) && (caller === null ? found?.['web.enable-silences'] === 'true' || takesOrders(found) : may('silence'))
 
 export const editsRoutes = (found: Flags | null): boolean =>
   showsAlertmanager(found) && found?.['web.enable-config-api'] === 'true' && may('configure')

@@ -28,10 +28,9 @@ it('the lock file, the chart, the changelog and the docs have the version of the
   expect(read('charts/promhive/Chart.yaml').match(/^(version|appVersion): .*/gm)).toEqual([`version: ${version}`, `appVersion: ${version}`])
   expect(/^## (.*)/m.exec(read('CHANGELOG.md'))[1]).toBe(version)
   const pages = [
-    'README.md',
     'docs/exporters.md',
     'docs/kubernetes.md',
-    'docs/operations.md',
+    'docs/install.md',
     'examples/kubernetes/promhive.yaml',
     'examples/kubernetes/hive.yaml',
   ]

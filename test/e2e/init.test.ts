@@ -7,7 +7,7 @@ import { SMTPServer } from 'smtp-server'
 import { expect, it, onTestFinished } from 'vitest'
 import { loadAlertmanagerConfig, parseAlertmanagerConfig } from '../../src/config/alertmanager/alertmanager-config.ts'
 import { destinationsOf, services } from '../../src/cli/init/destinations.ts'
-import { alertmanagerFile } from '../../src/cli/init/files.ts'
+import { alertmanagerFile } from '../../src/cli/init/alertmanager-file.ts'
 import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { loadConfiguration } from '../../src/server/prometheus/configuration.ts'
 import { Exporter } from '../support/exporter.ts'
@@ -69,6 +69,9 @@ it('finds exporters by their metrics, asks until a mail arrives, and writes vali
     '127.0.0.1:19090',
     'alertmanager',
     '127.0.0.1:19093',
+    'machines',
+    'sites',
+    '127.0.0.1:9115',
   ])
   expect(groups.flatMap(({ rules }) => rules.map(({ name }) => name))).toEqual(expect.arrayContaining(['DiskAlmostFull', 'PostgresDown']))
   expect(loadAlertmanagerConfig(at('alertmanager.yml'), { readFile: readFileSync, mode: 'fallback' }).config.warnings).toEqual([])
@@ -81,6 +84,8 @@ it('writes nothing if a file exists, if the test notification fails, or if nobod
   const refusing = `--webhook=http://${await serving('no', 404)}`
   expect(await init(directory, ['--ports=', refusing])).toEqual({ code: 1, output: expect.stringMatching(/FAILED.*404[^]*--no-test/) })
   expect(await init(directory, ['--ports='])).toEqual({ code: 1, output: expect.stringContaining('In a script, give a flag') })
+  const shown = await init(directory, ['--ports=', '--dry-run', `${refusing}/token`])
+  expect([shown.code, shown.output.includes('alert: SiteDown'), shown.output.includes('/token')]).toEqual([0, true, false])
   expect(readdirSync(directory)).toEqual([])
   symlinkSync(join(directory, 'elsewhere'), join(directory, 'rules.yml'))
   expect(await init(directory, ['--ports=', '--no-notifications'])).toEqual({ code: 1, output: expect.stringContaining('overwrites no') })
@@ -99,7 +104,8 @@ const missing = missingPrograms('bash')
 it.skipIf(missing)(`completes commands, flags and values in Bash ${missing}`, () => {
   const cases = [
     ['in', 'init'],
-    ['init --web', '--webhook --web.listen-address'],
+    ['init --web', '--web.external-url --webhook --web.listen-address'],
+    ['add --na', '--name'],
     ['tool back', 'backtest'],
     ['tool backtest rules.yml --la', '--last'],
     ['tool backtest --format j', 'json'],

@@ -14,11 +14,10 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
       throw new PromhiveError('FORBIDDEN', 'routes and receivers cannot be saved here: start this server with --web.enable-config-api')
     // Permission to read the server does not include permission to silence or send alerts, unless an access file has granted it.
     if (right === 'read' || right === 'configure' || options.enableAdminApi || (right !== 'admin' && caller !== null)) return
+    if (right === 'silence' && options.enableSilences) return
+    const flag = right === 'silence' ? '--web.enable-silences' : '--web.enable-admin-api'
     const what = right === 'write' ? 'alerts are sent to' : 'silences are set at'
-    throw new PromhiveError(
-      'UNAVAILABLE',
-      `${what} the Alertmanager’s own address; start this server with --web.enable-admin-api to use this one as well`,
-    )
+    throw new PromhiveError('UNAVAILABLE', `${what} the Alertmanager’s own address; start this server with ${flag} to use this one as well`)
   }
   const forward = (base: string, method: string, path: string, right: Route['right']): Route => ({
     methods: [method],

@@ -12,6 +12,7 @@ export type ApiOptions = EdgeOptions &
     corsOrigin: string
     enableLifecycle: boolean
     enableAdminApi: boolean
+    enableSilences: boolean
     enableConfigApi: boolean
     enableRemoteWriteReceiver: boolean
     remoteWriteMessages: readonly WriteMessage[]
@@ -58,6 +59,7 @@ export const defaultApiOptions: Omit<ApiOptions, 'listenAddresses' | 'externalUr
   corsOrigin: '.*',
   enableLifecycle: false,
   enableAdminApi: false,
+  enableSilences: false,
   enableConfigApi: false,
   enableRemoteWriteReceiver: false,
   remoteWriteMessages: ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'],

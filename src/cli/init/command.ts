@@ -1,21 +1,28 @@
-// The command line of `promhive init`. Exit codes: 0 the files were written, 1 nothing was.
-import { Command, InvalidArgumentError, Option } from 'commander'
-import { parseDuration } from '../../model/duration.ts'
+// The command line of `promhive init`. Exit codes: 0 success, 1 nothing was written, or the service does not start.
+import { Command, Option } from 'commander'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { services } from './destinations.ts'
 import { wellKnownPorts } from './exporters.ts'
+import { readAddress, readDownAfter, readExternalUrl, readInterval, readPercent, readPorts, readRetention } from './flag-values.ts'
 import type { InitFlags } from './init.ts'
 
 export function initCommand(io: ToolIo, ended: (code: number) => void): Command {
   const program = new Command('promhive init')
     .description(
-      'Writes prometheus.yml, rules.yml and alertmanager.yml for this machine, and prints the command to start with. ' +
+      'Writes the configuration and the first alerts for this machine, and starts a service or prints the command to start with. ' +
         'It looks for exporters on loopback, asks where notifications should go unless a flag says so, and sends a test notification. ' +
         'It never overwrites a file.',
     )
-    .argument('[directory]', 'where to write the files', '.')
+    .argument('[directory]', 'where to write the files, default the current directory')
     .exitOverride()
     .showHelpAfterError('Try --help.')
+    .option('--service', 'as root: write to /etc/promhive, ask for a password, and start a systemd service')
+    .option('--yes', 'with --service: accept the defaults, and write without confirmation')
+    .option('--dry-run', 'print the files, except for those with secrets; write and send nothing')
+    .option('--password-file <file>', 'file with the password for the user admin')
+    .addOption(new Option('--no-password', 'with --service: admit everybody who can reach the server').conflicts('passwordFile'))
+    .option('--retention <duration>', 'how long to keep samples, default 15d, or 90d with --service', readRetention)
+    .option('--web.external-url <url>', 'URL at which people open the server, for links in notifications', readExternalUrl)
     .option('--email <address>', 'send notifications by e-mail')
     .option('--smtp.server <host:port>', 'mail server, default localhost:25')
     .option('--smtp.user <name>', 'user of the mail server')
@@ -34,41 +41,19 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
     .addOption(
       new Option('--interval <duration>', 'how often to scrape and to evaluate rules').argParser(readInterval).default(15_000, '15s'),
     )
+    .addOption(
+      new Option('--down-after <duration>', 'how long a target or site may be down without an alert')
+        .argParser(readDownAfter)
+        .default(300_000, '5m'),
+    )
+    .option('--blackbox <host:port>', 'address of the blackbox exporter that probes web sites, default 127.0.0.1:9115', readAddress)
     .option('--web.listen-address <host:port>', 'address of the server, default 127.0.0.1:9090 or a free port', readAddress)
     .option(
       '--alertmanager.web.listen-address <host:port>',
       'address of its Alertmanager, default 127.0.0.1:9093 or a free port',
       readAddress,
     )
-    .action(async (directory: string, flags: InitFlags) => ended(await (await import('./init.ts')).initialize(directory, flags, io)))
-}
-
-const isPort = (text: string): boolean => /^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= 65_535
-const portsMax = 100
-
-function readPorts(text: string): number[] {
-  const ports = text.split(/[\s,]+/).filter((port) => port !== '')
-  if (!ports.every(isPort) || ports.length > portsMax)
-    throw new InvalidArgumentError(`It must be up to ${portsMax} numbers from 1 to 65535.`)
-  return ports.map(Number)
-}
-
-function readPercent(text: string): number {
-  const percent = /^\d+(\.\d+)? ?%?$/.test(text) ? parseFloat(text) : NaN
-  // 0.9 is far more likely to mean 90 % than what it says
-  if (!(percent === 0 || (percent >= 1 && percent < 100))) throw new InvalidArgumentError('It must be a percentage such as 90.')
-  return percent
-}
-
-function readInterval(text: string): number {
-  const { ms, problem } = parseDuration(text)
-  // The rules have windows of five minutes, which need several samples
-  if (problem !== null || ms < 1_000 || ms > 120_000) throw new InvalidArgumentError('It must be a duration from 1s to 2m.')
-  return ms
-}
-
-function readAddress(text: string): string {
-  const port = /^(?:[\w.-]*|\[[\da-f:.]+\]):(\d+)$/i.exec(text)?.[1]
-  if (port === undefined || !isPort(port)) throw new InvalidArgumentError('It must be an address such as 127.0.0.1:9090 or :9090.')
-  return text
+    .action(async (directory: string | undefined, flags: InitFlags) =>
+      ended(await (await import('./init.ts')).initialize(directory, flags, io)),
+    )
 }

@@ -38,7 +38,8 @@ function mailTo({ to, server, user, from }: Mail, password: Destination['options
   return { integration: 'email', options }
 }
 
-export function destinationsOf(flags: DestinationFlags): Destination[] {
+/** @param readSecret if given, a password is copied from its file, which the user of a service might not be allowed to read. */
+export function destinationsOf(flags: DestinationFlags, readSecret?: (path: string) => string): Destination[] {
   const found = services.flatMap(({ flag, integration, key }): Destination[] => {
     const value = flags[flag]
     return value === undefined ? [] : [{ integration, options: { [key]: value.trim() } }]
@@ -51,24 +52,39 @@ export function destinationsOf(flags: DestinationFlags): Destination[] {
   if ((user === undefined) !== (passwordFile === undefined))
     throw new PromhiveError('BAD_REQUEST', '--smtp.user and --smtp.password-file require each other')
   const mail = { to, server: server ?? defaultMailServer, user: user ?? '', from: from ?? '' }
-  return [mailTo(mail, { auth_password_file: resolve(passwordFile ?? '') }), ...found]
+  if (passwordFile === undefined) return [mailTo(mail, {}), ...found]
+  const password = readSecret === undefined ? { auth_password_file: resolve(passwordFile) } : { auth_password: readSecret(passwordFile) }
+  return [mailTo(mail, password), ...found]
 }
 
-export async function askForDestinations(dialog: Dialog): Promise<Destination[]> {
+/** @param answers those of earlier attempts by question, which are offered as defaults. The new ones are added. */
+export async function askForDestinations(dialog: Dialog, answers: Map<string, string>): Promise<Destination[]> {
+  const ask = async (question: string, otherwise?: string): Promise<string> => {
+    const answer = await dialog.ask(question, answers.get(question) ?? otherwise)
+    // An accepted default is not kept, because it may follow from an answer that is corrected later
+    if (answer === otherwise) answers.delete(question)
+    else answers.set(question, answer)
+    return answer
+  }
   const names = ['email', ...services.map(({ flag }) => flag), 'nowhere']
   let name = ''
-  while (!names.includes(name))
-    name = (await dialog.ask(`Where should notifications go? (${names.join(', ')})`)).toLowerCase().replace('e-mail', 'email')
+  while (!names.includes(name)) {
+    const answer = await dialog.ask(`Where should notifications go? (${names.join(', ')})`, answers.get('Where'))
+    name = answer.toLowerCase().replace('e-mail', 'email')
+  }
+  answers.set('Where', name)
   if (name === 'nowhere') return []
   const service = services.find(({ flag }) => flag === name)
   if (service !== undefined) {
-    const value = await dialog.ask(service.what[0]!.toUpperCase() + service.what.slice(1))
+    const value = await ask(service.what[0]!.toUpperCase() + service.what.slice(1))
     return [{ integration: service.integration, options: { [service.key]: value } }]
   }
-  const to = await dialog.ask('To which address')
-  const server = await dialog.ask('SMTP server', defaultMailServer)
-  const user = await dialog.ask('User of the SMTP server, if it needs one', '')
-  const password = user === '' ? '' : await dialog.askSecret('Password')
-  const from = await dialog.ask('Sender', user.includes('@') ? user : to.split(',')[0]!.trim())
+  const to = await ask('To which address')
+  const server = await ask('SMTP server', defaultMailServer)
+  const user = (await ask('User of the SMTP server, or - for none', '-')).replace(/^-$/, '')
+  const before = answers.get('Password') ?? ''
+  const password = user === '' ? '' : (await dialog.askSecret(before === '' ? 'Password' : 'Password [as before]')) || before
+  answers.set('Password', password)
+  const from = await ask('Sender', user.includes('@') ? user : to.split(',')[0]!.trim())
   return [mailTo({ to, server, user, from }, { auth_password: password })]
 }

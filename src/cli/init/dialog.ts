@@ -1,5 +1,5 @@
 // Questions on the terminal. Answers may also come from a pipe, a line for each.
-import { createInterface } from 'node:readline'
+import { createInterface, type Interface } from 'node:readline'
 import { Writable } from 'node:stream'
 import { PromhiveError } from '../../base/errors.ts'
 
@@ -11,27 +11,31 @@ export interface Dialog {
   close(): void
 }
 
-/** @param beforeAsking writes pending output. */
-export function terminalDialog(beforeAsking: () => void): Dialog {
-  const isTerminal = process.stdin.isTTY && process.stdout.isTTY
+/**
+ * Leaves standard input alone until the first question.
+ * @param beforeAsking writes pending output.
+ * @param unanswered the message of the error if the input ends.
+ */
+export function terminalDialog(screen: NodeJS.WriteStream, beforeAsking: () => void, unanswered: string): Dialog {
   let isMuted = false
-  const output = new Writable({ write: (chunk: Buffer, _, done) => (isMuted || process.stdout.write(chunk), done()) })
-  const reader = createInterface({ input: process.stdin, output, terminal: isTerminal, historySize: 0 })
-  reader.on('SIGINT', () => reader.close())
-  const lines = reader[Symbol.asyncIterator]()
+  const open = (): Readonly<{ reader: Interface; lines: AsyncIterator<string> }> => {
+    const output = new Writable({ write: (chunk: Buffer, _, done) => (isMuted || screen.write(chunk), done()) })
+    const reader = createInterface({ input: process.stdin, output, terminal: process.stdin.isTTY, historySize: 0 })
+    reader.on('SIGINT', () => reader.close())
+    return { reader, lines: reader[Symbol.asyncIterator]() }
+  }
+  let opened: ReturnType<typeof open> | undefined
   const readLine = async (prompt: string, isSecret: boolean): Promise<string> => {
+    const { reader, lines } = (opened ??= open())
     beforeAsking()
-    process.stdout.write(prompt)
+    screen.write(prompt)
     reader.setPrompt(prompt)
     isMuted = isSecret
     const { done, value } = await lines.next()
     isMuted = false
-    if (done === true || isSecret || !isTerminal) process.stdout.write('\n')
+    if (done === true || isSecret || !reader.terminal) screen.write('\n')
     if (done !== true) return value
-    throw new PromhiveError(
-      'BAD_REQUEST',
-      'Nothing was written. In a script, give a flag such as --webhook=URL or --no-notifications: see --help',
-    )
+    throw new PromhiveError('BAD_REQUEST', unanswered)
   }
   return {
     async ask(question, otherwise) {
@@ -41,6 +45,6 @@ export function terminalDialog(beforeAsking: () => void): Dialog {
       }
     },
     askSecret: (question) => readLine(`${question}: `, true),
-    close: () => reader.close(),
+    close: () => opened?.reader.close(),
   }
 }

@@ -1,4 +1,5 @@
-// Finds exporters on this machine. Only loopback is probed, and an exporter is recognized by its metrics, not by its port.
+// Finds the exporters of a machine. An exporter is recognized by its metrics, not by its port.
+import { messageOf } from '../../base/errors.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import type { Http } from '../../ports/http.ts'
@@ -9,7 +10,7 @@ type KnownExporter = Readonly<{ job: string; port: number; prefix: string; upMet
 export const nodeExporterPort = 9100
 
 /** The first match counts, so exporters that pass on the metrics of others come first. */
-const known: readonly KnownExporter[] = [
+export const knownExporters: readonly KnownExporter[] = [
   { job: 'pushgateway', port: 9091, prefix: 'pushgateway_' },
   { job: 'node', port: nodeExporterPort, prefix: 'node_' },
   { job: 'windows', port: 9182, prefix: 'windows_' },
@@ -31,31 +32,41 @@ const known: readonly KnownExporter[] = [
   { job: 'caddy', port: 2019, prefix: 'caddy_' },
 ]
 
-export const wellKnownPorts: readonly number[] = known.map(({ port }) => port)
+export const wellKnownPorts: readonly number[] = knownExporters.map(({ port }) => port)
 
-export type Exporter = Readonly<{ job: string; address: string; upMetric?: string | undefined }>
+export type Exporter = Readonly<{ job: string; address: string }>
 
 const probeTimeoutMs = 5_000
 const bodyBytesMax = 32 << 20
 
-/** Returns the exporters in the order of the ports. */
-export async function findExporters(ports: readonly number[], http: Http): Promise<Exporter[]> {
+export const portOf = (url: URL): string => url.port || (url.protocol === 'https:' ? '443' : '80')
+
+/** The job for the exporter at this URL, or why there is none. */
+export async function identifyExporter(url: URL, http: Http): Promise<Readonly<{ job: string } | { problem: string }>> {
   const client = http.client({ ...defaultHttpClientOptions, followRedirects: false })
-  const probe = async (port: number): Promise<Exporter[]> => {
-    const address = `127.0.0.1:${port}`
-    const request = { method: 'GET', url: `http://${address}/metrics`, timeoutMs: probeTimeoutMs, bodyBytesMax } as const
-    const response = await client.request(request).catch(() => null)
-    if (response?.status !== 200) return []
-    const text = `\n${decodeJsonText(response.body)}`
-    const kind = known.find(({ prefix }) => text.includes(`\n${prefix}`))
-    if (kind !== undefined) return [{ job: kind.job, address, upMetric: kind.upMetric }]
-    return text.includes('\n# TYPE ') ? [{ job: `port-${port}`, address }] : []
-  }
   try {
-    return (await Promise.all([...new Set(ports)].map(probe))).flat()
+    const { status, body } = await client.request({ method: 'GET', url: url.href, timeoutMs: probeTimeoutMs, bodyBytesMax })
+    if (status !== 200) return { problem: `${url.href} responds with HTTP status ${status}` }
+    const text = `\n${decodeJsonText(body)}`
+    if (text.trimStart().startsWith('<')) return { problem: `${url.href} serves a web page, not metrics` }
+    const kind = knownExporters.find(({ prefix }) => text.includes(`\n${prefix}`))
+    if (kind !== undefined) return { job: kind.job }
+    return text.includes('\n# TYPE ') ? { job: `port-${portOf(url)}` } : { problem: `${url.href} serves no metrics` }
+  } catch (thrown) {
+    return { problem: messageOf(thrown) }
   } finally {
     await client.close()
   }
+}
+
+/** The exporters on loopback, in the order of the ports. */
+export async function findExporters(ports: readonly number[], http: Http): Promise<Exporter[]> {
+  const probe = async (port: number): Promise<Exporter[]> => {
+    const address = `127.0.0.1:${port}`
+    const found = await identifyExporter(new URL(`http://${address}/metrics`), http)
+    return 'job' in found ? [{ job: found.job, address }] : []
+  }
+  return (await Promise.all([...new Set(ports)].map(probe))).flat()
 }
 
 /** How to get a node exporter that listens on its usual port. @param osRelease the text of /etc/os-release; '' if there is none. */

@@ -1,66 +1,148 @@
-// `promhive init`: from nothing to the files of a server that monitors this machine.
+// `promhive init`: from nothing to the files of a server that monitors this machine, and with --service to the running server.
 // The test notification is sent before anything is written, so that a wrong password leaves no files that a second attempt must keep.
-import { lstatSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { nodeMail } from '../../ports/node/mail.ts'
 import { sendTest } from '../amtool/receiver-test.ts'
-import { isFree } from '../free-port.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
+import { freeAddress, isLoopback, prefixOf, reachable, urlOf } from './addresses.ts'
+import { alertmanagerFile, receiverName } from './alertmanager-file.ts'
 import { askForDestinations, destinationsOf, type Destination, type DestinationFlags } from './destinations.ts'
-import { terminalDialog } from './dialog.ts'
-import { findExporters, nodeExporterAdvice, nodeExporterPort, wellKnownPorts, type Exporter } from './exporters.ts'
-import { alertmanagerFile, prometheusFile, receiverName, rulesFile } from './files.ts'
+import { terminalDialog, type Dialog } from './dialog.ts'
+import { findExporters, nodeExporterAdvice, nodeExporterPort, type Exporter } from './exporters.ts'
+import { configurationFiles, mainFiles } from './files.ts'
+import { readExternalUrl, readRetention } from './flag-values.ts'
+import { printContents, refuseExisting, writeAll } from './new-files.ts'
+import { adminUser, askForPassword, checkedPassword, secretIn } from './password.ts'
+import { blackboxFiles, checkServiceIsPossible, installService, serviceFiles, startService } from './service.ts'
+import { defaultBlackboxAddress, serviceDirectory, shellWord, startCommand, type Setup } from './setup.ts'
 
 export type InitFlags = DestinationFlags &
   Readonly<{
+    service?: true
+    yes?: true
+    dryRun?: true
+    password: boolean
+    passwordFile?: string
+    retention?: number
     notifications: boolean
     test: boolean
     ports: readonly number[]
     diskThreshold: number
     interval: number
+    downAfter: number
+    blackbox?: string
+    'web.externalUrl'?: string
     'web.listenAddress'?: string
     'alertmanager.web.listenAddress'?: string
   }>
 
-const fileNames = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as const
 const testTimeoutMs = 20_000
 
-export async function initialize(directory: string, flags: InitFlags, io: ToolIo): Promise<ExitCode> {
-  const existing = fileNames.map((name) => join(directory, name)).filter((path) => lstatSync(path, { throwIfNoEntry: false }) !== undefined)
-  if (existing.length > 0)
-    throw new PromhiveError(
-      'BAD_REQUEST',
-      `cannot write ${existing.join(', ')}: init overwrites no file. Name a new directory: promhive init DIRECTORY`,
-    )
-  const given = destinationsOf(flags)
+export async function initialize(given: string | undefined, flags: InitFlags, io: ToolIo): Promise<ExitCode> {
+  if (flags.service && given !== undefined)
+    throw new PromhiveError('BAD_REQUEST', `--service takes no directory: it uses ${serviceDirectory}`)
+  const directory = flags.service ? serviceDirectory : (given ?? '.')
+  refuseExisting(mainFiles.map((name) => join(directory, name)))
+  if (flags.service && !flags.dryRun) checkServiceIsPossible()
+  const needed = `a flag such as --webhook=URL or --no-notifications${flags.service ? ', and --password-file and --yes' : ''}`
+  const dialog = terminalDialog(process.stdout, () => io.flush(), `Nothing was written. In a script, give ${needed}: see --help`)
+  try {
+    const setup = await askForSetup(flags, dialog, io)
+    if (!isLoopback(setup.address)) {
+      const risk =
+        setup.password === null ? 'everybody who reaches it can read all data' : 'the password is not encrypted until web.yml sets up TLS'
+      io.printError(`Warning: the server will listen on ${setup.address}, and ${risk}.`)
+    }
+    if (setup.destinations.length === 0) io.print('Nobody is notified of alerts until alertmanager.yml says who.')
+    if (flags.service) await setUpService(setup, flags, dialog, io)
+    else setUpDirectory(directory, setup, flags, io)
+    return exitCodes.success
+  } finally {
+    dialog.close()
+  }
+}
+
+function setUpDirectory(directory: string, setup: Setup, flags: InitFlags, io: ToolIo): void {
+  const files = configurationFiles(directory, setup)
+  if (flags.dryRun) return printContents(files, io)
+  writeAll(files, null)
+  const main = mainFiles.map((name) => join(directory, name))
+  io.print(`\nWrote ${main.join(', ')}.`)
+  io.print(`Also ${files.flatMap(({ path }) => (main.includes(path) ? [] : [path])).join(', ')}.`)
+  io.print('Start the server:\n')
+  if (join(directory, '.') !== '.') io.print(`  cd ${shellWord(directory.replace(/^-/, './-'))}`)
+  for (const line of startCommand(setup)) io.print(`  ${line}`)
+  io.print(`\nThen open ${loginOf(setup)}`)
+}
+
+async function setUpService(setup: Setup, flags: InitFlags, dialog: Dialog, io: ToolIo): Promise<void> {
+  const files = [
+    ...configurationFiles(serviceDirectory, setup),
+    ...serviceFiles(setup),
+    ...(flags.blackbox === undefined ? blackboxFiles() : []),
+  ]
+  if (flags.dryRun) return printContents(files, io)
+  io.print(`\nThe service will listen on ${setup.address}, with these new files:\n`)
+  for (const { path, purpose } of files) io.print(`  ${path.padEnd(34)}  ${purpose}`)
+  io.print('')
+  if (!flags.yes && !/^y/i.test(await dialog.ask('Write them and start the service?', 'yes')))
+    throw new PromhiveError('BAD_REQUEST', 'Nothing was written.')
+  dialog.close()
+  installService(files)
+  await startService(`http://${reachable(setup.address)}${prefixOf(setup.externalUrl)}`, io)
+  io.print(`Open ${loginOf(setup)}`)
+  if (isLoopback(setup.address) && setup.externalUrl === urlOf(setup.address))
+    io.print(`On another machine, forward the port first: ssh -L ${setup.address.split(':').at(-1)}:${setup.address} ${hostname()}`)
+  io.print('To monitor another machine or a web site: sudo promhive add HOST|URL')
+}
+
+const loginOf = ({ externalUrl, password }: Setup): string => (password === null ? externalUrl : `${externalUrl} as the user ${adminUser}`)
+
+/** Asks for what the flags leave open. Without --service, that is only the destination. */
+async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promise<Setup> {
+  const isService = flags.service === true
+  const choose = async <T>(question: string, otherwise: string, read: (text: string) => T): Promise<T> => {
+    if (!isService || flags.yes) return read(otherwise)
+    for (;;) {
+      const answer = await dialog.ask(question, otherwise)
+      try {
+        return read(answer)
+      } catch (thrown) {
+        io.printError(messageOf(thrown))
+      }
+    }
+  }
+  const readSecret = (path: string): string => secretIn(io.readFile(path))
+  const given = destinationsOf(flags, isService ? readSecret : undefined)
+  const password = flags.passwordFile === undefined ? null : checkedPassword(readSecret(flags.passwordFile))
   const exporters = await exportersOf(flags.ports, io)
   const address = flags['web.listenAddress'] ?? (await freeAddress(9090, []))
-  const alertmanager = flags['alertmanager.web.listenAddress'] ?? (await freeAddress(9093, [address]))
-  const isSent = (destinations: readonly Destination[]): Promise<boolean> => tryOut(destinations, flags.test, urlOf(alertmanager), io)
-  if (given.length > 0 && !(await isSent(given))) {
-    io.printError(`Nothing was written.${flags.test ? ' With --no-test, no test notification is needed.' : ''}`)
-    return exitCodes.failure
+  const alertmanagerAddress = flags['alertmanager.web.listenAddress'] ?? (await freeAddress(9093, [address]))
+  const externalUrl = flags['web.externalUrl'] ?? (await choose('URL for links in notifications', urlOf(address), readExternalUrl))
+  const isSent = (destinations: readonly Destination[]): Promise<boolean> =>
+    tryOut(destinations, flags.test && !flags.dryRun, externalUrl, io)
+  if (given.length > 0 && !(await isSent(given)))
+    throw new PromhiveError('BAD_REQUEST', `Nothing was written.${flags.test ? ' With --no-test, no test notification is needed.' : ''}`)
+  return {
+    isService,
+    machineName: isService ? hostname() : null,
+    exporters,
+    address,
+    alertmanagerAddress,
+    externalUrl,
+    blackboxAddress: reachable(flags.blackbox ?? defaultBlackboxAddress),
+    intervalMs: flags.interval,
+    diskPercent: flags.diskThreshold,
+    downAfterMs: flags.downAfter,
+    destinations: given.length > 0 || !flags.notifications ? given : await askUntilSent(isSent, dialog, io),
+    retentionMs: flags.retention ?? (isService ? await choose('How long to keep samples', '90d', readRetention) : null),
+    password: password ?? (isService && flags.password ? await askForPassword(`Password for the user ${adminUser}`, dialog, io) : null),
   }
-  const destinations = given.length > 0 || !flags.notifications ? given : await askUntilSent(isSent, io)
-
-  const start = startCommand(address, alertmanager)
-  const addresses = { ownAddress: reachable(address), alertmanagerAddress: reachable(alertmanager) }
-  const setup = { exporters, intervalMs: flags.interval, diskPercent: flags.diskThreshold, ...addresses, start }
-  writeAll(directory, {
-    'prometheus.yml': prometheusFile(setup),
-    'rules.yml': rulesFile(setup),
-    'alertmanager.yml': alertmanagerFile(destinations),
-  })
-  io.print(`\nWrote ${fileNames.map((name) => join(directory, name)).join(', ')}.`)
-  if (destinations.length === 0) io.print('Nobody is notified of alerts until alertmanager.yml says who.')
-  io.print('Start the server:\n')
-  if (join(directory, '.') !== '.') io.print(`  cd ${shellWord(directory)}`)
-  for (const line of start) io.print(`  ${line}`)
-  io.print(`\nThen open ${urlOf(address)}`)
-  return exitCodes.success
 }
 
 /** The exporters that were found. A missing node exporter is included, so that no file has to be edited after its installation. */
@@ -83,32 +165,6 @@ function osRelease(): string {
   }
 }
 
-/** A loopback address with the usual port, or with a later one if another program, such as a Prometheus, has that. */
-async function freeAddress(usualPort: number, taken: readonly string[]): Promise<string> {
-  for (let port = usualPort; port < usualPort + 100; port++) {
-    const isReserved = port !== usualPort && (wellKnownPorts.includes(port) || port === 9093 || port === 9094)
-    if (!isReserved && !taken.some((address) => address.endsWith(`:${port}`)) && (await isFree(port))) return `127.0.0.1:${port}`
-  }
-  throw new PromhiveError('UNAVAILABLE', `cannot find a free port after ${usualPort}: give the addresses by flags`)
-}
-
-const isLoopback = (address: string): boolean => /^(localhost|127\.0\.0\.1|\[::1\]):/.test(address)
-const reachable = (address: string): string => address.replace(/^(0\.0\.0\.0|\[::\]|):/, '127.0.0.1:')
-const urlOf = (address: string): string => `http://${reachable(address)}`
-const shellWord = (text: string): string =>
-  /^[\w./][\w./:=-]*$/.test(text) ? text : `'${text.replace(/^-/, './-').replaceAll("'", "'\\''")}'`
-
-function startCommand(address: string, alertmanager: string): string[] {
-  // By default, links in notifications have the name of the machine, under which a server on loopback cannot be reached
-  const listening = (prefix: string, at: string): string =>
-    `  --${prefix}.listen-address=${shellWord(at)}${isLoopback(at) ? ` --${prefix}.external-url=${shellWord(urlOf(at))}` : ''}`
-  return [
-    'promhive serve --config.file=prometheus.yml --config.auto-reload --alertmanager.config.file=alertmanager.yml \\',
-    `${listening('web', address)} \\`,
-    listening('alertmanager.web', alertmanager),
-  ]
-}
-
 /** Checks the destinations, and sends a test notification to them if that is wanted. Prints what fails. */
 async function tryOut(destinations: readonly Destination[], sends: boolean, externalUrl: string, io: ToolIo): Promise<boolean> {
   const { config, problems } = parseAlertmanagerConfig(alertmanagerFile(destinations), 'alertmanager.yml')
@@ -123,31 +179,15 @@ async function tryOut(destinations: readonly Destination[], sends: boolean, exte
   return sendTest(config, receiverName, [], test, session, { clock, http, mail: nodeMail(), files: disk, environment: process.env })
 }
 
-async function askUntilSent(isSent: (destinations: readonly Destination[]) => Promise<boolean>, io: ToolIo): Promise<Destination[]> {
-  const dialog = terminalDialog(() => io.flush())
-  try {
-    for (;;) {
-      io.print('')
-      const destinations = await askForDestinations(dialog)
-      if (await isSent(destinations)) return destinations
-    }
-  } finally {
-    dialog.close()
-  }
-}
-
-/** Writes all files or none. A file that has appeared in the meantime is not overwritten either. */
-function writeAll(directory: string, texts: Readonly<Record<(typeof fileNames)[number], string>>): void {
-  mkdirSync(directory, { recursive: true })
-  const written: string[] = []
-  try {
-    for (const name of fileNames) {
-      const path = join(directory, name)
-      writeFileSync(path, texts[name], { flag: 'wx', mode: name === 'alertmanager.yml' ? 0o600 : 0o666 })
-      written.push(path)
-    }
-  } catch (thrown) {
-    for (const path of written) rmSync(path)
-    throw thrown
+async function askUntilSent(
+  isSent: (destinations: readonly Destination[]) => Promise<boolean>,
+  dialog: Dialog,
+  io: ToolIo,
+): Promise<Destination[]> {
+  const answers = new Map<string, string>()
+  for (;;) {
+    io.print(answers.size === 0 ? '' : '\nCorrect what is wrong. Enter keeps an answer.')
+    const destinations = await askForDestinations(dialog, answers)
+    if (await isSent(destinations)) return destinations
   }
 }

@@ -46,9 +46,10 @@ export function cluster(argv: readonly string[]): Promise<number> {
   return run(clusterCommands, argv)
 }
 
-/** Runs a command line of `promhive init`. */
-export async function init(argv: readonly string[]): Promise<number> {
-  return run((await import('../init/command.ts')).initCommand, argv)
+/** Runs a command line of `promhive init`, `promhive add` or `promhive remove`. */
+export async function setup(name: 'init' | 'add' | 'remove', argv: readonly string[]): Promise<number> {
+  if (name === 'init') return run((await import('../init/command.ts')).initCommand, argv)
+  return run((await import('../add/command.ts'))[`${name}Command`], argv)
 }
 
 /** Runs a command line of `promhive completion`. @param load loads a program that is built separately. */
@@ -57,10 +58,13 @@ export async function completion(
   load: (name: string) => Promise<{ commandLine: () => Command }>,
 ): Promise<number> {
   const [{ completionCommand }, { initCommand }] = await Promise.all([import('../completion/command.ts'), import('../init/command.ts')])
+  const { addCommand, removeCommand } = await import('../add/command.ts')
   return run(
     (io, ended) =>
       completionCommand(io, async () => ({
         init: initCommand(io, ended),
+        add: addCommand(io),
+        remove: removeCommand(io),
         tool: commands(io, ended),
         cluster: clusterCommands(io, ended),
         amtool: (await load('amtool')).commandLine(),
@@ -131,6 +135,9 @@ function commands(io: ToolIo, ended: (code: number) => void): Command {
   )
   verb(program, 'token <name>', 'Makes a token, and prints its line for the access file.', async (name: string) =>
     (await import('./access.ts')).makeToken(name, io),
+  )
+  verb(program, 'hash-password', 'Reads a password, and prints its hash for basic_auth_users.', async () =>
+    (await import('../init/password.ts')).printHash(io),
   )
   debugCommands(group(program, 'debug', 'Fetches profiles and metrics of a server into debug.tar.gz.'), verb, io)
   pushCommands(group(program, 'push', 'Writes to a server.'), verb, io)

@@ -1,5 +1,5 @@
-// Flags of `promhive serve` for the embedded Alertmanager: Alertmanager's flags with the prefix `alertmanager.`.
-import { goDuration, onlyIn, text, texts } from '../flag-table.ts'
+// Flags of `promhive serve` for the embedded Alertmanager: Alertmanager's flags with the prefix `alertmanager.`, and a few of its own.
+import { bool, goDuration, onlyIn, text, texts } from '../flag-table.ts'
 import { alertmanagerLimitFlags as limits } from './limit-flags.ts'
 
 export const embeddedAlertmanagerFlagTable = onlyIn('server', {
@@ -7,6 +7,7 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
     '',
     'Configuration file of an Alertmanager within this server, which receives all its alerts. Empty: no Alertmanager.',
   ),
+  'web.enable-silences': bool('Allow silences of the embedded Alertmanager to be set through this server, without the admin API.'),
   'alertmanager.web.listen-address': texts(':9093', "Address of the embedded Alertmanager's API. May be repeated."),
   'alertmanager.web.external-url': text('', 'URL under which users reach the embedded Alertmanager.'),
   'alertmanager.web.cors.origin': text(

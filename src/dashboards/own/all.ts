@@ -3,11 +3,13 @@ import type { OwnDashboard } from '../library.ts'
 import { cluster, namespace, pod } from './kubernetes.ts'
 import { machine } from './machine.ts'
 import { promhive } from './promhive.ts'
+import { sites } from './sites.ts'
 
 const ofKubernetes = ['kube_pod_info', 'container_cpu_usage_seconds_total']
 
 export const ownDashboards: readonly OwnDashboard[] = [
   { dashboard: machine, needs: ['node_uname_info'] },
+  { dashboard: sites, needs: ['probe_http_status_code'] },
   { dashboard: cluster, needs: ofKubernetes },
   { dashboard: namespace, needs: ofKubernetes },
   { dashboard: pod, needs: ofKubernetes },

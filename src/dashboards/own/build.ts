@@ -12,6 +12,8 @@ type Panel = Readonly<{
   /** Expressions by their legend, such as `{{instance}}`. */
   queries: Readonly<Record<string, string>>
   isStacked?: boolean
+  /** A stat shows its legend even if there is only one series. */
+  isNamed?: boolean
   /** Pattern for the legends of series that are drawn below zero. */
   negative?: string
   min?: number
@@ -186,6 +188,7 @@ function panelOf(panel: Panel): Json {
         : {
             reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
             ...(kind === 'stat' && { graphMode: 'none', colorMode: 'value' }),
+            ...(panel.isNamed === true && { textMode: 'value_and_name' }),
             ...(kind === 'bargauge' && { orientation: 'horizontal' }),
           },
     ...(kind === 'table' && {

@@ -37,7 +37,7 @@ export function embeddedAlertmanager(
   const destinations = new Destinations(flags['alertmanager.allowed-destination'].filter((text) => text !== ''))
   const own = embeddedAlertmanagerFlagTable.flatMap((flag) => {
     const { name } = flag
-    if (name === 'alertmanager.allowed-destination') return []
+    if (name === 'alertmanager.allowed-destination' || name === 'web.enable-silences') return []
     const value = name === 'alertmanager.storage.path' && flags[name] === '' ? `${dataDirectory}/alertmanager` : flags[name]
     const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
     return texts.map((text) => `--${name.slice('alertmanager.'.length)}=${text}`)

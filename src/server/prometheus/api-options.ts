@@ -18,6 +18,7 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memory }
     enableLifecycle: flags['web.enable-lifecycle'],
     enableConfigApi: flags['web.enable-config-api'],
     enableAdminApi: flags['web.enable-admin-api'],
+    enableSilences: flags['web.enable-silences'],
     enableRemoteWriteReceiver: flags['web.enable-remote-write-receiver'],
     remoteWriteMessages: flags['web.remote-write-receiver.accepted-protobuf-messages'] as ApiOptions['remoteWriteMessages'],
     replicaLabels: flags['web.remote-write-receiver.replica-label'],

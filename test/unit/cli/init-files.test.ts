@@ -2,8 +2,9 @@ import { expect, it } from 'vitest'
 import { templateData } from '../../../src/alerting/templates/data.ts'
 import { openTemplates } from '../../../src/alerting/templates/templates.ts'
 import { sampleNotification } from '../../../src/cli/amtool/templates.ts'
-import { destinationsOf } from '../../../src/cli/init/destinations.ts'
-import { alertmanagerFile } from '../../../src/cli/init/files.ts'
+import { askForDestinations, destinationsOf } from '../../../src/cli/init/destinations.ts'
+import { alertmanagerFile } from '../../../src/cli/init/alertmanager-file.ts'
+import { serveFlags } from '../../../src/cli/init/setup.ts'
 import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
@@ -12,4 +13,44 @@ it('gives Slack the summary of each alert', () => {
   const { templates } = openTemplates([], simulatedClock(0))
   const { text } = templates.text(config.receivers[0].slack_configs[0].text, templateData(sampleNotification(0)))
   expect(text).toBe('firing: a.example.com does not answer\nresolved: b.example.com does not answer\n')
+})
+
+it('names machine and fault in each title, and gives PagerDuty the severity', () => {
+  const url = 'http://127.0.0.1:1/'
+  const destinations = destinationsOf({ email: 'a@example.org', slack: url, discord: url, teams: url, pagerduty: 'key' })
+  const [receiver] = parseAlertmanagerConfig(alertmanagerFile(destinations), 'alertmanager.yml').config.receivers
+  const { templates } = openTemplates([], simulatedClock(0))
+  const sample = sampleNotification(0)
+  const [firing, resolved] = sample.alerts
+  const fill = (text, ...alerts) => templates.text(text, templateData({ ...sample, alerts })).text
+  const [pager] = receiver.pagerduty_configs
+  const titles = ['slack', 'discord', 'msteamsv2'].map((name) => receiver[`${name}_configs`][0].title)
+  for (const title of [...titles, receiver.email_configs[0].headers.Subject, pager.description]) {
+    expect(fill(title, resolved, firing)).toBe('[FIRING] a.example.com does not answer')
+    expect(fill(title, resolved, resolved)).toBe('[RESOLVED] b.example.com does not answer (1 of 2 alerts)')
+    expect(fill(title, { ...firing, labels: ['alertname', 'Hot', 'instance', 'db'], annotations: [] })).toBe('[FIRING] Hot db')
+  }
+  const labelSets = [['severity', 'critical'], ['severity', 'warning'], ['severity', 'page'], []]
+  expect(labelSets.map((labels) => fill(pager.severity, { ...firing, labels }))).toEqual(['critical', 'warning', 'error', 'error'])
+})
+
+it('keeps the answers of a failed attempt', async () => {
+  const answers = new Map()
+  const attempt = async (...lines) => {
+    const ask = async (_, otherwise = '') => lines.shift() || otherwise
+    return (await askForDestinations({ ask, askSecret: ask }, answers))[0].options
+  }
+  const first = await attempt('email', 'a@example.org', 'typo', 'kim', 'secret')
+  expect(await attempt('', '', 'mail')).toEqual({ ...first, smarthost: 'mail:587', auth_password: 'secret' })
+  expect(await attempt('', 'b@example.org', '', '-')).toEqual({ to: 'b@example.org', from: 'b@example.org', smarthost: 'mail:587' })
+})
+
+it.each([
+  ['127.0.0.1:9090', 'http://127.0.0.1:9090', null, true],
+  ['127.0.0.1:9090', 'https://proxy.example', null, false],
+  [':9090', 'http://monitor:9090', null, false],
+  [':9090', 'http://monitor:9090', 'secret', true],
+])('a server on %s, at %s and with the password %s takes silences: %s', (address, externalUrl, password, expected) => {
+  const flags = serveFlags({ address, externalUrl, password, alertmanagerAddress: '127.0.0.1:9093' }, '.').flat()
+  expect(flags.includes('--web.enable-silences')).toBe(expected)
 })

@@ -1,4 +1,4 @@
-// Runs the `sh` blocks of docs/getting-started.md in one Bash session, with a real node exporter. Only ports and intervals differ.
+// Runs the `sh` blocks of docs/quick-start.md in one Bash session, with a real node exporter. Only ports and intervals differ.
 // A `text` block is the expected output of the block before it, in which … stands for any text. That block is repeated until its output
 // matches, as a reader would repeat it.
 import { execFileSync, spawn } from 'node:child_process'
@@ -16,7 +16,7 @@ const waitMs = 60_000
 async function readTutorial() {
   const ports = new Map()
   for (const port of ['9090', '9093', '9100', '5001']) ports.set(port, await freePort())
-  return readFileSync(join(root, 'docs/getting-started.md'), 'utf8')
+  return readFileSync(join(root, 'docs/quick-start.md'), 'utf8')
     .replace(
       /^promhive init /m,
       '$&--interval=1s --ports=9100 --web.listen-address=127.0.0.1:9090 --alertmanager.web.listen-address=127.0.0.1:9093 ',

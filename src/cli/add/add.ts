@@ -1,0 +1,98 @@
+// `promhive add` and `promhive remove`. A target is checked first, so that a typing error is reported now and not by an alert.
+import { rmSync } from 'node:fs'
+import { PromhiveError } from '../../base/errors.ts'
+import type { ScrapeJob } from '../../config/scrape-config.ts'
+import { identifyExporter, knownExporters, nodeExporterPort, portOf } from '../init/exporters.ts'
+import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
+import { addressOf, parseArgument, type Argument } from './argument.ts'
+import { checkSite } from './site-check.ts'
+import { TargetFiles, type ListedTarget, type NewTarget } from './target-files.ts'
+
+export type AddFlags = Readonly<{ directory?: string; name?: string; ports: readonly number[]; force?: true }>
+
+type CheckedTarget = NewTarget & Readonly<{ detail: string }>
+
+export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<void> {
+  const argument = parseArgument(text)
+  const files = new TargetFiles(flags.directory, io)
+  const kind = argument.kind === 'site' ? 'sites' : 'machines'
+  const job = files.jobOf(kind)
+  const targets = kind === 'sites' ? [await checkedSite(addressOf(argument), job, flags)] : await checkedExporters(argument, flags, io)
+  const listed = files.list()
+  for (const target of targets) {
+    const { instance, __metrics_path__: path = '' } = target.labels
+    const same = listed.find(({ address, metricsPath }) => address === target.address && metricsPath === path)
+    const namesake = listed.find((other) => other.instance === instance)
+    if (same !== undefined) io.print(`${same.instance} is already in ${same.file}`)
+    else if (namesake === undefined) io.print(`Added ${instance} (${target.detail}) in ${files.write(kind, target)}`)
+    else
+      throw new PromhiveError(
+        'BAD_REQUEST',
+        `cannot add ${instance}: it is the name of ${namesake.address} in ${namesake.file}. If this is another target, give another --name`,
+      )
+  }
+}
+
+const failedCheck = (address: string, why: string): Error =>
+  new PromhiveError('UNAVAILABLE', `cannot add ${address}: ${why}\nTo add it anyway, give --force.`)
+
+async function checkedSite(address: string, job: ScrapeJob, flags: AddFlags): Promise<CheckedTarget> {
+  const { isUp, detail } = await checkSite(address, job, toolPorts.http)
+  if (!isUp && !flags.force) throw failedCheck(address, detail)
+  return { address, labels: { instance: flags.name ?? address }, detail: isUp ? detail : 'down' }
+}
+
+async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo): Promise<CheckedTarget[]> {
+  const isMachine = argument.kind === 'machine'
+  const urls = isMachine
+    ? Array.from(new Set(flags.ports), (port) => new URL(`http://${argument.url.host}:${port}/metrics`))
+    : [argument.url]
+  if (urls.length === 0) throw new PromhiveError('BAD_REQUEST', '--ports names no port')
+  const results = await Promise.all(urls.map(async (url) => ({ url, ...(await identifyExporter(url, toolPorts.http)) })))
+  const found = results.filter((result) => 'job' in result)
+  const advice = 'On that machine, install prometheus-node-exporter, and let this machine reach its port.'
+  if (found.length === 0) {
+    const failures = results.filter((result) => 'problem' in result)
+    const { url, problem } = failures.find((one) => Number(one.url.port) === nodeExporterPort) ?? failures[0]!
+    if (!flags.force) throw failedCheck(addressOf(argument), `${problem}\n${isMachine ? `${advice} ` : ''}For a web site, give its URL.`)
+    const job = knownExporters.find(({ port }) => port === Number(url.port))?.job ?? `port-${portOf(url)}`
+    return [{ ...exporterTarget(url, job, flags.name), detail: `${job}, down` }]
+  }
+  if (isMachine && !found.some(({ job }) => job === 'node' || job === 'windows')) io.printError(`No node exporter was found. ${advice}`)
+  const usable = found.filter(({ job }) => job !== 'pushgateway')
+  const refusal = 'cannot add the Pushgateway: it needs a job with honor_labels in prometheus.yml'
+  if (usable.length === 0) throw new PromhiveError('BAD_REQUEST', refusal)
+  if (usable.length < found.length) io.printError(refusal)
+  return usable.map(({ url, job }) => ({ ...exporterTarget(url, job, flags.name), detail: job }))
+}
+
+function exporterTarget(url: URL, job: string, name: string | undefined): NewTarget {
+  const labels = {
+    job,
+    instance: `${name ?? url.hostname}:${portOf(url)}`,
+    ...(url.protocol === 'https:' && { __scheme__: 'https' }),
+    ...(url.pathname !== '/metrics' && { __metrics_path__: url.pathname }),
+  }
+  return { address: addressOf({ kind: 'exporter', url }), labels }
+}
+
+export function remove(text: string, directory: string | undefined, io: ToolIo): void {
+  const argument = parseArgument(text)
+  const names = [text, addressOf(argument)]
+  const path = argument.kind === 'exporter' && text.includes('://') ? argument.url.pathname : null
+  const isMeant = ({ address, instance, metricsPath }: ListedTarget): boolean =>
+    [address, instance].some((name) => names.includes(argument.kind === 'machine' ? name.replace(/:\d+$/, '') : name)) &&
+    (path === null || path === (metricsPath || '/metrics'))
+  const files = new TargetFiles(directory, io)
+  const listed = files.list()
+  const meant = listed.filter(isMeant)
+  if (meant.length === 0)
+    throw new PromhiveError('NOT_FOUND', `cannot remove ${text}: ${files.configFile} and its files have no such target`)
+  const shared = meant.find((target) => !files.isAdded(target) || listed.some((other) => other.file === target.file && !isMeant(other)))
+  if (shared !== undefined)
+    throw new PromhiveError('BAD_REQUEST', `cannot remove ${shared.instance}: \`promhive add\` has not written it. Edit ${shared.file}`)
+  for (const { instance, file } of meant) {
+    rmSync(file, { force: true })
+    io.print(`Removed ${instance}`)
+  }
+}

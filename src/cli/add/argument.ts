@@ -1,0 +1,34 @@
+// The argument of `promhive add` and `promhive remove`.
+import { isIPv6 } from 'node:net'
+import { PromhiveError } from '../../base/errors.ts'
+import { portOf } from '../init/exporters.ts'
+
+export type Argument = Readonly<{ kind: 'machine' | 'exporter' | 'site'; url: URL }>
+
+export function parseArgument(given: string): Argument {
+  const text = given.trim()
+  const hasScheme = text.includes('://')
+  const host = isIPv6(text) ? `[${text}]` : text
+  const url = URL.parse(hasScheme ? text : `http://${host}`)
+  if (url !== null && url.username + url.password !== '')
+    throw new PromhiveError('BAD_REQUEST', 'cannot use a target with a user or a password: pages and notifications would show them')
+  if (url === null || !/^https?:\/\/[\w.:[\]-]+\//.test(url.href) || (!hasScheme && /[/?#]/.test(text)))
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot use ${JSON.stringify(text)}: give HOST, HOST:PORT, or a URL that begins with http:// or https://`,
+    )
+  url.hash = ''
+  const isMetrics = /\/metrics\/?$/.test(url.pathname)
+  if (isMetrics && url.search !== '')
+    throw new PromhiveError('BAD_REQUEST', `cannot use ${text}: an exporter with parameters needs a job in prometheus.yml`)
+  if (hasScheme) return { kind: isMetrics ? 'exporter' : 'site', url }
+  url.pathname = '/metrics'
+  return { kind: /:\d+$/.test(host) ? 'exporter' : 'machine', url }
+}
+
+/** The target as it is written to a file. All spellings of a target give the same address. */
+export function addressOf({ kind, url }: Argument): string {
+  if (kind === 'site') return url.href === `${url.origin}/` ? url.origin : url.href
+  const host = url.hostname === 'localhost' ? '127.0.0.1' : url.hostname
+  return kind === 'machine' ? host : `${host}:${portOf(url)}`
+}

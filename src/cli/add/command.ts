@@ -1,0 +1,38 @@
+// The command lines of `promhive add` and `promhive remove`. Exit codes: 0 success, 1 failure.
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { wellKnownPorts } from '../init/exporters.ts'
+import { readPorts } from '../init/flag-values.ts'
+import type { ToolIo } from '../tool/tool-io.ts'
+import type { AddFlags } from './add.ts'
+
+const targetCommand = (name: string): Command =>
+  new Command(`promhive ${name}`)
+    .argument('<target>', 'HOST for all exporters of a machine, HOST:PORT for one, or the URL of a web site or of /metrics')
+    .exitOverride()
+    .showHelpAfterError('Try --help.')
+    .option('--directory <path>', 'the one that `promhive init` wrote, default the current one if it is such, or else /etc/promhive')
+
+export function addCommand(io: ToolIo): Command {
+  return targetCommand('add')
+    .description('Checks the exporters of a machine or a web site, and adds them to the files that the server watches.')
+    .option('--name <name>', 'name on pages and in notifications, instead of the host or URL', readName)
+    .addOption(
+      new Option('--ports <numbers>', 'ports to look for exporters on, separated by commas')
+        .argParser(readPorts)
+        .default(wellKnownPorts, 'the well-known ones'),
+    )
+    .option('--force', 'add the target even if the check fails')
+    .action(async (target: string, flags: AddFlags) => (await import('./add.ts')).add(target, flags, io))
+}
+
+export function removeCommand(io: ToolIo): Command {
+  return targetCommand('remove')
+    .description('Stops monitoring what `promhive add` has added. The target may also be given by its name. Stored samples are kept.')
+    .action(async (target: string, { directory }: AddFlags) => (await import('./add.ts')).remove(target, directory, io))
+}
+
+function readName(text: string): string {
+  if (!/^[\p{L}\p{N}_.-]{1,100}$/u.test(text))
+    throw new InvalidArgumentError('It must be up to 100 letters, digits and the characters _ . -')
+  return text
+}

@@ -1,0 +1,107 @@
+// The targets of a directory that `promhive init` wrote. Each added target is a file for file_sd_configs.
+// With one file for all, `add` would have to rewrite what people have edited, and two commands at once could lose a target.
+import { hash } from 'node:crypto'
+import { accessSync, chmodSync, constants, existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { loadConfig } from '../../config/prometheus-config.ts'
+import type { ScrapeJob } from '../../config/scrape-config.ts'
+import { parseTargetGroups } from '../../discovery/target-file.ts'
+import { labelValue } from '../../model/labels.ts'
+import type { TargetGroup } from '../../model/target-group.ts'
+import { printProblem } from '../../schema/problem.ts'
+import { addedJobs, targetDirectories } from '../init/prometheus-file.ts'
+import { defaultBlackboxAddress, serviceDirectory } from '../init/setup.ts'
+import type { ToolIo } from '../tool/tool-io.ts'
+
+type Kind = keyof typeof targetDirectories
+
+export type NewTarget = Readonly<{ address: string; labels: Readonly<{ instance: string } & Record<string, string>> }>
+/** `metricsPath` is '' unless the target has its own. */
+export type ListedTarget = Readonly<{ address: string; instance: string; metricsPath: string; file: string }>
+
+export class TargetFiles {
+  readonly #directory: string
+  readonly #io: ToolIo
+  readonly #jobs: readonly ScrapeJob[]
+  readonly configFile: string
+
+  constructor(directory: string | undefined, io: ToolIo) {
+    const isHere = existsSync(targetDirectories.machines) || !existsSync(serviceDirectory)
+    this.#directory = resolve(directory ?? (isHere ? '.' : serviceDirectory))
+    this.#io = io
+    this.configFile = join(this.#directory, 'prometheus.yml')
+    if (!existsSync(this.configFile))
+      throw new PromhiveError('NOT_FOUND', `cannot find ${this.configFile}: run \`promhive init\` first, or give --directory`)
+    try {
+      accessSync(this.#directory, constants.W_OK)
+    } catch {
+      throw new PromhiveError('BAD_REQUEST', `cannot write to ${this.#directory}: run this command with sudo`)
+    }
+    const { config, problems } = loadConfig(this.configFile, { ...io, env: (name) => process.env[name] })
+    if (config === null) throw new PromhiveError('CONFIG_INVALID', problems.map((problem) => printProblem(problem)).join('\n'))
+    this.#jobs = config.scrapeJobs
+  }
+
+  /** The job that reads targets of this kind. Throws if there is none, because a new file would then have no effect. */
+  jobOf(kind: Kind): ScrapeJob {
+    const pattern = join(this.#directory, targetDirectories[kind], '*.yml')
+    const job = this.#jobs.find(({ discovery }) => discovery.some((one) => one.kind === 'file' && one.files.includes(pattern)))
+    if (job !== undefined) return job
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `No job in ${this.configFile} reads ${pattern}. Its scrape_configs need:\n\n${addedJobs(defaultBlackboxAddress)}`,
+    )
+  }
+
+  /** The static targets of the configuration, and those in the files that it reads. */
+  list(): ListedTarget[] {
+    const sections = this.#jobs.flatMap(({ discovery }) => discovery)
+    const files = new Set(sections.flatMap((one) => (one.kind === 'file' ? one.files : [])).flatMap((pattern) => this.#io.glob(pattern)))
+    return [
+      ...sections.flatMap((one) => (one.kind === 'static' ? targetsOf(one.groups, this.configFile) : [])),
+      ...[...files].flatMap((file) => targetsOf(this.#read(file), file)),
+    ]
+  }
+
+  #read(file: string): TargetGroup[] {
+    try {
+      return parseTargetGroups(this.#io.readFile(file), /\.json$/i.test(file) ? 'json' : 'yaml', String)
+    } catch (thrown) {
+      throw new PromhiveError('CONFIG_INVALID', `cannot read ${file}: ${messageOf(thrown)}`)
+    }
+  }
+
+  isAdded({ file }: ListedTarget): boolean {
+    return Object.values(targetDirectories).some((path) => file.startsWith(join(this.#directory, path, '/')))
+  }
+
+  /** Returns the path of the new file. The server never sees a part of it. */
+  write(kind: Kind, { address, labels }: NewTarget): string {
+    const directory = join(this.#directory, targetDirectories[kind])
+    const readable = labels.instance.replace(/^https?:\/\//, '').match(/[a-z\d]+/gi) ?? ['target']
+    const path = join(directory, `${readable.join('-').slice(0, 80)}-${hash('sha256', labels.instance).slice(0, 6)}.yml`)
+    const pairs = Object.entries(labels).map(([name, value]) => `    ${name}: ${JSON.stringify(value)}\n`)
+    const draft = `${path}.${process.pid}`
+    mkdirSync(directory, { recursive: true })
+    try {
+      writeFileSync(draft, `- targets: [${JSON.stringify(address)}]\n  labels:\n${pairs.join('')}`, { flush: true })
+      // The service must be able to read it, whatever root's umask is
+      chmodSync(draft, 0o644)
+      // Unlike a rename, this overwrites nothing
+      linkSync(draft, path)
+    } finally {
+      rmSync(draft, { force: true })
+    }
+    return path
+  }
+}
+
+function targetsOf(groups: readonly TargetGroup[], file: string): ListedTarget[] {
+  return groups.flatMap(({ targets, labels }) =>
+    targets.map((target) => {
+      const address = labelValue(target, '__address__')
+      return { address, instance: labelValue(labels, 'instance') || address, metricsPath: labelValue(labels, '__metrics_path__'), file }
+    }),
+  )
+}

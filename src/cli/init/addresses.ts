@@ -1,0 +1,27 @@
+// The addresses on which a new server listens, and at which it is reached.
+import { hostname } from 'node:os'
+import { PromhiveError } from '../../base/errors.ts'
+import { isFree } from '../free-port.ts'
+import { wellKnownPorts } from './exporters.ts'
+
+/** A loopback address with the usual port, or with a later one if another program, such as a Prometheus, has that. */
+export async function freeAddress(usualPort: number, taken: readonly string[]): Promise<string> {
+  for (let port = usualPort; port < usualPort + 100; port++) {
+    const isReserved = port !== usualPort && (wellKnownPorts.includes(port) || port === 9093 || port === 9094)
+    if (!isReserved && !taken.some((address) => address.endsWith(`:${port}`)) && (await isFree(port))) return `127.0.0.1:${port}`
+  }
+  throw new PromhiveError('UNAVAILABLE', `cannot find a free port after ${usualPort}: give the addresses by flags`)
+}
+
+const allInterfaces = /^(0\.0\.0\.0|\[::\]|):/
+
+export const isLoopback = (address: string): boolean => /^(localhost|127\.[\d.]+|\[::1\]):/.test(address)
+
+/** Where programs on this machine reach a listener. */
+export const reachable = (address: string): string => address.replace(allInterfaces, '127.0.0.1:')
+
+/** Where people reach a listener. One on loopback has the same URL through a forwarded port. */
+export const urlOf = (address: string): string => `http://${address.replace(allInterfaces, `${hostname()}:`)}`
+
+/** The path below which a server with this external URL serves: '' or `/promhive`. */
+export const prefixOf = (externalUrl: string): string => new URL(externalUrl).pathname.replace(/\/$/, '')

@@ -1,0 +1,53 @@
+// The alertmanager.yml that `promhive init` writes.
+import type { Destination } from './destinations.ts'
+
+export const receiverName = 'team'
+
+const summary = '{{ or .Annotations.summary (print .Labels.alertname " " .Labels.instance) }}'
+const lines = `{{ range .Alerts }}{{ .Status }}: ${summary}\n{{ end }}`
+const title =
+  `[{{ toUpper .Status }}] {{ with or .Alerts.Firing .Alerts }}{{ with index . 0 }}${summary}{{ end }}` +
+  '{{ if gt (len .) 1 }} (1 of {{ len . }} alerts){{ end }}{{ end }}'
+/** PagerDuty refuses an event whose severity it does not know. */
+const severity = '{{ $s := .CommonLabels.severity }}{{ if eq $s "critical" "warning" "info" }}{{ $s }}{{ else }}error{{ end }}'
+
+/** The default titles have only the labels that all alerts share, and Slack's default text is empty, so they may name no machine. */
+const texts: Readonly<Record<string, object>> = {
+  email: { headers: { Subject: title } },
+  slack: { title, fallback: title, text: lines },
+  discord: { title },
+  msteamsv2: { title },
+  pagerduty: { description: title, severity, source: '{{ or .CommonLabels.instance "Promhive" }}' },
+}
+
+export function alertmanagerFile(destinations: readonly Destination[]): string {
+  const sections = destinations.flatMap(({ integration, options }) => [
+    `    ${integration}_configs:`,
+    '      - send_resolved: true',
+    ...Object.entries({ ...options, ...texts[integration] }).map(([key, value]) => `        ${key}: ${JSON.stringify(value)}`),
+  ])
+  const grouping = destinations.some(({ integration }) => integration === 'pagerduty')
+    ? '[alertname, instance, severity] # an acknowledged incident must not hide the next machine that fails'
+    : '[alertname] # alerts with the same name share a notification'
+  const example = ['    # Nobody is notified yet. For example:', '    # webhook_configs:', '    #   - url: https://example.org/alerts']
+  return `# Who is notified of alerts, in the format of Alertmanager. This file may contain secrets.
+# After a change, send SIGHUP to the server (systemctl reload promhive). To send a test notification:
+#
+#   promhive amtool receiver test ${receiverName} --config.file=alertmanager.yml
+
+route:
+  receiver: ${receiverName}
+  group_by: ${grouping}
+  group_wait: 10s # how long the first notification waits for more alerts
+  group_interval: 5m # how long later ones wait
+  repeat_interval: 12h # when to remind of alerts that still fire
+  # Further routes choose other receivers by labels:
+  # routes:
+  #   - matchers: [severity=critical]
+  #     receiver: pager
+
+receivers:
+  - name: ${receiverName}
+${(destinations.length === 0 ? example : sections).join('\n')}
+`
+}

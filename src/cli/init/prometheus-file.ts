@@ -1,0 +1,69 @@
+// The prometheus.yml that `promhive init` writes. Its comments are the first documentation that a new user reads.
+import { printDuration } from '../../model/duration.ts'
+import { prefixOf, reachable } from './addresses.ts'
+import { ownCredentials } from './password.ts'
+import { startCommand, type Setup } from './setup.ts'
+
+export const sitesJob = 'sites'
+
+/** The directories to which `promhive add` writes. */
+export const targetDirectories = { machines: 'targets/machines', sites: 'targets/sites' } as const
+
+export const addedJobs = (blackboxAddress: string): string => `  # Exporters from "promhive add HOST". Their files set the label "job".
+  - job_name: machines
+    file_sd_configs:
+      - files: [${targetDirectories.machines}/*.yml]
+
+  # Web sites from "promhive add URL", which the blackbox exporter probes.
+  - job_name: ${sitesJob}
+    metrics_path: /probe
+    params: { module: [http_2xx] }
+    file_sd_configs:
+      - files: [${targetDirectories.sites}/*.yml]
+    relabel_configs:
+      - { source_labels: [__address__], target_label: __param_target }
+      - { target_label: __address__, replacement: '${blackboxAddress}' }
+`
+
+function localJobs({ exporters, machineName, address, alertmanagerAddress, externalUrl, password }: Setup): string[] {
+  const groupOf = (target: string): string[] => [
+    `  - targets: ['${target}']`,
+    ...(machineName === null ? [] : [`    labels: { instance: '${machineName}:${target.split(':').at(-1)}' }`]),
+  ]
+  const jobOf = (name: string, settings: readonly string[], targets: readonly string[]): string =>
+    `  - ${[`job_name: ${name}`, ...settings, 'static_configs:', ...targets.flatMap(groupOf)].join('\n    ')}\n`
+  const prefix = prefixOf(externalUrl)
+  const own = [...(prefix === '' ? [] : [`metrics_path: ${prefix}/metrics`]), ...(password === null ? [] : [ownCredentials])]
+  const pushed = ['honor_labels: true # pushed metrics keep their own job and instance']
+  const byJob = Map.groupBy(exporters, ({ job }) => job)
+  return [
+    ...Array.from(byJob, ([job, all]) =>
+      jobOf(
+        job,
+        job === 'pushgateway' ? pushed : [],
+        all.map((exporter) => exporter.address),
+      ),
+    ),
+    jobOf('promhive', own, [reachable(address)]),
+    jobOf('alertmanager', own, [reachable(alertmanagerAddress)]),
+  ]
+}
+
+export function prometheusFile(setup: Setup): string {
+  const { isService, intervalMs, retentionMs } = setup
+  const start = isService ? '' : ` Start the server in this directory:\n#\n#   ${startCommand(setup).join('\n#   ')}\n#`
+  const storage = retentionMs === null ? '' : `\nstorage:\n  tsdb:\n    retention:\n      time: ${printDuration(retentionMs)}\n`
+  return `# What to scrape, and which rules to evaluate, in the format of Prometheus.${start}
+# The server notices changes of this file and of rules within 30 seconds. To check them: promhive tool check config prometheus.yml
+
+global:
+  scrape_interval: ${printDuration(intervalMs)}
+  evaluation_interval: ${printDuration(intervalMs)}
+${storage}
+rule_files:${isService ? '' : '\n  - rules.yml'}
+  - rules/*.yml
+
+# A job is a kind of program, and each of its targets is an address that serves /metrics.
+scrape_configs:
+${[...localJobs(setup), addedJobs(setup.blackboxAddress)].join('\n')}`
+}

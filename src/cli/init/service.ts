@@ -1,0 +1,119 @@
+// The systemd service of `promhive init --service`: its user, its unit and its start.
+// The flags are in a file of their own, so that an upgrade of the package can replace the unit.
+import { spawnSync, type SpawnSyncOptions } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { PromhiveError } from '../../base/errors.ts'
+import { defaultHttpClientOptions } from '../../model/http-options.ts'
+import { sleep, toolPorts, type ToolIo } from '../tool/tool-io.ts'
+import { refuseExisting, writeAll, type NewFile } from './new-files.ts'
+import { defaultBlackboxAddress, serveFlags, serviceDirectory, shellWord, type Setup } from './setup.ts'
+
+const user = 'promhive'
+const dataDirectory = '/var/lib/promhive'
+const unitFile = '/etc/systemd/system/promhive.service'
+const flagsFile = `${serviceDirectory}/promhive.env`
+
+const root = fileURLToPath(new URL('../../..', import.meta.url))
+const isDebianPackage = root === '/usr/lib/promhive/'
+const program = isDebianPackage ? ['/usr/bin/promhive'] : [process.execPath, `${root}src/cli/promhive.js`]
+
+/** Throws before any question is asked. */
+export function checkServiceIsPossible(): void {
+  const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot set up a service: ${why}`)
+  if (process.platform !== 'linux') throw refusal('it needs Linux')
+  if (process.getuid!() !== 0) throw refusal('run this command with sudo')
+  const hidden = program.find((path) => /^\/(home|root|tmp|var\/tmp|run\/user)\//.test(path))
+  if (hidden !== undefined)
+    throw refusal(
+      `it has no access to home and temporary directories, so it cannot run ${hidden}. Install a package from \`npm run package\``,
+    )
+  // This file would also override the unit of the package
+  refuseExisting([unitFile])
+}
+
+export function serviceFiles(setup: Setup): NewFile[] {
+  const flags = [`--storage.tsdb.path=${dataDirectory}`, ...serveFlags(setup, serviceDirectory).flat()]
+  const text = `# The flags of promhive serve. After a change: systemctl restart promhive\nARGS="${flags.join(' \\\n  ')}"\n`
+  const files = [{ path: flagsFile, purpose: 'the flags of the server', text }]
+  if (isDebianPackage) return files
+  const command = program.map((path) => JSON.stringify(path).replaceAll('%', '%%')).join(' ')
+  const unit = readFileSync(`${root}examples/promhive.service`, 'utf8').replace('/usr/bin/promhive', () => command)
+  return [...files, { path: unitFile, purpose: 'the unit', text: unit }]
+}
+
+/**
+ * Settings for Debian's blackbox exporter, which would otherwise send requests for everybody on the network.
+ * None if it is already installed, because others may then rely on it.
+ */
+export function blackboxFiles(): NewFile[] {
+  const exporter = '/usr/bin/prometheus-blackbox-exporter'
+  const dropInFile = '/etc/systemd/system/prometheus-blackbox-exporter.service.d/promhive.conf'
+  const modulesFile = `${serviceDirectory}/blackbox.yml`
+  const modules = `# How web sites are probed. After a change: systemctl restart prometheus-blackbox-exporter
+modules:
+  http_2xx:
+    prober: http
+    http:
+      preferred_ip_protocol: ip4 # with the default, sites that have an IPv6 address seem down if this machine has none
+`
+  const dropIn = `[Service]\nExecStart=\nExecStart=${exporter} --config.file=${modulesFile} --web.listen-address=${defaultBlackboxAddress}\n`
+  const files = [
+    { path: modulesFile, purpose: 'how web sites are probed', text: modules },
+    { path: dropInFile, purpose: 'keeps that exporter on loopback', text: dropIn },
+  ]
+  // The drop-in of an earlier `init` still needs its modules
+  const isOurs = existsSync(dropInFile) || (existsSync('/etc/debian_version') && !existsSync(exporter))
+  return isOurs ? files.filter(({ path }) => !existsSync(path)) : []
+}
+
+function run(command: readonly string[], options: SpawnSyncOptions = {}): string {
+  const { status, stdout, stderr, error } = spawnSync(command[0]!, command.slice(1), { ...options, encoding: 'utf8' })
+  if (status !== 0) throw new PromhiveError('UNAVAILABLE', `cannot run ${command.join(' ')}: ${error?.message ?? stderr.trim()}`)
+  return stdout
+}
+
+/** Creates user, data directory and files. The files are kept only if that user can run the program and read them. */
+export function installService(files: readonly NewFile[]): void {
+  if (spawnSync('id', [user]).status !== 0)
+    run(['useradd', '--system', '--user-group', '--home-dir', dataDirectory, '--shell', '/usr/sbin/nologin', user])
+  const [uid, gid] = [Number(run(['id', '-u', user])), Number(run(['id', '-g', user]))]
+  run(['install', '-d', '-m', '750', '-o', user, '-g', String(gid), dataDirectory])
+  writeAll(files, gid, () => run([...program, 'tool', 'check', 'config', `${serviceDirectory}/prometheus.yml`], { uid, gid, cwd: '/' }))
+}
+
+/** @param url where the server will respond. */
+export async function startService(url: string, io: ToolIo): Promise<void> {
+  if (!existsSync('/run/systemd/system')) {
+    io.print('systemd is not running. Once it is, run `systemctl enable --now promhive`. To start the server without it, as root:\n')
+    io.print(
+      `  sh -c ${shellWord(`. ${flagsFile} && cd / && exec runuser -u ${user} -- ${program.map(shellWord).join(' ')} serve $ARGS`)}\n`,
+    )
+    return
+  }
+  io.print('Starting the service …')
+  io.flush()
+  run(['systemctl', 'daemon-reload'])
+  run(['systemctl', 'enable', 'promhive'])
+  run(['systemctl', 'restart', 'promhive'])
+  if (!(await keepsRunning(url)))
+    throw new PromhiveError('UNAVAILABLE', 'The files are written, but the service does not run. To see why: journalctl --unit promhive')
+  io.print('The service runs, and starts with this machine.')
+}
+
+/** One response is no proof: it may come from another program that has the port, or from a server that is about to fail. */
+async function keepsRunning(url: string): Promise<boolean> {
+  const client = toolPorts.http.client(defaultHttpClientOptions)
+  const request = { method: 'GET', url: `${url}/-/healthy`, timeoutMs: 1_000, bodyBytesMax: 1 << 20 } as const
+  try {
+    for (let attempts = 0, responses = 0; attempts < 60; attempts++) {
+      await sleep(1_000)
+      if (spawnSync('systemctl', ['is-active', '--quiet', 'promhive']).status !== 0) return false
+      if ((await client.request(request).catch(() => null)) !== null) responses++
+      if (responses === 3) return true
+    }
+    return false
+  } finally {
+    await client.close()
+  }
+}

@@ -1,0 +1,49 @@
+// The choices of `promhive init`, and the command line of the server that follows from them.
+import { join } from 'node:path'
+import { isLoopback, prefixOf, urlOf } from './addresses.ts'
+import type { Destination } from './destinations.ts'
+import type { Exporter } from './exporters.ts'
+
+export const serviceDirectory = '/etc/promhive'
+export const defaultBlackboxAddress = '127.0.0.1:9115'
+
+export type Setup = Readonly<{
+  isService: boolean
+  /** Replaces the loopback address in the label `instance`, so that notifications name this machine. */
+  machineName: string | null
+  exporters: readonly Exporter[]
+  destinations: readonly Destination[]
+  intervalMs: number
+  diskPercent: number
+  downAfterMs: number
+  /** Null leaves it to the server's flags. */
+  retentionMs: number | null
+  password: string | null
+  /** Where the server and its Alertmanager listen. */
+  address: string
+  alertmanagerAddress: string
+  blackboxAddress: string
+  externalUrl: string
+}>
+
+/** The flags of `promhive serve`, in groups that fit on a line. */
+export function serveFlags({ address, alertmanagerAddress, externalUrl, password }: Setup, directory: string): string[][] {
+  const at = (name: string): string => join(directory, name)
+  // An open server must not let the whole network silence alerts. Links then lead to the Alertmanager, which has its own address
+  const setsSilences = password !== null || (isLoopback(address) && isLoopback(`${new URL(externalUrl).hostname}:`))
+  const alertmanagerUrl = setsSilences ? externalUrl : urlOf(alertmanagerAddress) + prefixOf(externalUrl)
+  return [
+    [`--config.file=${at('prometheus.yml')}`, '--config.auto-reload', `--alertmanager.config.file=${at('alertmanager.yml')}`],
+    [`--web.listen-address=${address}`, `--web.external-url=${externalUrl}`, ...(setsSilences ? ['--web.enable-silences'] : [])],
+    [`--alertmanager.web.listen-address=${alertmanagerAddress}`, `--alertmanager.web.external-url=${alertmanagerUrl}`],
+    ...(password === null ? [] : [[`--web.config.file=${at('web.yml')}`, `--alertmanager.web.config.file=${at('web.yml')}`]]),
+  ]
+}
+
+export const shellWord = (text: string): string => (/^[\w./:=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`)
+
+/** The lines of the command that starts the server in the directory of its files. */
+export function startCommand(setup: Setup): string[] {
+  const lines = serveFlags(setup, '.').map((flags) => flags.map(shellWord).join(' '))
+  return `promhive serve ${lines.join(' \\\n  ')}`.split('\n')
+}

@@ -1,0 +1,130 @@
+// The alerting rules that `promhive init` writes. Each summary says where and what is wrong, because it is the title of a notification.
+import { printDuration } from '../../model/duration.ts'
+import { knownExporters } from './exporters.ts'
+import { sitesJob } from './prometheus-file.ts'
+
+export type Thresholds = Readonly<{ diskPercent: number; downAfterMs: number }>
+
+const writableDisks = 'and node_filesystem_readonly{fstype!~"tmpfs|ramfs"} == 0'
+
+export function machineRules({ diskPercent, downAfterMs }: Thresholds): string {
+  // Also for exporters that were not found, because `promhive add` may find them later
+  const serviceRules = knownExporters
+    .filter(({ upMetric }) => upMetric !== undefined)
+    .map(
+      ({ upMetric, job }) => `
+      - alert: ${job[0]!.toUpperCase()}${job.slice(1)}Down
+        expr: ${upMetric} == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The exporter at {{ $labels.instance }} cannot reach ${job}'
+`,
+    )
+  return `# Alerting rules. An alert fires when its expression has had a result for the time in "for".
+# To see what a change would have done over the last week: promhive tool backtest FILE --last=7d
+
+groups:
+  - name: machine
+    rules:
+      - alert: DiskAlmostFull
+        expr: (1 - node_filesystem_avail_bytes / node_filesystem_size_bytes ${writableDisks}) > ${Number((diskPercent / 100).toPrecision(10))}
+        keep_firing_for: 5m # a disk that stays near the threshold notifies only once
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.mountpoint }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full'
+
+      - alert: DiskFullSoon
+        expr: >-
+          predict_linear(node_filesystem_avail_bytes[6h], 4 * 3600) < 0
+          and node_filesystem_avail_bytes / node_filesystem_size_bytes < 0.2
+          ${writableDisks}
+        for: 1h
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.mountpoint }} on {{ $labels.instance }} will be full within four hours'
+
+      - alert: MemoryAlmostFull
+        expr: 1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes > 0.9
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory'
+
+      - alert: CpuBusy
+        expr: >-
+          sum without (cpu, mode) (rate(node_cpu_seconds_total{mode!="idle"}[5m]))
+          / sum without (cpu, mode) (rate(node_cpu_seconds_total[5m])) > 0.9
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The CPUs of {{ $labels.instance }} are {{ $value | humanizePercentage }} busy'
+
+  - name: services
+    rules:
+      - alert: TargetDown
+        expr: up{job!="${sitesJob}"} == 0
+        for: ${printDuration(downAfterMs)}
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} is down: its {{ $labels.job }} metrics cannot be scraped'
+${serviceRules.join('')}
+  - name: monitoring
+    rules:
+      - alert: ConfigReloadFailed
+        expr: prometheus_config_last_reload_successful == 0 or alertmanager_config_last_reload_successful == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} still uses its previous configuration: the web application says why'
+
+      - alert: RuleFailing
+        expr: increase(prometheus_rule_evaluation_failures_total[5m]) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A rule in {{ $labels.rule_group }} fails, so its alerts cannot fire'
+`
+}
+
+export function siteRules({ downAfterMs }: Thresholds): string {
+  // A failed probe reports no certificate, which must not resolve the alert
+  const secondsLeft = 'last_over_time(probe_ssl_earliest_cert_expiry[1d]) - time()'
+  return `# Alerting rules for the web sites of "promhive add URL". The server reads all *.yml files in this directory.
+
+groups:
+  - name: sites
+    rules:
+      - alert: SiteDown
+        expr: probe_http_status_code and probe_success == 0
+        for: ${printDuration(downAfterMs)}
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} is down: {{ if $value }}HTTP status {{ $value }}{{ else }}no response, or an invalid certificate{{ end }}'
+
+      - alert: CertificateExpiresSoon
+        expr: floor((${secondsLeft}) / 86400) < 14 and up
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The certificate of {{ $labels.instance }} {{ if lt $value 0.0 }}has expired{{ else if lt $value 2.0 }}expires within two days{{ else }}expires in {{ $value }} days{{ end }}'
+
+      - alert: SitesNotProbed
+        expr: count(up{job="${sitesJob}"} == 0)
+        for: ${printDuration(downAfterMs)}
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The blackbox exporter cannot be scraped, so web sites are not checked'
+`
+}

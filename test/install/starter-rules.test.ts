@@ -1,0 +1,59 @@
+// The rules of `promhive init`, evaluated by promtool and by Promhive.
+import { spawnSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
+import { temporaryDirectory } from '../support/processes.ts'
+import { node, program } from '../support/server.ts'
+import { skipReason } from './skip-reason.ts'
+
+const site = { job: 'sites', instance: 'shop' }
+const labels = {
+  SiteDown: { ...site, severity: 'critical' },
+  CertificateExpiresSoon: { ...site, severity: 'warning' },
+  SitesNotProbed: { severity: 'critical' },
+  TargetDown: {},
+}
+const expiry = (days, samples = 'x30') => ({ probe_ssl_earliest_cert_expiry: `${days * 86_400}+0${samples}` })
+const good = { up: '1+0x30', probe_success: '1+0x30', probe_http_status_code: '200+0x30' }
+/** A sample a minute, and the summaries of all alerts after half an hour. */
+const cases = [
+  [{ ...good, ...expiry(14.5) }, {}],
+  [{ ...good, ...expiry(13.5) }, { CertificateExpiresSoon: 'The certificate of shop expires in 13 days' }],
+  [{ ...good, ...expiry(1.5) }, { CertificateExpiresSoon: 'The certificate of shop expires within two days' }],
+  // Renewed, removed, and down for only three minutes
+  [{ ...good, ...expiry(3, 'x28 7776000 7776000') }, {}],
+  [{ up: '1+0x20 stale', ...expiry(3, 'x20 stale') }, {}],
+  [{ ...good, probe_success: '1+0x27 0 0 0' }, {}],
+  [{ ...good, probe_success: '0+0x30', probe_http_status_code: '503+0x30' }, { SiteDown: 'shop is down: HTTP status 503' }],
+  [
+    { ...good, probe_success: '1 0+0x30', probe_http_status_code: '200 0+0x30', probe_ssl_earliest_cert_expiry: '30 stale' },
+    { SiteDown: 'shop is down: no response, or an invalid certificate', CertificateExpiresSoon: 'The certificate of shop has expired' },
+  ],
+  [{ up: '0+0x30' }, { SitesNotProbed: 'The blackbox exporter cannot be scraped, so web sites are not checked' }],
+]
+
+const missing = skipReason('promtool')
+
+it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
+  const { path, remove } = temporaryDirectory()
+  onTestFinished(remove)
+  const thresholds = { diskPercent: 90, downAfterMs: 300_000 }
+  writeFileSync(join(path, 'machines.yml'), machineRules(thresholds))
+  writeFileSync(join(path, 'sites.yml'), siteRules(thresholds))
+  const tests = cases.map(([series, summaries]) => ({
+    interval: '1m',
+    input_series: Object.entries(series).map(([name, values]) => ({ series: `${name}{job="sites", instance="shop"}`, values })),
+    alert_rule_test: Object.entries(labels).map(([alertname, exp_labels]) => ({
+      eval_time: '30m',
+      alertname,
+      exp_alerts: alertname in summaries ? [{ exp_labels, exp_annotations: { summary: summaries[alertname] } }] : [],
+    })),
+  }))
+  writeFileSync(join(path, 'test.yml'), JSON.stringify({ rule_files: ['machines.yml', 'sites.yml'], tests }))
+  for (const [command, ...args] of [['promtool'], [node, program, 'tool']]) {
+    const { status, stdout, stderr } = spawnSync(command, [...args, 'test', 'rules', 'test.yml'], { cwd: path, encoding: 'utf8' })
+    expect(status, stdout + stderr).toBe(0)
+  }
+})
