@@ -219,7 +219,7 @@ function readHistogram(reader: Reader, end: number, metric: MetricMessage): Hist
       case 106:
       case 113:
       case 114:
-        readNativeBuckets(reader, tag - 24, end, out.positiveSpans, out.positiveDeltas, out.positiveCounts)
+        readNativeBuckets(reader, tag, end, out.positiveSpans, out.positiveDeltas, out.positiveCounts)
         break
       case 122:
         metric.startTimeMs = readTimestamp(reader, messageEnd(reader, end))
@@ -234,13 +234,11 @@ function readHistogram(reader: Reader, end: number, metric: MetricMessage): Hist
   return out
 }
 
-/**
- * Reads one field of the positive or negative buckets.
- * @param tag the tag of the field for negative buckets; field numbers for positive ones are three higher.
- */
+/** Reads one field of the negative buckets (9 to 11) or the positive ones (12 to 14). */
 function readNativeBuckets(reader: Reader, tag: number, end: number, spans: Span[], deltas: number[], counts: number[]): void {
-  if (tag === 74) spans.push(readSpan(reader, messageEnd(reader, end)))
-  else if (tag <= 82) readDeltas(reader, tag, end, deltas)
+  const field = (tag >>> 3) % 3
+  if (field === 0) spans.push(readSpan(reader, messageEnd(reader, end)))
+  else if (field === 1) readDeltas(reader, tag, end, deltas)
   else readDoubles(reader, tag, end, counts)
 }
 
@@ -273,12 +271,33 @@ function readSpan(reader: Reader, end: number): Span {
 }
 
 function readDeltas(reader: Reader, tag: number, end: number, into: number[]): void {
-  const packedEnd = (tag & 7) === 2 ? messageEnd(reader, end) : reader.pos + 1
-  do {
-    if (reader.pos >= packedEnd && (tag & 7) === 2) return
-    const zigzag = uvarint(reader)
-    into.push((zigzag & 1) === 0 ? zigzag / 2 : -(zigzag + 1) / 2)
-  } while (reader.pos < packedEnd && (tag & 7) === 2)
+  if ((tag & 7) === 2) {
+    for (const packedEnd = messageEnd(reader, end); reader.pos < packedEnd;) into.push(svarint(reader))
+    return
+  }
+  into.push(svarint(reader))
+  // Go's client repeats the tag for each bucket. Those of up to three bytes are read here, and the others by the next call
+  const { buf } = reader
+  let at = reader.pos
+  while (at + 4 <= end && buf[at] === tag) {
+    let zigzag = buf[at + 1]!
+    if (zigzag < 0x80) at += 2
+    else if (buf[at + 2]! < 0x80) {
+      zigzag = (zigzag & 0x7f) | (buf[at + 2]! << 7)
+      at += 3
+    } else if (buf[at + 3]! < 0x80) {
+      zigzag = (zigzag & 0x7f) | ((buf[at + 2]! & 0x7f) << 7) | (buf[at + 3]! << 14)
+      at += 4
+    } else break
+    into.push((zigzag >> 1) ^ -(zigzag & 1))
+  }
+  reader.pos = at
+}
+
+function svarint(reader: Reader): number {
+  const zigzag = uvarint(reader)
+  if (zigzag < 2 ** 31) return (zigzag >> 1) ^ -(zigzag & 1)
+  return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
 }
 
 function readDoubles(reader: Reader, tag: number, end: number, into: number[]): void {

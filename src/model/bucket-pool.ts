@@ -41,3 +41,31 @@ export function unpoolAll(histograms: (Histogram | undefined)[]): void {
     before = histogram
   }
 }
+
+/** How many buckets a ReusedBuckets holds. Further ones are pooled. */
+export const reusedBucketsMax = 1 << 15
+
+/** The buckets of one series, for a query that reads many in turn. */
+export class ReusedBuckets {
+  #memory: Float64Array = none
+  /** The arrays that were taken before, in order. They fit again if the next series has as many buckets. */
+  readonly #arrays: Float64Array[] = []
+  #taken = 0
+  #used = 0
+
+  /** From now on, all arrays that have been taken may be overwritten. */
+  reset(): void {
+    this.#taken = this.#used = 0
+  }
+
+  /** Its content is arbitrary. */
+  take(length: number): Float64Array {
+    const from = this.#used
+    if (from + length > reusedBucketsMax) return pooledBuckets(length)
+    this.#used += length
+    if (this.#used > this.#memory.length) this.#memory = new Float64Array(Math.min(reusedBucketsMax, this.#used * 4))
+    const known = this.#arrays[this.#taken++]
+    if (known?.length === length && known.byteOffset === from * 8) return known
+    return (this.#arrays[this.#taken - 1] = this.#memory.subarray(from, from + length))
+  }
+}

@@ -12,8 +12,9 @@ export function checkHistogram(histogram: Histogram): string | null {
   if (negative !== null) return `positive side: ${negative}`
   if (!histogram.isFloat) {
     let sum = histogram.zeroCount
-    for (const count of histogram.positiveBuckets) sum += count
-    for (const count of histogram.negativeBuckets) sum += count
+    const { positiveBuckets, negativeBuckets } = histogram
+    for (let i = 0; i < positiveBuckets.length; i++) sum += positiveBuckets[i]!
+    for (let i = 0; i < negativeBuckets.length; i++) sum += negativeBuckets[i]!
     if (Number.isNaN(histogram.sum)) {
       if (sum > histogram.count)
         return `${sum} observations found in buckets, but the Count field is ${histogram.count}: histogram's observation count should be at least the number of observations found in the buckets`

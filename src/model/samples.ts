@@ -1,4 +1,5 @@
 import { growTo } from '../base/grow-column.ts'
+import type { ReusedBuckets } from './bucket-pool.ts'
 import type { Histogram } from './histogram.ts'
 import type { Labels } from './labels.ts'
 import type { Matcher } from './matcher.ts'
@@ -20,8 +21,8 @@ export class SampleColumns {
   weights: Float64Array | null = null
   /** The number of samples in the storage that are missing here, because others stand for them (`countsOnly`). */
   uncounted = 0
-  /** Whether decoders may pool the buckets of histograms (bucket-pool.ts), because the reader copies those that it keeps. */
-  allowsPooling = false
+  /** Where decoders may put the buckets of histograms. Set by a reader that copies the histograms that it keeps. */
+  reusedBuckets: ReusedBuckets | null = null
   constructor(capacity = 256) {
     this.times = new Float64Array(capacity)
     this.values = new Float64Array(capacity)

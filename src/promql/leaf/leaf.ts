@@ -6,7 +6,7 @@
 import type { SampleColumns, StepWindows } from '../../model/samples.ts'
 import { SampleColumns as Columns, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
 import { firstAfter, newestSamples } from '../../kernels/window.ts'
-import { unpoolAll } from '../../model/bucket-pool.ts'
+import { ReusedBuckets, unpoolAll } from '../../model/bucket-pool.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { histogramSize, withCounterReset, usesCustomBuckets } from '../../model/histogram-arithmetic.ts'
 import { counterReset } from '../../model/histogram.ts'
@@ -138,9 +138,10 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
     result.raw = yield* rawSteps(leaf, work, set, read, columns, stats, budget)
   } else {
     const rows = new LeafRows(leaf, read, estimate?.rows ?? null, annotations, stats, budget)
-    columns.allowsPooling = true
+    const buckets = (columns.reusedBuckets = new ReusedBuckets())
     const isInOrder = isAll && (!inAnyOrder || set.isInCreationOrder === true)
     for (let i = 0; i < read; i++) {
+      buckets.reset()
       set.read(i, columns)
       if (columns.length > 0) rows.add(set.labels(i), columns, isInOrder ? null : (set.createdUs?.(i) ?? null))
       else budget.tick(16)

@@ -7,7 +7,8 @@
 //   later ones     ΔΔtime, ΔΔcount, ΔΔzero count <varbit int> │ sum <xor> │ ΔΔbuckets <varbit int>; a stale one ends after its sum
 //
 // Buckets are stored as differences between neighbours; Histogram holds absolute counts. Counts are exact up to 2^53.
-import { pooledBuckets } from '../../model/bucket-pool.ts'
+import type { ReusedBuckets } from '../../model/bucket-pool.ts'
+import { noBuckets } from '../../model/histogram-buckets.ts'
 import { counterReset, type CounterReset, type Histogram } from '../../model/histogram.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { isStaleAt } from '../../model/staleness.ts'
@@ -16,7 +17,7 @@ import { BitReader, BitWriter } from './bits.ts'
 import { bucketCount, emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'
-import { putVarbitInt, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
+import { addVarbitInts, putVarbitInt, putVarbitInts, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
 import { chunkTimeMax } from './xor-append.ts'
 import { XorValues } from './xor-values.ts'
 
@@ -67,8 +68,8 @@ export function resetHint(header: ResetHeader, index: number): CounterReset {
 const reader = new BitReader()
 const starts = new StartTimes()
 const sum = new XorValues(1, true)
-/** The state of the decoder, unless a chunk needs more: the difference of each bucket from its neighbour, then how these last changed. */
-const usualState = new Float64Array(1024)
+/** For one call of the decoder or the encoder, unless that needs more. */
+const scratch = new Float64Array(1024)
 
 /**
  * Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the damage were appended.
@@ -81,7 +82,8 @@ export function decodeHistogram(chunk: Uint8Array, startMs: number, endMs: numbe
   const layout = readLayout(reader)
   const positives = bucketCount(layout.positiveSpans)
   const buckets = positives + bucketCount(layout.negativeSpans)
-  const state = buckets * 2 <= usualState.length ? usualState.fill(0, buckets, buckets * 2) : new Float64Array(buckets * 2)
+  // The difference of each bucket from its neighbour, then how these last changed
+  const state = buckets * 2 <= scratch.length ? scratch.fill(0, 0, buckets * 2) : new Float64Array(buckets * 2)
   let time = 0
   let delta = 0
   let count = 0
@@ -96,7 +98,7 @@ export function decodeHistogram(chunk: Uint8Array, startMs: number, endMs: numbe
       count = readVarbitUint(reader)
       zeroCount = readVarbitUint(reader)
       sum.readFirst(reader, 0)
-      for (let b = 0; b < buckets; b++) state[b] = readVarbitInt(reader)
+      addVarbitInts(reader, state, 0, buckets)
       stale = isStaleAt(sum.bits, 0)
     } else {
       delta += readVarbitInt(reader)
@@ -125,8 +127,8 @@ export function decodeHistogram(chunk: Uint8Array, startMs: number, endMs: numbe
           sum: sum.numbers[0]!,
           positiveSpans: layout.positiveSpans,
           negativeSpans: layout.negativeSpans,
-          positiveBuckets: absolute(state, 0, positives, into.allowsPooling),
-          negativeBuckets: absolute(state, positives, buckets - positives, into.allowsPooling),
+          positiveBuckets: absolute(state, 0, positives, into.reusedBuckets),
+          negativeBuckets: absolute(state, positives, buckets - positives, into.reusedBuckets),
           customBounds: layout.customBounds,
           counterReset: resetHint(header.reset, i),
         })
@@ -135,11 +137,13 @@ export function decodeHistogram(chunk: Uint8Array, startMs: number, endMs: numbe
 }
 
 function readBuckets(state: Float64Array, buckets: number): void {
-  for (let b = 0; b < buckets; b++) state[b]! += state[buckets + b]! += readVarbitInt(reader)
+  addVarbitInts(reader, state, buckets, buckets * 2)
+  for (let b = 0; b < buckets; b++) state[b]! += state[buckets + b]!
 }
 
-function absolute(differences: Float64Array, from: number, length: number, isPooled: boolean): Float64Array {
-  const out = isPooled || length === 0 ? pooledBuckets(length) : new Float64Array(length)
+function absolute(differences: Float64Array, from: number, length: number, reused: ReusedBuckets | null): Float64Array {
+  if (length === 0) return noBuckets
+  const out = reused?.take(length) ?? new Float64Array(length)
   let count = 0
   for (let b = 0; b < length; b++) out[b] = count += differences[from + b]!
   return out
@@ -192,11 +196,10 @@ export class HistogramSamples {
     this.#sum.pack(into, 1)
     into.reserve(1 + 2 * (atBuckets + buckets))
     into.put(this.#delta)
-    for (let i = 0; i < atBuckets + buckets; i++) {
-      if (i === atSum) continue
-      into.put(this.last[i]!)
-      into.put(this.#deltas[i]!)
-    }
+    into.putAll(this.last, 0, atSum)
+    into.putAll(this.last, atBuckets, atBuckets + buckets)
+    into.putAll(this.#deltas, 0, atSum)
+    into.putAll(this.#deltas, atBuckets, atBuckets + buckets)
   }
 
   unpack(from: PackedNumbers, buckets: number, time: number): void {
@@ -205,11 +208,10 @@ export class HistogramSamples {
     this.last[atSum] = this.#sum.numbers[0]!
     this.#time = time
     this.#delta = from.next()
-    for (let i = 0; i < atBuckets + buckets; i++) {
-      if (i === atSum) continue
-      this.last[i] = from.next()
-      this.#deltas[i] = from.next()
-    }
+    from.readAll(this.last, 0, atSum)
+    from.readAll(this.last, atBuckets, atBuckets + buckets)
+    from.readAll(this.#deltas, 0, atSum)
+    from.readAll(this.#deltas, atBuckets, atBuckets + buckets)
   }
 
   #reserve(numbers: number): void {
@@ -228,14 +230,16 @@ export class HistogramSamples {
   #putBuckets(buckets: Float64Array, from: number): void {
     const { last, writer } = this
     const deltas = this.#deltas
+    const changes = buckets.length <= scratch.length ? scratch : new Float64Array(buckets.length)
     let neighbour = 0
     let lastNeighbour = 0
     for (let b = 0, at = from; b < buckets.length; b++, at++) {
       const delta = buckets[b]! - neighbour - (last[at]! - lastNeighbour)
-      putVarbitInt(writer, delta - deltas[at]!)
+      changes[b] = delta - deltas[at]!
       deltas[at] = delta
       lastNeighbour = last[at]!
       last[at] = neighbour = buckets[b]!
     }
+    putVarbitInts(writer, changes, buckets.length)
   }
 }

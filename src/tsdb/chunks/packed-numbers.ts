@@ -44,6 +44,44 @@ export class PackedNumbers {
     return (value >> 1) ^ -(value & 1)
   }
 
+  /** Like `put` for each, with a fast path for numbers of up to three bytes. */
+  putAll(values: Float64Array, from: number, to: number): void {
+    const { bytes } = this
+    let { at } = this
+    for (let i = from; i < to; i++) {
+      const small = (values[i]! << 12) >> 12
+      if (small !== values[i]) {
+        this.at = at
+        this.put(values[i]!)
+        at = this.at
+        continue
+      }
+      let rest = ((small << 1) ^ (small >> 31)) + 1
+      for (; rest >= 0x80; rest >>= 7) bytes[at++] = rest | 0x80
+      bytes[at++] = rest
+    }
+    this.at = at
+  }
+
+  readAll(values: Float64Array, from: number, to: number): void {
+    const { bytes } = this
+    let { at } = this
+    for (let i = from; i < to; i++) {
+      let byte = bytes[at++]!
+      if (byte === 0) {
+        this.at = at - 1
+        values[i] = this.next()
+        at = this.at
+        continue
+      }
+      let value = byte & 0x7f
+      for (let shift = 7; byte >= 0x80; shift += 7) value |= ((byte = bytes[at++]!) & 0x7f) << shift
+      value--
+      values[i] = (value >> 1) ^ -(value & 1)
+    }
+    this.at = at
+  }
+
   putBytes(from: Uint8Array, length: number): void {
     const { bytes, at } = this
     for (let i = 0; i < length; i++) bytes[at + i] = from[i]!

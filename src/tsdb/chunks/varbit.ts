@@ -58,21 +58,6 @@ function readRow(reader: BitReader): number {
 
 /** Exact within ±2^53, rounded beyond. */
 export function readVarbitInt(reader: BitReader): number {
-  const { bytes, position } = reader
-  if (position + 24 > reader.end) return readAnyInt(reader)
-  // The fast path: three bytes have the at most 17 bits of a number of up to 12 bits with its prefix
-  const at = position >>> 3
-  const word = ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8)) << (position & 7)
-  const ones = Math.clz32(~word)
-  if (ones > 4) return readAnyInt(reader)
-  const width = ones * 3
-  reader.position = position + ones + 1 + width
-  const value = (word >>> (31 - ones - width)) & ((1 << width) - 1)
-  // Subtracts 2^width from the upper half without a branch, which the processor could not predict
-  return value - ((((1 << width) - value * 2) >> 31) & (1 << width))
-}
-
-function readAnyInt(reader: BitReader): number {
   const width = readRow(reader)
   if (width === 0) return 0
   const low = reader.low >>> 0
@@ -88,4 +73,57 @@ function readAnyInt(reader: BitReader): number {
 export function readVarbitUint(reader: BitReader): number {
   readRow(reader)
   return reader.unsigned()
+}
+
+// The buckets of a histogram mostly change by little. The next two functions handle numbers of up to 12 bits, which take at most 17 with
+// their prefix, without a branch that depends on the number: the processor could not predict it.
+
+const smallMax = 1 << 11
+/** By number + smallMax − 1: its bits with the prefix, shifted left by 5, and their count. */
+const smallCodes = new Int32Array(2 * smallMax)
+for (let ones = 4; ones >= 0; ones--) {
+  const size = 1 << (ones * 3)
+  const prefix = (2 << ones) - 2
+  for (let bits = 0; bits < size; bits++)
+    smallCodes[(bits * 2 > size ? bits - size : bits) + smallMax - 1] = ((prefix * size + bits) << 5) | (ones * 4 + 1)
+}
+
+/** Writes the first `count` values as `putVarbitInt` does. */
+export function putVarbitInts(writer: BitWriter, values: Float64Array, count: number): void {
+  for (let i = 0; i < count;) {
+    writer.reserve((count - i) * 3 + 3)
+    const { bytes } = writer
+    let { position } = writer
+    for (; i < count && values[i]! > -smallMax && values[i]! <= smallMax; i++) {
+      const code = smallCodes[(values[i]! | 0) + smallMax - 1]!
+      const word = (code >> 5) << (24 - (code & 31) - (position & 7))
+      const at = position >>> 3
+      bytes[at]! |= word >> 16
+      bytes[at + 1] = word >> 8
+      bytes[at + 2] = word
+      position += code & 31
+    }
+    writer.position = position
+    if (i < count) putVarbitInt(writer, values[i++]!)
+  }
+}
+
+/** Reads a signed number for each of sums[from, to), and adds it. */
+export function addVarbitInts(reader: BitReader, sums: Float64Array, from: number, to: number): void {
+  const { bytes, end } = reader
+  for (let i = from; i < to;) {
+    let { position } = reader
+    for (; i < to && position + 24 <= end; i++) {
+      const at = position >>> 3
+      const word = ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8)) << (position & 7)
+      const ones = Math.clz32(~word)
+      if (ones > 4) break
+      position += ones * 4 + 1
+      const size = 1 << (ones * 3)
+      const bits = (word >>> (31 - ones * 4)) & (size - 1)
+      sums[i]! += bits - (((size - bits * 2) >> 31) & size)
+    }
+    reader.position = position
+    if (i < to) sums[i++]! += readVarbitInt(reader)
+  }
 }
