@@ -327,7 +327,7 @@ export class Shard {
 
   /** Series that have ended, that no publisher uses and that have no late samples. They are the same on every replica. */
   endedSeries(): number[] {
-    return this.members().filter((series) => this.head.hasEnded(series))
+    return this.members().filter((series) => this.head.hasEnded(series) && !this.limiter.usage.hasResumed(series))
   }
 
   /** Drops all samples before `endMs` from the head: they are in blocks now. */
@@ -518,11 +518,13 @@ export class Shard {
 
   /** Accepts or rejects a late sample, and returns the outcome. Source: prometheus tsdb/head_append.go (appendable). */
   #late(refused: number, { entry, series, time, given }: LateSample, { batch, bounds, verdicts, counts }: Applying): number {
+    const isReturning = this.limiter.usage.isInOrderElsewhere(series, time)
+    const isResumed = isReturning && time >= bounds.minValidMs && Math.abs(time) < chunkTimeMax
+    if (isResumed) this.limiter.usage.resume(series, time, given)
     if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax)) return refused
     const { head } = this
-    const isMissing = time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
-    const isReturning = refused === outcome.outOfOrder && this.limiter.usage.mayBeRemoved(series)
-    const isAccepted = time >= bounds.oldestMs || isReturning || (isMissing && mayBeBacklog(batch, entry, time, bounds))
+    const isMissing = isReturning || time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
+    const isAccepted = time >= bounds.oldestMs || isResumed || (isMissing && mayBeBacklog(batch, entry, time, bounds))
     if (!isAccepted && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
     if (!head.outOfOrder.insert(this.id, series, time, given)) return outcome.unchanged
     counts[counted.appendedOutOfOrder]!++

@@ -10,15 +10,16 @@ import { nextCapacity } from './columns.ts'
 import type { Head } from './head.ts'
 import { MemoryAccount, type MemoryState } from './memory-account.ts'
 import { slotBytesFor } from './open-histograms.ts'
-import { endedBy, flatHistogramBytes, histogramBytes, noRetirement, seriesCost, SeriesUsage } from './series-usage.ts'
+import { endedBy, flatHistogramBytes, histogramBytes, noRetirement, seriesCost, SeriesUsage, type Resumption } from './series-usage.ts'
 
 /** What a snapshot keeps. `refused` has the refused refs of each publisher. */
 export type LimiterState = Readonly<{
   staleCutMs: number
-  /** These three are missing before release 0.3. */
+  /** These four are missing before release 0.3. */
   idleCutMs?: number
   accounting?: Accounting
   unusedBytes?: number
+  resumed?: readonly (readonly [key: string, Resumption])[]
   memory: MemoryState | null
   refused: readonly (readonly [publisher: number, refs: Uint32Array])[]
 }>
@@ -189,7 +190,7 @@ export class SeriesLimiter {
   hold(series: number, labelBytes: number): void {
     const { usage } = this
     const { holders, labelLists } = this.#head
-    if (holders[series] === 0 && usage.mayBeRemoved(series)) this.#head.replicas.clear(series)
+    if (holders[series] === 0 && usage.mayBeRemoved(series) && !usage.hasResumed(series)) this.#head.replicas.clear(series)
     if (!usage.isActive(series)) usage.change(series, 1)
     if (!usage.isKept(series)) this.#memory?.add(SeriesUsage.bytesAtMost(labelLists.page(series)[labelLists.start(series)]!, labelBytes))
     holders[series]!++
@@ -289,7 +290,15 @@ export class SeriesLimiter {
     const refused = Array.from(this.#refused, ([publisher, column]) => {
       return [publisher, column.map((_, ref) => ref).filter((ref) => column[ref] !== 0)] as const
     })
-    return { staleCutMs, idleCutMs, accounting, unusedBytes: this.unusedBytes, memory: this.#memory?.state() ?? null, refused }
+    return {
+      staleCutMs,
+      idleCutMs,
+      accounting,
+      unusedBytes: this.unusedBytes,
+      memory: this.#memory?.state() ?? null,
+      refused,
+      resumed: [...this.usage.resumed],
+    }
   }
 
   restore(state: LimiterState | undefined, maxTimeMs: number): void {
@@ -297,6 +306,7 @@ export class SeriesLimiter {
     if (state === undefined) return
     this.usage.retirement = { staleMs: state.staleCutMs, idleMs: state.idleCutMs ?? -Infinity }
     this.usage.accounting = state.accounting ?? 1
+    this.usage.resumed = new Map(state.resumed)
     this.unusedBytes = state.unusedBytes ?? 0
     this.#memory = state.memory === null ? null : new MemoryAccount(this.usage, state.memory)
     for (const [publisher, refs] of state.refused) for (const ref of refs) this.#mark(publisher, ref, forgotten)

@@ -6,10 +6,12 @@
 //
 // Series that have ended cease to count earlier when they are retired: written to blocks of their own, to make room or on request.
 // No series that counts is ever removed from the head, so all counts follow from the log alone.
+import type { Histogram } from '../../model/histogram.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import type { Accounting } from '../../model/series-limits.ts'
-import { isStale, isStaleAt } from '../../model/staleness.ts'
+import { isStale, isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
 import type { Head } from './head.ts'
+import { slotBytesFor } from './open-histograms.ts'
 import { readInOrder } from './read.ts'
 
 /** The memory that series take in the head and in their writers, in bytes. Measured by test/bench/series-limits.test.ts. */
@@ -34,6 +36,9 @@ export function endedBy(timeMs: number): Retirement {
   return { staleMs: timeMs, idleMs: timeMs - lookbackMs }
 }
 
+/** The newest sample of a retired series that has returned with older samples, and its `slotBytesFor` if it is a histogram. */
+export type Resumption = Readonly<{ timeMs: number; slotBytes: number }>
+
 /** A series counts for this long after its last sample, or for half of a block's window if that is shorter. */
 const activeMsMax = 3_600_000
 /** The times from which series count advance in steps of this part of that time. */
@@ -57,6 +62,11 @@ export class SeriesUsage {
   keptFromMs = -Infinity
   retirement = noRetirement
   accounting: Accounting = 1
+  /**
+   * A replica that has removed a retired series appends its older samples in order, and counts it again. One that still has the series
+   * stores them as late samples, and must count and judge it by this instead. The keys come from `#keyOf`.
+   */
+  resumed = new Map<string, Resumption>()
   /** The numbers of active series that have been asked for, by label pair. */
   readonly #counts = new Map<number, number>()
 
@@ -75,6 +85,7 @@ export class SeriesUsage {
     this.#step = step
     this.keptFromMs = keptFromMs
     this.#activeFromMs = Math.max(keptFromMs, (step * activeMs) / steps - activeMs)
+    for (const [key, { timeMs }] of this.resumed) if (timeMs < keptFromMs || timeMs > maxTimeMs) this.resumed.delete(key)
     this.forgetCounts()
     return true
   }
@@ -98,18 +109,52 @@ export class SeriesUsage {
   }
 
   #hasSampleFrom(series: number, fromMs: number): boolean {
-    const newestMs = this.#head.newestTime(series)
+    const newestMs = this.#newestMs(series)
     return newestMs >= fromMs && newestMs > -Infinity && !this.#endsBefore(series, newestMs, this.retirement)
   }
 
   #endsBefore(series: number, newestMs: number, { staleMs, idleMs }: Retirement): boolean {
-    return newestMs <= idleMs || (newestMs <= staleMs && this.#head.isStaleSeries(series))
+    return newestMs <= idleMs || (newestMs <= staleMs && this.#head.isStaleSeries(series) && !this.hasResumed(series))
+  }
+
+  #newestMs(series: number): number {
+    return Math.min(this.#head.newestTime(series), this.#resumptionOf(series)?.timeMs ?? Infinity)
+  }
+
+  #resumptionOf(series: number): Resumption | undefined {
+    return this.resumed.size === 0 || !this.#head.isStaleSeries(series) ? undefined : this.resumed.get(this.#keyOf(series))
+  }
+
+  /** Unlike a series' number, it survives a restart. It changes with the next sample in order, which ends the resumption. */
+  #keyOf(series: number): string {
+    return `${this.#head.hashes[series]} ${this.#head.xor.times[series]}`
+  }
+
+  hasResumed(series: number): boolean {
+    return (this.#resumptionOf(series)?.timeMs ?? -Infinity) > this.retirement.idleMs
+  }
+
+  /** Whether a sample that is not newer than its series is in order on a replica that has removed the series. */
+  isInOrderElsewhere(series: number, timeMs: number): boolean {
+    return this.mayBeRemoved(series) && (!this.hasResumed(series) || timeMs >= this.#newestMs(series))
+  }
+
+  /** Notes such a sample, which must be within bounds. */
+  resume(
+    series: number,
+    timeMs: number,
+    { high, low, histogram }: Readonly<{ high: number; low: number; histogram: Histogram | null }>,
+  ): void {
+    if (timeMs === this.#resumptionOf(series)?.timeMs) return
+    const isMarker = histogram === null ? high === staleHigh && low === staleLow : isStale(histogram.sum)
+    if (isMarker || timeMs <= this.retirement.idleMs) this.resumed.delete(this.#keyOf(series))
+    else this.resumed.set(this.#keyOf(series), { timeMs, slotBytes: histogram === null ? 0 : slotBytesFor(histogram) })
   }
 
   /** Whether a series has samples, and is to be written to a block. */
   isRetired(series: number, retirement = this.retirement): boolean {
     if (this.#head.holders[series]! > 0) return false
-    const newestMs = this.#head.newestTime(series)
+    const newestMs = this.#newestMs(series)
     return newestMs > -Infinity && this.#endsBefore(series, newestMs, retirement)
   }
 
@@ -119,7 +164,7 @@ export class SeriesUsage {
    */
   mayBeRemoved(series: number): boolean {
     const newestMs = this.#head.xor.times[series]!
-    return this.accounting > 1 && newestMs > -Infinity && this.#endsBefore(series, newestMs, this.retirement)
+    return this.accounting > 1 && newestMs > -Infinity && (this.#endsBefore(series, newestMs, this.retirement) || this.hasResumed(series))
   }
 
   /** The series that count for the memory now, and would not after this retirement. Takes a pass over the head. */
@@ -142,7 +187,7 @@ export class SeriesUsage {
     const isValue = (i: number): boolean => i >= 0 && !isStaleAt(samples.bits, i) && !isStale(samples.histograms?.[i]?.sum ?? 0)
     let single = 0
     for (const series of retirable) {
-      const endMs = this.#head.newestTime(series)
+      const endMs = this.#newestMs(series)
       if (endMs <= retirement.idleMs) continue
       samples.clear()
       readInOrder(this.#head, series, Math.max(this.keptFromMs, endMs - lookbackMs + 1), endMs - 1, samples)
@@ -153,6 +198,7 @@ export class SeriesUsage {
 
   /** What a series costs more because it is a native histogram. */
   histogramBytes(series: number): number {
+    if (this.hasResumed(series)) return histogramBytes(this.#resumptionOf(series)!.slotBytes)
     if (!this.#head.isHistogram(series) || !this.hasKeptSample(series)) return 0
     return this.accounting === 1 ? flatHistogramBytes : histogramBytes(this.#head.histograms.slotBytes(series))
   }

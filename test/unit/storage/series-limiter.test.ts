@@ -47,6 +47,7 @@ class Replica {
   }
   cut() {
     while (this.shard.windowPassed) finishSteps(this.shard.dropUntil(this.shard.windowStart + chunkRangeMs))
+    this.shard.head.outOfOrder.drop(this.shard.head.outOfOrder.freeze(0))
     this.shard.dropUnused()
     this.shard.retiring = new Set(this.shard.members().filter((series) => this.shard.limiter.usage.isRetired(series)))
     finishSteps(this.shard.dropRetiring())
@@ -146,6 +147,41 @@ it.each([1, 2, 3, 4])('so they do with histograms of any size, and ended series 
   history(rng, { headBytesMax: 18_000, accounting: 2 }, apply, addSample)
   expect(refused).toBeGreaterThan(20)
   expect(uncut.shard.limiter.state().memory.retiredBytes).toBeGreaterThan(0)
+})
+
+it.each([1, 2])('so they do if series return with samples from before their retirement, seed %d', (seed) => {
+  const rng = seededRng(seed)
+  const replicas = [new Replica(), new Replica(), new Replica()]
+  const [, prompt, restless] = replicas
+  const builder = new WriteBatchBuilder()
+  const [open, ended] = [new Map(), []]
+  for (let step = 0, timeMs = chunkRangeMs; step < 150; step++, timeMs += 5_000) {
+    const isOld = ended.length > 0 && rng.chance(0.4)
+    const id = isOld ? ended.at(-1 - rng.below(Math.min(10, ended.length))) : step
+    builder.announce(step, labelBytes(['__name__', 'm', 'id', `${id}`]))
+    open.set(step, { id, isOld })
+    for (const [ref, series] of open) {
+      const atMs = timeMs - (series.isOld ? 5_000 * rng.below(30) : 0)
+      const ends = step > ref + 2 && rng.chance(0.3)
+      if (ends && (!series.isOld || rng.chance(0.3))) builder.add(ref, atMs, staleNaN)
+      else if (series.id % 5 > 0) builder.add(ref, atMs, rng.below(2))
+      else builder.addHistogram({ ref, timeMs: atMs, startTimeMs: 0, histogram: counterOf(new Float64Array(rng.below(20)).fill(1)) })
+      if (!ends) continue
+      builder.release(ref)
+      open.delete(ref)
+      ended.push(series.id)
+    }
+    const record = builder.encode(timeMs, 0, limitsOf({ headBytesMax: 18_000, accounting: 2 }))
+    const releases = builder.encode(timeMs)
+    // Whether a repeated timestamp is reported may differ. Its first value counts either way.
+    const refusals = (replica) => [record, releases].flatMap((one) => replica.apply(one)).filter((refusal) => refusal !== 'outcome 1')
+    const [expected, ...others] = replicas.map((replica) => [refusals(replica), replica.shard.limiter.state().memory])
+    expect(others).toEqual([expected, expected])
+    prompt.cut()
+    if (rng.chance(0.1)) restless.cut()
+    if (rng.chance(0.03)) restless.restart()
+  }
+  expect(prompt.shard.head.seriesRemoved).toBeGreaterThan(20)
 })
 
 it.each([
