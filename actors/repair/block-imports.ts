@@ -29,7 +29,7 @@ export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
 
 /** How long replicas remember an import after its block is gone, so that a late announcement does not start it again. */
 const rememberMs = 4 * requestDeadlineMs
-/** Without imports in progress, only a node without replicas can have a foreign block that no loss shows. */
+/** How long a node with replicas pauses if no import is in progress. A new foreign block shows as their loss, which ends the pause. */
 const idleMs = 60_000
 /** How long imports that would displace older samples wait for the next node to join. */
 const growingMs = 15 * 60_000
@@ -185,7 +185,8 @@ export class BlockImports {
     const { length: nodes } = membership.table.nodes
     if (nodes > this.#grown.nodes) this.#grown = { nodes, atMs: clock.monotonicMs() }
     const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
-    if (!this.isOn || (pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
+    const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
+    if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
     const isDue = this.#idleUntilMs === -Infinity
     const state = await this.#update(nothing)
     const keys = new Set(keysOf(state))

@@ -74,7 +74,7 @@ it.each([0, 1])('a deletion on node %i reaches the foreign block of a node witho
   hive.backfill('c')
   await hive.maintain()
   world.crash('b')
-  for (let seconds = 0; seconds < 55 && (await hive.read('a')).missing > 0; seconds++) await hive.wait(1)
+  await hive.wait(15)
   expect(await hive.read('a')).toMatchObject(equal[0])
   await hive.delete('3', 0, hive.nextMs, world.nodes[index])
   world.startNode('b')
