@@ -40,6 +40,7 @@ import { responseStream } from './response-stream.ts'
 import { Read, type Queryable } from './queryable.ts'
 import { unlessLosses } from '../storage-shard/shared/losses.ts'
 import type { Isolation } from '../storage-shard/shared/isolation.ts'
+import { TenantSlots, type TenantQuota } from './tenant-slots.ts'
 
 export type QueryServiceOptions = Readonly<{
   /** The storage workers of this node. One of them coordinates a query. */
@@ -65,6 +66,8 @@ export type QueryServiceOptions = Readonly<{
   hasOlderNodes?: () => boolean
   /** The limits of the configuration; null if the feature query-cost is off. */
   costLimits: () => CostLimits | null
+  /** The tenants of a scope that have a limit of concurrent queries; default: none. */
+  quotasOf?: (scope: readonly Matcher[]) => readonly TenantQuota[]
 }>
 
 export type QueryAnswer = Readonly<{
@@ -123,6 +126,8 @@ export class QueryService {
   readonly running = new RunningQueries()
   readonly #options: QueryServiceOptions
   readonly #slots: QuerySlots
+  /** Rules are counted separately, so that a tenant's dashboards do not delay its alerts. */
+  readonly #tenantSlots: Readonly<Record<'rules' | 'clients', TenantSlots>>
   #turn = 0
   readonly #active: Numbers
   readonly #queued: Slice
@@ -139,6 +144,7 @@ export class QueryService {
   constructor(options: QueryServiceOptions) {
     this.#options = options
     this.#slots = new QuerySlots(options.active, options.clock)
+    this.#tenantSlots = { rules: new TenantSlots(options.clock), clients: new TenantSlots(options.clock) }
     const { metrics } = options
     this.#active = metrics.gauge('prometheus_engine_queries', 'The current number of queries being executed or waiting.')
     metrics.gauge('prometheus_engine_queries_concurrent_max', 'The max number of concurrent queries.').set(options.concurrencyMax)
@@ -213,9 +219,19 @@ export class QueryService {
   }
 
   /** Runs the query of a rule, and returns an instant vector. A scalar becomes a sample without labels. */
-  async ruleQuery(expr: string, timeMs: number, signal: Cancellation, origin: QueryOrigin | null = null): Promise<QueryVector> {
+  async ruleQuery(
+    expr: string,
+    timeMs: number,
+    signal: Cancellation,
+    origin: QueryOrigin | null = null,
+    scope?: readonly Matcher[],
+  ): Promise<QueryVector> {
     const input = { query: expr, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
-    const request = this.#request(input, { startMs: timeMs, endMs: timeMs, stepMs: 0 }, 'vector')
+    const request = this.#request(
+      scope === undefined ? input : { ...input, scope },
+      { startMs: timeMs, endMs: timeMs, stepMs: 0 },
+      'vector',
+    )
     const response = await this.#run<VectorResponse>(request, origin, signal)
     return {
       labels: response.labels,
@@ -305,8 +321,14 @@ export class QueryService {
     /** When the last attempt began to run; null if none has. */
     let entered = null as number | null
     const queued = (): number => entered! - receivedMs
+    const quotas = (request.scope && this.#options.quotasOf?.(request.scope)) ?? []
+    let leaveTenants: (() => void) | null = null
     this.#active.inc()
     try {
+      if (quotas.length > 0) {
+        leaveTenants = await this.#tenantSlots[priority === priorities.rule ? 'rules' : 'clients'].enter(quotas, request.timeoutMs, signal)
+        demand.timeoutMs -= clock.monotonicMs() - receivedMs
+      }
       const response = await workers.queryMemory.run(demand, async (reservation) => {
         const leftMs = (): number => request.timeoutMs - (clock.monotonicMs() - receivedMs)
         const leave =
@@ -337,6 +359,7 @@ export class QueryService {
       }
       throw thrown
     } finally {
+      leaveTenants?.()
       this.#active.inc(-1)
       if (entered !== null) this.#queued.observe(queued())
     }

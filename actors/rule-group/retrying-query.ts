@@ -12,10 +12,10 @@ const againMs = 500
 export function retryingQuery(query: QueryFunction, clock: Clock, isWhole = false): QueryFunction {
   /** Shared by all rules: those of a group run one after the other, and must not each wait for the whole time. */
   let failingSinceMs = Infinity
-  return async (expr, timeMs, signal, origin) => {
+  return async (expr, timeMs, signal, origin, scope) => {
     for (;;) {
       try {
-        const found = await query(expr, timeMs, signal, origin)
+        const found = await query(expr, timeMs, signal, origin, scope)
         if (!isWhole || found.lacks === undefined) {
           failingSinceMs = Infinity
           return found

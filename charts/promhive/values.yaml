@@ -35,6 +35,9 @@ monitors:
   # Namespaces, besides that of the release, whose resources may name files of the pod, such as bearerTokenFile; ['*']: all. Their owners can read the
   # pod's token. null: none, but all in an installation that began with chart 0.1.0.
   fileNamespaces: null
+  # If the access file has tenants: namespaces, besides that of the release, whose PrometheusRules read and write all tenants; ['*']: all. Others
+  # reach only the tenant that is named like their namespace. null: none, but all in an installation that began before chart 0.3.0.
+  unrestrictedRuleNamespaces: null
   # namespace/name of a Prometheus resource whose selectors and limits apply instead.
   prometheus: ''
   # Lets Promhive read the Secrets and ConfigMaps that resources refer to. Otherwise, resources that refer to any are rejected.

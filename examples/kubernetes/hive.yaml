@@ -170,6 +170,7 @@ metadata:
     helm.sh/chart: promhive-0.3.0
   annotations:
     promhive.io/resource-files: restricted
+    promhive.io/resource-rules: restricted
 data:
   prometheus.yml: |
     alerting:
@@ -4166,6 +4167,7 @@ spec:
             - --storage.tsdb.retention.time=15d
             - --kubernetes.monitors
             - --kubernetes.monitors.file-namespaces=monitoring
+            - --kubernetes.monitors.unrestricted-rule-namespaces=monitoring
             - --kubernetes.dashboards=grafana_dashboard
             - --cluster.nats=nats://promhive-nats-0.promhive-nats:4222,nats://promhive-nats-1.promhive-nats:4222,nats://promhive-nats-2.promhive-nats:4222
             - --cluster.hive=promhive

@@ -106,6 +106,7 @@ metadata:
     helm.sh/chart: promhive-0.3.0
   annotations:
     promhive.io/resource-files: restricted
+    promhive.io/resource-rules: restricted
 data:
   prometheus.yml: |
     alerting:
@@ -3907,6 +3908,7 @@ spec:
             - --storage.tsdb.retention.time=15d
             - --kubernetes.monitors
             - --kubernetes.monitors.file-namespaces=monitoring
+            - --kubernetes.monitors.unrestricted-rule-namespaces=monitoring
             - --kubernetes.dashboards=grafana_dashboard
             - --web.open-probes
             - --web.enable-lifecycle

@@ -3,6 +3,7 @@
 import type { Labels } from '../../src/model/labels.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
 import type { Metadata, MetricType } from '../../src/model/metadata.ts'
+import type { SavedGroupAddress } from '../http/saved-rules.ts'
 
 export type TargetHealth = 'up' | 'down' | 'unknown'
 export type ActiveTarget = Readonly<{
@@ -74,6 +75,9 @@ export type RuleGroupStatus = Readonly<{
   lastEvaluationMs: number
   /** The end of a pause; undefined if the group is not paused. */
   pausedUntilMs?: number
+  /** Both as in RuleGroup. Release 0.2 omits them. */
+  owner?: Labels
+  saved?: SavedGroupAddress
   rules: readonly RuleStatus[]
 }>
 export type RuleStatus = AlertingRuleStatus | RecordingRuleStatus

@@ -12,6 +12,8 @@ export type CallerData = Readonly<{
   name: string
   credential: Credential
   rights: readonly Right[]
+  /** The label whose values are the tenants; absent if there are none. */
+  scopeLabel?: string
   /** The tenants that the caller may read; null for everything. */
   tenants: readonly string[] | null
   groups: readonly string[]

@@ -241,6 +241,8 @@ export type DashboardData = Readonly<{
   isOwn: boolean
   /** Why only a copy can be saved, such as `it is built in`; '' if the dashboard itself can. */
   readOnly: string
+  /** The tenant that has saved it; absent for a shared dashboard. */
+  tenant?: string
   /** In a hive: describes saves that were made without knowledge of each other, until a save resolves this. */
   conflict?: string
 }>
@@ -255,6 +257,7 @@ export type ListedDashboard = Readonly<{
   /** The number of panels that are drawn. */
   drawn: number
   isOwn: boolean
+  tenant?: string
   readOnly: string
 }>
 export type DashboardList = Readonly<{
@@ -262,3 +265,11 @@ export type DashboardList = Readonly<{
   /** Files that are not dashboards, each with the reason. */
   problems: readonly Readonly<{ file: string; problem: string }>[]
 }>
+
+/** Each tenant has uids of its own, so lists and links name its dashboards `‹uid›@‹tenant›`. @param tenant '' for a shared dashboard. */
+export const tenantUid = (uid: string, tenant: string): string => (tenant === '' ? uid : `${uid}@${tenant}`)
+
+export function splitTenantUid(text: string): Readonly<{ uid: string; tenant: string }> {
+  const [, uid = text, tenant = ''] = /^([\w-]{1,40})@(.+)$/s.exec(text) ?? []
+  return { uid, tenant }
+}

@@ -19,6 +19,12 @@ export type LimitsResponse = Readonly<{
   refusals: readonly LimitRefusal[]
 }>
 
+/** The response for a request that is restricted to tenants. A limit of 0 means none; `rules` counts the saved ones. */
+export type TenantLimitsResponse = Pick<LimitsResponse, 'limits' | 'refusals'> &
+  Readonly<{
+    tenants: readonly Readonly<{ tenant: string; rules: number; rulesMax: number; ruleIntervalMsMin: number; queriesMax: number }>[]
+  }>
+
 /**
  * `by` is a label name, `__total__` or `__memory__`.
  * `limit` and `used` are numbers of series; in a hive, estimated from this node's shards.

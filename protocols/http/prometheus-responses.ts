@@ -1,5 +1,6 @@
 // The JSON of the Prometheus HTTP API (/api/v1/*), which src/api writes, and the UI and tools read.
 // Times are RFC 3339 in UTC unless a field's comment differs. Source: prometheus web/api/v1/api.go.
+import type { SavedGroupAddress } from './saved-rules.ts'
 
 export type LabelMap = Readonly<Record<string, string>>
 
@@ -122,6 +123,9 @@ export type RulesData = Readonly<{
     lastEvaluation: string
     /** An extension of Promhive, only for paused groups. */
     pausedUntil?: string
+    /** Extensions of Promhive: the labels of the only series that the group reads and writes; and where it was saved by API. */
+    owner?: LabelMap
+    saved?: SavedGroupAddress
   }>[]
   groupNextToken?: string
 }>

@@ -127,8 +127,6 @@ function check(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabe
     if (!reader.hasKey(one, 'scope')) continue
     if (config.scope_label === '') reader.problemIn(one, 'scope', 'a scope needs scope_label, the label whose values are the tenants')
     if (one.may.includes('admin')) reader.problemIn(one, 'scope', 'the right "admin" concerns the whole server, and cannot have a scope')
-    if (one.may.includes('edit'))
-      reader.problemIn(one, 'scope', 'all tenants share the dashboards, so the right "edit" cannot have a scope')
   }
 }
 

@@ -26,6 +26,10 @@ export const kubernetesFlagTable = onlyIn('server', {
     { initial: '', placeholder: '<names>' },
     'Namespaces whose resources may name files of this server, such as bearerTokenFile, separated by commas; * for all. Default: all, with a warning.',
   ),
+  'kubernetes.monitors.unrestricted-rule-namespaces': words(
+    { initial: '', placeholder: '<names>' },
+    'Namespaces whose PrometheusRules may read and write all tenants of --web.access.file, separated by commas; * for all. Others reach only the tenant that is named like their namespace. Default: all, with a warning.',
+  ),
   'kubernetes.monitors.kubeconfig-file': text(
     { initial: '', placeholder: '<path>' },
     'Kubeconfig for access to the API server from outside the cluster.',

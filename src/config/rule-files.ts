@@ -2,7 +2,7 @@
 // The caller provides the functions that check expressions and templates, so this folder depends on neither PromQL nor templates.
 import { appendAll } from '../base/append-all.ts'
 import { crc32c } from '../base/crc32c.ts'
-import { isLegacyLabelName, isLegacyMetricName, metricNameLabel, compareText, quote } from '../model/labels.ts'
+import { isLegacyLabelName, isLegacyMetricName, metricNameLabel, compareText, labelValue, quote, type Labels } from '../model/labels.ts'
 import { isMetricType } from '../model/metadata.ts'
 import type { NameValidation } from '../relabel/rule.ts'
 import type { RuleGroup, RuleOptions, RulePairs } from '../rules/options.ts'
@@ -13,6 +13,7 @@ import { readText } from './config-files.ts'
 import type { ConfigFiles } from './config-files.ts'
 import { Reader, always, duration, field, int, isValidName, list, map, optional, struct, text } from '../schema/schema.ts'
 import type { ValueOf, Where } from '../schema/schema.ts'
+import type { Dump } from '../schema/dump.ts'
 
 const metadata = struct('metadata.Metadata', { type: field(text()), unit: field(text()), help: field(text()) })
 const rule = struct('rulefmt.Rule', {
@@ -47,6 +48,8 @@ export type RuleChecks = Readonly<{
   ignoreUnknownFields?: boolean
   /** Also accepts a PrometheusRule of prometheus-operator. */
   acceptsResource?: boolean
+  /** Labels that the results get in any case. Another fixed value for one of them is a problem, because it would have no effect. */
+  owner?: Labels
 }>
 
 export type RuleFilesResult = Readonly<{
@@ -112,28 +115,50 @@ export function parseRuleFile(source: string, file: string, checks: RuleChecks):
   const value = isNull(root) ? ruleFile.defaults() : ruleFile.read(root, reader, '')
   const names = new Set<string>()
   const groups = (value?.groups ?? []).map((written): RuleGroup => {
-    if (written.name === '') reader.problemIn(written, 'name', 'Groupname must not be empty')
-    else if (names.has(written.name)) {
+    if (written.name !== '' && names.has(written.name)) {
       reader.problemIn(written, 'name', `groupname: "${written.name}" is repeated in the same file`)
     }
     names.add(written.name)
-    checkLabels(written.labels, checks, (where, message) => reader.problemIn(written, where, message))
-    const rules = written.rules.map((one, i) => {
-      if (!reader.isBroken(one)) checkRule(one, written.name, i, checks, reader)
-      return toRule(one, reader)
-    })
-    return Object.freeze({
-      name: written.name,
-      file,
-      intervalMs: written.interval === 0 ? null : written.interval,
-      queryOffsetMs: written.query_offset,
-      limit: written.limit,
-      labels: toPairs(written.labels),
-      rules: Object.freeze(rules),
-    })
+    return toGroup(written, checks, reader)
   })
   const problems = reader.problems.toSorted((a, b) => a.line - b.line || a.column - b.column)
   return { groups: Object.freeze(groups), problems, warnings, files: [file] }
+}
+
+/** `printed` is the group without comments and aliases. `group` must only be used if there are no problems. */
+export type ParsedGroup = Readonly<{ group: RuleGroup | null; printed: Dump; problems: readonly ConfigProblem[] }>
+
+/** Parses a text that is a single group, as in Mimir's ruler API. */
+export function parseRuleGroup(source: string, file: string, checks: RuleChecks): ParsedGroup {
+  const tree = parseYaml(source, file, 3)
+  const { root } = tree
+  if (tree.problems.length > 0) return { group: null, printed: null, problems: tree.problems }
+  const reader = new Reader(tree, { file, yamlVersion: 3 })
+  const isGroup = tree.documents === 1 && root.kind === 'map' && !root.pairs.some(({ key }) => key.text === 'groups')
+  const written = isGroup
+    ? group.read(root, reader, '')
+    : reader.problem(root.at, '', 'expected a single group, with the keys name and rules')
+  if (written === undefined) return { group: null, printed: null, problems: reader.problems }
+  if (written.rules.length === 0) reader.problemIn(written, 'rules', 'the group has no rules')
+  return { group: toGroup(written, checks, reader), printed: group.print(written), problems: reader.problems }
+}
+
+function toGroup(written: ValueOf<typeof group>, checks: RuleChecks, reader: Reader): RuleGroup {
+  if (written.name === '') reader.problemIn(written, 'name', 'Groupname must not be empty')
+  checkLabels(written.labels, checks, (where, message) => reader.problemIn(written, where, message))
+  const rules = written.rules.map((one, i) => {
+    if (!reader.isBroken(one)) checkRule(one, written.name, i, checks, reader)
+    return toRule(one, reader)
+  })
+  return Object.freeze({
+    name: written.name,
+    file: reader.file,
+    intervalMs: written.interval === 0 ? null : written.interval,
+    queryOffsetMs: written.query_offset,
+    limit: written.limit,
+    labels: toPairs(written.labels),
+    rules: Object.freeze(rules),
+  })
 }
 
 /** The `spec` of a PrometheusRule, which has the form of a rule file; undefined for any other document. */
@@ -191,6 +216,9 @@ function checkLabels(labels: Readonly<Record<string, string>>, checks: RuleCheck
   for (const [name, value] of Object.entries(labels)) {
     if (!isLabelName(name, checks) || name === metricNameLabel) report(['labels', name], `invalid label name: ${name}`)
     if (!value.isWellFormed()) report(['labels', name], `invalid label value: ${value}`)
+    const enforced = labelValue(checks.owner ?? [], name)
+    if (enforced !== '' && value !== enforced && !value.includes('{{'))
+      report(['labels', name], `the rules of this tenant can only write ${name}=${quote(enforced)}`)
   }
 }
 

@@ -4,10 +4,11 @@ import { limits } from '../base/limits.ts'
 import { quote } from '../model/labels.ts'
 import { byMemory, byTotal, type SeriesLimits } from '../model/series-limits.ts'
 import type { ConfigProblem } from '../schema/problem.ts'
-import { bool, field, list, map, optional, Reader, struct, text, uint, type Schema } from '../schema/schema.ts'
+import { bool, duration, field, list, map, optional, Reader, struct, text, uint, type Schema, type ValueOf } from '../schema/schema.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
 import { directoryOf, readText, type ConfigFiles } from './config-files.ts'
+import { defaultTenantLimit, type TenantLimit, type TenantLimits } from './tenant-limits.ts'
 
 const advice = 'write a whole number without separators or leading zeros, such as 200000'
 
@@ -46,15 +47,37 @@ const labelLimit = struct(
   },
 )
 
+const tenantFields = {
+  max_rules: field(optional(seriesCount)),
+  min_rule_interval: field(optional(duration())),
+  max_concurrent_queries: field(optional(seriesCount)),
+}
+const tenantLimit = struct('TenantLimit', tenantFields)
+const tenantLimits = struct('TenantLimits', { ...tenantFields, except: field(map(tenantLimit, 'map[string]TenantLimit')) })
+
+function tenantLimitsOf(section: ValueOf<typeof tenantLimits>): TenantLimits {
+  const over = (base: TenantLimit, given: ValueOf<typeof tenantLimit>): TenantLimit => ({
+    rulesMax: given.max_rules ?? base.rulesMax,
+    ruleIntervalMsMin: given.min_rule_interval ?? base.ruleIntervalMsMin,
+    queriesMax: given.max_concurrent_queries ?? base.queriesMax,
+  })
+  const usual = over(defaultTenantLimit, section)
+  return { usual, except: new Map(Object.entries(section.except).map(([tenant, given]) => [tenant, over(usual, given)])) }
+}
+
 const limitsFile = struct(
   'SeriesLimits',
-  { max_series: field(seriesCount), limits: field(list(labelLimit, '[]LabelLimit', 'empty limit')) },
+  {
+    max_series: field(seriesCount),
+    limits: field(list(labelLimit, '[]LabelLimit', 'empty limit')),
+    tenants: field(optional(tenantLimits)),
+  },
   {
     check(file, report) {
       file.limits.forEach(({ by }, i) => {
         if (file.limits.findIndex((other) => other.by === by) < i) report(['limits', i, 'by'], `a second limit by ${quote(by)}`)
       })
-      const bytes = utf8Bytes(JSON.stringify(file)).length
+      const bytes = utf8Bytes(JSON.stringify({ ...file, tenants: undefined })).length
       if (bytes > limits.seriesLimitsBytesMax) report('limits', `the limits take ${bytes} bytes, more than ${limits.seriesLimitsBytesMax}`)
     },
   },
@@ -66,7 +89,7 @@ export function loadSeriesLimits(
   files: Pick<ConfigFiles, 'readFile'>,
   problems: ConfigProblem[],
   warnings: string[] = [],
-): SeriesLimits | null {
+): (SeriesLimits & Readonly<{ tenants?: TenantLimits }>) | null {
   const source = readText(path, files, problems)
   if (source === null) return null
   const tree = parseYaml(source, path)
@@ -77,6 +100,7 @@ export function loadSeriesLimits(
   if (tree.documents > 1) warnings.push(`${path} has several YAML documents, and only the first one applies`)
   else if (isNull(tree.root)) warnings.push(`${path} is empty, so it limits no series. If this is intended, write "limits: []"`)
   return {
+    ...(file.tenants !== null && { tenants: tenantLimitsOf(file.tenants) }),
     seriesMax: file.max_series,
     labels: file.limits.map(({ by, max_series, except, enforce }) => {
       return { by, seriesMax: max_series ?? 0, except: Object.entries(except), isEnforced: enforce }

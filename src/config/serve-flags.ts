@@ -120,7 +120,10 @@ export const serveFlagTable = [
       { initial: '0', hidden: true },
       'Number of storage threads; 0: one less than there are processors, and at most one for each 512 MiB of memory. Not a flag of Prometheus.',
     ),
-    'storage.limits.file': text('', 'File with limits for the number of series, read again at a reload. Not a flag of Prometheus.'),
+    'storage.limits.file': text(
+      '',
+      'File with limits for the number of series and for tenants, read again at a reload. Not a flag of Prometheus.',
+    ),
     'storage.whole-blocks.path': text(
       { initial: '', hidden: true },
       'Directory with an additional copy of every time window as a single block, for the sidecar of Thanos, which treats the blocks of shards as damaged. Not a flag of Prometheus.',

@@ -1,6 +1,6 @@
-// All dashboards of this server: saved ones, those of --web.dashboards, those in ConfigMaps, and built-in ones. A request checks the files
-// for changes, at most every few seconds, and reads changed ones again. Only the data for lists is kept in memory.
-import type { DashboardData, DashboardList, ListedDashboard } from '../../protocols/http/dashboards.ts'
+// All dashboards of this server: saved ones, those of --web.dashboards, of ConfigMaps and of tenants, and built-in ones. A request checks
+// the files for changes, at most every few seconds, and reads changed ones again. Only the data for lists is kept in memory.
+import { tenantUid, type DashboardData, type DashboardList, type ListedDashboard } from '../../protocols/http/dashboards.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { limits } from '../base/limits.ts'
 import { dashboardOf } from './dashboard.ts'
@@ -9,15 +9,28 @@ import { metricsIn } from './expression-metrics.ts'
 import { textOf, type Json } from './json.ts'
 import { jobDashboard, jobUid, type MetricTypes } from './own/job.ts'
 
+type Found = Readonly<{
+  /** Relative to the directory. */
+  path: string
+  /** By default it comes from the path. */
+  folder?: string
+  sizeBytes: number
+  /** Changes when the file does. */
+  version: string
+  /** Why the file is not to be read. */
+  problem?: string
+  /** That of a ConfigMap. */
+  namespace?: string
+  /** For the dashboard of a tenant, which other tenants do not see. */
+  owned?: Readonly<{ tenant: string; uid: string }>
+}>
+
 /** Files below a directory, or in ConfigMaps. */
 export interface DashboardFiles {
   /** The flag that names them. */
   readonly name: string
-  /**
-   * The files by their paths in the directory. `version` changes when the file does. Without `folder`, the folder comes from the path.
-   * A file with a `problem` is not read. Throws if the directory cannot be read.
-   */
-  list(): readonly Readonly<{ path: string; folder?: string; sizeBytes: number; version: string; problem?: string }>[]
+  /** Throws if the directory cannot be read. */
+  list(): readonly Found[]
   /** Null if the file has gone, or is a link to a place outside of the directory. */
   read(path: string): string | null
   /** Why the server cannot replace a file, or for the path '' add one; '' if it can. Missing if the files are in ConfigMaps. */
@@ -44,6 +57,9 @@ export interface Jobs {
   metrics(job: string): Promise<Readonly<{ names: readonly string[]; types: MetricTypes }>>
 }
 
+/** What a caller may see. `hasTenant` is absent if that is everything. */
+export type Viewer = Jobs & Readonly<{ hasTenant?: ((tenant: string) => boolean) | undefined }>
+
 const checkEveryMs = 5_000
 const { dashboardBytesMax: fileBytesMax, dashboardFilesMax: filesMax } = limits
 const builtIn = 'it is built in'
@@ -56,16 +72,16 @@ type Entry = Readonly<{
    * Index among the documents of its file. */ at: number
   needs: readonly string[]
 }>
-type FileEntry = Readonly<{ path: string; stamp: string; entries: readonly Entry[]; problem: string; source: DashboardFiles }>
+type FileEntry = Pick<Found, 'namespace' | 'owned'> &
+  Readonly<{ path: string; stamp: string; entries: readonly Entry[]; problem: string; source: DashboardFiles }>
 type Located = Readonly<{ document: Document; listed: ListedDashboard; file: FileEntry | null }>
-type Found = ReturnType<DashboardFiles['list']>[number]
 
 export class DashboardLibrary {
   readonly #sources: readonly DashboardFiles[]
   readonly #clock: Clock
   readonly #own: readonly OwnDashboard[]
   readonly #ownEntries: readonly Entry[]
-  readonly #jobs: Jobs
+  readonly #jobs: Viewer
   /** By the name of the source and the path. */
   #known = new Map<string, FileEntry>()
   #runningCheck: Promise<void> | null = null
@@ -89,19 +105,19 @@ export class DashboardLibrary {
   /**
    * @param metrics list only dashboards that show one of these, those with the most first; empty: list all.
    * @param exists returns which of the metrics that built-in dashboards need exist.
-   * @param jobs the jobs that the caller may see, as for `open` and `file`. Default: all.
+   * @param viewer as for `open` and `file`. Default: one who sees everything.
    */
   async list(
     metrics: ReadonlySet<string>,
     exists: (metrics: readonly string[]) => Promise<ReadonlySet<string>>,
-    jobs = this.#jobs,
+    viewer = this.#jobs,
   ): Promise<DashboardList> {
     await this.refresh()
     const there = await exists([...new Set(this.#own.flatMap(({ needs }) => needs))])
-    const { entries: all, problems } = this.#entries()
+    const { entries: all, problems } = this.#entries(viewer)
     const entries = all.filter(({ needs }) => needs.length === 0 || needs.some((name) => there.has(name)))
     if (metrics.size === 0) {
-      const ofJobs = (await jobs.list()).slice(0, jobsMax).map(jobEntry)
+      const ofJobs = (await viewer.list()).slice(0, jobsMax).map(jobEntry)
       return { dashboards: [...entries.map(({ listed }) => listed), ...ofJobs], problems }
     }
     const matching = entries
@@ -114,31 +130,44 @@ export class DashboardLibrary {
   /** For each metric, the titles of the dashboards that show it. */
   async showing(metrics: readonly string[]): Promise<string[][]> {
     await this.refresh()
-    const { entries } = this.#entries()
+    const { entries } = this.#entries(this.#jobs)
     return metrics.map((name) => entries.filter((entry) => entry.metrics.has(name)).map(({ listed }) => listed.title))
   }
 
   /** Throws NOT_FOUND. */
-  async open(uid: string, jobs = this.#jobs): Promise<Omit<DashboardData, 'scrapeInterval'>> {
-    const { document, listed } = await this.#document(uid, jobs)
-    return dashboardOf(document.dashboard, listed)
+  async open(uid: string, viewer = this.#jobs): Promise<Omit<DashboardData, 'scrapeInterval'>> {
+    const { document, listed } = await this.#document(uid, viewer)
+    return { ...dashboardOf(document.dashboard, { ...listed, uid }), ...(listed.tenant !== undefined && { tenant: listed.tenant }) }
   }
 
   /** The dashboard as a file for Grafana. Throws NOT_FOUND. */
-  async file(uid: string, jobs = this.#jobs): Promise<string> {
-    return JSON.stringify((await this.#document(uid, jobs)).document.dashboard, null, 2)
+  async file(uid: string, viewer = this.#jobs): Promise<string> {
+    return JSON.stringify((await this.#document(uid, viewer)).document.dashboard, null, 2)
   }
 
   /** Throws NOT_FOUND. */
-  async origin(uid: string, jobs = this.#jobs): Promise<DashboardOrigin> {
-    const { document, listed, file } = await this.#document(uid, jobs)
+  async origin(uid: string, viewer = this.#jobs): Promise<DashboardOrigin> {
+    const { document, listed, file } = await this.#document(uid, viewer)
     return { text: document.text, files: file?.source ?? null, path: file?.path ?? '', readOnly: listed.readOnly }
   }
 
-  async #document(uid: string, jobs: Jobs): Promise<Located> {
+  async #document(uid: string, viewer: Viewer): Promise<Located> {
     await this.refresh()
-    for (const file of this.#known.values()) {
-      const entry = file.entries.find(({ listed }) => listed.uid === uid)
+    const files = this.#filesFor(viewer)
+    const inFile = this.#find(files, ({ listed }, file) => listed.uid === uid || namespacedUid(listed.uid, file) === uid)
+    if (inFile !== null) return inFile
+    if (uid.startsWith(jobUid(''))) return this.#ofJob(uid.slice(jobUid('').length), viewer)
+    const own = this.#ownEntries.find(({ listed }) => listed.uid === uid)
+    if (own !== undefined) return { document: builtInDocument(this.#own[own.at]!.dashboard), listed: own.listed, file: null }
+    // The links between a tenant's imported dashboards do not name the tenant
+    const linked = viewer.hasTenant === undefined ? null : this.#find(files, (_, { owned }) => owned?.uid === uid)
+    if (linked === null) throw new PromhiveError('NOT_FOUND', `there is no dashboard ${JSON.stringify(uid)}`)
+    return linked
+  }
+
+  #find(files: readonly FileEntry[], isWanted: (entry: Entry, file: FileEntry) => boolean): Located | null {
+    for (const file of files) {
+      const entry = file.entries.find((one) => isWanted(one, file))
       if (entry === undefined) continue
       if (this.#opened?.file !== file) {
         const text = file.source.read(file.path)
@@ -149,10 +178,15 @@ export class DashboardLibrary {
       const document = this.#opened.documents[entry.at]
       if (document !== undefined) return { document, listed: entry.listed, file }
     }
-    if (uid.startsWith(jobUid(''))) return this.#ofJob(uid.slice(jobUid('').length), jobs)
-    const own = this.#ownEntries.find(({ listed }) => listed.uid === uid)
-    if (own === undefined) throw new PromhiveError('NOT_FOUND', `there is no dashboard ${JSON.stringify(uid)}`)
-    return { document: builtInDocument(this.#own[own.at]!.dashboard), listed: own.listed, file: null }
+    return null
+  }
+
+  /** In the order of precedence. ConfigMaps of other namespaces than the viewer's come last, so they cannot take a uid from it. */
+  #filesFor({ hasTenant = () => true }: Viewer): FileEntry[] {
+    const isForeign = ({ namespace }: FileEntry): boolean => namespace !== undefined && !hasTenant(namespace)
+    return [...this.#known.values()]
+      .filter(({ owned }) => owned === undefined || hasTenant(owned.tenant))
+      .sort((a, b) => Number(isForeign(a)) - Number(isForeign(b)))
   }
 
   async #ofJob(job: string, jobs: Jobs): Promise<Located> {
@@ -161,21 +195,25 @@ export class DashboardLibrary {
     return { document: builtInDocument(jobDashboard(job, names, types)), listed: jobEntry(job), file: null }
   }
 
-  /** All dashboards. Of several with the same uid, the first is used. A file replaces a built-in dashboard. */
-  #entries(): Readonly<{ entries: readonly Entry[]; problems: DashboardList['problems'] }> {
-    const shown = new Map<string, Readonly<{ file: string; entry: Entry }>>()
+  /**
+   * All dashboards. Of several with the same uid, the first is used, but those of different namespaces are all kept.
+   * A file replaces a built-in dashboard.
+   */
+  #entries(viewer: Viewer): Readonly<{ entries: readonly Entry[]; problems: DashboardList['problems'] }> {
+    const shown = new Map<string, Readonly<{ file: string; namespace: string | undefined; entry: Entry }>>()
     const problems: { file: string; problem: string }[] = []
-    for (const { source, path, entries, problem } of this.#known.values()) {
+    for (const { source, path, entries, problem, namespace } of this.#filesFor(viewer)) {
       const file = (source.prefix ?? '') + path
       if (problem !== '') problems.push({ file, problem })
       for (const entry of entries) {
-        const { uid, folder } = entry.listed
-        const first = shown.get(uid) ?? { file, entry }
+        const { uid: written, folder } = entry.listed
+        const uid = (shown.get(written)?.namespace ?? namespace) === namespace ? written : namespacedUid(written, { namespace })
+        const first = shown.get(uid) ?? { file, namespace, entry }
         if (first.entry !== entry)
           problems.push({ file, problem: `its uid ${uid} is that of a dashboard in ${first.file}, which is shown` })
         // A dashboard that a hive has saved stays in the folder of the file that it replaces
-        const listed = { ...first.entry.listed, folder: first.entry.listed.folder || folder }
-        shown.set(uid, { file: first.file, entry: { ...first.entry, listed } })
+        const listed = { ...first.entry.listed, uid, folder: first.entry.listed.folder || folder }
+        shown.set(uid, { ...first, entry: { ...first.entry, listed } })
       }
     }
     const entries = Array.from(shown.values(), ({ entry }) => entry)
@@ -209,18 +247,21 @@ export class DashboardLibrary {
       } catch (thrown) {
         report(source.name, messageOf(thrown))
       }
-      for (const file of found.slice(0, filesMax)) {
+      // Each tenant has a limit of its own, which applies when it saves
+      const read = found.filter(({ owned }, i) => owned !== undefined || i < filesMax)
+      for (const file of read) {
         const [key, stamp] = [`${source.name}: ${file.path}`, `${file.sizeBytes} ${file.version}`]
         const before = this.#known.get(key)
         next.set(key, before?.stamp === stamp ? before : await this.#readFile(source, file, stamp))
       }
-      if (found.length > filesMax) report(`${source.name} …`, `there are ${found.length} files, of which the first ${filesMax} are read`)
+      if (found.length > read.length) report(`${source.name} …`, `there are ${found.length} files, of which the first ${filesMax} are read`)
     }
     this.#known = next
   }
 
-  async #readFile(source: DashboardFiles, { path, folder, sizeBytes, problem }: Found, stamp: string): Promise<FileEntry> {
-    const failed = (problem: string): FileEntry => ({ path, stamp, entries: [], problem, source })
+  async #readFile(source: DashboardFiles, file: Found, stamp: string): Promise<FileEntry> {
+    const { path, folder, sizeBytes, problem, owned } = file
+    const failed = (problem: string): FileEntry => ({ ...file, stamp, entries: [], problem, source })
     if (problem !== undefined) return failed(problem)
     if (sizeBytes > fileBytesMax) return failed(`it has ${sizeBytes} bytes, and the limit is ${fileBytesMax}`)
     try {
@@ -231,14 +272,20 @@ export class DashboardLibrary {
       for (const [at, document] of documentsOf(text, path).entries()) {
         // lets other work run while hundreds of dashboards are read for the first time
         await this.#clock.sleep(0)
-        entries.push({ ...entryOf(document, path, folder ?? path.split('/').slice(0, -1).join('/'), readOnly), at, needs: [] })
+        const { listed, metrics } = entryOf(document, path, folder ?? path.split('/').slice(0, -1).join('/'), readOnly)
+        const address = owned && { uid: tenantUid(owned.uid, owned.tenant), tenant: owned.tenant }
+        entries.push({ listed: { ...listed, ...address }, metrics, at, needs: [] })
       }
-      return { path, stamp, problem: '', entries, source }
+      return { ...file, stamp, problem: '', entries, source }
     } catch (thrown) {
       return failed(messageOf(thrown))
     }
   }
 }
+
+/** The second uid of a dashboard in a ConfigMap, which no other namespace has. */
+const namespacedUid = (uid: string, { namespace }: Readonly<{ namespace?: string | undefined }>): string =>
+  namespace === undefined ? uid : `${uid}~${namespace}`
 
 const builtInDocument = (dashboard: Json): Document => ({
   name: '',

@@ -48,11 +48,8 @@ export class DashboardStore {
    * @throws PromhiveError CONFLICT, FORBIDDEN, BAD_REQUEST, DECODE, TOO_LARGE or UNAVAILABLE.
    */
   async change(change: Change): Promise<string> {
-    const { uid, text, expected } = change
-    if (expected === null && !validUid.test(uid)) throw refusal('BAD_REQUEST', change, 'a uid has 1 to 40 letters, digits, "-" and "_"')
-    const named = text === null ? uid : textOf(dashboardIn(text)['uid'])
-    if (named !== '' && named !== uid) throw refusal('BAD_REQUEST', change, `its text has the uid ${JSON.stringify(named)}`)
-    return this.#changes.run(uid, uid, () => this.#change(change, named !== ''))
+    const hasUid = checkUid(change) !== ''
+    return this.#changes.run(change.uid, change.uid, () => this.#change(change, hasUid))
   }
 
   /** The newest first. */
@@ -132,5 +129,14 @@ export class DashboardStore {
   }
 }
 
-const refusal = (code: PromhiveError['code'], { uid, text }: Change, why: string): PromhiveError =>
+/** Returns the uid in the text of a change; '' if it has none. @throws PromhiveError BAD_REQUEST or DECODE. */
+export function checkUid(change: Change): string {
+  const { uid, text, expected } = change
+  if (expected === null && !validUid.test(uid)) throw refusal('BAD_REQUEST', change, 'a uid has 1 to 40 letters, digits, "-" and "_"')
+  const named = text === null ? uid : textOf(dashboardIn(text)['uid'])
+  if (named !== '' && named !== uid) throw refusal('BAD_REQUEST', change, `its text has the uid ${JSON.stringify(named)}`)
+  return named
+}
+
+export const refusal = (code: PromhiveError['code'], { uid, text }: Change, why: string): PromhiveError =>
   new PromhiveError(code, `cannot ${text === null ? 'delete' : 'save'} the dashboard ${JSON.stringify(uid)}: ${why}`)

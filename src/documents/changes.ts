@@ -34,6 +34,7 @@ export const versionData = ({ hash, author, isFromFile, timeMs }: Version): Vers
 
 /** Says who has replaced the version that an author expected. @param current null if the document was deleted. */
 export function whoChanged(versions: readonly VersionData[], current: string | null): string {
+  if (current === null && versions.length === 0) return 'there is none of this name to replace'
   const last = versions.find(({ version }) => version === (current ?? ''))
   return `${last?.author || 'somebody'} has ${current === null ? 'deleted' : 'changed'} it in the meantime`
 }

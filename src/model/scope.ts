@@ -41,3 +41,13 @@ export function matcherOfValues(name: string, values: readonly string[]): Matche
   if (values.length === 1) return { name, kind: '=', value: values[0]! }
   return { name, kind: '=~', value: values.map(escapeRegex).join('|') }
 }
+
+/** The tenants that the matchers of a scope name: the inverse of `matcherOfValues`. Empty if they do not restrict the label. */
+export function tenantsOf(matchers: readonly Matcher[], label: string): readonly string[] {
+  const own = matchers.filter(({ name }) => name === label)
+  // A further matcher may choose one of the tenants that the first allows
+  const chosen = own.find((one) => one.kind === '=' && new Scope(own).includes([label, one.value]))
+  const { kind, value = '' } = chosen ?? own[0] ?? {}
+  if (kind !== '=~') return kind === '=' && value !== '' ? [value] : []
+  return (value.match(/(?:\\.|[^\\|])+/gs) ?? []).map((escaped) => escaped.replace(/\\(.)/gs, '$1'))
+}

@@ -57,9 +57,17 @@ export function sourceText({ metric, share, label }: SeriesSource): string {
   return `about ${Math.round(share * 100)} % of them are ${metric}${label === '' ? '' : `, whose label ${label} has the most values`}`
 }
 
+const refused = 'new series are refused, because '
+
 /** Names the limit and, if it is known, where the refused series come from. */
 export function causeText(cause: LimitCause): string {
-  return `new series are refused, because ${limitText(cause)}${cause.source === null ? '' : `; ${sourceText(cause.source)}`}`
+  return `${refused}${limitText(cause)}${cause.source === null ? '' : `; ${sourceText(cause.source)}`}`
+}
+
+/** Removes the source from a `causeText`, unless the limit is by one of these labels. Other texts are unchanged. */
+export function withoutSharedSource(text: string, ownLabels: readonly string[]): string {
+  const isShared = text.startsWith(refused) && !ownLabels.some((label) => text.startsWith(`${refused}${label}=`))
+  return isShared ? text.replace(/; about \d+ % of them are .*/s, '') : text
 }
 
 /** Finds the source of many series from a sample of them; null if the sample is empty. */

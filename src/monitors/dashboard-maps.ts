@@ -4,6 +4,7 @@ import { kubernetesAccess, type Access } from '../discovery/kubernetes/access.ts
 import { Collection, type RawObject } from '../discovery/kubernetes/collection.ts'
 import type { DiscoveryPorts } from '../discovery/mechanism.ts'
 import { defaultHttpClientOptions } from '../model/http-options.ts'
+import { compareText } from '../model/labels.ts'
 
 export type DashboardMapOptions = Readonly<{
   /** Label selector as in `kubectl --selector`: `grafana_dashboard`, or `grafana_dashboard=1`. */
@@ -14,9 +15,9 @@ export type DashboardMapOptions = Readonly<{
   kubeconfigFile: string
 }>
 /** `bytes` 0: the files are left out, because all ConfigMaps together would be too large. */
-type DashboardMap = Readonly<{ folder: string; version: number; files: Readonly<Record<string, string>>; bytes: number }>
-type Listed = Readonly<{ path: string; folder: string; sizeBytes: number; version: string; problem?: string }>
-type RawConfigMap = RawObject & Readonly<{ data?: Readonly<Record<string, string>> }>
+type DashboardMap = Readonly<{ folder: string; createdAt: string; version: number; files: Readonly<Record<string, string>>; bytes: number }>
+type Listed = Readonly<{ path: string; namespace: string; folder: string; sizeBytes: number; version: string; problem?: string }>
+type RawConfigMap = RawObject & Readonly<{ metadata?: Readonly<{ creationTimestamp?: string }>; data?: Readonly<Record<string, string>> }>
 
 export class DashboardMaps {
   readonly name = '--kubernetes.dashboards'
@@ -79,9 +80,12 @@ export class DashboardMaps {
     const [problem] = this.#problems.values()
     const found = this.#collections.flatMap((collection) => [...collection.entries()])
     if (problem !== undefined && found.length === 0) throw new Error(problem)
+    // Of several with the same uid, the oldest keeps it, on all nodes and after a restart
+    found.sort(([a, one], [b, other]) => compareText(one.createdAt, other.createdAt) || compareText(a, b))
     return found.flatMap(([key, { folder, version, files, bytes }]) =>
       Object.entries(files).map(([name, text]) => ({
         path: `${prefix}${key}/${name}`,
+        namespace: key.slice(0, key.indexOf('/')),
         folder,
         sizeBytes: text.length,
         version: String(version),
@@ -107,6 +111,7 @@ export class DashboardMaps {
     const isKept = this.#bytes - (replaced?.bytes ?? 0) + bytes <= this.#bytesMax
     return {
       folder: metadata?.annotations?.['grafana_folder'] ?? '',
+      createdAt: metadata?.creationTimestamp ?? '',
       version: ++this.#versions,
       files: isKept ? files : Object.fromEntries(Object.keys(files).map((name) => [name, ''])),
       bytes: isKept ? bytes : 0,

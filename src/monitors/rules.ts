@@ -50,10 +50,10 @@ export function ruleGroups(
   }))
   const { groups: read, problems } = parseRuleFile(JSON.stringify({ groups }), `prometheusRule/${namespace}/${name}`, checks)
   if (problems.length > 0) throw new PromhiveError('CONFIG_INVALID', problems.map(({ message }) => message).join('; '))
-  return read
+  return read.map((group) => ({ ...group, namespace, ...(label !== '' && { owner: [label, namespace] }) }))
 }
 
-/** Restricts a rule to series of its namespace, and adds the namespace label to its results. */
+/** Rewrites a rule as prometheus-operator does, so that the API shows the same. The group's owner covers what this misses. */
 function ofNamespace(rule: RuleSpec, label: string, namespace: string, features: PromqlFeatures): RuleSpec {
   const { expr, problems } = parseExpr(String(rule.expr), features)
   if (expr === null || problems.length > 0) return rule // reported when the rule is checked

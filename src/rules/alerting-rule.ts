@@ -1,6 +1,6 @@
 import { PromhiveError } from '../base/errors.ts'
 import type { Labels } from '../model/labels.ts'
-import { labelsKey, metricNameLabel } from '../model/labels.ts'
+import { labelsKey, labelValue, metricNameLabel } from '../model/labels.ts'
 import { metadataLabels } from '../model/metadata.ts'
 import { alertTemplateData, isPlain, parseAlertTemplate, templateSamples, templateValue } from '../template/alert-template.ts'
 import type { ExpandLimits, Expansion, ParsedTemplate } from '../template/expand.ts'
@@ -87,7 +87,7 @@ type Text = string | ParsedTemplate<TemplateEnv>
 
 export class AlertingRule {
   readonly options: AlertingRuleOptions
-  /** The labels of the group and of the rule. */
+  /** The labels of the group, the rule and the owner. */
   readonly labels: RulePairs
   /** False until `for` state has been restored. Until then ALERTS_FOR_STATE is not written, because the restoration reads it. */
   restored: boolean
@@ -96,9 +96,9 @@ export class AlertingRule {
   readonly #labelTexts: readonly (readonly [name: string, text: Text])[]
   readonly #annotationTexts: readonly (readonly [name: string, text: Text])[]
 
-  constructor(options: AlertingRuleOptions, groupLabels: RulePairs, restored: boolean) {
+  constructor(options: AlertingRuleOptions, groupLabels: RulePairs, restored: boolean, owner: Labels = []) {
     this.options = options
-    this.labels = mergePairs(groupLabels, options.labels)
+    this.labels = mergePairs(groupLabels, options.labels, owner)
     this.restored = restored
     const compile = (pairs: RulePairs): (readonly [string, Text])[] => {
       const out: (readonly [string, Text])[] = []
@@ -108,7 +108,8 @@ export class AlertingRule {
       }
       return out
     }
-    this.#labelTexts = compile(this.labels)
+    // The name of a tenant is never a template
+    this.#labelTexts = compile(this.labels).map(([name, text]) => [name, labelValue(owner, name) || text])
     this.#annotationTexts = compile(options.annotations)
   }
 

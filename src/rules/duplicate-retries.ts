@@ -13,17 +13,19 @@ export function withDuplicateRetries(query: QueryFunction, clock: Readonly<{ sle
   /** Expressions for which waiting has not helped. Until they succeed, they fail at once, and do not hold up their groups. */
   const failing = new Set<string>()
   return async (...request) => {
-    const [expr, , signal] = request
+    const [expr, , signal, , scope] = request
+    // The same expression may fail for one tenant, and succeed for another
+    const key = scope === undefined ? expr : JSON.stringify([expr, scope])
     for (let attempt = 0; ; attempt++) {
       try {
         const result = await query(...request)
-        failing.delete(expr)
+        failing.delete(key)
         return result
       } catch (thrown) {
-        if (!duplicateError.test(messageOf(thrown)) || failing.has(expr) || signal.aborted) throw thrown
+        if (!duplicateError.test(messageOf(thrown)) || failing.has(key) || signal.aborted) throw thrown
         if (attempt === pausesMs.length) {
           if (failing.size === failingMax) failing.clear()
-          failing.add(expr)
+          failing.add(key)
           throw thrown
         }
         await clock.sleep(pausesMs[attempt]!)

@@ -19,6 +19,7 @@ import { openRules, ruleIdentity, statusOf, type Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { writeStale, type WrittenSeries } from './written-series.ts'
+import { belongsTo, restrictedTo } from './owner.ts'
 
 /** Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression. */
 export type NotifyFunction = (expr: string, alerts: readonly Alert[]) => void
@@ -127,9 +128,9 @@ export class GroupState {
     this.intervalMs = intervalMs
     this.key = groupKey(options)
     this.shouldRestore = shouldRestore
-    this.#environment = environment
+    this.#environment = restrictedTo(options.owner, environment)
     this.#origin = { ruleGroup: { file: options.file, name: options.name } }
-    this.#query = (expr, timeMs, signal, origin = this.#origin) => environment.query(expr, timeMs, signal, origin)
+    this.#query = (expr, timeMs, signal, origin = this.#origin) => this.#environment.query(expr, timeMs, signal, origin)
     this.#logger = environment.logger.child({ file: options.file, group: options.name })
     const { rules, batches } = openRules(options, shouldRestore, environment, expressions)
     this.#rules = rules
@@ -201,7 +202,9 @@ export class GroupState {
 
   /** Continues the alerts that another node has sent. @param firing gives those of a rule, which is named as for `onAlertsSent`. */
   inherit(firing: (rule: string) => readonly SentAlert[]): void {
-    for (const rule of this.#rules) rule.alerting?.inherit(firing(this.#nameOf(rule)))
+    // Resources in different namespaces may have the same names
+    const isOwn = ({ labels }: SentAlert): boolean => belongsTo(this.options.owner, labels)
+    for (const rule of this.#rules) rule.alerting?.inherit(firing(this.#nameOf(rule)).filter(isOwn))
   }
 
   #nameOf(rule: Rule): string {
@@ -510,7 +513,7 @@ export class GroupState {
   }
 
   status(): RuleGroupStatus {
-    const { name, file, limit } = this.options
+    const { name, file, limit, owner, saved } = this.options
     const pausedUntilMs = this.#environment.pausedUntilMs?.(this.options) ?? 0
     return {
       name,
@@ -520,6 +523,8 @@ export class GroupState {
       evaluationMs: this.#evaluationMs,
       lastEvaluationMs: this.#lastEvaluationMs,
       ...(pausedUntilMs > 0 && { pausedUntilMs }),
+      ...(owner !== undefined && { owner }),
+      ...(saved !== undefined && { saved }),
       rules: this.#rules.map(statusOf),
     }
   }

@@ -1,4 +1,6 @@
 import type { Metadata } from '../model/metadata.ts'
+import type { Labels } from '../model/labels.ts'
+import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 
 /**
  * Rule groups as the configuration provides them: validated and frozen, without files or clocks.
@@ -56,6 +58,12 @@ export type RuleGroup = Readonly<{
   /** Labels of every rule; a rule's own label of the same name wins. */
   labels: RulePairs
   rules: readonly RuleOptions[]
+  /** The group reads only series with these labels, and all its series and alerts get them (owner.ts). Absent: it is unrestricted. */
+  owner?: Labels
+  /** Only for a group of a PrometheusRule: its namespace in Kubernetes. */
+  namespace?: string
+  /** Only for a group that was saved by API. */
+  saved?: RuleGroupStatus['saved']
 }>
 
 /** Settings for all groups of one configuration. */

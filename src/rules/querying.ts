@@ -30,8 +30,15 @@ export type QueryOrigin = (
  * Runs an instant query over local and remote storage. A scalar result comes back as one sample without labels; a string or matrix result
  * is refused with "rule result is not a vector or scalar".
  * Throws PromhiveError as the engine does (QUERY_CANCELED when `signal` is aborted).
+ * @param scope restricts all series that the query reads.
  */
-export type QueryFunction = (expr: string, timeMs: number, signal: AbortSignal, origin?: QueryOrigin) => Promise<QueryVector>
+export type QueryFunction = (
+  expr: string,
+  timeMs: number,
+  signal: AbortSignal,
+  origin?: QueryOrigin,
+  scope?: readonly Matcher[],
+) => Promise<QueryVector>
 
 /** The last float sample of each series, staleness markers included, in columns. */
 export type LastSamples = Readonly<{

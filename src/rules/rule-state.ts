@@ -17,6 +17,8 @@ export type Rule = {
   /** Null for a recording rule. */
   readonly alerting: AlertingRule | null
   readonly labels: RulePairs
+  /** Without those of the owner, because Grafana matches a running rule with the saved one by its labels. */
+  readonly shownLabels: RulePairs
   /** The text of the expression. Its syntax tree is not kept, because it would take ten times as much memory. */
   readonly query: string
   readonly isSureWhereSeen: boolean
@@ -50,13 +52,15 @@ export function openRules(
 ): { rules: readonly Rule[]; batches: readonly (readonly number[])[] | null } {
   const trees: Expr[] = []
   const rules = options.rules.map((rule, i): Rule => {
-    const alerting = rule.kind === 'alert' ? new AlertingRule(rule, options.labels, !shouldRestore) : null
+    const alerting = rule.kind === 'alert' ? new AlertingRule(rule, options.labels, !shouldRestore, options.owner) : null
     const { expr, text } = expressions?.[i] ?? readExpression(rule.expr, features)
     trees.push(expr)
+    const labels = alerting?.labels ?? mergePairs(options.labels, rule.labels, options.owner ?? [])
     return {
       options: rule,
       alerting,
-      labels: alerting?.labels ?? mergePairs(options.labels, rule.labels),
+      labels,
+      shownLabels: options.owner === undefined ? labels : mergePairs(options.labels, rule.labels),
       query: text === rule.expr ? rule.expr : text,
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
       about: {
@@ -88,7 +92,7 @@ export function statusOf(rule: Rule): RuleStatus {
   const shared = {
     name: rule.options.name,
     query: rule.query,
-    labels: rule.labels,
+    labels: rule.shownLabels,
     health: rule.health,
     lastError: rule.lastError,
     evaluationMs: rule.evaluationMs,

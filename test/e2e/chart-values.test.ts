@@ -96,12 +96,17 @@ describe.skipIf(helmMissing)('permissions', () => {
     ['a new installation with a list', [], ['shop'], 'monitoring,shop'],
     ['an older installation', ['--is-upgrade'], null, undefined],
     ['an older installation with an empty list', ['--is-upgrade'], [], 'monitoring'],
-  ])('for files in %s', (_, flags, fileNamespaces, expected) => {
-    const objects = renderSmall({ monitors: { fileNamespaces }, alertmanager: { configs: { fileNamespaces } } }, { flags })
+  ])('for files and rules in %s', (_, flags, fileNamespaces, expected) => {
+    const objects = renderSmall(
+      { monitors: { fileNamespaces, unrestrictedRuleNamespaces: fileNamespaces }, alertmanager: { configs: { fileNamespaces } } },
+      { flags },
+    )
     for (const name of ['promhive', 'promhive-alertmanager'])
       expect(argsOf(objects, name).find((arg) => arg.includes('.file-namespaces='))?.split('=')[1]).toBe(expected) // prettier-ignore
+    expect(argsOf(objects, 'promhive').find((arg) => arg.includes('-rule-namespaces='))?.split('=')[1]).toBe(expected) // prettier-ignore
     // Later upgrades recognize a new installation by this
-    expect(named(objects, 'ConfigMap', 'promhive').metadata.annotations?.['promhive.io/resource-files']).toBe(flags.length === 0 ? 'restricted' : undefined) // prettier-ignore
+    for (const kind of ['files', 'rules'])
+      expect(named(objects, 'ConfigMap', 'promhive').metadata.annotations?.[`promhive.io/resource-${kind}`]).toBe(flags.length === 0 ? 'restricted' : undefined) // prettier-ignore
   })
 })
 

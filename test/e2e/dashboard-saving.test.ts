@@ -91,10 +91,12 @@ it.each([
   expect(await replace(uid, textOf(uid, 'Changed'))).toMatchObject({ status: 403, text: expect.stringContaining(why) })
 })
 
-it('lets tenants read dashboards, but not change them', async () => {
+it('lets tenants read shared dashboards, but not change them', async () => {
   expect((await request('GET', 'source', 'other', bearer('shop'))).status).toBe(200)
-  for (const headers of [bearer('shop'), { 'X-Scope-OrgID': 'shop' }])
-    expect((await create('mine', textOf('mine'), headers)).status).toBe(403)
+  expect((await create('mine', textOf('mine'), bearer('shop'))).status).toBe(403)
+  // An editor who chooses a tenant saves a dashboard of that tenant
+  expect((await create('mine', textOf('mine'), { 'X-Scope-OrgID': 'shop' })).status).toBe(200)
+  expect((await request('GET', 'source', 'mine')).status).toBe(404)
 })
 
 it('refuses texts that are no dashboards, or too large', async () => {

@@ -76,8 +76,10 @@ describe.skipIf(!process.env.LONG || missingPrograms('chromium') !== '').each(sh
     expect(await page.locator('body').innerText()).not.toContain('bank')
     await page.getByRole('button', { name: 'More' }).click()
     expect(await page.getByRole('navigation', { name: 'More pages' }).getByRole('link').allInnerTexts()).toEqual([
+      'Backtest',
       'Discovery',
       'Alertmanagers',
+      'Storage',
     ])
 
     // the session outlasts a restart, and is valid on another node and at the Alertmanager's own address

@@ -16,6 +16,7 @@ export const longTests = {
   'test/peers/repair-model.test.ts': 'a model that changes only with the protocol',
   'test/e2e/hive-{repair,imports}.test.ts': 'test/sim covers these faults',
   'test/e2e/hive-subjects.test.ts': 'a real hive that waits for an outage of NATS',
+  'test/e2e/self-service.test.ts': 'a browser, a provider of logins and two hives',
   'test/sim/soak.test.ts': 'a day of samples',
   'test/sim/hive-split{,-races}.test.ts': 'scripts/splits.txt and the twin test split shards too',
   'test/e2e/{hive,hive-split,native-histograms}.test.ts': 'the twin test covers these events',
@@ -36,5 +37,6 @@ export const faultTests = [
   'test/e2e/{non-interference,team-routes}.test.ts',
   'test/sim/{bucket-model,isolation}.test.ts',
   'test/e2e/many-senders.test.ts',
+  'test/e2e/{saved-rules,mimirtool-requests}.test.ts',
   'test/fuzz/*.test.ts',
 ]

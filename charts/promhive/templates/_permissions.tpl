@@ -19,6 +19,25 @@ true
 {{- end -}}
 {{- end -}}
 
+{{/* Not empty for an installation from before PrometheusRules were restricted to their tenants. Later ones mark their ConfigMap. */}}
+{{- define "promhive.hasOpenRules" -}}
+{{- if .Release.IsUpgrade -}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "promhive.fullname" .) -}}
+{{- if ne (dig "metadata" "annotations" "promhive.io/resource-rules" "" $installed) "restricted" -}}
+true
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Namespaces whose PrometheusRules reach all tenants, separated by commas; empty: not restricted. */}}
+{{- define "promhive.unrestrictedRuleNamespaces" -}}
+{{- $listed := .Values.monitors.unrestrictedRuleNamespaces -}}
+{{- if or (kindIs "slice" $listed) (not (include "promhive.hasOpenRules" .)) -}}
+{{- $ofPrometheus := first (splitList "/" (default "" .Values.monitors.prometheus)) -}}
+{{- concat (list .Release.Namespace $ofPrometheus) (default list $listed) | compact | uniq | join "," -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Not empty if the cluster lacks this namespace, so that a Role in it would fail the installation: (dict "root" $ "namespace" "shop") */}}
 {{- define "promhive.lacksNamespace" -}}
 {{- /* Without a cluster, as in `helm template`, lookup finds nothing at all */ -}}

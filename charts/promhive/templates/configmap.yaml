@@ -116,6 +116,9 @@ metadata:
   {{- if not (include "promhive.hasOpenFiles" .) }}
   annotations:
     promhive.io/resource-files: restricted
+    {{- if not (include "promhive.hasOpenRules" .) }}
+    promhive.io/resource-rules: restricted
+    {{- end }}
   {{- end }}
 data:
   prometheus.yml: |

@@ -18,7 +18,7 @@
 {{- if .enabled }}
 {{- $flags = append $flags "kubernetes.monitors" }}
 {{- $files := include "promhive.fileNamespaces" (dict "root" $ "values" .) }}
-{{- range $flag, $value := dict "selector" .selector "namespace-selector" .namespaceSelector "namespaces" (join "," .namespaces) "prometheus" .prometheus "file-namespaces" $files }}
+{{- range $flag, $value := dict "selector" .selector "namespace-selector" .namespaceSelector "namespaces" (join "," .namespaces) "prometheus" .prometheus "file-namespaces" $files "unrestricted-rule-namespaces" (include "promhive.unrestrictedRuleNamespaces" $) }}
 {{- if $value }}
 {{- $flags = append $flags (printf "kubernetes.monitors.%s=%s" $flag $value) }}
 {{- end }}

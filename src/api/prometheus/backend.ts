@@ -19,6 +19,7 @@ import type { StatusBackend } from './status-routes.ts'
 import type { TargetsBackend } from './target-routes.ts'
 import type { OtlpBackend } from './writes/write-routes.ts'
 import type { CardinalityBackend } from './cardinality-routes.ts'
+import type { RulerBackend } from './rules/ruler-routes.ts'
 
 /** All functions of a server. Parts that are disabled or missing are null; their routes respond as in Prometheus. */
 export interface ApiBackend {
@@ -28,6 +29,7 @@ export interface ApiBackend {
   readonly series: SeriesBackend
   readonly targets: TargetsBackend
   readonly rules: RulesBackend
+  readonly ruler: RulerBackend
   readonly backtests: BacktestBackend
   readonly status: StatusBackend
   readonly cardinality: CardinalityBackend

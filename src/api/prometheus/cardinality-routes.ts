@@ -44,6 +44,7 @@ export function cardinalityRoutes({ backend }: EdgeOf<Readonly<{ cardinality: Ca
     {
       ...own,
       path: '/api/promhive/cardinality/growth',
+      forTenants: true,
       async handler({ form, cancellation }) {
         const windowMs = durationOr(form, 'window') ?? hourMs
         if (windowMs <= 0) throw badRequest('window must be positive')

@@ -7,7 +7,7 @@ import { utf8Bytes } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Numbers } from '../../base/metrics.ts'
 import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
-import { compareText, labelPairs, type Labels, labelValue, metricName, metricNameLabel } from '../../model/labels.ts'
+import { compareText, isLegacyLabelName, labelPairs, type Labels, labelValue, metricName, metricNameLabel } from '../../model/labels.ts'
 import { formatFloatG } from '../../model/number-text.ts'
 import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
@@ -121,8 +121,11 @@ export function* federationPieces(
     const pairs: string[] = []
     const add = (label: string, value: string): void => {
       const escaped = escapeName(label, format.escaping)
-      // Escaping may make two names equal, but a duplicate label would fail the whole scrape: only the first one is kept.
-      if (format.escaping === 'allow-utf-8' || !pairs.some((other, at) => at % 2 === 0 && other === escaped)) pairs.push(escaped, value)
+      // Escaping may make two names equal, but a duplicate label would fail the whole scrape. A name that is valid as it is wins, so that
+      // `tenant.id` cannot pass for `tenant_id`; otherwise the first one does.
+      const twin = format.escaping === 'allow-utf-8' ? -1 : pairs.findIndex((other, at) => at % 2 === 0 && other === escaped)
+      if (twin < 0) pairs.push(escaped, value)
+      else if (isLegacyLabelName(label)) pairs[twin + 1] = value
     }
     for (const [label, value] of labelPairs(labels)) if (label !== metricNameLabel) add(label, value)
     for (const [label, value] of added) if (labelValue(labels, label) === '') add(label, value)

@@ -184,6 +184,8 @@ export const parts: Readonly<Record<string, Schema>> = {
     evaluationTime: seconds,
     lastEvaluation: dateTime,
     'pausedUntil?': dateTime,
+    'owner?': ref('Labels'),
+    'saved?': record(fields(text, 'tenant namespace version')),
   }),
   RuleDiscovery: record({ groups: listOf(ref('RuleGroup')), 'groupNextToken?': text }),
   Alert: record({
@@ -210,6 +212,7 @@ export const parts: Readonly<Record<string, Schema>> = {
   PrometheusVersion: record({
     ...fields(text, 'version revision branch buildUser buildDate'),
     goVersion: described(text, 'The version of Node.'),
+    'features?': record({ ruler_config_api: text }),
   }),
   HeadStats: record({ numSeries: integer, numLabelPairs: integer, chunkCount: integer, minTime: milliseconds, maxTime: milliseconds }),
   TSDBStat: record({ name: text, value: integer }),

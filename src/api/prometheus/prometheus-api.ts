@@ -34,6 +34,7 @@ import { statusRoutes } from './status-routes.ts'
 import { targetRoutes } from './target-routes.ts'
 import { writeRoutes } from './writes/write-routes.ts'
 import { cardinalityRoutes } from './cardinality-routes.ts'
+import { rulerRoutes } from './rules/ruler-routes.ts'
 
 /** The dependencies of the API, besides its options and backend. */
 export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifications: Notifications }>
@@ -174,8 +175,8 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...scoped(seriesRoute),
     ...scoped(targetRoutes),
     ...scoped(ruleRoutes),
-    ...statusRoutes(edge),
-    ...cardinalityRoutes(edge),
+    ...scoped(statusRoutes),
+    ...scoped(cardinalityRoutes),
     ...adminRoutes(edge),
     ...scoped((own) => readRoute(own, gate)),
     ...writeRoutes(edge),
@@ -187,6 +188,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...scoped(backtestRoutes),
     ...orderRoutes(edge),
     ...backupRoutes(edge),
+    ...rulerRoutes(edge),
     ...scoped(dashboardRoutes),
     ...dashboardEditRoutes(edge),
     ...scoped((own) => federateRoute(own, counters)),

@@ -160,6 +160,8 @@ export function groupData(group: RuleGroupStatus, rules: readonly RuleStatus[], 
     evaluationTime: group.evaluationMs / 1000,
     lastEvaluation: timeText(group.lastEvaluationMs),
     ...(group.pausedUntilMs !== undefined && { pausedUntil: timeText(group.pausedUntilMs) }),
+    ...(group.owner !== undefined && { owner: labelsToObject(group.owner) }),
+    ...(group.saved !== undefined && { saved: group.saved }),
   }
 }
 

@@ -1,9 +1,9 @@
 // The backend as a tenant sees it. All reads of a restricted request pass through here (src/api/edge/access/scoped-routes.ts).
 // Methods are listed one by one, so that a new one does not compile until somebody has decided how to restrict it.
-import type { RuleStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
+import type { RuleGroupStatus, RuleStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
 import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { emptyLabels, labelsKey, labelValue, metricNameLabel } from '../../model/labels.ts'
+import { emptyLabels, labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers } from '../../model/matching.ts'
 import type { Scope } from '../../model/scope.ts'
@@ -14,6 +14,9 @@ import type { QueryBackend } from './query-routes.ts'
 import type { RulesBackend } from './rule-routes.ts'
 import type { SeriesBackend, SeriesQuery } from './series-routes.ts'
 import type { TargetsBackend } from './target-routes.ts'
+import type { CardinalityQuery } from './cardinality-routes.ts'
+import { mergePairs } from '../../model/label-changes.ts'
+import { withoutSharedSource } from '../../model/series-limits.ts'
 
 /** The parts that are not replaced here have only routes that are closed to tenants, or that reveal nothing about them. */
 export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
@@ -35,8 +38,26 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
     targets,
     rules,
     backtests: scopedBacktests(backend.backtests, scope),
-    dashboards: backend.dashboards.over({ labelValues, ruleGroups: () => rules.groups(), metadata: () => targets.metadata('') }),
+    dashboards: backend.dashboards.over({ labelValues, ruleGroups: () => rules.groups(), metadata: () => targets.metadata('') }, scope),
+    ...scopedCardinality(backend, scope),
     cluster: null,
+  }
+}
+
+function scopedCardinality({ status, cardinality }: ApiBackend, scope: Scope): Pick<ApiBackend, 'status' | 'cardinality'> {
+  const narrowed = (query: CardinalityQuery): CardinalityQuery => ({
+    ...query,
+    matchers: query.matchers.length === 0 ? [selectorOf(scope)] : query.matchers.map((one) => [...one, ...scope.matchers]),
+  })
+  const tsdb: ApiBackend['status']['tsdb'] = async (query, signal) => {
+    const found = await status.tsdb(narrowed(query), signal)
+    const all = query.matchers.length === 0 ? found : await status.tsdb(narrowed({ limit: 1, matchers: [], focusLabel: '' }), signal)
+    // The other statistics are known only for whole heads
+    return { ...found, numSeries: all.totalSeries, numLabelPairs: 0, chunkCount: 0, minTimeMs: 0, maxTimeMs: 0 }
+  }
+  return {
+    status: { ...status, tsdb, limits: closed },
+    cardinality: { growth: (query, windowMs, signal) => cardinality.growth(narrowed(query), windowMs, signal), use: closed },
   }
 }
 
@@ -70,12 +91,14 @@ function scopedBacktests(backtests: BacktestBackend, scope: Scope): BacktestBack
   }
 }
 
+/** A selector needs a matcher that does not match the empty text, and a scope such as {env!="test"} has none. */
+function selectorOf({ matchers }: Scope): readonly Matcher[] {
+  const isSelector = compileMatchers(matchers).some(({ isEmptyMatch }) => !isEmptyMatch)
+  return isSelector ? matchers : [{ name: metricNameLabel, kind: '=~', value: '.+' }, ...matchers]
+}
+
 function scopedSeries(series: SeriesBackend, scope: Scope): SeriesBackend {
-  // A selector needs a matcher that does not match the empty text, and a scope such as {env!="test"} has none.
-  const isSelector = compileMatchers(scope.matchers).some(({ isEmptyMatch }) => !isEmptyMatch)
-  const everything: readonly Matcher[] = isSelector
-    ? scope.matchers
-    : [{ name: metricNameLabel, kind: '=~', value: '.+' }, ...scope.matchers]
+  const everything = selectorOf(scope)
   const narrowed = (matchers: readonly Matcher[]): readonly Matcher[] =>
     matchers.length === 0 ? everything : [...matchers, ...scope.matchers]
   const list = <Q extends SeriesQuery>(query: Q): Q => ({
@@ -103,7 +126,12 @@ function scopedTargets(targets: TargetsBackend, scope: Scope, metricNames: () =>
     return scopedMetadata(trusted, scope, metricNames)
   }
   return {
-    active: (selection) => targets.active({ ...selection, scope: scope.matchers }),
+    async active(selection) {
+      // The series that a shared limit has refused may be those of other tenants
+      const labels = scope.matchers.map(({ name }) => name)
+      const found = await targets.active({ ...selection, scope: scope.matchers })
+      return found.map((target) => ({ ...target, lastError: withoutSharedSource(target.lastError, labels) }))
+    },
     counts,
     // Dropped targets and failures of discovery have no final labels that would tell whose they are.
     dropped: async () => [],
@@ -147,22 +175,29 @@ async function scopedMetadata(
 
 function scopedRules(rules: RulesBackend, scope: Scope): RulesBackend {
   return {
-    groups: async () =>
-      (await rules.groups())
-        .map((group) => ({ ...group, rules: group.rules.flatMap((rule) => scopedRule(rule, scope) ?? []) }))
-        .filter((group) => group.rules.length > 0),
+    groups: async () => (await rules.groups()).map((group) => scopedGroup(group, scope)).filter((group) => group.rules.length > 0),
     evaluateNow: closed,
     pause: closed,
   }
 }
 
-/** A rule is visible if its own labels are in the scope, or those of one of its alerts. */
-function scopedRule(rule: RuleStatus, scope: Scope): RuleStatus | null {
-  const isOwn = scope.includes(rule.labels)
-  if (rule.kind === 'recording') return isOwn ? rule : null
+function scopedGroup(group: RuleGroupStatus, scope: Scope): RuleGroupStatus {
+  const { owner = emptyLabels, saved, file } = group
+  const isWithin = scope.includes(owner) && scope.matchers.every(({ name }) => labelValue(owner, name) !== '')
+  // Grafana expects the namespace of a saved group as its file. The namespaces of several tenants could collide.
+  if (isWithin) return { ...group, file: scope.matchers.some(({ kind }) => kind === '=') ? (saved?.namespace ?? file) : file }
+  return { ...group, rules: group.rules.flatMap((rule) => scopedRule(rule, owner, scope) ?? []) }
+}
+
+const hiddenError = 'the error is hidden, because it may quote series of other tenants'
+
+/** A rule that reads series outside the scope is visible if the labels that it sets are in the scope, or those of one of its alerts. */
+function scopedRule(rule: RuleStatus, owner: Labels, scope: Scope): RuleStatus | null {
+  const isOwn = scope.includes(owner.length === 0 ? rule.labels : mergePairs(rule.labels, owner))
+  const lastError = rule.lastError === '' ? '' : hiddenError
+  if (rule.kind === 'recording') return isOwn ? { ...rule, lastError } : null
   const alerts = rule.alerts.filter(({ labels }) => scope.includes(labels))
   if (!isOwn && alerts.length === 0) return null
   const worst = (['firing', 'pending'] as const).find((state) => alerts.some((alert) => alert.state === state))
-  // The error of a shared rule may quote the series of other tenants.
-  return { ...rule, alerts, state: worst ?? (rule.state === 'unknown' ? 'unknown' : 'inactive'), lastError: isOwn ? rule.lastError : '' }
+  return { ...rule, alerts, state: worst ?? (rule.state === 'unknown' ? 'unknown' : 'inactive'), lastError }
 }

@@ -10,11 +10,12 @@ import { success, successText } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
 import { type ApiRoute, json, matchParameter, parameter } from './openapi-operation.ts'
 import { described, integer, listOf, mapOf, ref, text } from './openapi-schemas.ts'
-import type { LimitsResponse } from '../../../protocols/http/limit-responses.ts'
+import type { LimitsResponse, TenantLimitsResponse } from '../../../protocols/http/limit-responses.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import { timeText } from './time-text.ts'
 import { cardinalityQuery, type CardinalityQuery } from './cardinality-routes.ts'
 import type { QueryLanguage } from './query-routes.ts'
+import { tenantsOf } from '../../model/scope.ts'
 
 export interface StatusBackend {
   /** The current configuration, with secrets hidden. */
@@ -24,6 +25,7 @@ export interface StatusBackend {
   /** The content of the bucket; null without one. */
   history(): Promise<HistoryOverview | null>
   limits(): Promise<LimitsResponse>
+  tenantLimits(tenants: readonly string[]): Promise<TenantLimitsResponse>
   /** The values of flags as text, by name without dashes. */
   flags(): Readonly<Record<string, string>>
   /** The values of all flags for an empty command line. */
@@ -85,6 +87,7 @@ const tenantFlags: ReadonlySet<string> = new Set([
   'enable-feature',
   'web.config.file',
   'web.enable-dashboard-editing',
+  'web.enable-config-api',
   'alertmanager.config.file',
   'alertmanager.web.config.file',
   'alertmanager.web.external-url',
@@ -97,7 +100,7 @@ export function statusRoutes(edge: Edge): ApiRoute[] {
   return [...processRoutes(edge), ...storageRoutes(edge), selfMetricsRoute(edge), ...extensionRoutes(edge)]
 }
 
-function processRoutes({ backend: { status } }: Edge): ApiRoute[] {
+function processRoutes({ backend: { status }, options }: Edge): ApiRoute[] {
   return [
     {
       methods: ['GET'],
@@ -152,7 +155,11 @@ function processRoutes({ backend: { status } }: Edge): ApiRoute[] {
         summary: 'The version',
         response: json('StatusBuildInfoOutputBody', ref('PrometheusVersion')),
       },
-      handler: () => success(status.buildInfo()),
+      handler({ caller }) {
+        // Grafana offers its rule editor if it finds this feature of Mimir
+        const savesRules = options.enableConfigApi && (caller?.may('configure') ?? true)
+        return success({ ...status.buildInfo(), ...(savesRules && { features: { ruler_config_api: 'true' } }) })
+      },
     },
     {
       methods: ['GET'],
@@ -177,6 +184,7 @@ function storageRoutes({ backend: { status, language } }: Edge): ApiRoute[] {
       methods: ['GET'],
       path: '/api/v1/status/tsdb',
       right: 'read',
+      forTenants: true,
       openapi: {
         tag: 'status',
         id: 'status-tsdb',
@@ -298,7 +306,13 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
       api: true,
       right: 'read',
       serverOnly: true,
-      handler: async () => success(await status.limits()),
+      forTenants: true,
+      async handler({ scope, caller }) {
+        if (scope === null) return success(await status.limits())
+        const tenants = tenantsOf(scope.matchers, caller?.scopeLabel ?? '')
+        if (tenants.length > 0 && scope.matchers.length === 1) return success(await status.tenantLimits(tenants))
+        throw new PromhiveError('FORBIDDEN', `limits concern whole tenants, but the request is restricted to ${scope.text}`)
+      },
     },
     {
       methods: ['GET'],

@@ -22,12 +22,15 @@ import type { Routing } from './notification-replay.ts'
 import { runningRoutes } from './running-routes.ts'
 import { decodeSeries, type Source } from './source.ts'
 import { unitTest } from './unit-test.ts'
+import { mergePairs } from '../../model/label-changes.ts'
+import { tenantsOf } from '../../model/scope.ts'
 
 export type BacktestDependencies = Readonly<{
   settings: Settings
   clock: Clock
   loaded: () => Loaded
   queries: () => QueryService
+  scopeLabel: () => string
   /** Null unless the users of this server may read its embedded Alertmanager. */
   alertmanager: object | null
   ownAlertmanagerConfig: () => Required<Pick<Routing, 'config' | 'saved' | 'tenancy'>> | null
@@ -48,7 +51,11 @@ export class ServerBacktests implements BacktestBackend {
   run(request: BacktestRequest, range: Readonly<{ startMs: number; endMs: number }>, signal: Cancellation): Promise<Backtest> {
     return this.#admit(request, signal, async (groups, server, allowance) => {
       const routing = await this.#routing(signal)
-      return backtest({ groups, ...range, routing, scope: request.scope, evaluationsMax: backtestLimits.evaluationsMax }, server, allowance)
+      return backtest(
+        { groups: this.#asSaved(groups, request), ...range, routing, scope: request.scope, evaluationsMax: backtestLimits.evaluationsMax },
+        server,
+        allowance,
+      )
     })
   }
 
@@ -61,6 +68,14 @@ export class ServerBacktests implements BacktestBackend {
         throw new PromhiveError('BAD_REQUEST', 'invalid parameter "alert": expected labels such as {instance="a"}')
       return unitTest(rule, { atMs, labels: labelsFrom(matchers.map(({ name, value }) => [name, value])) }, server, allowance)
     })
+  }
+
+  /** The alerts of a tenant's saved rules get its label, even if their expressions drop it. It decides where they are routed. */
+  #asSaved(groups: readonly RuleGroup[], { scope }: BacktestRequest): readonly RuleGroup[] {
+    const label = this.#deps.scopeLabel()
+    const [tenant, ...others] = tenantsOf(scope?.matchers ?? [], label)
+    if (tenant === undefined || others.length > 0 || !this.#deps.settings.flags['web.enable-config-api']) return groups
+    return groups.map((group) => ({ ...group, labels: mergePairs([label, tenant], group.labels) }))
   }
 
   /** Reads the rules of a request, and runs the work unless too many backtests are running. */
@@ -82,7 +97,7 @@ export class ServerBacktests implements BacktestBackend {
       features,
       externalUrl,
       resendDelayMs: flags['rules.alert.resend-delay'],
-      groups: running,
+      groups: running.filter(({ owner }) => owner === undefined || (request.scope?.includes(owner) ?? true)),
       isHive: flags['cluster.nats'] !== '',
       source: this.#source(request, signal),
     }

@@ -20,12 +20,14 @@ import type { BacktestDependencies } from '../backtest/server-backtests.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from './control-backend.ts'
 import { counting, readBackends, type ReadDependencies } from './read-backend.ts'
 import { statusBackend, type StatusDependencies } from './status-backend.ts'
+import { rulerBackend, type RulerDependencies } from '../rules/ruler.ts'
 
 /** Each part of the backend declares what it needs. The members here serve dashboards, or are passed on as they are. */
 export type BackendDependencies = ReadDependencies &
   ControlDependencies &
   StatusDependencies &
   BacktestDependencies &
+  RulerDependencies &
   ApiBackend['life'] &
   Pick<ApiBackend, 'appender' | 'pairs' | 'metadata' | 'otlp' | 'profiles' | 'cluster' | 'alertmanager'> &
   Readonly<{
@@ -52,6 +54,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     isReady: () => deps.state() === 'ready',
     maps: deps.dashboardMaps,
     documents: deps.documents,
+    scopeLabel: deps.scopeLabel,
     disk: deps.disk,
     logger: deps.logger.child({ component: 'dashboards' }),
     clock: deps.clock,
@@ -70,6 +73,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     series,
     targets: targetsBackend(deps),
     rules: rulesBackend(deps),
+    ruler: rulerBackend(deps),
     backtests: backtestBackend(deps),
     status: statusBackend(deps),
     admin: {

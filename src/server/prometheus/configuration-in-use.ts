@@ -1,4 +1,4 @@
-// The configuration that a server works with: the one of its files, with what resources on Kubernetes add.
+// The configuration that a server works with: the one of its files, with what resources on Kubernetes and saved rule groups add.
 // It is given to the parts of the server at the start and after each change, one change after the other.
 //
 //   waiting ──begin──▶ inUse ──end──▶ ended        Reloads wait until `begin`, and are refused after `end`.
@@ -13,7 +13,7 @@ import { reloadProblems } from '../reload-problems.ts'
 import { haveFilesChanged, type Loaded } from './configuration.ts'
 import type { FollowedMonitors } from './monitors.ts'
 
-/** `effective`: the configuration of the files, with what Kubernetes adds to it. */
+/** `effective`: the configuration of the files, with all additions. */
 export type Configuration = Readonly<{ files: Loaded; effective: Loaded }>
 
 export type ConfigurationDependencies = Readonly<{
@@ -23,8 +23,10 @@ export type ConfigurationDependencies = Readonly<{
   read: (before: Loaded) => Promise<Loaded>
   /** Gives a configuration to every part of the server. @param before the one in use until now; at the start it is the same. */
   apply: (now: Configuration, before: Loaded) => Promise<void>
-  /** Applies only jobs and rule groups, after Kubernetes resources have changed. */
+  /** Applies only jobs and rule groups, after Kubernetes resources or saved groups have changed. */
   follow: (effective: Loaded) => Promise<void>
+  /** Makes the last additions, after those of Kubernetes. Default: none. */
+  complete?: (loaded: Loaded) => Loaded
   file: string
   clock: Clock
   metrics: MetricsRegistry
@@ -39,6 +41,8 @@ export class ConfigurationInUse {
   /** Resolves when the last change so far has ended. */
   #changes: Promise<void> = this.#begun.promise
   #now: Configuration
+  /** A refresh that has not begun yet, and so covers further changes too. */
+  #nextRefresh: Promise<void> | null = null
   #monitors: FollowedMonitors | null = null
   /** When a configuration was last applied; 0: never. */
   appliedMs = 0
@@ -63,8 +67,9 @@ export class ConfigurationInUse {
     return this.#now.effective
   }
 
-  #withMonitors(files: Loaded): Configuration {
-    return { files, effective: this.#monitors?.addTo(files) ?? files }
+  #completed(files: Loaded): Configuration {
+    const withMonitors = this.#monitors?.addTo(files) ?? files
+    return { files, effective: this.#deps.complete?.(withMonitors) ?? withMonitors }
   }
 
   get isReloaded(): boolean {
@@ -95,12 +100,17 @@ export class ConfigurationInUse {
 
   /** @param open opens what watches the resources. It is given the function to call when they have changed. */
   followMonitors(open: (loaded: Loaded, onChange: () => Promise<void>) => FollowedMonitors): void {
-    const change = async (): Promise<void> => {
+    this.#monitors = open(this.#now.files, () => this.refresh())
+  }
+
+  /** Applies the current additions to the unchanged files. */
+  refresh(): Promise<void> {
+    return (this.#nextRefresh ??= this.#enqueue(async () => {
+      this.#nextRefresh = null
       if (this.#state === 'ended') return
-      this.#now = this.#withMonitors(this.#now.files)
+      this.#now = this.#completed(this.#now.files)
       await this.#deps.follow(this.effective)
-    }
-    this.#monitors = open(this.#now.files, () => this.#enqueue(change))
+    }))
   }
 
   /** Applies the configuration file again. Rejects if something is wrong with it; then the configuration in use stays. */
@@ -128,7 +138,7 @@ export class ConfigurationInUse {
 
   async #apply(loaded: Loaded): Promise<void> {
     const { apply, clock, logger } = this.#deps
-    const next = this.#withMonitors(loaded)
+    const next = this.#completed(loaded)
     await apply(next, this.#now.files)
     this.#now = next
     this.#monitors?.inherit(loaded)

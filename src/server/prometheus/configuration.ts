@@ -16,12 +16,14 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import type { RuleGroup } from '../../rules/options.ts'
 import { nodeConfigFiles } from './config-files.ts'
 import { ruleChecks } from './rule-checks.ts'
+import type { TenantLimits } from '../../config/tenant-limits.ts'
 
 export type Loaded = Readonly<{
   config: PrometheusConfig
   groups: readonly RuleGroup[]
   ruleFiles: KnownRuleFiles
   seriesLimits: SeriesLimits
+  tenantLimits?: TenantLimits | undefined
   warnings: readonly string[]
   /** The checksum of each file as it was read. The files may have changed since, even before the configuration is applied. */
   checksums: ReadonlyMap<string, number>
@@ -114,14 +116,17 @@ function withRules(settings: LoadSettings, config: PrometheusConfig, files: Conf
   const { limitsFile = '' } = settings
   const problems: ConfigProblem[] = []
   const warnings = [...config.warnings, ...rules.warnings]
-  const seriesLimits = limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems, warnings)
-  if (seriesLimits === null) throw invalid(limitsFile, problems.map(printProblem))
+  const limits: ReturnType<typeof loadSeriesLimits> =
+    limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems, warnings)
+  if (limits === null) throw invalid(limitsFile, problems.map(printProblem))
+  const { tenants: tenantLimits, ...seriesLimits } = limits
   // Nodes with different series limits can still share their work
   const shared = [...config.files, ...rules.files]
   const all = limitsFile === '' ? shared : [...shared, limitsFile]
   return {
     config,
     seriesLimits,
+    tenantLimits,
     groups: rules.groups,
     ruleFiles: rules.known,
     warnings,
@@ -173,7 +178,9 @@ function combinedChecksum(paths: readonly string[], configFile: string, files: C
 }
 
 /** A checksum that is the same on all nodes of a hive with this configuration, whatever directory it is in. */
-export function sharedChecksumOf({ sharedChecksum }: Loaded, { example }: Pick<LoadSettings, 'example'>): string {
+export function sharedChecksumOf({ sharedChecksum, groups }: Loaded, { example }: Pick<LoadSettings, 'example'>): string {
+  // A saved group must not be assigned to a node that lacks it, such as one of release 0.2
+  const saved = utf8Bytes(groups.map((group) => (group.saved === undefined ? '' : `${group.file};${group.name}\0`)).join(''))
   // With the example, each node scrapes itself, and no other node can do this for it
-  return `${sharedChecksum.toString(16)}${example?.address ?? ''}`
+  return `${crc32c(saved, 0, saved.length, sharedChecksum).toString(16)}${example?.address ?? ''}`
 }

@@ -5,9 +5,10 @@ import type { WrittenMetadata } from '../../../protocols/remote/written-metadata
 import type { ApiBackend } from '../../api/prometheus/backend.ts'
 import type { TargetsBackend } from '../../api/prometheus/target-routes.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { channels, type Channel, type Pause } from '../../../protocols/bus/control.ts'
+import { channels, type Channel, type Pause, type RuleGroupAddress } from '../../../protocols/bus/control.ts'
 import type { Loaded } from './configuration.ts'
 import { countTargets, countTargetsOnce, selectTargets } from '../../api/prometheus/target-selection.ts'
+import type { RuleGroup } from '../../rules/options.ts'
 
 export type ControlDependencies = Readonly<{
   clock: Clock
@@ -22,11 +23,15 @@ export type ControlDependencies = Readonly<{
 }>
 
 export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
+  // Grafana expects the namespace of a saved group as its file. Tenants see their own groups so too (scoped-backend.ts)
+  const shownFile = ({ saved, file }: Pick<RuleGroup, 'saved' | 'file'>): string => (saved?.tenant === '' ? saved.namespace : file)
+  const fileOf = ({ name, file }: RuleGroupAddress): string =>
+    deps.loaded().groups.find((group) => group.name === name && shownFile(group) === file)?.file ?? file
   return {
-    groups: () => deps.request(channels.ruleGroups, null),
-    evaluateNow: (address) => deps.request(channels.evaluateNow, address),
+    groups: async () => (await deps.request(channels.ruleGroups, null)).map((group) => ({ ...group, file: shownFile(group) })),
+    evaluateNow: (address) => deps.request(channels.evaluateNow, { ...address, file: fileOf(address) }),
     pause: (address, forMs) =>
-      deps.request(channels.pauseGroup, orderAt(deps.clock, { kind: 'group', of: address.name, one: address.file }, forMs)),
+      deps.request(channels.pauseGroup, orderAt(deps.clock, { kind: 'group', of: address.name, one: fileOf(address) }, forMs)),
   }
 }
 

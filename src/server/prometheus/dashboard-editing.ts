@@ -6,8 +6,11 @@ import { textOf } from '../../dashboards/json.ts'
 import type { DashboardFiles, DashboardLibrary } from '../../dashboards/library.ts'
 import { DocumentFolder, type FolderDependencies } from '../../documents/folder.ts'
 import { versionOf } from '../../documents/history.ts'
-import { DashboardStore } from '../../dashboards/store.ts'
+import { checkUid, DashboardStore, refusal } from '../../dashboards/store.ts'
 import type { SavedDocuments } from './saved-documents.ts'
+import { documentKeyOf } from '../../dashboards/tenant-files.ts'
+import { tenantUid } from '../../../protocols/http/dashboards.ts'
+import type { DashboardChange } from '../../../protocols/http/dashboard-edits.ts'
 
 type Directory = Readonly<{ directory: string; files: DashboardFiles }>
 
@@ -35,6 +38,19 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
         ? null
         : { files: given.files, folder: new DocumentFolder(folder.kind, given.directory, deps, `${saved.directory}/.file-versions`) },
   })
+  const owned = documents.store('dashboards')
+  const changeOwned = (change: DashboardChange, tenant: string): Promise<string> => {
+    const key = documentKeyOf({ ...change, tenant })
+    checkUid(change)
+    const edit = (): string | null => {
+      if (change.expected !== null && owned.versions(key).length === 0)
+        throw refusal('FORBIDDEN', change, `it does not belong to the tenant ${JSON.stringify(tenant)}. Save a copy`)
+      const conflict = owned.get(key)?.conflict
+      if (conflict !== undefined && !change.resolves) throw refusal('CONFLICT', change, conflict)
+      return change.text
+    }
+    return owned.change({ ...key, author: change.author, expected: change.expected, edit })
+  }
   return {
     draft(request) {
       const { text, panel } = edited(request)
@@ -42,12 +58,12 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
       const dashboard = dashboardOf(json, { uid: textOf(json['uid']), folder: '', isOwn: false, readOnly: '' })
       return { text, version: versionOf(text), dashboard: { ...dashboard, scrapeInterval: deps.scrapeInterval() }, panel }
     },
-    async change(change) {
-      const version = await store.change(change)
-      logger.info({ uid: change.uid, version }, change.text === null ? 'Dashboard deleted' : 'Dashboard saved')
+    async change(change, tenant) {
+      const version = await (tenant === '' ? store.change(change) : changeOwned(change, tenant))
+      logger.info({ uid: tenantUid(change.uid, tenant), version }, change.text === null ? 'Dashboard deleted' : 'Dashboard saved')
       return version
     },
-    versions: (uid) => store.versions(uid),
-    text: (uid, version) => store.text(uid, version),
+    versions: (address) => (address.tenant === '' ? store.versions(address.uid) : owned.versions(documentKeyOf(address))),
+    text: (address, version) => (address.tenant === '' ? store.text(address.uid, version) : owned.text(documentKeyOf(address), version)),
   }
 }

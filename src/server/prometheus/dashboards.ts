@@ -11,6 +11,9 @@ import type { DashboardFiles, DashboardLibrary, Jobs } from '../../dashboards/li
 import { dashboardFiles, savedDirectory, savedFiles } from '../dashboard-files.ts'
 import { versionOf } from '../../documents/history.ts'
 import type { SavedDocuments } from './saved-documents.ts'
+import { documentKeyOf, tenantFiles } from '../../dashboards/tenant-files.ts'
+import { splitTenantUid } from '../../../protocols/http/dashboards.ts'
+import type { Scope } from '../../model/scope.ts'
 
 export type DashboardDependencies = DashboardSource &
   Readonly<{
@@ -23,6 +26,8 @@ export type DashboardDependencies = DashboardSource &
     /** Dashboards in ConfigMaps; null without --kubernetes.dashboards. */
     maps: () => DashboardFiles | null
     documents: SavedDocuments
+    /** The label whose values are the tenants; '' if there are none. */
+    scopeLabel: () => string
     disk: Disk
     clock: Clock
     logger: Logger
@@ -42,12 +47,13 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
       import('../../dashboards/own/all.ts'),
     ])
     const made = new Library(
-      [saved.files, files, maps()].filter((one) => one !== null),
+      [tenantFiles(documents.store('dashboards')), saved.files, files, maps()].filter((one) => one !== null),
       ownDashboards,
       jobsOf(deps),
       clock,
     )
     documents.folder('sharedDashboards').onChange = () => made.invalidate()
+    documents.store('dashboards').onChange(() => made.invalidate())
     return made
   })
   const editing = once(async (): Promise<DashboardEditing> => {
@@ -64,32 +70,37 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
     else clock.after(readAfterMs, readAhead)
   }
   if (files !== null) clock.after(readAfterMs, readAhead)
-  const over = (source: DashboardSource): DashboardsBackend => {
-    const jobs = jobsOf(source)
+  const over = (source: DashboardSource, scope?: Scope): DashboardsBackend => {
+    const viewer = { ...jobsOf(source), hasTenant: scope && ((tenant: string) => scope.includes([deps.scopeLabel(), tenant])) }
     const exists = async (names: readonly string[]): Promise<ReadonlySet<string>> =>
       new Set(names.length === 0 ? [] : await source.labelValues('__name__', [{ name: '__name__', kind: '=~', value: names.join('|') }]))
     return {
       async list(metrics) {
         const known = await library()
-        if (metrics.length === 0) return known.list(new Set(), exists, jobs)
+        if (metrics.length === 0) return known.list(new Set(), exists, viewer)
         const { relatedMetrics } = await import('../../dashboards/expression-metrics.ts')
         const rules = (await source.ruleGroups()).flatMap((group) => group.rules.filter(({ kind }) => kind === 'recording'))
-        return known.list(relatedMetrics(metrics, rules), exists, jobs)
+        return known.list(relatedMetrics(metrics, rules), exists, viewer)
       },
       async open(uid) {
-        const conflict = documents.folder('sharedDashboards').conflictOf(uid)
+        const dashboard = await (await library()).open(uid, viewer)
+        const { tenant } = dashboard
+        const conflict =
+          tenant === undefined
+            ? documents.folder('sharedDashboards').conflictOf(uid)
+            : documents.store('dashboards').get(documentKeyOf({ ...splitTenantUid(uid), tenant }))?.conflict
         return {
-          ...(await (await library()).open(uid, jobs)),
+          ...dashboard,
           scrapeInterval: scrapeInterval(),
           ...(conflict !== undefined && { conflict }),
         }
       },
       async source(uid) {
-        const { text } = await (await library()).origin(uid, jobs)
+        const { text } = await (await library()).origin(uid, viewer)
         return { text, version: versionOf(text) }
       },
       editing: deps.allowsEditing ? editing : null,
-      file: async (uid) => (await library()).file(uid, jobs),
+      file: async (uid) => (await library()).file(uid, viewer),
       over,
     }
   }

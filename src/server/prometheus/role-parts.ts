@@ -52,6 +52,8 @@ import { withRemoteRead } from '../../../actors/remote-read/queryable.ts'
 import { isolationSource } from '../../../actors/query/isolation-source.ts'
 import { withDuplicateRetries } from '../../rules/duplicate-retries.ts'
 import type { QueryFunction } from '../../rules/querying.ts'
+import { tenantsOf } from '../../model/scope.ts'
+import { limitOfTenant } from '../../config/tenant-limits.ts'
 
 export type RolePorts = Readonly<{
   clock: Clock
@@ -61,6 +63,8 @@ export type RolePorts = Readonly<{
   /** An HTTP client for requests that are traced; default: requests are not traced. */
   tracedHttp?: Http
   tracer?: Tracer
+  /** The label whose values are the tenants; default: there are none. */
+  scopeLabel?: () => string
   resolver: Resolver
   sockets: Sockets
   keys: Keys
@@ -134,6 +138,10 @@ export function createQueries(
     lookbackMs: flags['query.lookback-delta'],
     evaluationIntervalMs: () => loaded().config.global.evaluationIntervalMs,
     hasOlderNodes: () => ports.hive !== null && !allRead(ports.hive.membership.table, recordFormats.leafOperations),
+    quotasOf: (scope) =>
+      tenantsOf(scope, ports.scopeLabel?.() ?? '')
+        .map((tenant) => ({ tenant, queriesMax: limitOfTenant(loaded().tenantLimits, tenant).queriesMax }))
+        .filter(({ queriesMax }) => queriesMax > 0),
     costLimits: () => (features.has('query-cost') ? loaded().config.global.queryLimits : null),
   })
 }

@@ -69,6 +69,9 @@ import { storageMetrics } from '../storage/storage-metrics.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { takeOver } from '../storage/takeover.ts'
+import { SavedGroups } from '../rules/saved-groups.ts'
+import { TeamRules } from '../rules/team-rules.ts'
+import { ruleChecks } from './rule-checks.ts'
 
 export type ServerDependencies = Readonly<{
   loaded: Loaded
@@ -88,6 +91,7 @@ export type ServerDependencies = Readonly<{
 }>
 
 const learnPausesEveryMs = 60_000
+const checkScopeLabelEveryMs = 2_000
 const checkProtectionEveryMs = 10_000
 
 /** The parts that exist once the storage is open. */
@@ -119,6 +123,8 @@ export class Server {
   readonly #startTimeMs = this.#clock.nowMs()
   readonly #watch: LoopWatch
   readonly #documents: SavedDocuments
+  readonly #teamRules: TeamRules
+  readonly #scopeLabel = (): string => this.#deps.access?.current().scopeLabel ?? ''
   readonly #configuration: ConfigurationInUse
   #state: 'starting' | 'ready' | 'stopping' = 'starting'
   #opened: Opened | null = null
@@ -140,12 +146,22 @@ export class Server {
     this.#documents = new SavedDocuments(settings.dataDirectory, { ...ports, hive: deps.member?.hive ?? null })
     this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http: this.#http, metrics, logger })
     this.#notifications = new Notifications(() => clock.nowMs(), settings.flags['web.max-notifications-subscribers'], metrics)
+    this.#teamRules = new TeamRules({
+      saved: new SavedGroups(this.#documents.store('rules'), ruleChecks(settings.promql), logger),
+      scopeLabel: this.#scopeLabel,
+      unrestricted: settings.flags['kubernetes.monitors.unrestricted-rule-namespaces'].filter((name) => name !== ''),
+      logger,
+    })
     const parse = ruleFileParser(deps.compute, settings.promql)
     this.#configuration = new ConfigurationInUse({
       loaded: deps.loaded,
       read: (before) => reloadConfiguration(settings, before, parse),
       apply: (now, before) => this.#apply(now, before),
-      follow: (effective) => opened(this.#opened).roles.follow(effective),
+      follow: async (effective) => {
+        await opened(this.#opened).roles.follow(effective)
+        deps.member?.hive.membership.configure(sharedChecksumOf(effective, settings))
+      },
+      complete: (loaded) => this.#teamRules.addTo(loaded),
       file: settings.configFile,
       clock,
       metrics,
@@ -192,6 +208,7 @@ export class Server {
     await this.#deps.member?.clockChecked
     const { roles } = (this.#opened = await this.#open(storage))
     await this.#documents.start()
+    this.#followSavedGroups()
     await this.#configuration.apply()
     if (flags['web.remote-write-receiver.replica-label'].length > 0)
       await this.#api!.resumePairs(await openPairLog(dataDirectory, { disk: this.#disk, clock: this.#clock, logger: this.#logger }))
@@ -202,6 +219,8 @@ export class Server {
     this.#state = 'ready'
     this.#configuration.begin()
     this.#notifications.remove(notices.starting)
+    if (this.#deps.access !== null)
+      this.#every(checkScopeLabelEveryMs, async () => this.#teamRules.isOutdated && this.#configuration.refresh())
     const checkProtection = unprotectedPartsCheck(flags, this.#notifications, this.#logger)
     if (checkProtection !== null) {
       checkProtection()
@@ -276,6 +295,7 @@ export class Server {
       environment: process.env,
       programs: nodePrograms(),
       openLineFile,
+      scopeLabel: this.#scopeLabel,
       hostname: hostname(),
       metrics,
       logger,
@@ -359,7 +379,7 @@ export class Server {
     await roles.apply(effective)
     await history?.identify(effective.config.global.externalLabels)
     await this.#tracing.apply(effective.config.tracing)
-    member?.hive.membership.configure(sharedChecksumOf(files, this.#settings))
+    member?.hive.membership.configure(sharedChecksumOf(effective, this.#settings))
     setLogLevel(files.config.logLevel || this.#settings.logLevel)
     // the storage was opened with the first configuration
     if (files === before) return
@@ -389,6 +409,12 @@ export class Server {
     if (member === null || everyone === null) return
     const deps = { ...this.#backendDependencies(), request: everyone.request, options: apiOptions(this.#settings, this.#random) }
     this.#endSubjects = member.hive.serve(actorSubjects(deps))
+  }
+
+  #followSavedGroups(): void {
+    const failed = (thrown: unknown): void => this.#logger.error({ err: messageOf(thrown) }, 'Cannot apply the saved rule groups')
+    this.#documents.store('rules').onChange(() => void this.#configuration.refresh().catch(failed))
+    if (!this.#settings.isAgent) this.#metrics.collect(() => this.#teamRules.metrics())
   }
 
   async #followDashboards(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {
@@ -455,6 +481,9 @@ export class Server {
       loaded: () => configuration.effective,
       history: () => this.#historyOverview(),
       monitors: () => configuration.monitors(),
+      savedGroups: this.#teamRules.saved,
+      scopeLabel: this.#scopeLabel,
+      refreshRules: () => configuration.refresh(),
       dashboardMaps: () => this.#dashboardMaps,
       documents: this.#documents,
       logger: this.#logger,

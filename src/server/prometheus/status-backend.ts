@@ -15,13 +15,16 @@ import { maxBlockMs } from '../storage/node-storage.ts'
 import type { Settings } from './settings.ts'
 import type { ReplayProgress } from '../../../actors/storage-shard/main/workers-options.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
-import { limitStatus } from '../storage/limit-status.ts'
+import { limitStatus, limitStatusOf } from '../storage/limit-status.ts'
 import type { Storage } from '../storage/storage.ts'
 import { tsdbStatus } from './cardinality-backend.ts'
 import { targetsBackend, type ControlDependencies } from './control-backend.ts'
 import { counting } from './read-backend.ts'
+import { countRules, type RulerDependencies } from '../rules/ruler.ts'
+import { limitOfTenant } from '../../config/tenant-limits.ts'
 
 export type StatusDependencies = ControlDependencies &
+  Pick<RulerDependencies, 'savedGroups' | 'scopeLabel'> &
   Readonly<{
     settings: Settings
     metrics: MetricsRegistry
@@ -67,6 +70,14 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
       return flagsForApi(defaults, Object.fromEntries(unset))
     },
     limits: () => limitStatus(deps.storage(), settings.memory),
+    tenantLimits: async (tenants) => ({
+      ...(await limitStatusOf(deps.scopeLabel(), tenants, deps.storage(), settings.memory)),
+      tenants: tenants.map((tenant) => ({
+        tenant,
+        rules: countRules(deps.savedGroups.list(tenant)),
+        ...limitOfTenant(deps.loaded().tenantLimits, tenant),
+      })),
+    }),
     buildInfo: () => apiBuildInfo,
     runtimeInfo: () => ({
       startTimeMs: deps.startTimeMs,

@@ -10,8 +10,29 @@ import type { Storage } from './storage.ts'
 
 const limitsShownMax = 100
 
-export async function limitStatus({ workers, appender, settings, shards }: Storage, budget: MemoryBudget): Promise<LimitsResponse> {
-  const { seriesLimits = noSeriesLimits } = settings
+/** The limits of these values of a label alone, even if many others are fuller. */
+export async function limitStatusOf(
+  label: string,
+  values: readonly string[],
+  storage: Storage,
+  budget: MemoryBudget,
+): Promise<Pick<LimitsResponse, 'limits' | 'refusals'>> {
+  const labels = (storage.settings.seriesLimits?.labels ?? [])
+    .filter(({ by }) => by === label)
+    .map((limit) => {
+      const exceptions = new Map(limit.except)
+      return { ...limit, seriesMax: 0, except: values.map((value) => [value, exceptions.get(value) ?? limit.seriesMax] as const) }
+    })
+  const { limits, refusals } = await limitStatus(storage, budget, { seriesMax: 0, labels })
+  const isOwn = ({ by, value }: LimitUse | LimitRefusal): boolean => by === label && values.includes(value)
+  return { limits: limits.filter(isOwn), refusals: refusals.filter(isOwn) }
+}
+
+export async function limitStatus(
+  { workers, appender, settings, shards }: Storage,
+  budget: MemoryBudget,
+  seriesLimits = settings.seriesLimits ?? noSeriesLimits,
+): Promise<LimitsResponse> {
   const usages = await workers.requestAll(operations.limitUsage, seriesLimits)
   const total = (field: 'shards' | 'series' | 'ended' | 'bytes' | 'active'): number => usages.reduce((sum, usage) => sum + usage[field], 0)
   // A node of a hive has only some shards, which stand for all

@@ -1,10 +1,11 @@
-// /draft?expr=…: drafts an alerting rule, and shows what it would have done in the past. Nothing is stored: the URL contains the rule.
+// /draft?expr=…: drafts an alerting rule, and shows what it would have done in the past. The URL contains the rule.
+import type { ComponentChildren } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import type { Backtest, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
 import { go, useAddress } from '../address.ts'
-import { isTenant } from '../caller.ts'
+import { caller, isTenant } from '../caller.ts'
 import { nowMs } from '../clock.ts'
 import { columnsOf } from '../columns.ts'
 import { useApi } from '../load.ts'
@@ -16,6 +17,10 @@ import { DraftFiles } from './parts/draft-files.tsx'
 import { DraftForm } from './parts/draft-form.tsx'
 import { Firings, firingsOf, Notifications } from './parts/draft-results.tsx'
 import { draftParameters, readDraft, ruleFile, type DraftRule } from './parts/draft-rule.ts'
+import { DraftSave, savedParameters } from './rules/draft-save.tsx'
+import { savesRules } from './rules/requests.ts'
+import { useFlags } from '../flags.ts'
+import { firstTenant, TenantChoice } from '../parts/tenant-choice.tsx'
 
 const ranges = ['1h', '6h', '1d', '7d', '30d']
 const dayMs = 86_400_000
@@ -26,6 +31,8 @@ type Range = Readonly<{ startMs: number; endMs: number }>
 
 /** The parameters `last` and `end`, which is in seconds. */
 type Time = Readonly<{ last: string; end?: number }>
+
+const restrictionTo = (tenant: string) => (tenant === '' || !caller?.scopeLabel ? {} : { extra_label: `${caller.scopeLabel}=${tenant}` })
 
 export default function DraftPage() {
   const { parameters } = useAddress()
@@ -43,6 +50,7 @@ export default function DraftPage() {
   const ownSearch = useRef('')
   if (form.current.search !== search) form.current = { search, generation: form.current.generation + Number(search !== ownSearch.current) }
   const show = (next: URLSearchParams, time: Time): void => {
+    for (const name of savedParameters) if (parameters.has(name) && !next.has(name)) next.set(name, parameters.get(name)!)
     next.set('last', time.last)
     if (time.end !== undefined && time.end > 0) next.set('end', String(time.end))
     else next.delete('end')
@@ -51,6 +59,10 @@ export default function DraftPage() {
     go('draft', next)
   }
   const [isEdited, setEdited] = useState(false)
+  const flags = useFlags()
+  const tenant = parameters.get('tenant') ?? (savesRules(flags) ? firstTenant('configure') : '')
+  const chooseTenant = (chosen: string): void =>
+    show(new URLSearchParams({ ...Object.fromEntries(parameters), tenant: chosen }), { last, end })
   const chosenTime = useRef<Time | null>(null)
   const chooseTime = (time: Time): void => {
     const fields = document.forms.namedItem('draft')
@@ -64,6 +76,7 @@ export default function DraftPage() {
     <>
       <div class="bar">
         <h1>Draft an alert</h1>
+        {savesRules(flags) && !parameters.has('version') && <TenantChoice right="configure" value={tenant} choose={chooseTenant} />}
         <span class="tabs push" role="group" aria-label="Time of the backtest">
           {ranges.map((one) => (
             <Button key={one} aria-pressed={last === one && !(end > 0)} onClick={() => chooseTime({ last: one })}>
@@ -75,6 +88,8 @@ export default function DraftPage() {
       <Draft
         key={form.current.generation}
         rule={rule}
+        tenant={tenant}
+        save={savesRules(flags, tenant) && <DraftSave rule={rule} tenant={tenant} parameters={parameters} />}
         isSubmitted={parameters.has('for')}
         range={range}
         submit={(next) => show(draftParameters(next), chosenTime.current ?? { last, end })}
@@ -93,6 +108,9 @@ export default function DraftPage() {
 
 type DraftProps = Readonly<{
   rule: DraftRule
+  /** The only tenant whose series are read; '' for all that the caller may read. */
+  tenant: string
+  save: ComponentChildren
   /** False after a link from a query, which may still lack a threshold. */
   isSubmitted: boolean
   /** Whether the form has changes that are not in `rule` yet. */
@@ -103,14 +121,18 @@ type DraftProps = Readonly<{
   zoom: (startMs: number, endMs: number) => void
 }>
 
-function Draft({ rule, isSubmitted, isEdited, setEdited, range, submit, zoom }: DraftProps) {
+function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, submit, zoom }: DraftProps) {
   const isEmpty = rule.expr.trim() === ''
   const parts = useApi<QueryParts>(isEmpty ? '' : 'api/promhive/query_parts', { query: rule.expr })
   const isParsed = !isEmpty && parts.answer !== null && parts.problem === ''
   const comparison = parts.answer?.data.comparison ?? null
   const isCondition = isParsed && (isSubmitted || comparison !== null)
   const times = { start: String(range.startMs / 1000), end: String(range.endMs / 1000) }
-  const backtest = useApi<Backtest>(isCondition ? 'api/promhive/backtest' : '', { rules: ruleFile(rule), ...times })
+  const backtest = useApi<Backtest>(isCondition ? 'api/promhive/backtest' : '', {
+    rules: ruleFile(rule),
+    ...times,
+    ...restrictionTo(tenant),
+  })
   const result = isCondition && !backtest.isLoading && backtest.problem === '' ? backtest.answer?.data : undefined
   const found = result?.rules[0]
   const failures = found?.failures ?? null
@@ -134,7 +156,7 @@ function Draft({ rule, isSubmitted, isEdited, setEdited, range, submit, zoom }: 
     <>
       <DraftForm rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} setEdited={setEdited} />
       <Problem text={parts.problem} />
-      {isParsed && <Course query={query} threshold={comparison?.threshold ?? null} {...{ range, found, unit, zoom }} />}
+      {isParsed && <Course query={query} threshold={comparison?.threshold ?? null} {...{ range, tenant, found, unit, zoom }} />}
       <p class="hint" role="status">
         {status}
       </p>
@@ -154,11 +176,14 @@ function Draft({ rule, isSubmitted, isEdited, setEdited, range, submit, zoom }: 
       ))}
       {result !== undefined && found !== undefined && (
         <>
-          {isTenant && <p class="notice">This backtest reads only your series. A rule in the server reads those of all tenants.</p>}
+          {isTenant && tenant === '' && (
+            <p class="notice">This backtest reads only your series. A rule in a file of the server reads those of all tenants.</p>
+          )}
           <div class="columns two">
             <Firings rule={found} firings={firings} endMs={result.endMs} unit={unit} />
             <Notifications notifications={result.notifications} />
           </div>
+          {!isEdited && save}
           {!isEdited && <DraftFiles rule={rule} firing={firings.at(-1)} />}
         </>
       )}
@@ -166,16 +191,21 @@ function Draft({ rule, isSubmitted, isEdited, setEdited, range, submit, zoom }: 
   )
 }
 
-type CourseProps = Pick<DraftProps, 'range' | 'zoom'> &
+type CourseProps = Pick<DraftProps, 'range' | 'tenant' | 'zoom'> &
   Readonly<{ query: string; threshold: number | null; found: RuleBacktest | undefined; unit: string }>
 
 /** A graph of the query with the threshold, and of the times when any alert was pending or firing. */
-function Course({ query, threshold, range: { startMs, endMs }, found, unit, zoom }: CourseProps) {
+function Course({ query, threshold, range: { startMs, endMs }, tenant, found, unit, zoom }: CourseProps) {
   const stepMs = Math.max(1_000, Math.ceil((endMs - startMs) / graphSteps / 1000) * 1000)
   // The last step is at the end, so that a server that has just started has a value to show
   const firstMs = endMs - Math.floor((endMs - startMs) / stepMs) * stepMs
   const grid = { start: String(firstMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000) }
-  const { answer, problem } = useApi<SeriesData>('api/v1/query_range', { query, ...grid, limit: String(linesMax + 1) })
+  const { answer, problem } = useApi<SeriesData>('api/v1/query_range', {
+    query,
+    ...grid,
+    ...restrictionTo(tenant),
+    limit: String(linesMax + 1),
+  })
   const all = answer?.data.result ?? []
   const lines = useMemo(() => all.slice(0, linesMax), [answer])
   const data = useMemo(() => columnsOf(lines.map(({ values }) => values ?? []), firstMs, endMs, stepMs), [lines, firstMs, endMs]) // prettier-ignore

@@ -1,18 +1,21 @@
 // /rules: rule groups and the state of their rules; failing and slow groups come first.
 import type { AlertingRuleData, RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import { useChoices, useParameter } from '../address.ts'
-import { takesOrders, useFlags } from '../flags.ts'
+import { takesOrders, useFlags, type Flags } from '../flags.ts'
 import { useApi } from '../load.ts'
 import { Chips, Filter, matches, Problem, State, stateChips } from '../parts/elements.tsx'
 import { OrderButton, PauseButton } from '../parts/order-button.tsx'
 import { shownMax } from '../settings.ts'
-import { agoText, durationText } from '../text.ts'
+import { agoText, durationText, seriesText } from '../text.ts'
 import { draftParameters } from './parts/draft-rule.ts'
+import { groupLink, savesRules } from './rules/requests.ts'
+import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
 
 type Group = RulesData['groups'][number]
 
 export default function RulesPage() {
-  const takes = takesOrders(useFlags())
+  const flags = useFlags()
+  const takes = takesOrders(flags)
   const { answer, problem, again } = useApi<RulesData>('api/v1/rules', {}, 15_000)
   const [health, chooseHealth] = useChoices('health')
   const [search, setSearch] = useParameter('search')
@@ -48,13 +51,25 @@ export default function RulesPage() {
           choose={chooseHealth}
           waits={answer === null}
         />
+        {savesRules(flags) && (
+          <>
+            <a class="push" href="draft">
+              New alert
+            </a>
+            <a href="rule-group">New group</a>
+          </>
+        )}
       </div>
       <Problem text={problem} waits={answer === null} />
-      {answer !== null && groups.length === 0 && <p class="empty">No rule files are configured.</p>}
+      <SavedProblems flags={flags} />
+      {answer !== null && groups.length === 0 && (
+        <p class="empty">{savesRules(flags) ? 'There are no rules yet.' : 'No rule files are configured.'}</p>
+      )}
       {shown.slice(0, shownMax()).map(({ group, rules: some }) => (
         <details key={`${group.file} ${group.name}`} class="box" open={shown.length <= 8 || some.some((rule) => rule.health === 'err')}>
           <summary>
             <b>{group.name}</b> <span class="quiet">{group.file}</span>
+            {group.owner !== undefined && <span class="quiet">only {seriesText(group.owner)}</span>}
             <span class="push quiet">
               every {durationText(group.interval * 1000)}, took {durationText(group.evaluationTime * 1000)}, {agoText(group.lastEvaluation)}
             </span>
@@ -74,6 +89,11 @@ export default function RulesPage() {
               <Problem text={rule.lastError ?? ''} />
             </div>
           ))}
+          {group.saved !== undefined && savesRules(flags, group.saved.tenant) && (
+            <p>
+              <a href={groupLink({ ...group.saved, name: group.name })}>Edit or delete the group</a>
+            </p>
+          )}
           {takes && <Orders of={group} done={again} />}
         </details>
       ))}
@@ -83,12 +103,28 @@ export default function RulesPage() {
 }
 
 /** Opens a rule as a draft, with the evaluation times of its group. */
-function backtestLink({ name: group, interval }: Group, rule: AlertingRuleData): string {
+function backtestLink({ name: group, interval, saved, rules }: Group, rule: AlertingRuleData): string {
   const durationOf = (seconds: number): string =>
     seconds === 0 ? '' : seconds % 60 === 0 ? `${seconds / 60}m` : seconds % 1 === 0 ? `${seconds}s` : `${Math.round(seconds * 1000)}ms`
   const durations = { for: durationOf(rule.duration), keepFiringFor: durationOf(rule.keepFiringFor ?? 0), interval: durationOf(interval) }
   const texts = { labels: Object.entries(rule.labels), annotations: Object.entries(rule.annotations) }
-  return `draft?${draftParameters({ name: rule.name, expr: rule.query, group, ...durations, ...texts }).toString()}`
+  const parameters = draftParameters({ name: rule.name, expr: rule.query, group, ...durations, ...texts })
+  if (saved !== undefined)
+    for (const [key, value] of Object.entries({ ...saved, index: rules.indexOf(rule) })) parameters.set(key, String(value))
+  return `draft?${parameters.toString()}`
+}
+
+/** Saved groups that are not evaluated, or that have conflicting versions. */
+function SavedProblems({ flags }: { flags: Flags | null }) {
+  const groups = useApi<readonly SavedGroupData[]>('api/promhive/saved_rules', {}, 15_000).answer?.data ?? []
+  return groups
+    .filter(({ problem, conflict }) => problem + conflict !== '')
+    .map((group) => (
+      <p key={groupLink(group)} class="notice name">
+        The saved group {group.name} {group.problem === '' ? `has a conflict: ${group.conflict}` : `is not evaluated: ${group.problem}`}.{' '}
+        {savesRules(flags, group.tenant) && <a href={groupLink(group)}>Edit it</a>}
+      </p>
+    ))
 }
 
 function Orders({ of: { name, file, pausedUntil }, done }: { of: Group; done: () => void }) {

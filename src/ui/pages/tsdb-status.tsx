@@ -10,7 +10,8 @@ import { bytesText, clockText, countText, timeText } from '../text.ts'
 import { CountList, selectorOf } from './parts/cardinality-lists.tsx'
 import { DropRule, isUnused, MetricUses, UseMark } from './parts/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
-import { SeriesLimits } from '../parts/limits.tsx'
+import { SeriesLimits, TenantLimits } from '../parts/limits.tsx'
+import { isTenant } from '../caller.ts'
 
 const windows = [
   ['10m', 'last 10 minutes'],
@@ -72,7 +73,7 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   const [counts, growth] = [status.answer?.data, grown.answer?.data]
   const listed = [...(growth?.seriesByMetricName ?? []), ...(counts?.seriesCountByMetricName ?? [])].map(({ name }) => name)
   const isKnown = counts !== undefined && !grown.isLoading && label === ''
-  const used = useApi<MetricUseData>(isKnown ? 'api/promhive/cardinality/use' : '', { metric: [...new Set(listed)] })
+  const used = useApi<MetricUseData>(isKnown && !isTenant ? 'api/promhive/cardinality/use' : '', { metric: [...new Set(listed)] })
   const use = used.answer?.data
   if (counts === undefined) return <Problem text={status.problem} waits />
 
@@ -92,7 +93,7 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
     <>
       {isTop ? (
         <p>
-          <b>{countText(head.numSeries)}</b> active series with {countText(head.numLabelPairs)} different labels.{' '}
+          <b>{countText(head.numSeries)}</b> active series{!isTenant && ` with ${countText(head.numLabelPairs)} different labels`}.{' '}
           {head.maxTime > 0 && `In memory from ${timeText(head.minTime)} on.`}
         </p>
       ) : (
@@ -101,6 +102,7 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
         </p>
       )}
       {isTop && <SeriesLimits />}
+      {isTop && isTenant && <TenantLimits />}
       <div class="bar">
         <h2>What grew</h2>
         <Choice value={window} choose={setWindow} options={windows} aria-label="Time in which series count as new" />

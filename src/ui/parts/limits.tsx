@@ -1,7 +1,7 @@
 // Shows the memory budget of this node, and the limits of its series with what they have refused.
-import type { LimitsResponse, LimitUse } from '../../../protocols/http/limit-responses.ts'
+import type { LimitsResponse, LimitUse, TenantLimitsResponse } from '../../../protocols/http/limit-responses.ts'
 import { useApi } from '../load.ts'
-import { agoText, bytesText, countText, quoted } from '../text.ts'
+import { agoText, bytesText, countText, durationText, quoted } from '../text.ts'
 import { Facts, Long, State } from './elements.tsx'
 import { ScopeLink } from './scope-link.tsx'
 
@@ -81,6 +81,27 @@ export function SeriesLimits() {
       <p class="hint">
         {limits.length > limitsShown && `These are the ${limitsShown} fullest. `}A limit refuses only new series. Lowering it removes none.
       </p>
+    </section>
+  )
+}
+
+export function TenantLimits() {
+  const tenants = useApi<TenantLimitsResponse>('api/promhive/limits').answer?.data.tenants ?? []
+  const limitText = (limit: number, format: (limit: number) => string = countText): string => (limit === 0 ? 'no limit' : format(limit))
+  return (
+    <section>
+      <h2>Limits of rules and queries</h2>
+      <Facts columns={['Tenant', '#Saved rules', '#Limit of rules', '#Shortest interval', '#Concurrent queries']} variant="">
+        {tenants.map(({ tenant, rules, rulesMax, ruleIntervalMsMin, queriesMax }) => (
+          <tr key={tenant}>
+            <td>{tenant}</td>
+            <td class="number">{countText(rules)}</td>
+            <td class="number">{limitText(rulesMax)}</td>
+            <td class="number">{limitText(ruleIntervalMsMin, durationText)}</td>
+            <td class="number">{limitText(queriesMax)}</td>
+          </tr>
+        ))}
+      </Facts>
     </section>
   )
 }

@@ -28,9 +28,10 @@ const alertmanagerConfig = JSON.stringify({
 
 /**
  * Starts the nodes; more than one form a hive. The token `admin` is always added to the access file.
+ * `prepare` gets the directory of the first node before its start.
  * Users of the web configuration: alice, bob, carol.
  */
-export async function startGuarded({ access, nodes: count = 1, config = '{}', files = {}, flags = [], ports = [] }) {
+export async function startGuarded({ access, nodes: count = 1, workers = 1, config = '{}', files = {}, flags = [], ports = [], prepare }) {
   const nats = count > 1 ? await startNats() : null
   const homes = []
   const nodes = []
@@ -76,7 +77,7 @@ export async function startGuarded({ access, nodes: count = 1, config = '{}', fi
         web: JSON.stringify({ basic_auth_users: { alice: hashed, bob: hashed, carol: hashed } }),
         files: { ...files, 'am.yml': alertmanagerConfig, 'access.yml': accessText(access) },
         flags: [
-          '--storage.workers=1',
+          `--storage.workers=${workers}`,
           `--web.external-url=http://${listen}`,
           '--web.enable-remote-write-receiver',
           '--web.enable-otlp-receiver',
@@ -85,6 +86,7 @@ export async function startGuarded({ access, nodes: count = 1, config = '{}', fi
           ...flags,
         ],
       })
+      if (i === 0) await prepare?.(homes[0])
       await start(i)
     }
     if (nats !== null) {

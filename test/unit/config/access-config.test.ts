@@ -13,7 +13,6 @@ it.each([
   ['grants: [{ users: [a] }]', 'may is missing'],
   ['grants: [{ user: [a], may: [read] }]', 'did you mean users?'],
   ['grants: [{ users: [a], may: read }]', 'cannot unmarshal !!str `read` into []string'],
-  ['scope_label: t\ngrants: [{ users: [a], may: [edit], scope: [x] }]', 'the right "edit" cannot have a scope'],
   ['grants: [{ groups: [""], may: [read] }]', 'a name must not be empty'],
   ['grants: []\ntokens: [{ sha256: ' + digest + ' }]', 'a.yml:2:10: tokens[0]: name is missing'],
   [`grants: []\ntokens: [{ name: a, sha256: ${digest} }, { name: b, sha256: ${digest} }]`, 'the token "a" has the same hash'],

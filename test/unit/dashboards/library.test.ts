@@ -66,3 +66,18 @@ it('says that the directory cannot be read', async () => {
     { file: '--web.dashboards', problem: 'no such directory' },
   ])
 })
+
+it("lists a uid once for each namespace, and lets it name a tenant's own dashboard", async () => {
+  const source = {
+    name: 'maps',
+    list: () => ['bank', 'shop'].map((namespace) => ({ path: namespace, namespace, sizeBytes: 1, version: '' })),
+    read: (path) => file(path, { uid: 'same' }),
+  }
+  const library = new DashboardLibrary([source], [], jobs, { monotonicMs: () => 0, sleep: () => Promise.resolve() })
+  const seen = async (viewer) => {
+    const { dashboards } = await library.list(new Set(['up']), async () => new Set(), viewer)
+    return Promise.all(dashboards.map(async ({ uid }) => `${uid} ${(await library.open(uid, viewer)).title}`))
+  }
+  expect(await seen(jobs)).toEqual(['same bank', 'same~shop shop'])
+  expect(await seen({ ...jobs, hasTenant: (name) => name === 'shop' })).toEqual(['same shop', 'same~bank bank'])
+})

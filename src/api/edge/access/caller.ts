@@ -60,6 +60,7 @@ export class Caller {
       ...this.#identity,
       credential: this.credential,
       rights: rights.filter((right) => this.may(right)),
+      ...(this.scopeLabel !== '' && { scopeLabel: this.scopeLabel }),
       tenants: this.tenants('read'),
       grants: this.#grants.map((grant) => ({ through: grant.through, rights: grant.rights, tenants: grant.tenants })),
     }

@@ -1,5 +1,5 @@
-// Editing dashboards: previews of edits, saving and deleting, and earlier versions. All tenants share the dashboards, so none of these
-// routes accepts a request with a scope.
+// Editing dashboards: previews of edits, saving and deleting, and earlier versions. A request with a scope reaches only the dashboards
+// of its tenants, and not the shared ones.
 import type { DashboardChange, DashboardEdit, DraftData, DraftRequest, VersionData } from '../../../../protocols/http/dashboard-edits.ts'
 import type { Place } from '../../../../protocols/http/dashboard-grid.ts'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
@@ -7,16 +7,22 @@ import { limits } from '../../../base/limits.ts'
 import { count, fail, flag, list, object, text, withDefault, type Shape } from '../../../base/shape.ts'
 import { failure, success, type ApiResponse } from '../../edge/envelope.ts'
 import { badRequest } from '../../edge/form.ts'
-import { documentText, expectedVersionOf } from '../../edge/saved-documents.ts'
+import { documentText, expectedVersionOf, ownerOf } from '../../edge/saved-documents.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
+import { splitTenantUid } from '../../../../protocols/http/dashboards.ts'
+import { Scope } from '../../../model/scope.ts'
+import { equals } from '../../../model/matcher.ts'
+
+/** `tenant` is '' for a shared dashboard. */
+type Address = Readonly<{ uid: string; tenant: string }>
 
 export interface DashboardEditing {
   draft(request: DraftRequest): DraftData
   /** Returns the new version. Throws CONFLICT if the dashboard is not as expected. */
-  change(change: DashboardChange): Promise<string>
-  versions(uid: string): readonly VersionData[]
-  text(uid: string, version: string): string
+  change(change: DashboardChange, tenant: string): Promise<string>
+  versions(address: Address): readonly VersionData[]
+  text(address: Address, version: string): string
 }
 
 type Edge = EdgeOf<Readonly<{ dashboards: Readonly<{ editing: (() => Promise<DashboardEditing>) | null }> }>>
@@ -34,6 +40,7 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
     methods: [method],
     path: `/api/promhive/dashboard/${name}`,
     right: 'edit',
+    forTenants: true,
     api: true,
     serverOnly: true,
     ownBody: true,
@@ -50,13 +57,22 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
     { ...draft, readsOnly: true },
     route('PUT', 'source', change),
     route('DELETE', 'source', change),
-    route('GET', 'versions', (editing, { form }) => {
-      const [uid, version] = [form.first('uid'), form.first('version')]
+    route('GET', 'versions', (editing, request) => {
+      const [address, version] = [addressOf(request), request.form.first('version')]
       return version === ''
-        ? success(editing.versions(uid))
-        : { status: 200, contentType: 'application/json', body: editing.text(uid, version) }
+        ? success(editing.versions(address))
+        : { status: 200, contentType: 'application/json', body: editing.text(address, version) }
     }),
   ]
+}
+
+/** The tenant is the one in the parameter `uid`, or else that of the request. */
+function addressOf(request: ApiRequest): Address {
+  const { form, scope, caller } = request
+  const label = caller?.scopeLabel ?? ''
+  const { uid, tenant } = splitTenantUid(form.first('uid'))
+  if (tenant === '' || label === '') return { uid: form.first('uid'), tenant: ownerOf(request) }
+  return { uid, tenant: ownerOf({ caller, scope: new Scope([equals(label, tenant), ...(scope?.matchers ?? [])]) }) }
 }
 
 async function change(editing: DashboardEditing, request: ApiRequest): Promise<ApiResponse> {
@@ -70,13 +86,8 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
     )
   const text = method === 'DELETE' ? null : await documentText(request, limits.dashboardBytesMax, 'dashboard')
   if (expected !== null) audited['replaces'] = expected
-  const version = await editing.change({
-    uid: form.first('uid'),
-    text,
-    expected,
-    resolves: form.first('resolve') === '1',
-    author: caller?.name ?? '',
-  })
+  const { uid, tenant } = addressOf(request)
+  const version = await editing.change({ uid, text, expected, resolves: form.first('resolve') === '1', author: caller?.name ?? '' }, tenant)
   if (text === null) return success({ version })
   audited['version'] = version
   return { ...success({ version }), headers: { ETag: `"${version}"` } }

@@ -4,9 +4,10 @@ import type { RuleGroupStatus, TargetMetadata } from '../../../../protocols/bus/
 import type { DashboardData, DashboardList } from '../../../../protocols/http/dashboards.ts'
 import type { Matcher } from '../../../model/matcher.ts'
 import { success } from '../../edge/envelope.ts'
-import type { Route } from '../../edge/routes.ts'
+import type { ApiRequest, Route } from '../../edge/routes.ts'
 import type { DashboardEditing } from './edit-routes.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
+import type { Scope } from '../../../model/scope.ts'
 
 /** The data that decides which built-in dashboards exist, and what they contain. */
 export type DashboardSource = Readonly<{
@@ -27,8 +28,8 @@ export interface DashboardsBackend {
   source(uid: string): Promise<Readonly<{ text: string; version: string }>>
   /** Null without --web.enable-dashboard-editing. */
   readonly editing: (() => Promise<DashboardEditing>) | null
-  /** The same files, with built-in dashboards for other data. */
-  over(source: DashboardSource): DashboardsBackend
+  /** The shared dashboards and those of the scope's tenants, with built-in ones for other data. */
+  over(source: DashboardSource, scope: Scope): DashboardsBackend
 }
 
 type Edge = EdgeOf<Readonly<{ dashboards: DashboardsBackend }>>
@@ -41,20 +42,23 @@ export function dashboardRoutes({ backend }: Edge): Route[] {
       ...own,
       path: '/api/promhive/dashboards',
       right: 'read',
-      handler: async ({ form }) => success(await dashboards.list(form.all('metric'))),
+      handler: async ({ form, caller }) => {
+        const list = await dashboards.list(form.all('metric'))
+        return success({ ...list, dashboards: list.dashboards.map((one) => forCaller(one, caller)) })
+      },
     },
     {
       ...own,
       path: '/api/promhive/dashboard',
       right: 'read',
-      handler: async ({ form, header }) => {
+      handler: async ({ form, header, caller }) => {
         const uid = form.first('uid')
         if (form.first('file') === '1') {
           const name = uid.replace(/[^\w.-]+/g, '-')
           const headers = { 'Content-Disposition': `attachment; filename="${name}.json"` }
           return { status: 200, contentType: 'application/json', body: await dashboards.file(uid), headers }
         }
-        const response = success(await dashboards.open(uid))
+        const response = success(forCaller(await dashboards.open(uid), caller))
         const tag = `"${createHash('sha256')
           .update(response.body as string)
           .digest('base64url')
@@ -73,4 +77,11 @@ export function dashboardRoutes({ backend }: Edge): Route[] {
       },
     },
   ]
+}
+
+/** A caller who may edit only for some tenants can save only copies of other dashboards. */
+function forCaller<T extends Pick<DashboardData, 'readOnly' | 'tenant'>>(dashboard: T, caller: ApiRequest['caller']): T {
+  const tenants = caller?.tenants('edit') ?? []
+  if (tenants.length === 0 || dashboard.readOnly !== '' || tenants.includes(dashboard.tenant ?? '')) return dashboard
+  return { ...dashboard, readOnly: dashboard.tenant === undefined ? 'all tenants share it' : 'it belongs to another tenant' }
 }

@@ -9,6 +9,7 @@ import { remember, remembered } from '../../remembered.ts'
 import { useUnit } from '../../use-unit.ts'
 import { FormDialog, KindField, TitleInput } from './fields.tsx'
 import { dashboardLink, drafted, save, saveAsNew, sourceOf } from './requests.ts'
+import { firstTenant, TenantChoice } from '../../parts/tenant-choice.tsx'
 
 async function addTo(uid: string, edit: DashboardEdit): Promise<string> {
   const { text, version } = await drafted(await sourceOf(uid))
@@ -21,6 +22,7 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
   const editable = (answer?.data.dashboards ?? []).filter(({ readOnly }) => readOnly === '').sort((a, b) => a.title.localeCompare(b.title))
   const [chosen, choose] = useState(remembered('dashboard'))
   const uid = editable.find((one) => one.uid === chosen)?.uid ?? ''
+  const [tenant, setTenant] = useState(firstTenant('edit'))
   const [dashboardTitle, setDashboardTitle] = useState('')
   const [title, setTitle] = useState(exprs[0]!.trim().replace(/\s+/g, ' ').slice(0, 80))
   const [type, setType] = useState('timeseries')
@@ -28,7 +30,7 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
   const [savedUid, setSavedUid] = useState('')
   const add = async (): Promise<void> => {
     const edit = { kind: 'add', title: title.trim(), type, unit, exprs } as const
-    const saved = await (uid === '' ? saveAsNew('', dashboardTitle.trim(), [edit]) : addTo(uid, edit))
+    const saved = await (uid === '' ? saveAsNew(tenant, '', dashboardTitle.trim(), [edit]) : addTo(uid, edit))
     remember('dashboard', saved)
     setSavedUid(saved)
   }
@@ -47,6 +49,7 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
         <Choice value={uid} choose={choose} options={[['', 'A new dashboard'], ...options]} />
       </label>
       {uid === '' && <TitleInput label="Title of the dashboard" value={dashboardTitle} set={setDashboardTitle} />}
+      {uid === '' && <TenantChoice right="edit" value={tenant} choose={setTenant} />}
       <TitleInput label="Title of the panel" value={title} set={setTitle} />
       <KindField type={type} set={setType} />
     </FormDialog>

@@ -1,31 +1,37 @@
 // Dialogs that create a dashboard: an empty one, a copy, or one from a file or pasted JSON.
 import { useState } from 'preact/hooks'
-import type { DashboardData } from '../../../../protocols/http/dashboards.ts'
+import { tenantUid, type DashboardData } from '../../../../protocols/http/dashboards.ts'
 import { goTo } from '../../address.ts'
 import { Problem } from '../../parts/elements.tsx'
 import { FormDialog, TitleInput } from './fields.tsx'
 import { fileText } from './file-text.ts'
 import { dashboardLink, drafted, failureKind, messageOf, save, saveAsNew, sourceOf } from './requests.ts'
+import { firstTenant, TenantChoice } from '../../parts/tenant-choice.tsx'
 
 type Closable = Readonly<{ close: () => void }>
 
 export function NewDashboard({ close }: Closable) {
   const [title, setTitle] = useState('')
-  const act = async (): Promise<void> => goTo(`${dashboardLink(await saveAsNew('', title.trim()))}&edit=1`)
+  const [tenant, setTenant] = useState(firstTenant('edit'))
+  const act = async (): Promise<void> => goTo(`${dashboardLink(await saveAsNew(tenant, '', title.trim()))}&edit=1`)
   return (
     <FormDialog title="New dashboard" action="Create" act={act} close={close}>
       <TitleInput label="Title" value={title} set={setTitle} />
+      <TenantChoice right="edit" value={tenant} choose={setTenant} />
     </FormDialog>
   )
 }
 
 export function CopyDashboard({ dashboard, close }: Closable & Readonly<{ dashboard: DashboardData }>) {
   const [title, setTitle] = useState(`${dashboard.title} (copy)`)
-  const act = async (): Promise<void> => goTo(`${dashboardLink(await saveAsNew(await sourceOf(dashboard.uid), title.trim()))}&edit=1`)
+  const [tenant, setTenant] = useState(firstTenant('edit'))
+  const act = async (): Promise<void> =>
+    goTo(`${dashboardLink(await saveAsNew(tenant, await sourceOf(dashboard.uid), title.trim()))}&edit=1`)
   return (
     <FormDialog title="Save a copy" action="Save" act={act} close={close}>
       <p>This dashboard cannot be changed, because {dashboard.readOnly}. A copy can.</p>
       <TitleInput label="Title" value={title} set={setTitle} />
+      <TenantChoice right="edit" value={tenant} choose={setTenant} />
     </FormDialog>
   )
 }
@@ -43,17 +49,18 @@ export function ImportDashboard({ close }: Closable) {
   const load = (file: File | undefined): void => {
     if (file !== undefined) fileText(file).then(show, (thrown: unknown) => show('', messageOf(thrown)))
   }
+  const [tenant, setTenant] = useState(firstTenant('edit'))
   const act = async (): Promise<void> => {
     const { uid, title } = (await drafted(text)).dashboard
     if (isTaken || !/^[\w-]{1,40}$/.test(uid))
-      return goTo(dashboardLink(await saveAsNew(text, isTaken ? `${title} (copy)` : title || 'Imported')))
+      return goTo(dashboardLink(await saveAsNew(tenant, text, isTaken ? `${title} (copy)` : title || 'Imported')))
     try {
-      await save(uid, text, null)
+      await save(tenantUid(uid, tenant), text, null)
     } catch (thrown) {
       setTaken(failureKind(thrown) === 'conflict')
       throw thrown
     }
-    goTo(dashboardLink(uid))
+    goTo(dashboardLink(tenantUid(uid, tenant)))
   }
   return (
     <FormDialog title="Import a dashboard" action={isTaken ? 'Import as a copy' : 'Import'} act={act} close={close}>
@@ -66,6 +73,7 @@ export function ImportDashboard({ close }: Closable) {
         JSON, as Grafana exports it
         <textarea class="json" required spellcheck={false} value={text} onInput={(event) => show(event.currentTarget.value)} />
       </label>
+      <TenantChoice right="edit" value={tenant} choose={setTenant} />
     </FormDialog>
   )
 }

@@ -15,6 +15,7 @@ import { JsonField } from './fields.tsx'
 import { PanelJson, PanelSettings } from './panel-sheet.tsx'
 import { dashboardLink, drafted, failureKind, messageOf, remove, save, saveAsNew, sourceOf } from './requests.ts'
 import { PanelTools } from './tools.tsx'
+import { splitTenantUid } from '../../../../protocols/http/dashboards.ts'
 
 type Props = Readonly<{ uid: string; parameters: URLSearchParams; close: () => void }>
 
@@ -110,7 +111,7 @@ function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> &
     )
   const saveCopy = (): void =>
     void finish(async ({ text, dashboard }) => {
-      const copy = await saveAsNew(text, `${dashboard.title} (copy)`)
+      const copy = await saveAsNew(splitTenantUid(uid).tenant, text, `${dashboard.title} (copy)`)
       return () => goTo(dashboardLink(copy))
     })
   const cancel = (): void => (draft.discard(), close())

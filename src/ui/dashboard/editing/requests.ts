@@ -1,6 +1,7 @@
 // The editor's requests. All of them throw ApiFailure; that of a conflict has the kind `conflict`.
 import type { DashboardEdit, DraftData } from '../../../../protocols/http/dashboard-edits.ts'
 import { ApiFailure, exchange, formOf, type Parameters } from '../../api.ts'
+import { tenantUid } from '../../../../protocols/http/dashboards.ts'
 
 const url = (name: string, parameters: Parameters): string => `api/promhive/dashboard/${name}?${formOf(parameters).toString()}`
 const json = { 'Content-Type': 'application/json' }
@@ -29,16 +30,16 @@ export async function remove(uid: string, version: string): Promise<void> {
   await exchange('DELETE', url('source', { uid }), null, { 'If-Match': `"${version}"` })
 }
 
-/** Saves a text as a new dashboard, and returns its uid, which is made from the title. */
-export async function saveAsNew(text: string, title: string, edits: readonly DashboardEdit[] = []): Promise<string> {
+/** Saves a text as a new dashboard, and returns its uid, which is made from the title. @param tenant '' for that of the caller, or none. */
+export async function saveAsNew(tenant: string, text: string, title: string, edits: readonly DashboardEdit[] = []): Promise<string> {
   const words = title
     .normalize('NFKD')
     .toLowerCase()
     .replace(/\p{M}/gu, '')
     .match(/[a-z0-9]+/g) ?? ['dashboard']
   const uid = `${words.join('-').slice(0, 32)}-${Math.random().toString(36).slice(2, 7)}`
-  await save(uid, (await drafted(text, [{ kind: 'dashboard', uid, title }, ...edits])).text, null)
-  return uid
+  await save(tenantUid(uid, tenant), (await drafted(text, [{ kind: 'dashboard', uid, title }, ...edits])).text, null)
+  return tenantUid(uid, tenant)
 }
 
 export const failureKind = (thrown: unknown): string => (thrown instanceof ApiFailure ? thrown.kind : '')

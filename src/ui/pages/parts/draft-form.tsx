@@ -24,7 +24,10 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
   const [query, setQuery] = useState(comparison?.text ?? initial.expr)
   const [operator, setOperator] = useState(comparison?.operator ?? (isCondition ? anyResult : '>'))
   const [threshold, setThreshold] = useState(comparison === null ? '' : String(comparison.threshold))
-  const typed = { ...rule, expr: operator === anyResult ? query : compared(query, operator, threshold) }
+  const expr = operator === anyResult ? query : compared(query, operator, threshold)
+  // Joining the parts again may spell them differently, so an untouched comparison keeps its text
+  const [first] = useState({ joined: expr, written: comparison === null ? expr : initial.expr })
+  const typed = { ...rule, expr: expr === first.joined ? first.written : expr }
   const [submitted, setSubmitted] = useState(typed)
   const isEdited = JSON.stringify(typed) !== JSON.stringify(submitted)
   useLayoutEffect(() => setEdited(isEdited), [isEdited])

@@ -71,7 +71,7 @@ function scalar(text: string): string {
 
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`)
 
-function groupLines(rule: DraftRule): string[] {
+function singleGroupLines(rule: DraftRule): string[] {
   const field = (name: string, value: string): string[] => (value.trim() === '' ? [] : [`${name}: ${scalar(value.trim())}`])
   const map = (name: string, pairs: Pairs): string[] =>
     pairs.length === 0 ? [] : [`${name}:`, ...indented(pairs.map(([key, value]) => `${scalar(key)}: ${scalar(value)}`))]
@@ -83,9 +83,16 @@ function groupLines(rule: DraftRule): string[] {
     ...map('annotations', rule.annotations),
   ]
   const group = [...field('interval', rule.interval), 'rules:', ...indented([`- alert: ${scalar(rule.name)}`, ...indented(fields)])]
-  return ['groups:', ...indented([`- name: ${scalar(rule.group || rule.name)}`, ...indented(group)])]
+  return [`name: ${scalar(rule.group || rule.name)}`, ...group]
 }
 
+function groupLines(rule: DraftRule): string[] {
+  const [first, ...others] = singleGroupLines(rule)
+  return ['groups:', ...indented([`- ${first}`, ...indented(others)])]
+}
+
+/** The rule as the body of a request to the ruler API. */
+export const ruleGroup = (rule: DraftRule): string => `${singleGroupLines(rule).join('\n')}\n`
 export const ruleFile = (rule: DraftRule): string => `${groupLines(rule).join('\n')}\n`
 
 /** The rule as a resource of prometheus-operator. */

@@ -1,0 +1,17 @@
+// Rule groups that were saved by API, for the web application.
+
+/** Together with the group's name, this identifies a saved group. `tenant` is '' for none; `version` is the ETag, without quotes. */
+export type SavedGroupAddress = Readonly<{ tenant: string; namespace: string; version: string }>
+
+/** An item of /api/promhive/saved_rules. */
+export type SavedGroupData = SavedGroupAddress &
+  Readonly<{
+    name: string
+    /** Why the group is not evaluated; '' if it is. */
+    problem: string
+    /** Describes another current version, which a partitioned node has saved; '' if there is none. */
+    conflict: string
+  }>
+
+/** The response to saving a single rule: the new version of its group, and its position there, from 0. */
+export type SavedRuleData = Readonly<{ version: string; index: number }>

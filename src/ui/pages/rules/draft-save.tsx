@@ -1,0 +1,55 @@
+// Saves a drafted rule. The URL then says where it is, so that the next save replaces it.
+import { useState } from 'preact/hooks'
+import { go } from '../../address.ts'
+import { Problem } from '../../parts/elements.tsx'
+import { ruleGroup, type DraftRule } from '../parts/draft-rule.ts'
+import { defaultNamespace, groupLink, saveRule } from './requests.ts'
+import { useChange } from './use-change.ts'
+
+/** The parameters of /draft that locate a saved rule, besides `group`. */
+export const savedParameters = ['tenant', 'namespace', 'index', 'version']
+
+export function DraftSave({ rule, tenant, parameters }: Readonly<{ rule: DraftRule; tenant: string; parameters: URLSearchParams }>) {
+  const [namespace, setNamespace] = useState(parameters.get('namespace') ?? defaultNamespace)
+  const [name, setName] = useState(rule.group || rule.name)
+  const { isBusy, problem, run } = useChange()
+  const version = parameters.get('version')
+  const replaced = version === null ? null : { version, index: Number(parameters.get('index')) }
+  const address = { tenant, namespace: namespace.trim(), name }
+  const save = async (): Promise<void> => {
+    const saved = await saveRule(address, ruleGroup({ ...rule, group: name }), replaced)
+    const next = new URLSearchParams(parameters)
+    for (const [key, value] of Object.entries({ tenant, namespace: address.namespace, group: name, ...saved, saved: 1 }))
+      next.set(key, String(value))
+    go('draft', next, true)
+  }
+  return (
+    <section>
+      <h2>Save it</h2>
+      <form class="panel draft" onSubmit={(event) => (event.preventDefault(), run(save))}>
+        <div class="bar">
+          <label>
+            Namespace
+            <input required disabled={replaced !== null} value={namespace} onInput={(event) => setNamespace(event.currentTarget.value)} />
+          </label>
+          <label>
+            Group
+            <input required disabled={replaced !== null} value={name} onInput={(event) => setName(event.currentTarget.value)} />
+          </label>
+          <button type="submit" class="main" disabled={isBusy}>
+            Save
+          </button>
+          <span class="hint" role="status">
+            {parameters.has('saved')
+              ? 'Saved: the rule runs.'
+              : replaced === null
+                ? 'Adds the rule to this group.'
+                : 'Replaces the saved rule.'}
+          </span>
+          {replaced !== null && <a href={groupLink(address)}>Edit or delete the group</a>}
+        </div>
+        <Problem text={problem} />
+      </form>
+    </section>
+  )
+}

@@ -1,0 +1,44 @@
+// Requests for saved rule groups. All of them throw ApiFailure.
+import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
+import type { SavedGroupData, SavedRuleData } from '../../../../protocols/http/saved-rules.ts'
+import { exchange, formOf } from '../../api.ts'
+import { may, tenantHeader, tenantsWith } from '../../caller.ts'
+import type { Flags } from '../../flags.ts'
+
+export type GroupAddress = Pick<SavedGroupData, 'tenant' | 'namespace' | 'name'>
+type Namespace = Omit<GroupAddress, 'name'>
+
+export const defaultNamespace = 'alerts'
+
+/** @param tenant default: any. */
+export const savesRules = (flags: Flags | null, tenant?: string): boolean =>
+  flags?.['web.enable-config-api'] === 'true' &&
+  may('configure') &&
+  (tenant === undefined || (tenantsWith('configure')?.includes(tenant) ?? true))
+
+export const groupLink = ({ tenant, namespace, name }: GroupAddress): string =>
+  `rule-group?${formOf({ tenant, namespace, name }).toString()}`
+
+const ruler = (...names: string[]): string => `config/v1/rules/${names.map(encodeURIComponent).join('/')}`
+const own = (...names: string[]): string => `api/promhive/saved_rules/${names.map(encodeURIComponent).join('/')}`
+const dataOf = <T>(text: string): T => (JSON.parse(text) as Readonly<{ data: T }>).data
+/** @param version '' for a new group. */
+const replacing = (version: string): Record<string, string> => (version === '' ? { 'If-None-Match': '*' } : { 'If-Match': `"${version}"` })
+
+export const versionsOf = async ({ tenant, namespace, name }: GroupAddress): Promise<readonly VersionData[]> =>
+  dataOf(await exchange('GET', own(namespace, name), null, tenantHeader(tenant)))
+
+export const textOf = ({ tenant, namespace, name }: GroupAddress, version: string): Promise<string> =>
+  exchange('GET', `${own(namespace, name)}?version=${version}`, null, tenantHeader(tenant))
+
+export const saveGroup = ({ tenant, namespace }: Namespace, text: string, version: string): Promise<string> =>
+  exchange('POST', ruler(namespace), text, { ...tenantHeader(tenant), ...replacing(version) })
+
+export const deleteGroup = ({ tenant, namespace, name }: GroupAddress, version: string): Promise<string> =>
+  exchange('DELETE', ruler(namespace, name), null, { ...tenantHeader(tenant), ...replacing(version) })
+
+/** @param text a group with one rule. @param replaced null adds the rule. */
+export async function saveRule({ tenant, namespace }: Namespace, text: string, replaced: SavedRuleData | null): Promise<SavedRuleData> {
+  const headers = { ...tenantHeader(tenant), ...(replaced !== null && replacing(replaced.version)) }
+  return dataOf(await exchange('POST', `${own(namespace)}?index=${replaced?.index ?? ''}`, text, headers))
+}

@@ -1,0 +1,201 @@
+// What teams save through the API of a real server: rule groups and dashboards; and their limits. With LONG=1, also in a hive.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { parse } from 'yaml'
+import { bearer, shapes, startGuarded, tokenLine } from '../support/access/guarded.ts'
+import { until } from '../support/processes.ts'
+import { compressed, encodeV1 } from '../support/remote-write.ts'
+
+const may = ['read', 'write', 'edit', 'configure']
+const scopes = { shop: ['shop'], bank: ['bank'], small: ['small'], both: ['shop', 'bank'] }
+const access = {
+  scope_label: 'tenant_id',
+  tokens: [...Object.keys(scopes), 'reader'].map(tokenLine),
+  grants: [...Object.entries(scopes).map(([name, scope]) => ({ tokens: [name], may, scope })), { tokens: ['reader'], may: ['read'] }],
+}
+const limits = `limits: [{ by: tenant_id, max_series: 1000 }]
+tenants: { max_concurrent_queries: 1, except: { small: { max_rules: 2, min_rule_interval: 1m } } }`
+const revenue = `name: a/b
+rules:
+  # by customer
+  - record: customer:revenue
+    expr: sum by (customer, region) (info(revenue))
+  - record: forged
+    expr: label_replace(vector(1), "tenant_id", "bank", "", "")
+  - alert: Revenue
+    expr: sum(revenue)
+    annotations: { all: '{{ range query "revenue" }}{{ .Labels.customer }}{{ end }}' }
+`
+const groupOf = (name, count, more) =>
+  JSON.stringify({ name, rules: Array.from({ length: count }, (_, i) => ({ alert: `A${i}`, expr: 'none' })), ...more })
+
+describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
+  let guarded
+  /** Changes go to the first node, and reads to the last. */
+  const send = async (token, method, path, body, headers) => {
+    const response = await fetch(guarded.nodes.at(method === 'GET' ? -1 : 0).server + path, {
+      method,
+      body,
+      headers: { ...bearer(token), ...headers },
+    })
+    return { status: response.status, text: await response.text(), tag: response.headers.get('etag') }
+  }
+  const ruler = (token, method, path, ...rest) => send(token, method, `/config/v1/rules${path}`, ...rest)
+  const data = async (token, path) => JSON.parse((await send(token, 'GET', path)).text).data
+  const query = async (text) =>
+    (await data('admin', `/api/v1/query?query=${text}`)).result.map(({ metric }) => Object.values(metric).join()).sort()
+  const refusal = (status, text) => ({ status, text: expect.stringContaining(text), tag: null })
+  const firing = (token) => until('the alert fires', async () => (await data(token, '/api/v1/alerts')).alerts[0] ?? null, 60_000)
+
+  beforeAll(async () => {
+    const flags = [
+      '--web.enable-config-api',
+      '--web.enable-dashboard-editing',
+      '--web.enable-admin-api',
+      '--enable-feature=promql-experimental-functions',
+    ]
+    guarded = await startGuarded({
+      access,
+      nodes: count,
+      workers: 2,
+      config: 'global: {evaluation_interval: 500ms}',
+      files: { 'limits.yml': limits },
+      flags,
+    })
+    for (const tenant of ['shop', 'bank']) {
+      const all = [
+        { __name__: 'revenue', customer: `of-${tenant}`, 'tenant.id': 'other' },
+        { __name__: 'target_info', region: `of-${tenant}` },
+      ]
+      const series = all.map((labels) => ({
+        labels: Object.entries({ ...labels, instance: 'i', job: 'j' }).sort(),
+        samples: [[1, Date.now() - 1_000]],
+      }))
+      expect((await send(tenant, 'POST', '/api/v1/write', compressed(encodeV1(series)))).status).toBe(204)
+    }
+  }, 240_000)
+  afterAll(() => guarded?.stop())
+
+  it('shows tenants their own limits and cardinality', async () => {
+    const own = await data('shop', '/api/promhive/limits')
+    expect(own).toMatchObject({ refusals: [], tenants: [{ tenant: 'shop', rules: 0, queriesMax: 1 }] })
+    if (count === 1) expect(own.limits).toEqual([{ by: 'tenant_id', value: 'shop', limit: 1000, used: 2, enforced: true }])
+    expect(await data('shop', '/api/v1/status/tsdb?match[]=revenue&focusLabel=customer')).toMatchObject({
+      headStats: { numSeries: 2 },
+      seriesCountByFocusLabelValue: [{ name: 'of-shop', value: 1 }],
+    })
+  })
+
+  it('federates a series under its own tenant', async () => {
+    expect((await send('shop', 'GET', '/federate?match[]=revenue')).text.match(/tenant.id="\w+"/g)).toEqual(['tenant_id="shop"'])
+  })
+
+  it("makes a tenant's queries wait for each other, and not those of others", async () => {
+    const abort = new AbortController()
+    const slow = encodeURIComponent(Array(100).fill('sum(quantile_over_time(0.5, vector(time())[1h:1s]))').join('+'))
+    const url = `${guarded.nodes.at(-1).server}/api/v1/query_range?query=${slow}&start=0&end=10000&step=1`
+    void fetch(url, { headers: bearer('bank'), signal: abort.signal }).catch(() => {})
+    await until('the query runs', async () => (await data('admin', '/api/promhive/queries')).running[0] ?? null)
+    const responses = await Promise.all([
+      send('bank', 'GET', '/api/v1/query?query=1&timeout=50ms'),
+      send('shop', 'GET', '/api/v1/query?query=1'),
+    ])
+    abort.abort()
+    expect(responses).toMatchObject([refusal(503, 'limit of 1 concurrent'), { status: 200 }])
+  })
+
+  it('runs equal groups of two tenants, each on its own series', async () => {
+    for (const tenant of ['shop', 'bank']) {
+      expect((await ruler(tenant, 'POST', '/my%20rules', revenue)).status).toBe(202)
+      expect(await firing(tenant)).toMatchObject({ labels: { tenant_id: tenant }, annotations: { all: `of-${tenant}` }, value: '1e+00' })
+      if (tenant === 'shop') expect(await query('forged')).toEqual(['forged,shop'])
+    }
+    expect(await query('customer:revenue')).toEqual(['customer:revenue,of-bank,of-bank,bank', 'customer:revenue,of-shop,of-shop,shop'])
+    expect((await data('both', '/api/v1/rules')).groups.map(({ file }) => file)).toEqual(['saved:bank:my rules', 'saved:shop:my rules'])
+    expect(await data('shop', '/api/promhive/saved_rules')).toMatchObject([{ tenant: 'shop', problem: '' }])
+  })
+
+  it("responds as Grafana's rule editor expects", async () => {
+    expect((await data('shop', '/api/v1/status/buildinfo')).features).toEqual({ ruler_config_api: 'true' })
+    expect((await data('reader', '/api/v1/status/buildinfo')).features).toBeUndefined()
+    expect(await ruler('shop', 'GET', '/test/test?subtype=mimir')).toEqual(refusal(404, 'group does not exist'))
+    expect(parse((await ruler('shop', 'GET', '')).text)).toEqual({ 'my rules': [parse(revenue)] })
+    expect((await ruler('small', 'GET', '')).text).toBe('{}\n')
+    const { groups } = await data('shop', '/api/v1/rules?file[]=my rules')
+    expect(groups.map(({ name, rules }) => [name, rules[2].labels])).toEqual([['a/b', {}]])
+  })
+
+  it.each([
+    ['shop', 'name: g\nrules:\n- alert: A\n  expr: sum(', 400, 'group:4:'],
+    ['shop', 'groups: []', 400, 'a single group'],
+    ['shop', '', 400, 'a single group'],
+    ['shop', groupOf('g', 0), 400, 'no rules'],
+    ['shop', groupOf('..', 1), 400, 'must not be'],
+    ['shop', groupOf('g', 1, { labels: { tenant_id: 'bank' } }), 400, 'can only write tenant_id="shop"'],
+    ['shop', groupOf('g', 1, { source_tenants: ['bank'] }), 400, 'source_tenants'],
+    ['small', groupOf('g', 1, { interval: '59s' }), 400, 'at least 1m'],
+    ['small', groupOf('g', 3), 400, 'would have 3 rules'],
+    ['both', groupOf('g', 1), 400, 'X-Scope-OrgID'],
+    ['reader', groupOf('g', 1), 403, 'configure'],
+  ])('refuses group %#', async (token, text, status, message) => {
+    expect(await ruler(token, 'POST', '/n', text)).toEqual(refusal(status, message))
+  })
+
+  it('keeps concurrent saves within the limit, and deletes a namespace', async () => {
+    const saves = await Promise.all(['a', 'b', 'c'].map((name) => ruler('small', 'POST', '/n', groupOf(name, 1, { interval: '1m' }))))
+    expect(saves.map(({ status }) => status).sort()).toEqual([202, 202, 400])
+    for (const [token, status] of [['shop', 404], ['small', 202], ['small', 404]]) expect((await ruler(token, 'DELETE', '/n')).status).toBe(status) // prettier-ignore
+    await until('the groups have stopped', async () => (await data('small', '/api/v1/rules')).groups.length === 0)
+  })
+
+  it('changes one rule of a group, unless somebody else has changed the group', async () => {
+    const path = '/my%20rules/a%2Fb'
+    const { tag, text } = await ruler('bank', 'GET', path)
+    expect(text).toBe(revenue)
+    const save = (search, headers) => send('bank', 'POST', `/api/promhive/saved_rules/my%20rules${search}`, groupOf('a/b', 1), headers)
+    expect((await save('?index=1', { 'If-Match': tag })).status).toBe(200)
+    expect(await save('?index=0', { 'If-Match': tag })).toEqual(refusal(412, 'bank has changed it'))
+    expect(await save('')).toEqual(refusal(400, 'already has a rule'))
+    expect((await ruler('bank', 'GET', path)).text).toMatch(/# by customer.*customer:revenue.*A0.*Revenue/s)
+    expect(await data('bank', `/api/promhive/saved_rules${path}`)).toMatchObject([{ author: 'bank' }, { author: 'bank' }])
+  })
+
+  it('runs a group of no tenant on all series', async () => {
+    await ruler('admin', 'POST', '/all', '{name: g, rules: [{record: customers, expr: count(revenue)}]}')
+    await until('it has run', async () => (await query('customers==2')).length === 1, 60_000)
+    expect((await send('admin', 'POST', '/api/promhive/rules/evaluate?group=g&file=all')).status).toBe(200)
+  })
+
+  it('gives each tenant dashboards of its own', async () => {
+    const source = (uid) => `/api/promhive/dashboard/source?uid=${uid}`
+    const put = (token, uid, headers = { 'If-None-Match': '*' }) =>
+      send(token, 'PUT', source(uid), JSON.stringify({ title: token, panels: [] }), headers)
+    const [shop, bank, shared] = [await put('shop', 'd'), await put('bank', 'd'), await put('admin', 'shared')]
+    const listed = async (token) =>
+      (await data(token, '/api/promhive/dashboards')).dashboards
+        .filter(({ isOwn }) => !isOwn)
+        .map(({ uid, title, readOnly }) => [uid, title, readOnly].join())
+    expect(await listed('shop')).toEqual(['d@shop,shop,', 'shared,admin,all tenants share it'])
+    expect((await data('shop', '/api/promhive/dashboard?uid=d')).title).toBe('shop')
+    expect((await send('shop', 'GET', source('d@bank'))).status).toBe(404)
+    expect((await send('shop', 'GET', '/api/promhive/dashboard/versions?uid=d@bank')).status).toBe(403)
+    expect((await put('shop', 'd@bank', { 'If-Match': bank.tag })).status).toBe(403)
+    expect((await put('shop', 'shared', { 'If-Match': shared.tag })).status).toBe(403)
+    await put('both', 'd@shop', { 'If-Match': shop.tag })
+    expect((await put('shop', 'd', { 'If-Match': shop.tag })).status).toBe(412)
+    await send('admin', 'DELETE', source('d@bank'), null, { 'If-Match': bank.tag })
+    expect(await listed('admin')).toEqual(['d@shop,both,', 'shared,admin,'])
+  })
+
+  it('has everything after a restart, and stops the rules of tenants if their label is removed', async () => {
+    await guarded.restart(count - 1)
+    expect((await firing('shop')).annotations).toEqual({ all: 'of-shop' })
+    expect((await data('shop', '/api/promhive/dashboard?uid=d')).title).toBe('both')
+    guarded.rewrite({ grants: [] })
+    await until(
+      'only the group of no tenant runs',
+      async () => (await data('admin', '/api/v1/rules')).groups.map(({ file }) => file).join() === 'all',
+      60_000,
+    )
+    expect((await data('admin', '/api/promhive/saved_rules')).at(-1).problem).toContain('scope_label')
+  })
+})

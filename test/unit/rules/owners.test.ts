@@ -1,0 +1,101 @@
+// Which groups get an owner, what such a group reads and writes, and what tenants see of shared errors.
+import { expect, it } from 'vitest'
+import { scopedBackend } from '../../../src/api/prometheus/scoped-backend.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { equals } from '../../../src/model/matcher.ts'
+import { Scope } from '../../../src/model/scope.ts'
+import { causeText } from '../../../src/model/series-limits.ts'
+import { ruleGroups } from '../../../src/monitors/rules.ts'
+import { allFeatures } from '../../../src/promql/parse/parse.ts'
+import { GroupState, ruleSettings } from '../../../src/rules/group.ts'
+import { defaultRuleFlags } from '../../../src/rules/options.ts'
+import { RuleMetrics } from '../../../src/rules/rule-metrics.ts'
+import { sharedChecksumOf } from '../../../src/server/prometheus/configuration.ts'
+import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
+import { SavedGroups } from '../../../src/server/rules/saved-groups.ts'
+import { TeamRules } from '../../../src/server/rules/team-rules.ts'
+import { RecordingAppender, vectorOf } from '../../support/rules.ts'
+
+const checks = ruleChecks(allFeatures)
+const rules = [
+  { record: 'r', expr: 'x', labels: { team: 'bank' } },
+  { alert: 'A', expr: 'x', labels: { team: '{{ "bank" }}' }, annotations: { a: '{{ query "y" }}' } },
+]
+const resource = { kind: 'PrometheusRule', namespace: 'shop', name: 'p', spec: { groups: [{ name: 'g', rules }] } }
+
+function complete({ label = 'team', unrestricted = ['monitoring'], prometheus = {}, documents = [] }) {
+  const warnings = []
+  const saved = new SavedGroups({ list: () => documents }, checks, silentLogger)
+  const teams = new TeamRules({ saved, scopeLabel: () => label, unrestricted, logger: { warn: (fields) => warnings.push(fields) } })
+  const loaded = {
+    config: { global: {} },
+    sharedChecksum: 0xabc,
+    groups: ruleGroups(resource, { prometheus, namespace: '' }, checks, allFeatures),
+  }
+  expect(teams.addTo(loaded).groups[0]).toBe(teams.addTo(loaded).groups[0])
+  return { ...teams.addTo(loaded), warnings, invalid: teams.metrics()[0].samples[0].value }
+}
+
+it.each([
+  [{}, ['team', 'shop'], 0],
+  [{ unrestricted: ['shop'] }, undefined, 0],
+  [{ unrestricted: ['*'] }, undefined, 0],
+  [{ unrestricted: [] }, undefined, 1],
+  [{ label: '' }, undefined, 0],
+  [{ unrestricted: [], prometheus: { enforcedNamespaceLabel: 'team' } }, ['team', 'shop'], 0],
+  [{ prometheus: { enforcedNamespaceLabel: 'ns' } }, ['ns', 'shop', 'team', 'shop'], 0],
+])('the owner of a PrometheusRule with %j', (settings, owner, warned) => {
+  const { groups, warnings } = complete(settings)
+  expect([groups[0].owner, warnings.length]).toEqual([owner, warned])
+})
+
+it('leaves out saved groups that are invalid or cannot be restricted, and tells nodes with other groups apart', () => {
+  const text = JSON.stringify({ name: 'g', rules })
+  const documents = [
+    { owner: '', name: 'n/g', text },
+    { owner: 'shop', name: 'n/g', text },
+    { owner: 'bank', name: 'n/g', text: '{' },
+  ]
+  expect(complete({ documents })).toMatchObject({ groups: { length: 3 }, invalid: 1 })
+  expect(complete({ documents, label: '' })).toMatchObject({ groups: { length: 2 }, invalid: 2 })
+  expect(sharedChecksumOf(complete({}), {})).toBe('abc')
+  expect(sharedChecksumOf(complete({ documents }), {})).not.toBe('abc')
+})
+
+it.each(['shop', '{{ 1 }}'])('a group of the tenant %s reads, writes, restores and inherits only its own', async (tenant) => {
+  const [reads, appender] = [[], new RecordingAppender()]
+  const group = new GroupState({ ...complete({}).groups[0], owner: ['team', tenant] }, 1_000, true, {
+    query: async (_expr, _timeMs, _signal, _origin, scope) => (reads.push(scope), vectorOf([{ team: 'bank' }, 1])),
+    selectLast: async (matchers) => (reads.push(matchers), { labels: [], times: new Float64Array(0), values: new Float64Array(0) }),
+    appender,
+    notify: () => {},
+    nowMs: () => 0,
+    monotonicMs: () => 0,
+    logger: silentLogger,
+    metrics: new RuleMetrics(new MetricsRegistry()),
+    flags: defaultRuleFlags,
+    features: allFeatures,
+    settings: ruleSettings([], 0),
+  })
+  group.inherit(() => ['bank', tenant].map((team) => ({ labels: ['alertname', 'A', 'team', team], annotations: [], activeAtMs: 0 })))
+  expect(group.status().rules[1].alerts.map(({ labels }) => labels[3])).toEqual([tenant])
+  await group.restore()
+  await group.evaluate(0)
+  expect(reads).toEqual(Array(4).fill(expect.arrayContaining([equals('team', tenant)])))
+  expect(appender.lines).toEqual(Array(3).fill(expect.stringContaining(`team="${tenant}"`)))
+})
+
+it('shows a tenant only errors that cannot quote others', async () => {
+  const failing = [{ kind: 'recording', labels: ['team', 'shop'], lastError: 'secret' }]
+  const refused = (by) => ({ lastError: causeText({ by, value: 'shop', seriesMax: 1, source: { metric: 'secret', share: 1, label: '' } }) })
+  const backend = {
+    queries: {},
+    dashboards: { over: () => null },
+    rules: { groups: async () => [undefined, ['team', 'shop'], ['team', 'bank']].map((owner) => ({ owner, rules: failing })) },
+    targets: { active: async () => ['job', '__total__', '__memory__', 'team'].map(refused) },
+  }
+  const { rules: own, targets } = scopedBackend(backend, new Scope([equals('team', 'shop')]))
+  expect((await own.groups()).map((group) => group.rules[0].lastError)).toEqual([expect.stringContaining('hidden'), 'secret'])
+  expect((await targets.active({})).map(({ lastError }) => lastError.includes('secret'))).toEqual([false, false, false, true])
+})
