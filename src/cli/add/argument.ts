@@ -23,12 +23,13 @@ export function parseArgument(given: string): Argument {
     throw new PromhiveError('BAD_REQUEST', `cannot use ${text}: an exporter with parameters needs a job in prometheus.yml`)
   if (hasScheme) return { kind: isMetrics ? 'exporter' : 'site', url }
   url.pathname = '/metrics'
+  // As `init` writes it, so that this machine is not added a second time
+  if (url.hostname === 'localhost') url.hostname = '127.0.0.1'
   return { kind: /:\d+$/.test(host) ? 'exporter' : 'machine', url }
 }
 
-/** The target as it is written to a file. All spellings of a target give the same address. */
+/** The target as it is written to a file. */
 export function addressOf({ kind, url }: Argument): string {
   if (kind === 'site') return url.href === `${url.origin}/` ? url.origin : url.href
-  const host = url.hostname === 'localhost' ? '127.0.0.1' : url.hostname
-  return kind === 'machine' ? host : `${host}:${portOf(url)}`
+  return kind === 'machine' ? url.hostname : `${url.hostname}:${portOf(url)}`
 }

@@ -6,7 +6,7 @@ it.each([
   ['::1', 'machine [::1]'],
   ['[::1]:9100', 'exporter [::1]:9100'],
   ['localhost:80', 'exporter 127.0.0.1:80'],
-  ['https://app/x/metrics', 'exporter app:443'],
+  ['https://localhost/x/metrics', 'exporter localhost:443'],
   ['HTTPS://Shop.example:443/#top', 'site https://shop.example'],
   ['http://bücher.example/a b/', 'site http://xn--bcher-kva.example/a%20b/'],
 ])('%j is the %s', (text, expected) => {
