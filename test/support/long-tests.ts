@@ -25,7 +25,7 @@ export const longTests = {
   'test/e2e/hive-{history,losses,node-limit,other-nats,reloads}.test.ts': 'test/sim covers these faults',
 }
 
-/** Tests of rare faults, damaged files and hostile input. They have their own script to keep `npm test` short. CI runs both. */
+/** Tests of rare faults, damaged files and hostile input, and the slowest others. Their own script keeps `npm test` short. CI runs both. */
 export const faultTests = [
   'test/sim/hive{,-availability,-ending,-gone,-history,-kept,-losses,-moved,-partial,-repair-admin,-scripts}.test.ts',
   'test/sim/{alertmanager-cluster,clock-*,ha-pair*,membership,remote-write,series-limits,shipping}.test.ts',
@@ -39,4 +39,7 @@ export const faultTests = [
   'test/e2e/many-senders.test.ts',
   'test/e2e/{saved-rules,mimirtool-requests}.test.ts',
   'test/fuzz/*.test.ts',
+  'test/twin/{twin,pair}.test.ts',
+  'test/sim/{hive-foreign-blocks,promql-scripts}.test.ts',
+  'test/e2e/{build,reload,tool-dump}.test.ts',
 ]
