@@ -20,7 +20,7 @@ export function pooledBuckets(length: number): Float64Array {
   return new Float64Array(page, usedBytes - bytes, length)
 }
 
-/** A copy that holds no page. */
+/** A copy that holds no page. Bounds outside of a page stay shared, because queries reserve no memory for a copy in each sample. */
 export function unpooled(histogram: Histogram): Histogram {
   const own = (buckets: Float64Array): Float64Array => (buckets.length === 0 ? none : buckets.slice())
   const { positiveBuckets, negativeBuckets, customBounds } = histogram
@@ -28,7 +28,7 @@ export function unpooled(histogram: Histogram): Histogram {
     ...histogram,
     positiveBuckets: own(positiveBuckets),
     negativeBuckets: own(negativeBuckets),
-    customBounds: customBounds && own(customBounds),
+    customBounds: customBounds?.buffer.byteLength === pageBytes ? own(customBounds) : customBounds,
   }
 }
 

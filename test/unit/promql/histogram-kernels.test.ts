@@ -1,6 +1,7 @@
 // The fast operations on native histograms against the general ones.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
+import { pooledBuckets, unpooled } from '../../../src/model/bucket-pool.ts'
 import { counterReset, customBucketsSchema } from '../../../src/model/histogram.ts'
 import { compact, multiply, subtract, withCounterReset } from '../../../src/model/histogram-arithmetic.ts'
 import { spansOf } from '../../../src/model/histogram-buckets.ts'
@@ -54,4 +55,13 @@ it.each([
     expect(last).toEqual(original)
   }
   expect(applied).toEqual({ difference: applies, sum: applies })
+})
+
+it('a kept histogram has its own buckets, and shares its bounds unless they are pooled', () => {
+  const histogram = randomHistogram(seededRng(1), { isCustom: true, buckets: 8, share: 1 })
+  const kept = unpooled(histogram)
+  expect(kept).toEqual(histogram)
+  expect(kept.positiveBuckets.buffer).not.toBe(histogram.positiveBuckets.buffer)
+  expect(kept.customBounds).toBe(histogram.customBounds)
+  expect(unpooled({ ...histogram, customBounds: pooledBuckets(8) }).customBounds.buffer.byteLength).toBe(64)
 })
