@@ -168,15 +168,17 @@ it('a flood whose series end at once is refused after ten to twenty times the me
 })
 
 it.each([
-  [1, 400],
-  [2, 204],
-])('when series end after %i samples, their successors get %i, and room five minutes later', async (samples, status) => {
+  [1, 1000, 400],
+  [2, 1000, 204],
+  [1, 240_000, 400],
+  [2, 240_000, 204],
+])('when series end after %i samples %i ms apart, their successors get %i, and room later', async (samples, intervalMs, status) => {
   const world = worldOf({ shards: 1 })
   const sender = new Sender(world, await world.open())
   for (let i = 0; i <= samples; i++) {
     expect(await sender.send(0, 8, i < samples ? 1 : staleNaN)).toBe(204)
     await sender.send(100, 101)
-    await world.clock.advance(1000)
+    await world.clock.advance(i < samples ? intervalMs : 1000)
   }
   expect(await sender.send(8, 14)).toBe(status)
   await world.clock.advance(301_000)

@@ -179,19 +179,21 @@ export class SeriesUsage {
 
   /**
    * Whether most retirable series have just ended after a single sample. Making room for more of these would keep the worker busy with
-   * writing blocks. Samples before an earlier marker do not count, because other replicas may have retired them.
+   * writing blocks. Samples before an earlier marker or a long gap do not count, because other replicas may have retired them.
    */
   isFlood(retirement: Retirement): boolean {
     const retirable = this.retirable(retirement)
     const samples = new SampleColumns()
     const isValue = (i: number): boolean => i >= 0 && !isStaleAt(samples.bits, i) && !isStale(samples.histograms?.[i]?.sum ?? 0)
+    const isVisibleAt = (i: number, timeMs: number): boolean => isValue(i) && timeMs - samples.times[i]! < lookbackMs
     let single = 0
     for (const series of retirable) {
       const endMs = this.#newestMs(series)
       if (endMs <= retirement.idleMs) continue
       samples.clear()
-      readInOrder(this.#head, series, Math.max(this.keptFromMs, endMs - lookbackMs + 1), endMs - 1, samples)
-      if (isValue(samples.length - 1) && !isValue(samples.length - 2)) single++
+      readInOrder(this.#head, series, Math.max(this.keptFromMs, endMs - 2 * lookbackMs), endMs - 1, samples)
+      const last = samples.length - 1
+      if (isVisibleAt(last, endMs) && !isVisibleAt(last - 1, samples.times[last]!)) single++
     }
     return single > retirable.length / 2
   }
