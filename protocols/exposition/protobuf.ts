@@ -72,7 +72,7 @@ export class ProtobufCursor implements ExpositionCursor {
   // The current family
   #familyAt = 0
   #wireType: WireType = 'counter'
-  /** By suffix, the fingerprint of the name. */
+  /** By suffix, the fingerprint of the name, with type and unit if these are labels. */
   readonly #ofNames = suffixes.map(() => new Fingerprint())
   /** Start and end offset of each metric, in turn. */
   readonly #metrics: number[] = []
@@ -200,8 +200,13 @@ export class ProtobufCursor implements ExpositionCursor {
   }
 
   #hashName(which: number): void {
-    this.#ofNames[which]!.reset(this.#seed)
-    this.#ofNames[which]!.addText(this.metadata.family + suffixes[which]!)
+    const { family, type, unit } = this.metadata
+    const fingerprint = this.#ofNames[which]!
+    fingerprint.reset(this.#seed)
+    fingerprint.addText(family + suffixes[which]!)
+    if (!this.#options.typeAndUnitLabels) return
+    fingerprint.addText(type)
+    fingerprint.addText(unit)
   }
 
   #text(outerEnd: number): string {

@@ -6,7 +6,10 @@ export function mergeHashes(known: Uint32Array, fresh: Uint32Array): Uint32Array
   const out = new Uint32Array(known.length + fresh.length)
   out.set(known)
   out.set(fresh, known.length)
-  return out.sort()
+  out.sort()
+  let length = 0
+  for (let i = 0; i < out.length; i++) if (i === 0 || out[i] !== out[length - 1]) out[length++] = out[i]!
+  return out.slice(0, length)
 }
 
 export function hasHash(sorted: Uint32Array, hash: number): boolean {

@@ -118,6 +118,28 @@ it.each([
   expect(rig.scrape.metadata().map(({ family, type, help }) => `${family} ${type} ${help}`)).toEqual(want)
 })
 
+it.each([
+  [{ type: protoTypes.counter }, true, ['g{__type__="counter"} 2', 'g{__type__="gauge"} stale']],
+  [{ unit: 'bytes' }, true, ['g{__type__="gauge", __unit__="bytes"} 2', 'g{__type__="gauge"} stale']],
+  [{ type: protoTypes.counter, unit: 'bytes' }, false, ['g 2']],
+])('a protobuf family changes to %o, with type and unit labels: %s', async (change, typeAndUnitLabels, want) => {
+  const rig = new Rig({}, { typeAndUnitLabels })
+  await rig.take([gauge(1)])
+  expect((await rig.take([{ ...gauge(2), ...change }])).samples).toEqual(want)
+})
+
+it('counts a series as added only once, however many scrapes fail', async () => {
+  const rig = new Rig()
+  const metrics = Array.from({ length: 300 }, (_, i) => ({ labels: { i: String(i) } }))
+  const families = [{ ...gauge(1), metrics }]
+  const invalid = { ...gauge(1), name: '' }
+  for (let i = 0; i < 4; i++) expect((await rig.take([...families, invalid])).error).toContain('invalid metric name')
+  await rig.take([invalid])
+  await rig.take(families)
+  const added = rig.appender.batches.flat().filter(({ series }) => series.startsWith('scrape_series_added'))
+  expect(added.map(({ value }) => value)).toEqual([300, 0, 0, 0, 0, 0])
+})
+
 it('rules may ask what a metric is, and say it', async () => {
   const rules = [
     relabelRule({ sourceLabels: ['__type__'], regex: 'gauge', action: 'drop' }),
