@@ -92,8 +92,11 @@ describe.each(Array.from({ length: isLong ? 48 : 4 }, (_, seed) => seed))('seed 
   it.each([[[]], [['crash', 'election', 'crash']]])('a healthy pair gives the samples of its first server; restarts: %j', async (kinds) => {
     const rng = seededRng(seed)
     const requests = fleetRequests(rng, { stepMs, endMs, queues })
+    // A target that appears just after a restart may begin with a scrape of the other server
+    const isCompared = ({ series }) => kinds.length === 0 || steadyPods.includes(series.split(' ')[1])
     const lines = (samples) =>
       samples
+        .filter(isCompared)
         .filter(({ timeMs }) => timeMs > settledMs && timeMs < lastMs)
         .map((one) => Object.values(one).join())
         .sort()

@@ -137,7 +137,7 @@ it.skipIf(env['TWIN'] !== '1' || referenceMissing || natsMissing)('a pair is as 
     await one.start()
     await pass(2)
   }
-  const sendersMs = await pass(0)
+  await pass(0)
   console.log('rule evaluations:', await ruleTotals('evaluations'), 'failures:', await ruleTotals('evaluation_failures'))
   const logged = stores.flatMap(({ server }) =>
     server.log
@@ -170,7 +170,7 @@ it.skipIf(env['TWIN'] !== '1' || referenceMissing || natsMissing)('a pair is as 
       'sum(container_cpu_usage_seconds_total)',
     ])
       check(await range(server, query, startMs, healthyMs), query).toEqual(await range(a.server, query, startMs, healthyMs))
-    for (const query of perPod) check(await range(server, `(${query} or vector(0)) != ${pods}`, startMs, sendersMs), query).toEqual({})
+    for (const query of perPod) check(await range(server, `(${query} or vector(0)) != ${pods}`, startMs, endMs), query).toEqual({})
     const counters = await server.samples(
       `{__name__=~"http_request_duration_seconds_count|node_cpu_seconds_total"}[${endMs - startMs}ms]`,
       endMs,

@@ -15,7 +15,7 @@ import type { Elect } from './elections.ts'
 import type { Journal, JournalLog } from './journal.ts'
 import { reminderOf, type Source, type Sources } from './sources.ts'
 import type { Claim } from './target-election.ts'
-import { endOf, placeMarker, recentPart, roleOfSample, type Timeline } from './terms.ts'
+import { endOf, isUnreached, placeMarker, recentPart, roleOfSample, type Timeline } from './terms.ts'
 
 export type PairWriterDependencies = Readonly<{
   appender: Appender
@@ -174,6 +174,8 @@ export class PairWriter {
       const timeMs = sample === null ? times[i]! : sample.timeMs
       const marker = isStale(sample === null ? values[i]! : sample.histogram.sum) ? placeMarker(timeline, own.replica, timeMs) : null
       let role = marker?.role ?? roleOfSample(timeline, own.replica, timeMs)
+      // Failed scrapes do not cover a backlog. A held sample stays out, because another node may have dropped its marker already
+      if (role === 'standby' && age === 'new' && marker === null && isUnreached(timeline, timeMs)) role = 'elected'
       if (role === 'undecided') {
         const isHeld = age !== 'overdue' && this.#heldSize < this.#deps.heldMax
         if (isHeld) this.#hold(own, samples, i, timeMs, marker !== null, timeline).overdueAtMs = nowMs + 2 * failoverMs(timeline.stepMs)

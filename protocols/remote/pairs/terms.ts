@@ -37,13 +37,13 @@ export function roleOfSample(timeline: Timeline, replica: string, timeMs: number
   const { terms } = timeline
   if (timeMs > endOf(timeline)) return 'undecided'
   const term = terms[termAt(terms, timeMs)]
-  if (term === undefined || timeMs > term.toMs) return 'standby'
-  // Failed scrapes cover nothing. The storage keeps their `up`, because that series has no gap
-  return term.replica === replica || hasFailed(timeline, term.replica, timeMs, 0) ? 'elected' : 'standby'
+  return term?.replica === replica && timeMs <= term.toMs ? 'elected' : 'standby'
 }
 
-function hasFailed({ failures }: Timeline, replica: string, timeMs: number, marginMs: number): boolean {
-  for (const one of failures) if (one.replica === replica && one.fromMs < timeMs && timeMs < one.toMs + marginMs) return true
+/** Whether the server that is elected at a time could not reach the target then, or up to `marginMs` before. */
+export function isUnreached(timeline: Timeline, timeMs: number, marginMs = 0): boolean {
+  for (const { replica, fromMs, toMs } of timeline.failures)
+    if (fromMs < timeMs && timeMs < toMs + marginMs && roleOfSample(timeline, replica, timeMs) === 'elected') return true
   return false
 }
 
@@ -86,7 +86,7 @@ export function placeMarker(timeline: Timeline, replica: string, timeMs: number)
   const [current, next] = [terms[index], terms[index + 1]]
   if (current === undefined) return { role, timeMs }
   // After failed scrapes, a server does not know the series that its partner has supplied meanwhile
-  if (timeMs <= current.toMs && hasFailed(timeline, current.replica, timeMs, 2 * stepMs)) return { role: 'elected', timeMs }
+  if (isUnreached(timeline, timeMs, 2 * stepMs)) return { role: 'elected', timeMs }
   // Of two scrapes at nearly the same time, the earlier one may have seen the later state
   const isAtEnd = timeMs > current.toMs - stepMs / 2
   if (isAtEnd && next?.replica === replica) return { role: 'elected', timeMs: next.fromMs - 1 }
