@@ -13,6 +13,9 @@ const deadlineMs = 2_000
 /** How long a node that has not responded is skipped, so that not every write waits for the deadline. */
 const skipMs = 3_000
 
+/** Keeps a request within the size of a NATS message, although a claim with many terms has kilobytes. */
+const claimsPerRequestMax = 200
+
 const subjectOf = (node: number): string => `pairs.${node}`
 
 /** Serves the other nodes until the bus is closed. @param hive null for a lone node. @param headBytes the memory for series. */
@@ -24,7 +27,7 @@ export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infin
   const { bus, membership } = hive
   bus.subscribe(subjectOf(membership.number), ({ body }, reply) => reply.send({ body: electHere(body as Claim[]) }))
   const skippedUntilMs = new Map<number, number>()
-  return async (claims) => {
+  const request: Elect = async (claims) => {
     for (const { number, state } of membership.table.nodes) {
       if (number === membership.number || membership.isPartitioned) break
       if (state === 'left' || !membership.isAlive(number) || clock.monotonicMs() < (skippedUntilMs.get(number) ?? 0)) continue
@@ -36,5 +39,11 @@ export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infin
       }
     }
     return electHere(claims)
+  }
+  return async (claims) => {
+    const parts: ReturnType<Elect>[] = []
+    for (let from = 0; from < claims.length; from += claimsPerRequestMax)
+      parts.push(request(claims.slice(from, from + claimsPerRequestMax)))
+    return (await Promise.all(parts)).flat()
   }
 }

@@ -140,7 +140,7 @@ describe.each(Array.from({ length: isLong ? 48 : 4 }, (_, seed) => seed))('seed 
     expectCounters(samples, 3 * stepMs)
     expect(of(samples, 'read_ms p0').length).toBeLessThanOrEqual(endMs / stepMs + 4)
     // Where one queue of a server is minutes behind another, its series are filled from the partner's backlog
-    if (queues === 1 && which === 'no') expect(allMiscounts(samples)).toEqual([])
+    if (queues === 1) expect(allMiscounts(samples)).toEqual([])
   })
 })
 
@@ -269,4 +269,11 @@ it('the journal stays small, and continues after a full disk', async () => {
     { atMs: 3_018_000, restart: 'crash' },
   ])
   expect(samples).toEqual([...request(1, 0, 3_000).samples, ...request(2, 3_010).samples])
+})
+
+it('a backlog has the first sample of a series that a restarted partner has sent once', async () => {
+  const up = { series: 'up p0' }
+  const partner = [request(1, 0, 105, up), request(2, 5, 110, up), request(2, 612, 612, up), request(2, 612)]
+  const samples = await stored([...partner, request(1, 120, 600, { ...up, at: 613 }), request(1, 600, 600, { at: 613 })])
+  expect(of(samples, 'depth p0').map(({ timeMs }) => timeMs)).toEqual([600_000, 612_000])
 })

@@ -4,7 +4,7 @@ import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { isStaleAt } from '../../../src/model/staleness.ts'
-import { spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
+import { shortStepMs, spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
 import { verdict } from '../../../src/tsdb/head/ha-replicas.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
 import { readSeries } from '../../../src/tsdb/head/read.ts'
@@ -68,7 +68,7 @@ function fillsGap(
 ): boolean {
   const judged = verdicts![entry]
   const role = batch.origins?.[entry] ?? origin.plain
-  const stepMs = head.replicas.stepMs(series)
+  const stepMs = head.replicas.stepMs(series, role === origin.elected ? shortStepMs : undefined)
   if (role === origin.plain) {
     // A record without an election: src/tsdb/head/ha-without-election.ts
     if (timeMs < bounds.oldestMs || (isMarker && judged !== verdict.late)) return false

@@ -49,8 +49,8 @@ export class HaReplicas {
   }
 
   /** The estimated interval of a series that has a replica. */
-  stepMs(series: number): number {
-    return this.words[series * rowWords + word.step] || unknownStepMs
+  stepMs(series: number, unknownMs = unknownStepMs): number {
+    return this.words[series * rowWords + word.step] || unknownMs
   }
 
   /** The time of the newest sample that had the verdict `store`. */

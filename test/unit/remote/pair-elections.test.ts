@@ -47,3 +47,19 @@ it.each([
   receiving.start({ append: async (batch) => batch.origin })
   expect([await receiving.appender.append({ origin: origin.tenant }), receiving.pairs.isElecting()]).toEqual([expected, reads === 3])
 })
+
+it.each([
+  [200, [200]],
+  [201, [200, 1]],
+])('%i claims go to the electing node in requests of %j', async (length, expected) => {
+  const [elections, sizes] = [new Elections(), []]
+  const request = async (_, { body }) => {
+    sizes.push(body.length)
+    return { body: elections.elect(body, 0) }
+  }
+  const membership = { number: 2, isAlive: () => true, table: { nodes: [{ number: 1, state: 'member' }] } }
+  const { elect } = new Receiving(simulatedClock(), { bus: { subscribe: () => {}, request }, membership }).pairs
+  const claims = Array.from({ length }, (_, target) => claim('a', [target], { target }))
+  expect((await elect(claims)).map(({ terms }) => terms[0].toMs)).toEqual([...claims.keys()])
+  expect(sizes).toEqual(expected)
+})
