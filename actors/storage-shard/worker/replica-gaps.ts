@@ -4,7 +4,7 @@ import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { isStaleAt } from '../../../src/model/staleness.ts'
-import { shortStepMs, spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
+import { spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
 import { verdict } from '../../../src/tsdb/head/ha-replicas.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
 import { readSeries } from '../../../src/tsdb/head/read.ts'
@@ -17,6 +17,8 @@ import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 type StoredShard = Readonly<{ head: Head; minTime: number; blocks: () => readonly SeriesPart[] }>
 type JudgedRecord = Readonly<{ batch: WriteBatch; bounds: Bounds; verdicts: Uint8Array | null }>
 
+/** The step that is assumed for an elected sample of a new series. With a long one, the partner's next scrape would seem to cover it. */
+const shortStepMs = 5_000
 const nearby = new SampleColumns()
 
 /** Whether an entry of a record is dropped in favour of the other server of its HA pair. */
@@ -68,7 +70,7 @@ function fillsGap(
 ): boolean {
   const judged = verdicts![entry]
   const role = batch.origins?.[entry] ?? origin.plain
-  const stepMs = head.replicas.stepMs(series, role === origin.elected ? shortStepMs : undefined)
+  const stepMs = head.replicas.stepMs(series, role === origin.elected && !isMarker ? shortStepMs : undefined)
   if (role === origin.plain) {
     // A record without an election: src/tsdb/head/ha-without-election.ts
     if (timeMs < bounds.oldestMs || (isMarker && judged !== verdict.late)) return false

@@ -23,8 +23,7 @@ const distanceMsMax = 2 ** 29
 
 /** The least distance between samples of two servers, in steps. The election keeps half a step, by its own estimate of the step. */
 export const spacingSteps = 0.45
-/** The step that is assumed for the elected server's samples of a new series. A long one would drop those that the election has chosen. */
-export const shortStepMs = 1_000
+const unknownSpacingMs = 450
 
 /** How long a series waits for the elected server. This is longer than the election waits, so that whole targets fail over first. */
 export function standbyWaitMs(stepMs: number): number {
@@ -77,7 +76,7 @@ export function judgeWithElection(
     // A marker may be the first entry of a series, whose samples are in a block, or still held by another node
     if (isElected ? isAbsent && leadMs < Infinity : isAbsent || !isActive) return verdict.duplicate
   } else if (isElected) {
-    if (!isActive && !isAbsent && leadMs <= rows.stepMs(series, shortStepMs) * spacingSteps) return verdict.duplicate
+    if (!isActive && !isAbsent && leadMs <= (words[w + word.step]! * spacingSteps || unknownSpacingMs)) return verdict.duplicate
   } else if (Math.min(timeMs - awaitedMs, isActive ? Infinity : leadMs) <= standbyWaitMs(stepMs)) return verdict.duplicate
 
   if (!isActive) rows.swap(series)
