@@ -7,7 +7,7 @@ import { hashOfLabelBytes } from '../../protocols/bus/shard-numbers.ts'
 import { verdict, type HaReplicas } from '../../src/tsdb/head/ha-replicas.ts'
 import { readAnnouncements } from '../../protocols/bus/announcements.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import { modulusOfRecord } from '../../protocols/bus/write-batch.ts'
+import { modulusOfRecord, wasSpooled } from '../../protocols/bus/write-batch.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
 import { judgeRecord, setReplica, type PublisherRefs } from '../storage-shard/shared/replica-verdicts.ts'
 import { mixedOrder } from './entry-order.ts'
@@ -124,9 +124,14 @@ export class AnnouncedSeries {
   }
 
   /** Returns which entries of the last accepted record are duplicates from HA pairs. Must be called once for each record of the log. */
-  judge(batch: WriteBatch, replicas: HaReplicas): Uint8Array | null {
+  judge(record: Uint8Array, batch: WriteBatch, replicas: HaReplicas): Uint8Array | null {
     const verdicts = judgeRecord(batch, this.#current, replicas)
-    return verdicts?.map((judged) => (judged === verdict.lateOfPartner ? verdict.duplicate : judged)) ?? null
+    if (verdicts === null) return null
+    // While NATS is down, nodes elect on their own, so a spooled record may have a second elected server
+    const ofEarlierTerm = wasSpooled(record) ? verdict.duplicate : verdict.late
+    return verdicts.map((one) =>
+      one === verdict.lateOfPartner ? verdict.duplicate : one === verdict.lateOfEarlierTerm ? ofEarlierTerm : one,
+    )
   }
 
   /** Replays the timestamps of a record that was sent earlier, so that later duplicate and out-of-order samples are recognized. */

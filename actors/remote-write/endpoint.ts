@@ -329,7 +329,7 @@ export class Endpoint {
         // Other readers may have used the columns meanwhile.
         batch = decodeWriteBatch(bytes, columns)
       }
-      const verdicts = announced.judge(batch, this.#series.replicas)
+      const verdicts = announced.judge(bytes, batch, this.#series.replicas)
       if (isNew) this.#entries(shard, offset, batch, verdicts)
       // A record rebuilt from the storage may hold unsent samples. Noting their times would drop them as duplicates when the log has them.
       else if (isRebuilt !== true) announced.noteTimes(batch, verdicts, this.#series.newest)

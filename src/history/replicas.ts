@@ -85,7 +85,8 @@ export function chooseRuns(preferred: Points, other: Points, range: TimeRange, o
       if (filling.length > 0) {
         // A staleness marker stays if the other replica does not continue the series at once
         const first = filling[0]!.from
-        const continues = first > 0 && !isStale(others, first - 1)
+        const hasEnded = isStale(others, first) && outages?.some((outage) => outage.afterMs === markerMs) === true
+        const continues = first > 0 && !isStale(others, first - 1) && !hasEnded
         take(preferred, runStart, markerMs + (continues ? intervalAt(others, first) : 0) < others.times[first]! ? marker + 1 : marker)
         for (const run of filling) runs.push(run)
         runStart = i

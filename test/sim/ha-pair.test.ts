@@ -67,7 +67,8 @@ async function live(seed, names, trouble, { failing = true } = {}) {
   const faults = failing ? pairFaults(rng, stepMs, endMs) : []
   const queues = Map.groupBy(pairSamples(rng, { stepMs, endMs, series: seriesCount, faults }), (one) => `${one.replica} ${one.series}`)
   await world.run(Promise.all([...[...queues.values()].map(send), trouble(world, rng)]), 2 * endMs)
-  await clock.advance(30_000)
+  // The last held samples are stored after 25 s, and reach second replicas 10 s later
+  await clock.advance(45_000)
 
   const copies = new Map<string, unknown[]>()
   for (const node of world.nodes)

@@ -4,7 +4,7 @@ import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { isStaleAt } from '../../../src/model/staleness.ts'
-import { spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
+import { reachSteps, shortStepMs, spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
 import { verdict } from '../../../src/tsdb/head/ha-replicas.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
 import { readSeries } from '../../../src/tsdb/head/read.ts'
@@ -17,8 +17,6 @@ import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 type StoredShard = Readonly<{ head: Head; minTime: number; blocks: () => readonly SeriesPart[] }>
 type JudgedRecord = Readonly<{ batch: WriteBatch; bounds: Bounds; verdicts: Uint8Array | null }>
 
-/** The step that is assumed for an elected sample of a new series. With a long one, the partner's next scrape would seem to cover it. */
-const shortStepMs = 5_000
 const nearby = new SampleColumns()
 
 /** Whether an entry of a record is dropped in favour of the other server of its HA pair. */
@@ -82,7 +80,7 @@ function fillsGap(
   if (judged === verdict.inGap) return read(head, series, timeMs - stepMs * spacingSteps, timeMs + stepMs * spacingSteps) === 0
   // The range is a whole step long, so it has a sample wherever the other server's are stored
   const fromMs = timeMs - stepMs * spacingSteps
-  if (role === origin.elected) return !head.replicas.hasPartner(series) || read(head, series, fromMs, fromMs + stepMs * 1.02) === 0
+  if (role === origin.elected) return !head.replicas.hasPartner(series) || read(head, series, fromMs, timeMs + stepMs * reachSteps) === 0
   // The standby needs proof of a gap, and older samples may have left the head
   const toMs = timeMs + standbyWaitMs(stepMs)
   const oldestMs = bounds.minValidMs

@@ -78,14 +78,13 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const snapshots = new WorkerSnapshots({ disk, dataDirectory, clock, jobs, chunks, deletions, manifests, schedule, log, send })
 
   const metrics = new MetricsRegistry()
-  const runtime = new ActorRuntime({ clock, random, logger: log, metrics })
   const hinted = new HintedRecords(disk, head.options)
   const recent = new RecentSamples(head, clock, setup.hive !== undefined)
   const open = new WorkerShards({
     head,
     shards,
     load: (id, modulus) => loader.add(id, modulus),
-    runtime,
+    runtime: new ActorRuntime({ clock, random, logger: log, metrics }),
     setup,
     disk,
     clock,

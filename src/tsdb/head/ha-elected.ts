@@ -23,7 +23,12 @@ const distanceMsMax = 2 ** 29
 
 /** The least distance between samples of two servers, in steps. The election keeps half a step, by its own estimate of the step. */
 export const spacingSteps = 0.45
-const unknownSpacingMs = 450
+/** The same while the step is unknown. More would leave gaps with short intervals. */
+const unknownSpacingMs = 1_200
+/** A stored sample covers a late one that precedes it by up to so many steps. With `spacingSteps`, this is a little over one step. */
+export const reachSteps = 0.57
+/** The step that is assumed for a late sample of a new series. With a long one, the partner's next scrape would seem to cover it. */
+export const shortStepMs = 5_000
 
 /** How long a series waits for the elected server. This is longer than the election waits, so that whole targets fail over first. */
 export function standbyWaitMs(stepMs: number): number {
@@ -70,7 +75,9 @@ export function judgeWithElection(
       times[t + time.gapStart] = timeMs
       return verdict.inGap
     }
-    return isActive && isElected ? verdict.late : verdict.lateOfPartner
+    if (isActive && isElected) return verdict.late
+    const isNear = times[t + time.gapless]! - timeMs <= rows.stepMs(series, shortStepMs) * reachSteps
+    return isElected && !isNear ? verdict.lateOfEarlierTerm : verdict.lateOfPartner
   }
   if (isMarker) {
     // A marker may be the first entry of a series, whose samples are in a block, or still held by another node

@@ -14,6 +14,8 @@ export const verdict = {
   lateOfPartner: 3,
   /** The sample is late, and lies in the series' last gap, which the row has. Remote write passes it on. */
   inGap: 4,
+  /** Like `lateOfPartner`, but the replica was elected at that time, and the row knows of no sample nearby. */
+  lateOfEarlierTerm: 5,
 } as const
 export type Verdict = (typeof verdict)[keyof typeof verdict]
 

@@ -91,3 +91,20 @@ it.each([5_000, 19_000])('results of rules are not doubled while the first serve
   const query = 'sum(count_over_time(recorded[5m]))'
   expect(differences((await world.query(query, range)).answer, truth(a, query, range))).toEqual([])
 })
+
+it('a series stays ended if the first server ends it with its last scrape before an outage', async () => {
+  const a = scraped(9_000, [484_000], (timeMs) => (timeMs > 507_000 && timeMs < 650_000 ? 'down' : ''))
+  const world = await pair('us', a, scraped(2_000, [484_000]))
+  expect(differences((await world.query('count(pod_info)', range)).answer, truth([], 'vector(1)', range))).toEqual([])
+})
+
+it('a pod counts once wherever a change lies around the start of an outage', async () => {
+  const rng = seededRng(1)
+  const around = { startMs: 400_000, endMs: 800_000, stepMs: 3_000 }
+  for (let i = 0; i < repetitions(120); i++) {
+    const changesMs = [430_000 + rng.below(100_000), 560_000 + rng.below(100_000)]
+    const a = scraped(rng.below(stepMs), changesMs, (timeMs) => (timeMs > 500_000 && timeMs < 630_000 ? 'down' : ''))
+    const world = await pair('us', a, scraped(rng.below(stepMs), changesMs))
+    expect(differences((await world.query('count(pod_info)', around)).answer, truth([], 'vector(1)', around))).toEqual([])
+  }
+})
