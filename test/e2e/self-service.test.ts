@@ -10,7 +10,9 @@ import { clientSecret, startProvider } from '../support/access/oidc-provider.ts'
 import { eventually, expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
 import { Exporter } from '../support/exporter.ts'
 import { natsMissing } from '../support/nats/server.ts'
-import { freePort, launcher, missingPrograms, node, Process, until } from '../support/processes.ts'
+import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
+import { launcher } from '../support/hive/real-hive.ts'
+import { node } from '../support/server.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 
 const missing = natsMissing + missingPrograms('chromium')
@@ -121,7 +123,7 @@ describe.skipIf(missing !== '')(`a team that serves itself ${missing}`, { timeou
   it('creates a dashboard, and sees its limits and series', async () => {
     await open('dashboards')
     await page.getByRole('button', { name: /^New/ }).click()
-    await page.getByLabel('Title').fill('Our queues')
+    await page.getByRole('dialog').getByLabel('Title').fill('Our queues')
     await page.getByLabel('Tenant').selectOption('shop')
     await click('button', 'Create')
     await page.getByRole('button', { name: 'Save', exact: true }).waitFor()
