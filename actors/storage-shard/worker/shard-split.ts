@@ -5,7 +5,7 @@ import { ByteWriter } from '../../../src/base/bytes.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
 import type { ShardId } from '../../../src/model/ids.ts'
 import { placementHash } from '../../../src/model/label-bytes.ts'
-import { canLink, linkBlock } from '../../../src/tsdb/block/directory.ts'
+import { canLink, linkBlock, setAsideBlock } from '../../../src/tsdb/block/directory.ts'
 import { writeMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import { derivedUlid } from '../../../src/tsdb/block/ulid.ts'
@@ -28,6 +28,8 @@ export function linkChild(disk: Disk, dataDirectory: string, parent: Parent, chi
     disk.remove(`${target}.tmp`)
     linkBlock(disk, path, `${target}.tmp`)
     writeMeta(disk, `${target}.tmp`, linked)
+    // An earlier attempt may have left a block whose shard can no longer be read.
+    if (disk.exists(target)) setAsideBlock(disk, dataDirectory, linked.ulid)
     disk.rename(`${target}.tmp`, target)
   }
   disk.syncDirectory(dataDirectory)
