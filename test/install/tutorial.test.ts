@@ -122,7 +122,7 @@ describe.skipIf(root === undefined)('the tutorial (skipped unless run by npm run
     await web2.stop()
     site.close().closeAllConnections()
     await soon('two notifications', () => notifications.length >= 2)
-    expect(notifications.map(({ title }) => title).sort()).toEqual([
+    expect(notifications.map(({ title }) => String(title)).sort()).toEqual([
       '[FIRING] https://shop.example.org is down: no response, or an invalid certificate',
       /^\[FIRING.*/m.exec(tutorial)[0],
     ])
