@@ -15,7 +15,7 @@ import { EvaluationPlaces, GroupState, groupKey, ruleSettings } from '../../src/
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/rules/options.ts'
 import type { QueryFunction, SelectLastFunction } from '../../src/rules/querying.ts'
 import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
-import { groupPhaseMs, sharedFile } from '../../src/rules/slots.ts'
+import { groupPhaseMs, pathEndings, resourceFilePrefix, sharedFile } from '../../src/rules/slots.ts'
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { groupItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
@@ -104,7 +104,7 @@ export class RuleManager {
       ...(tracer !== undefined && { tracer }),
       settings: ruleSettings([], 0),
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
-      pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, sharedFile(file)) ?? 0,
+      pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       onAlertsSent: (group, rule, alerts) => deps.firing?.publish(ruleKey(group, rule), alerts),
       notify: (expr, alerts) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl))),
@@ -190,15 +190,26 @@ export class RuleManager {
 
   /** Pauses or resumes a rule group; see `pauseGroup` in protocols/bus/control.ts. */
   pause(order: Pause): readonly RuleGroupStatus[] {
-    this.#deps.pauses?.take([{ ...order, one: sharedFile(order.one) }])
+    this.#deps.pauses?.take([{ ...order, one: this.#endingOf(order.of, order.one) }])
     return this.#named(order.of, order.one).map(({ state }) => state.status())
   }
 
   /** @param file '' for any. */
   #named(name: string, file: string): Running[] {
+    const ending = this.#endingOf(name, file)
     return [...this.#groups.values()].filter(
-      ({ state: { options } }) => options.name === name && (file === '' || sharedFile(options.file) === sharedFile(file)),
+      ({ state: { options } }) => options.name === name && (file === '' || pathEndings(options.file).includes(ending)),
     )
+  }
+
+  /**
+   * The shortest end of a path that distinguishes the groups with this name, because nodes may keep their files in different directories.
+   * A PrometheusRule has the same path everywhere, and another namespace may use its name at any time.
+   */
+  #endingOf(name: string, file: string): string {
+    if (file.startsWith(resourceFilePrefix)) return file
+    const namesakes = (this.#options?.groups ?? []).filter((group) => group.name === name).map((group) => pathEndings(group.file))
+    return pathEndings(file).find((ending) => namesakes.filter((endings) => endings.includes(ending)).length <= 1) ?? file
   }
 
   /** Returns a function for long loops to await, which yields to the event loop every few milliseconds. */

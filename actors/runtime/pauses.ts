@@ -38,13 +38,11 @@ export class Pauses {
     return [...this.#pauses.values()]
   }
 
-  /** The end of the pause of a target or rule group; 0 if it is not paused. */
-  untilMs(of: Pause['kind'], name: string, one: string): number {
+  /** The end of the pause of a target or rule group; 0 if it is not paused. @param ones all texts by which an order can name it. */
+  untilMs(of: Pause['kind'], name: string, ...ones: readonly string[]): number {
     if (this.#pauses.size === 0) return 0
-    const own = this.#pauses.get(keyOf(of, name, one))
-    const common = this.#pauses.get(keyOf(of, name, ''))
-    // Of the order for this item and the one for all items with this name, the later one wins.
-    const pause = own === undefined || (common !== undefined && common.orderedMs > own.orderedMs) ? common : own
+    // Of the orders for this item and the one for all items with this name, the latest wins.
+    const [pause] = [...ones, ''].flatMap((one) => this.#pauses.get(keyOf(of, name, one)) ?? []).sort((a, b) => b.orderedMs - a.orderedMs)
     return pause !== undefined && pause.untilMs > this.#deps.clock.nowMs() ? pause.untilMs : 0
   }
 

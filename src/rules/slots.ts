@@ -17,6 +17,14 @@ export function sharedFile(file: string): string {
   return file.slice(file.lastIndexOf('/') + 1)
 }
 
+/** For `a/b/c`: `c`, `b/c` and `a/b/c`. */
+export function pathEndings(file: string): string[] {
+  return file.split('/').map((_, i, parts) => parts.slice(-i - 1).join('/'))
+}
+
+/** The groups of a PrometheusRule have this file, followed by `‹namespace›/‹name›`. */
+export const resourceFilePrefix = 'prometheusRule/'
+
 /** The last slot at or before `nowMs`. */
 export function slotBefore(nowMs: number, intervalMs: number, phaseMs: number): number {
   return Math.floor((nowMs - phaseMs) / intervalMs) * intervalMs + phaseMs

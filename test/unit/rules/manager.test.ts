@@ -472,3 +472,20 @@ it('refuses a configuration whose expressions do not parse, and keeps the old on
   expect(manager.groups().map(({ name }) => name)).toEqual(['g'])
   await manager.stop()
 })
+
+it.each([
+  ['prometheusRule', 'prometheusRule/shop/alerts', ['shop']],
+  ['/rules', '/rules/shop/alerts', ['shop']],
+  ['/rules', '/of/another/node/shop/alerts', ['shop']],
+  ['prometheusRule', 'prometheusRule/gone/alerts', []],
+  ['prometheusRule', 'alerts', ['bank', 'shop']],
+])('of groups with equal names below %s, an order for %s pauses %j', async (directory, one, teams) => {
+  const { manager } = setUp()
+  const fileOf = (team) => `${directory}/${team}/alerts`
+  await manager.apply(options(...['bank', 'shop'].map((team) => group('g', [record('r', 'up')], { file: fileOf(team) }))))
+  const paused = () => manager.groups().flatMap(({ file, pausedUntilMs }) => (pausedUntilMs ? file : []))
+  expect(manager.pause({ kind: 'group', of: 'g', one, untilMs: startMs + 1_000, orderedMs: startMs })).toHaveLength(teams.length)
+  expect(paused()).toEqual(teams.map(fileOf))
+  manager.pause({ kind: 'group', of: 'g', one: fileOf('shop'), untilMs: 0, orderedMs: startMs + 1 })
+  expect(paused()).toEqual(teams.filter((team) => team !== 'shop').map(fileOf))
+})
