@@ -43,6 +43,15 @@ export class DocumentFolder {
     return this.#deps.disk.exists(`${this.directory}/${path}`)
   }
 
+  /** The paths of all files except hidden ones, relative to the directory. */
+  files(prefix = ''): string[] {
+    const { disk } = this.#deps
+    return disk
+      .list(`${this.directory}/${prefix}`.slice(0, -1))
+      .filter((name) => !name.startsWith('.') && this.has(prefix + name))
+      .flatMap((name) => (disk.stat(`${this.directory}/${prefix}${name}`).isDirectory ? this.files(`${prefix}${name}/`) : prefix + name))
+  }
+
   /** The text of the current version, from the history or else from the file. Null if it was deleted, or if both are damaged. */
   current(uid: string): Uint8Array | null {
     const hash = this.history.heads(uid)[0]?.hash ?? ''
@@ -73,7 +82,7 @@ export class DocumentFolder {
     const { history } = this
     const path = this.kind.pathOf(uid)
     try {
-      const found = this.#keepFile(uid, path, (hash) => !history.hasText(uid, hash))
+      const found = this.#keepFile(uid, path, (hash) => !history.hasVersion(uid, hash))
       this.#unwritten.add(uid)
       history.add(uid, versions, texts)
       const current = history.heads(uid)[0]?.hash ?? ''

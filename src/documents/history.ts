@@ -1,12 +1,13 @@
 // The last versions of saved documents. Each version names those that it replaced, so the histories of two nodes can be merged, and
 // saves that did not know of each other can be detected.
 //
-//   ‹directory›/‹name›/index.json     { "version": 1, "uid": …, "versions": [Version, …] }, the newest first
+//   ‹directory›/‹name›/index.json     { "version": 1, "uid": …, "versions": [Version, …], "check": ‹hash of both› }, the newest first
+//   ‹directory›/‹name›/spare.json     a copy of the index, because nothing else has the owner and name of a document
 //   ‹directory›/‹name›/‹hash›.json    a text, in any format; it is written before the index that refers to it
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import { count, flag, list, object, text, textOf } from '../base/shape.ts'
+import { count, flag, list, object, text, textOf, withDefault } from '../base/shape.ts'
 import { xxhash64 } from '../base/xxhash64.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
 
@@ -53,7 +54,13 @@ export const versionsShape = list(
     timeMs: count,
   }),
 )
-const indexShape = object({ uid: text, versions: versionsShape })
+/** Release 0.2 writes no `check`. */
+const indexShape = object({ uid: text, versions: versionsShape, check: withDefault(text, '') })
+/** In the order in which they are read. They are written in reverse, so the spare is never the older one. */
+const indexFiles = ['index.json', 'spare.json']
+
+/** The shape gives the keys a fixed order. */
+const checkOf = (uid: string, versions: readonly Version[]): string => versionOf(JSON.stringify([uid, versionsShape(versions, '')]))
 
 /** All nodes choose the same versions, in the same order. */
 const newest = (versions: readonly Version[]): readonly Version[] =>
@@ -65,15 +72,24 @@ export class VersionHistory {
   readonly #disk: Disk
   readonly #directory: string
   readonly #versions = new Map<string, readonly Version[]>()
+  /** Documents whose index was read from the spare. */
+  readonly #damaged = new Set<string>()
 
   /** @throws PromhiveError STORAGE_NEWER. */
   constructor(disk: Disk, directory: string, logger: Logger) {
     this.#disk = disk
     this.#directory = directory
-    for (const name of disk.list(directory)) {
-      const path = `${directory}/${name}/index.json`
+    for (const name of disk.list(directory)) this.#open(name, logger)
+  }
+
+  #open(name: string, logger: Logger): void {
+    for (const file of indexFiles) {
+      const path = `${this.#directory}/${name}/${file}`
       try {
-        if (disk.exists(path)) this.#load(path)
+        if (!this.#disk.exists(path)) continue
+        const uid = this.#load(path)
+        if (file !== indexFiles[0]) this.#damaged.add(uid)
+        return
       } catch (thrown) {
         if (thrown instanceof PromhiveError && thrown.code === 'STORAGE_NEWER') throw thrown
         logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the earlier versions of a saved document')
@@ -81,12 +97,15 @@ export class VersionHistory {
     }
   }
 
-  #load(path: string): void {
+  /** Returns the uid. */
+  #load(path: string): string {
     const json: unknown = JSON.parse(utf8Text(this.#disk.read(path)))
     if (object({ version: count })(json, '').version > indexVersion)
       throw new PromhiveError('STORAGE_NEWER', `cannot open ${path}: a newer Promhive has written it`, { path })
-    const { uid, versions } = indexShape(json, '')
+    const { uid, versions, check } = indexShape(json, '')
+    if (check !== '' && check !== checkOf(uid, versions)) throw new PromhiveError('STORAGE_CORRUPT', 'checksum does not match', { path })
     this.#versions.set(uid, versions)
+    return uid
   }
 
   uids(): readonly string[] {
@@ -117,6 +136,11 @@ export class VersionHistory {
   }
 
   hasText(uid: string, hash: string): boolean {
+    return this.hasVersion(uid, hash) && this.#disk.exists(`${this.#directoryOf(uid)}/${hash}.json`)
+  }
+
+  /** Whether a version had this text, which may have been removed since. */
+  hasVersion(uid: string, hash: string): boolean {
     return hash !== '' && this.versions(uid).some((one) => one.hash === hash)
   }
 
@@ -138,19 +162,40 @@ export class VersionHistory {
     return newest([...versions, ...this.versions(uid)]).filter(({ id }) => !own.has(id))
   }
 
-  /** Adds versions durably, and removes the oldest. Leaves out versions whose text is neither stored nor in `texts`. */
+  /** Adds versions durably, and removes the oldest. Leaves out versions that would be current without having a text. */
   add(uid: string, versions: readonly Version[], texts: ReadonlyMap<string, Uint8Array>): void {
     const disk = this.#disk
-    const complete = this.lacking(uid, versions).filter(({ hash }) => hash === '' || texts.has(hash) || this.hasText(uid, hash))
-    if (complete.length === 0) return
+    // A replaced version is needed even without its text: its parents would otherwise become current again
+    const replaced = new Set(this.versions(uid).flatMap(({ parents }) => parents))
+    const complete: Version[] = []
+    for (const version of this.lacking(uid, versions)) {
+      const { id, hash, parents } = version
+      if (!(hash === '' || replaced.has(id) || texts.has(hash) || this.hasText(uid, hash))) continue
+      complete.push(version)
+      for (const parent of parents) replaced.add(parent)
+    }
+    if (complete.length === 0 && !this.#damaged.has(uid)) return
     const directory = this.#directoryOf(uid)
     const kept = newest([...complete, ...this.versions(uid)])
     makeDurableDirectory(disk, directory)
     for (const [hash, bytes] of texts) replaceFile(disk, `${directory}/${hash}.json`, bytes)
-    replaceFile(disk, `${directory}/index.json`, utf8Bytes(JSON.stringify({ version: indexVersion, uid, versions: kept }, null, 1)))
+    const index = utf8Bytes(JSON.stringify({ version: indexVersion, uid, versions: kept, check: checkOf(uid, kept) }, null, 1))
+    for (const file of indexFiles.toReversed()) replaceFile(disk, `${directory}/${file}`, index)
     this.#versions.set(uid, kept)
-    const needed = new Set(['index.json', ...kept.map(({ hash }) => `${hash}.json`)])
-    for (const name of disk.list(directory)) if (!needed.has(name)) disk.remove(`${directory}/${name}`)
+    this.#damaged.delete(uid)
+    this.removeTexts(uid, kept)
+  }
+
+  removeTexts(uid: string, except: readonly Version[] = []): void {
+    const directory = this.#directoryOf(uid)
+    const needed = new Set([...indexFiles, ...except.map(({ hash }) => `${hash}.json`)])
+    for (const name of this.#disk.list(directory)) if (!needed.has(name)) this.#disk.remove(`${directory}/${name}`)
+  }
+
+  /** Removes all versions, also a deletion. Another node that has missed the deletion would bring the document back. */
+  forget(uid: string): void {
+    this.#disk.remove(this.#directoryOf(uid))
+    this.#versions.delete(uid)
   }
 
   #directoryOf(uid: string): string {

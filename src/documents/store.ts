@@ -31,6 +31,8 @@ export type DocumentChange = DocumentKey &
     edit: (current: string | null) => string | null | Promise<string | null>
   }>
 
+const deletedKeptMs = 30 * 86_400_000
+
 const uidOf = ({ owner, name }: DocumentKey): string => `${joinName(owner)}/${name}`
 /** Does not throw, because a file that was edited on disk may be in any encoding. */
 const textOf = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
@@ -40,10 +42,14 @@ export class DocumentStore {
   readonly #changes: ChangeQueue
   readonly #documents = new Map<string, SavedDocument>()
   readonly #listeners = new Set<() => void>()
+  readonly #isShared: boolean
+  /** Deleted documents that have no texts any more. */
+  readonly #pruned = new Set<string>()
 
   /** @param sharing null outside a hive. */
   constructor(folder: DocumentFolder, sharing: Sharing | null) {
     this.#folder = folder
+    this.#isShared = sharing !== null
     this.#changes = new ChangeQueue(sharing)
     for (const uid of folder.history.uids()) this.#load(uid)
     folder.onChange = (uid) => this.#load(uid)
@@ -63,12 +69,47 @@ export class DocumentStore {
 
   /** The newest first. */
   versions(key: DocumentKey): readonly VersionData[] {
-    return this.#folder.history.versions(uidOf(key)).map(versionData)
+    const [{ history }, uid] = [this.#folder, uidOf(key)]
+    const isReadable = (hash: string): boolean => hash === this.get(key)?.version || history.hasText(uid, hash)
+    return history
+      .versions(uid)
+      .filter(({ hash }) => hash === '' || isReadable(hash))
+      .map(versionData)
   }
 
   /** @throws PromhiveError NOT_FOUND. */
   text(key: DocumentKey, version: string): string {
-    return textOf(this.#folder.history.read(uidOf(key), version))
+    const current = this.get(key)
+    return current?.version === version ? current.text : textOf(this.#folder.history.read(uidOf(key), version))
+  }
+
+  /** The files of documents that `list` lacks, because their text or their history is lost. */
+  unreadable(): string[] {
+    const { history, kind, directory } = this.#folder
+    const expected = history.uids().filter((uid) => history.heads(uid)[0]?.hash !== '')
+    const paths = new Set([...expected.map(kind.pathOf), ...this.#folder.files().filter((path) => /\.(yml|json)$/.test(path))])
+    for (const uid of this.#documents.keys()) paths.delete(kind.pathOf(uid))
+    return Array.from(paths, (path) => `${directory}/${path}`)
+  }
+
+  /** Removes the history of documents that were deleted long ago, or before many others of their owner. */
+  prune(nowMs: number): void {
+    const { history, kind } = this.#folder
+    const deleted = history
+      .uids()
+      .filter((uid) => !this.#pruned.has(uid) && history.heads(uid)[0]?.hash === '')
+      .map((uid) => ({ uid, ageMs: nowMs - history.heads(uid)[0]!.timeMs }))
+      .sort((a, b) => a.ageMs - b.ageMs)
+    const expired = [...Map.groupBy(deleted, ({ uid }) => splitName(uid)[0]).values()]
+      .flatMap((ofOwner) => ofOwner.filter(({ ageMs }, i) => ageMs > deletedKeptMs || i >= limits.savedDocumentsMax))
+      .filter(({ uid }) => !this.#folder.has(kind.pathOf(uid)))
+    for (const { uid } of expired) {
+      if (this.#isShared) {
+        // A node that has missed the deletion may return at any time, so the index stays
+        history.removeTexts(uid)
+        this.#pruned.add(uid)
+      } else history.forget(uid)
+    }
   }
 
   /** Calls the listener after each change, also one from another node. Returns the function that ends this. */
@@ -116,6 +157,7 @@ export class DocumentStore {
   }
 
   #load(uid: string): void {
+    this.#pruned.delete(uid)
     const { hash: version = '', author = '', timeMs = 0 } = this.#folder.history.heads(uid)[0] ?? {}
     const conflict = this.#folder.conflictOf(uid)
     const before = this.#documents.get(uid)

@@ -6,6 +6,7 @@ import { limits } from '../../src/base/limits.ts'
 import { silentLogger as logger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { mergeState } from '../../src/cli/tool/backup-state.ts'
+import { nameOf } from '../../src/documents/history.ts'
 import { joinName, splitName } from '../../src/documents/kinds.ts'
 import { promisesOnly, simulatedClock } from '../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
@@ -16,12 +17,21 @@ function world() {
   const rng = seededRng(1)
   const [clock, disk] = [simulatedClock(1e12, promisesOnly()), simulatedDisk(rng)]
   const random = { bytes: (length) => Uint8Array.from({ length }, () => rng.below(256)) }
+  const started = []
   const open = async (directory = '/d', hive = null) => {
     const documents = new SavedDocuments(directory, { disk, clock, random, logger, hive })
     await documents.start()
+    started.push(documents)
     return documents.store('rules')
   }
-  return { rng, clock, disk, open }
+  /** Returns the files that the last server reports as unreadable. */
+  const maintain = () => {
+    const reported = []
+    started.at(-1).maintain({ add: (_, files) => reported.push(...files), remove() {} })
+    expect(started.at(-1).metrics()[0].samples[0].value).toBe(reported.length)
+    return reported
+  }
+  return { rng, clock, disk, open, maintain }
 }
 const save = (store, owner, name, text, expected) => store.change({ owner, name, author: 'ann', expected, edit: () => text })
 const texts = (store) => store.list().map(({ text }) => text)
@@ -88,4 +98,90 @@ it("in a hive, a change sees all earlier changes of its owner's documents, and a
   stores.push(await join(3))
   await clock.advance(5_000)
   for (const store of stores) expect(texts(store).sort()).toEqual(['0', '1', '2', '3'])
+})
+
+const historyOf = (directory) => `${directory}/saved/rules/.versions/${nameOf('shop/a')}`
+const monthMs = 30 * 86_400_000
+
+it.each([
+  ['is cut off', (text) => text.slice(0, 50)],
+  ['names another owner', (text) => text.replace('shop', 'shoq')],
+  ['is missing', null],
+])('keeps a document whose index %s, and repairs the index', async (_, damage) => {
+  const { disk, open, maintain } = world()
+  await save(await open(), 'shop', 'a', 'saved')
+  const path = `${historyOf('/d')}/index.json`
+  const intact = utf8Text(disk.read(path))
+  if (damage === null) disk.remove(path)
+  else disk.write(path, utf8Bytes(damage(intact)))
+  expect((await open()).list()).toMatchObject([{ owner: 'shop', text: 'saved', author: 'ann' }])
+  expect(JSON.parse(utf8Text(disk.read(path)))).toEqual(JSON.parse(intact))
+  expect(maintain()).toEqual([])
+})
+
+it.each(['history', 'text'])('reports a document whose %s is lost, until it is saved again', async (lost) => {
+  const { disk, open, maintain } = world()
+  const version = await save(await open(), 'shop', 'a', 'saved')
+  const file = '/d/saved/rules/shop/a.yml'
+  for (const path of lost === 'history' ? [historyOf('/d')] : [file, `${historyOf('/d')}/${version}.json`]) disk.remove(path)
+  const store = await open()
+  expect(maintain()).toEqual([file])
+  await save(store, 'shop', 'a', 'saved')
+  expect([maintain(), texts(store)]).toEqual([[], ['saved']])
+})
+
+it('removes the history of a deleted document after 30 days', async () => {
+  const { disk, clock, open, maintain } = world()
+  const store = await open()
+  await save(store, 'shop', 'kept', 'kept')
+  for (const text of ['1', null]) await save(store, 'shop', 'a', text)
+  for (const [waitMs, exists] of [
+    [monthMs, true],
+    [1, false],
+  ]) {
+    await clock.advance(waitMs)
+    maintain()
+    expect(disk.exists(historyOf('/d'))).toBe(exists)
+  }
+  expect(texts(await open())).toEqual(['kept'])
+})
+
+it("keeps the history of only the newest of an owner's deleted documents", async () => {
+  const { clock, open, maintain } = world()
+  const store = await open()
+  const keys = Array.from({ length: limits.savedDocumentsMax + 2 }, (_, i) => ({ owner: i === 0 ? 'bank' : 'shop', name: `d${i}` }))
+  for (const [i, { owner, name }] of keys.entries()) {
+    for (const text of ['1', null]) await save(store, owner, name, text)
+    if (i < 3) await clock.advance(1)
+  }
+  maintain()
+  expect(keys.filter((key) => store.versions(key).length === 0)).toEqual([keys[1]])
+})
+
+it('neither a returning node nor a backup brings back a deleted document whose texts are gone', async () => {
+  const { rng, clock, disk, open } = world()
+  const nats = simulatedNats(clock, rng)
+  const table = { nodes: [1, 2].map((number) => ({ number, state: 'member' })) }
+  const join = (number) =>
+    open(`/${number}`, {
+      bus: nats.connect(`n${number}`).bus,
+      membership: { number, table, isAlive: () => true, onChange: () => () => {} },
+    })
+  const copy = (dataDirectory, to) => copyState({ disk, dataDirectory, alertmanagerDirectory: '' }, to)
+  const first = await open('/1')
+  await save(first, 'shop', 'a', 'old')
+  copy('/1', '/2')
+  for (const text of ['new', null]) await save(first, 'shop', 'a', text)
+  const stores = [await join(1)]
+  stores[0].prune(clock.nowMs() + monthMs + 1)
+  expect(disk.list(historyOf('/1'))).toEqual(['index.json', 'spare.json'])
+
+  for (const node of [1, 2]) copy(`/${node}`, `/parts/${node}`)
+  mergeState(disk, ['/parts/2', '/parts/1'], '/backup')
+  expect(texts(await open('/backup'))).toEqual([])
+  stores.push(await join(2))
+  await clock.advance(60_000)
+  expect(stores.map(texts)).toEqual([[], []])
+  await Promise.all([save(stores[0], 'shop', 'a', 'new'), clock.advance(5_000)])
+  expect(stores.map(texts)).toEqual([['new'], ['new']])
 })

@@ -30,7 +30,7 @@ function mergeDocuments(disk: Disk, kind: DocumentKind, [first, ...others]: read
   for (const { history } of others.map((directory) => new DocumentFolder(kind, directory, deps)))
     for (const uid of history.uids()) {
       const versions = merged.history.lacking(uid, history.versions(uid))
-      const texts = versions.flatMap(({ hash }) => (hash === '' ? [] : [[hash, history.read(uid, hash)] as const]))
+      const texts = versions.flatMap(({ hash }) => (history.hasText(uid, hash) ? [[hash, history.read(uid, hash)] as const] : []))
       merged.merge(uid, versions, new Map(texts))
     }
 }

@@ -1,6 +1,8 @@
 // The documents that users have saved on this node. In a hive, every node shares all kinds, also one that does not allow editing.
 import type { DocumentReplication, ReplicationDependencies } from '../../../actors/documents/replication.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import type { Notifications } from '../../api/prometheus/notifications.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { MetricFamily } from '../../base/metrics.ts'
 import type { Sharing } from '../../documents/changes.ts'
 import type { DocumentFolder, FolderDependencies } from '../../documents/folder.ts'
 import { kindNames, openFolder, type KindName } from '../../documents/kinds.ts'
@@ -11,12 +13,17 @@ import type { Clock } from '../../ports/clock.ts'
 export type DocumentDependencies = FolderDependencies &
   Readonly<{ clock: Clock; random: Random; hive: Pick<ReplicationDependencies, 'bus' | 'membership'> | null }>
 
+const ownedKinds = kindNames.filter((kind) => kind !== 'sharedDashboards')
+const unreadableNotice = 'Some saved rules, routes or dashboards cannot be read, and have no effect. Save them again.'
+
 export class SavedDocuments {
   readonly #dataDirectory: string
   readonly #deps: DocumentDependencies
   readonly #folders: Partial<Record<KindName, DocumentFolder>> = {}
   readonly #stores: Partial<Record<KindName, DocumentStore>> = {}
   readonly #replications = new Map<KindName, DocumentReplication>()
+  /** Null before the first check. */
+  #unreadable: readonly string[] | null = null
 
   constructor(dataDirectory: string, deps: DocumentDependencies) {
     this.#dataDirectory = dataDirectory
@@ -46,13 +53,37 @@ export class SavedDocuments {
   async start(): Promise<void> {
     const { hive } = this.#deps
     if (hive === null) {
-      for (const kind of kindNames) if (kind !== 'sharedDashboards') this.folder(kind).repair()
+      for (const kind of ownedKinds) this.folder(kind).repair()
       return
     }
     const { DocumentReplication: Replication } = await import('../../../actors/documents/replication.ts')
     const { bus, membership } = hive
     for (const kind of kindNames)
       this.#replications.set(kind, new Replication({ ...this.#deps, bus, membership, folder: this.folder(kind) }))
+  }
+
+  /** Reports unreadable documents, and prunes the history of deleted ones. Call it regularly after `start`. */
+  maintain(notices: Pick<Notifications, 'add' | 'remove'>): void {
+    const { clock, logger } = this.#deps
+    try {
+      // Documents stay in memory, so none becomes unreadable later
+      const files = this.#unreadable?.length === 0 ? [] : ownedKinds.flatMap((kind) => this.store(kind).unreadable())
+      if (files.length === 0) notices.remove(unreadableNotice)
+      else if (files.join() !== this.#unreadable?.join()) {
+        logger.error({ files: files.join(', ') }, unreadableNotice)
+        notices.add(unreadableNotice, files)
+      }
+      this.#unreadable = files
+      for (const kind of ownedKinds) this.store(kind).prune(clock.nowMs())
+    } catch (thrown) {
+      logger.error({ err: messageOf(thrown) }, 'Cannot check the files of saved documents')
+    }
+  }
+
+  metrics(): MetricFamily[] {
+    const help = 'Saved rule groups, routes and dashboards that have no effect, because their text or history is lost.'
+    const samples = [{ suffix: '', labels: [], value: this.#unreadable?.length ?? 0 }]
+    return [{ name: 'promhive_saved_documents_unreadable', help, kind: 'gauge', samples }]
   }
 
   stop(): void {
