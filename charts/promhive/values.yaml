@@ -36,7 +36,8 @@ monitors:
   # pod's token. null: none, but all in an installation that began with chart 0.1.0.
   fileNamespaces: null
   # If the access file has tenants: namespaces, besides that of the release, whose PrometheusRules read and write all tenants; ['*']: all. Others
-  # reach only the tenant that is named like their namespace. null: none, but all in an installation that began before chart 0.3.0.
+  # reach only the tenant that is named like their namespace. null: none, but all in an installation that began before chart 0.3.0, and with
+  # tools that only render the chart, such as Argo CD. Set [] there.
   unrestrictedRuleNamespaces: null
   # namespace/name of a Prometheus resource whose selectors and limits apply instead.
   prometheus: ''

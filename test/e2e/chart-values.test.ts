@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { isMap, mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
 import { parseServeFlags } from '../../src/config/serve-flags.ts'
-import { argsOf, chartDirectory, helmMissing, named, podOf, render, small } from '../support/kubernetes/helm.ts'
+import { argsOf, chartDirectory, helmMissing, includeWithCluster, named, podOf, render, small } from '../support/kubernetes/helm.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 
 const directory = temporaryDirectory()
@@ -89,6 +89,14 @@ describe.skipIf(helmMissing)('permissions', () => {
     for (const resource of ['secrets', 'alertmanagerconfigs']) expect(granted(objects, 'promhive-alertmanager', resource)).toEqual(['bank'])
     const everywhere = renderSmall({})
     for (const account of ['promhive', 'promhive-alertmanager']) expect(granted(everywhere, account, 'secrets')).toEqual(['*'])
+  })
+
+  it('restricts the rules of tenants by default only if a cluster confirms that the installation is new', async () => {
+    const isRestricted = (values) => argsOf(renderSmall(values), 'promhive').some((arg) => arg.includes('-rule-namespaces='))
+    const access = { existingSecret: 'access' }
+    expect(isRestricted({ access })).toBe(false)
+    expect(isRestricted({ access, monitors: { unrestrictedRuleNamespaces: [] } })).toBe(true)
+    expect(await includeWithCluster('promhive.unrestrictedRuleNamespaces', { access }, join(directory.path, 'new'))).toBe('monitoring')
   })
 
   it.each([

@@ -19,11 +19,16 @@ true
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty for an installation from before PrometheusRules were restricted to their tenants. Later ones mark their ConfigMap. */}}
+{{/* Not empty for an installation that may be from before PrometheusRules were restricted to their tenants. Later ones mark their ConfigMap. */}}
 {{- define "promhive.hasOpenRules" -}}
 {{- if .Release.IsUpgrade -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "promhive.fullname" .) -}}
 {{- if ne (dig "metadata" "annotations" "promhive.io/resource-rules" "" $installed) "restricted" -}}
+true
+{{- end -}}
+{{- else if or (.Values.access).existingSecret (contains "web.access.file" (toJson .Values.server)) -}}
+{{- /* Argo CD and `helm template` call every upgrade an installation. Without a cluster, lookup does not even return an empty list */ -}}
+{{- if not (lookup "v1" "ConfigMap" .Release.Namespace "") -}}
 true
 {{- end -}}
 {{- end -}}

@@ -1,6 +1,10 @@
 // Renders the Helm chart. HELM=… names another program than the one on PATH.
-import { execFileSync } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { parseAllDocuments } from 'yaml'
 import { missingPrograms } from '../processes.ts'
 import { root } from '../server.ts'
@@ -15,6 +19,45 @@ export function render(values, { chart = chartDirectory, flags = [] } = {}) {
   const args = ['template', 'promhive', chart, '--namespace', 'monitoring', '--values', '-', ...flags]
   const text = execFileSync(helm, args, { input, encoding: 'utf8', stdio: 'pipe', maxBuffer: 64 << 20 })
   return parseAllDocuments(text).flatMap((one) => one.toJS() ?? [])
+}
+
+/** The result of a named template if `lookup` reaches an API server without ConfigMaps. @param chart a new temporary directory. */
+export async function includeWithCluster(template, values, chart) {
+  // Helm would look up the kind of each object, so this copy of the chart has only one
+  cpSync(chartDirectory, chart, { recursive: true, filter: (path) => !/(templates\/.*\.(yaml|txt)|\.json|\/crds)$/.test(path) })
+  const object = `{ apiVersion: v1, kind: ConfigMap, metadata: { name: a }, data: { result: '{{ include "${template}" . }}' } }`
+  writeFileSync(join(chart, 'templates/result.yaml'), `# The result\n${object}`)
+  const resources = [{ kind: 'ConfigMap', name: 'configmaps', namespaced: true }]
+  const bodies = {
+    '/version': { major: '1', minor: '33', gitVersion: 'v1.33.0' },
+    '/api': { kind: 'APIVersions', versions: ['v1'] },
+    '/apis': { kind: 'APIGroupList', groups: [] },
+    '/api/v1': { kind: 'APIResourceList', groupVersion: 'v1', resources },
+    '/api/v1/namespaces/monitoring/configmaps': { kind: 'ConfigMapList', apiVersion: 'v1', items: [] },
+  }
+  const server = createServer(({ url }, response) => {
+    const body = bodies[url.split('?')[0]]
+    response.writeHead(body ? 200 : 404, { 'Content-Type': 'application/json' }).end(JSON.stringify(body))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const [valuesFile, kubeconfig] = ['values.json', 'kubeconfig'].map((name) => join(chart, name))
+  writeFileSync(valuesFile, JSON.stringify(values))
+  writeFileSync(kubeconfig, '', { mode: 0o600 })
+  const cluster = ['--dry-run=server', `--kubeconfig=${kubeconfig}`, `--kube-apiserver=http://127.0.0.1:${server.address().port}`]
+  const args = [
+    'template',
+    'promhive',
+    chart,
+    '--namespace',
+    'monitoring',
+    '--values',
+    valuesFile,
+    '--disable-openapi-validation',
+    ...cluster,
+  ]
+  const env = { ...process.env, KUBECACHEDIR: join(chart, 'cache') }
+  const { stdout } = await promisify(execFile)(helm, args, { env }).finally(() => server.close())
+  return parseAllDocuments(stdout)[0].toJS().data.result
 }
 
 /** Leaves out most of the rendered text. */
