@@ -13,6 +13,8 @@ export type Resource<Spec = unknown> = Readonly<{
   namespace: string
   name: string
   uid: string
+  /** RFC 3339, in UTC. */
+  createdAt?: string
   labels: Readonly<Record<string, string>>
   /** Changes only when the spec does. */
   generation: number
@@ -23,12 +25,13 @@ export type Resource<Spec = unknown> = Readonly<{
 /** Whether a generation of the resource is used, and if not, why. */
 export type Binding = Readonly<{ isAccepted: boolean; message: string; generation: number }>
 
-type RawResource = RawObject & Readonly<{ metadata?: Readonly<{ generation?: number }>; spec?: unknown; status?: unknown }>
+type RawResource = RawObject &
+  Readonly<{ metadata?: Readonly<{ generation?: number; creationTimestamp?: string }>; spec?: unknown; status?: unknown }>
 
 export function readResource(kind: MonitorKind, raw: RawObject, bindingOf: (status: unknown) => Binding | null): Resource {
   const { metadata, spec = {}, status } = raw as RawResource
-  const { namespace = '', name = '', uid = '', labels = {}, generation = 0 } = metadata ?? {}
-  return { kind, namespace, name, uid, labels, generation, spec, binding: bindingOf(status) }
+  const { namespace = '', name = '', uid = '', labels = {}, generation = 0, creationTimestamp: createdAt = '' } = metadata ?? {}
+  return { kind, namespace, name, uid, createdAt, labels, generation, spec, binding: bindingOf(status) }
 }
 
 /** A key of a Secret or a ConfigMap in the namespace of the resource that names it. */

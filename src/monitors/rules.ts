@@ -6,6 +6,7 @@ import { setMatcher } from '../promql/parse/edit.ts'
 import { parseExpr } from '../promql/parse/parse.ts'
 import { printExpr } from '../promql/print.ts'
 import type { RuleGroup } from '../rules/options.ts'
+import { resourceFilePrefix } from '../rules/slots.ts'
 import { enforcedNamespaceLabel } from './namespace-label.ts'
 import { given, type Resource } from './resource.ts'
 import type { MonitorSettings } from './settings.ts'
@@ -34,7 +35,7 @@ export function ruleGroups(
   checks: RuleChecks,
   features: PromqlFeatures,
 ): readonly RuleGroup[] {
-  const { spec, namespace, name } = resource
+  const { spec, namespace, name, createdAt = '' } = resource
   const { prometheus } = settings
   const label = enforcedNamespaceLabel(resource, prometheus)
   const general =
@@ -48,9 +49,9 @@ export function ruleGroups(
       return { ...rest, expr: String(expr), ...(pendingFor && { for: pendingFor }) }
     }),
   }))
-  const { groups: read, problems } = parseRuleFile(JSON.stringify({ groups }), `prometheusRule/${namespace}/${name}`, checks)
+  const { groups: read, problems } = parseRuleFile(JSON.stringify({ groups }), `${resourceFilePrefix}${namespace}/${name}`, checks)
   if (problems.length > 0) throw new PromhiveError('CONFIG_INVALID', problems.map(({ message }) => message).join('; '))
-  return read.map((group) => ({ ...group, namespace, ...(label !== '' && { owner: [label, namespace] }) }))
+  return read.map((group) => ({ ...group, namespace, createdAt, ...(label !== '' && { owner: [label, namespace] }) }))
 }
 
 /** Rewrites a rule as prometheus-operator does, so that the API shows the same. The group's owner covers what this misses. */

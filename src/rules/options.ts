@@ -60,8 +60,9 @@ export type RuleGroup = Readonly<{
   rules: readonly RuleOptions[]
   /** The group reads only series with these labels, and all its series and alerts get them (owner.ts). Absent: it is unrestricted. */
   owner?: Labels
-  /** Only for a group of a PrometheusRule: its namespace in Kubernetes. */
+  /** Only for a group of a PrometheusRule: its namespace in Kubernetes, and when the resource was created. */
   namespace?: string
+  createdAt?: string
   /** Only for a group that was saved by API. */
   saved?: RuleGroupStatus['saved']
 }>

@@ -1,22 +1,55 @@
 // Changes one item of a list in a YAML text, and keeps the comments of the others.
-import { isNode, isSeq, parseDocument } from 'yaml'
+import { isAlias, isMap, isNode, isScalar, isSeq, parseDocument, visit, type YAMLMap } from 'yaml'
+
+/** The keys that lead to a value in nested maps. */
+export type KeyPath = readonly string[]
 
 /**
  * Copies the first item of the list `key` in `source` to a position of that list in `text`. The position after the last item appends it.
  * Null if that is not possible, for example because the replaced item has an anchor that others use.
+ * @param changed the only values in which the item differs from the one that it replaces. The others keep their spelling and comments.
  */
-export function withListItem(text: string, key: string, index: number, source: string): string | null {
+export function withListItem(text: string, key: string, index: number, source: string, changed: readonly KeyPath[] | null): string | null {
+  if (changed?.length === 0) return text
   // In this schema all scalars are texts, so they are printed as they were written
   const document = parseDocument(text, { schema: 'failsafe' })
   const list = document.get(key)
   const item = parseDocument(source, { schema: 'failsafe' }).getIn([key, 0])
   if (!isSeq(list) || !isNode(item) || index > list.items.length) return null
   const replaced = list.items[index]
-  if (isNode(replaced)) item.commentBefore = replaced.commentBefore ?? null
-  list.items[index] = item
+  if (changed !== null && isSelfContained(replaced) && isSelfContained(item)) for (const path of changed) copyValue(item, replaced, path)
+  else {
+    if (isNode(replaced)) item.commentBefore = replaced.commentBefore ?? null
+    list.items[index] = item
+  }
   try {
     return document.toString({ lineWidth: 0 })
   } catch {
     return null
   }
+}
+
+/** Whether this is a map without anchors, aliases and merge keys, so that each value is in one place. */
+function isSelfContained(map: unknown): map is YAMLMap {
+  if (!isMap(map)) return false
+  let isShared = false
+  visit(map, {
+    Node(_, node) {
+      isShared ||= isAlias(node) || node.anchor !== undefined || (isScalar(node) && node.value === '<<')
+    },
+  })
+  return !isShared
+}
+
+function copyValue(from: YAMLMap, to: YAMLMap, path: KeyPath): void {
+  const parent = path.slice(0, -1)
+  // A key without a value, such as `labels:`, is not a map yet
+  if (parent.length > 0 && !isMap(to.getIn(parent))) to.deleteIn(parent)
+  const [value, before] = [from.getIn(path, true), to.getIn(path, true)]
+  if (isNode(value) && isNode(before)) value.comment ??= before.comment ?? null
+  // A new key is copied as a node, so that it keeps its quotes
+  const siblings = parent.length === 0 ? from : from.getIn(parent)
+  const pair = isMap(siblings) ? siblings.items.find(({ key }) => isScalar(key) && key.value === path.at(-1)) : undefined
+  if (pair !== undefined) to.setIn([...parent, pair.key], value)
+  else if (before !== undefined) to.deleteIn(path)
 }

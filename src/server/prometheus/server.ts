@@ -91,6 +91,7 @@ export type ServerDependencies = Readonly<{
 }>
 
 const learnPausesEveryMs = 60_000
+const maintainDocumentsEveryMs = 60_000
 const checkScopeLabelEveryMs = 2_000
 const checkProtectionEveryMs = 10_000
 
@@ -150,6 +151,7 @@ export class Server {
       saved: new SavedGroups(this.#documents.store('rules'), ruleChecks(settings.promql), logger),
       scopeLabel: this.#scopeLabel,
       unrestricted: settings.flags['kubernetes.monitors.unrestricted-rule-namespaces'].filter((name) => name !== ''),
+      notices: this.#notifications,
       logger,
     })
     const parse = ruleFileParser(deps.compute, settings.promql)
@@ -219,6 +221,8 @@ export class Server {
     this.#state = 'ready'
     this.#configuration.begin()
     this.#notifications.remove(notices.starting)
+    this.#documents.maintain(this.#notifications)
+    this.#every(maintainDocumentsEveryMs, async () => this.#documents.maintain(this.#notifications))
     if (this.#deps.access !== null)
       this.#every(checkScopeLabelEveryMs, async () => this.#teamRules.isOutdated && this.#configuration.refresh())
     const checkProtection = unprotectedPartsCheck(flags, this.#notifications, this.#logger)
@@ -414,7 +418,7 @@ export class Server {
   #followSavedGroups(): void {
     const failed = (thrown: unknown): void => this.#logger.error({ err: messageOf(thrown) }, 'Cannot apply the saved rule groups')
     this.#documents.store('rules').onChange(() => void this.#configuration.refresh().catch(failed))
-    if (!this.#settings.isAgent) this.#metrics.collect(() => this.#teamRules.metrics())
+    if (!this.#settings.isAgent) this.#metrics.collect(() => [...this.#teamRules.metrics(), ...this.#documents.metrics()])
   }
 
   async #followDashboards(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {
@@ -480,7 +484,7 @@ export class Server {
       quit: onQuit,
       loaded: () => configuration.effective,
       history: () => this.#historyOverview(),
-      monitors: () => configuration.monitors(),
+      monitors: () => this.#teamRules.withRejections(configuration.monitors()),
       savedGroups: this.#teamRules.saved,
       scopeLabel: this.#scopeLabel,
       refreshRules: () => configuration.refresh(),

@@ -20,7 +20,8 @@ import type { Storage } from '../storage/storage.ts'
 import { tsdbStatus } from './cardinality-backend.ts'
 import { targetsBackend, type ControlDependencies } from './control-backend.ts'
 import { counting } from './read-backend.ts'
-import { countRules, type RulerDependencies } from '../rules/ruler.ts'
+import { countRules } from '../rules/rule-limits.ts'
+import { groupsOf, type RulerDependencies } from '../rules/ruler.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
 
 export type StatusDependencies = ControlDependencies &
@@ -74,7 +75,7 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
       ...(await limitStatusOf(deps.scopeLabel(), tenants, deps.storage(), settings.memory)),
       tenants: tenants.map((tenant) => ({
         tenant,
-        rules: countRules(deps.savedGroups.list(tenant)),
+        rules: countRules(groupsOf(deps, tenant)),
         ...limitOfTenant(deps.loaded().tenantLimits, tenant),
       })),
     }),

@@ -4,18 +4,21 @@ import { PromhiveError } from '../../base/errors.ts'
 import { parseRuleGroup } from '../../config/rule-files.ts'
 import { joinName } from '../../documents/kinds.ts'
 import type { DocumentChange, DocumentKey } from '../../documents/store.ts'
-import { printDuration } from '../../model/duration.ts'
 import { quote } from '../../model/labels.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
 import type { RuleGroup } from '../../rules/options.ts'
 import { DumpMap, printYaml, type Dump } from '../../schema/dump.ts'
 import { printProblem } from '../../schema/problem.ts'
 import { withListItem } from '../../yaml/list-edit.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
+import { changedFields } from './rule-changes.ts'
+import { countRules, limitProblem, tenantOf } from './rule-limits.ts'
 import type { SavedGroup, SavedGroups } from './saved-groups.ts'
 
 export type RulerDependencies = Readonly<{
   savedGroups: SavedGroups
+  settings: Readonly<{ promql: PromqlFeatures }>
   loaded: () => Loaded
   /** The label whose values are the tenants; '' if there are none. */
   scopeLabel: () => string
@@ -29,7 +32,12 @@ const problemsShown = 10
 const keyOf = ({ tenant, namespace, name }: GroupAddress): DocumentKey => ({ owner: tenant, name: joinName(namespace, name) })
 const refusal = (why: string): PromhiveError => new PromhiveError('BAD_REQUEST', `cannot save the rule group: ${why}`)
 
-export const countRules = (groups: readonly SavedGroup[]): number => groups.reduce((sum, { group }) => sum + (group?.rules.length ?? 0), 0)
+/** A tenant's saved groups, also those that are not applied yet, and the running groups of its PrometheusRules. */
+export function groupsOf(deps: Pick<RulerDependencies, 'savedGroups' | 'loaded' | 'scopeLabel'>, tenant: string): RuleGroup[] {
+  const label = deps.scopeLabel()
+  const ofResources = deps.loaded().groups.filter((group) => group.saved === undefined && tenantOf(group, label) === tenant)
+  return [...deps.savedGroups.list(tenant).flatMap(({ group }) => group ?? []), ...ofResources]
+}
 
 export function rulerBackend(deps: RulerDependencies): RulerBackend {
   const { savedGroups: groups } = deps
@@ -62,11 +70,12 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
       if (rules.length > 1) throw refusal('expected a single rule')
       let index = 0
       const edit = (current: string | null): string => {
-        const present = current === null ? [] : parse(deps, change, current).rules
+        const { rules: present, labels } = current === null ? { rules: [], labels: [] } : parse(deps, change, current)
         if (replaced === null && present.some((rule) => rule.name === rules[0]!.name))
           throw refusal(`it already has a rule ${quote(rules[0]!.name)}. Choose another name, or edit that rule`)
         index = Math.min(replaced ?? Infinity, present.length)
-        const next = current === null ? text : withListItem(current, 'rules', index, text)
+        const changed = changedFields(present[index], rules[0]!, labels, deps.settings.promql)
+        const next = current === null ? text : withListItem(current, 'rules', index, text, changed)
         if (next === null) throw refusal('this rule cannot be changed alone, because of YAML anchors. Edit the whole group')
         checkLimits(deps, change, parse(deps, change, next))
         return next
@@ -91,14 +100,12 @@ function parse({ savedGroups, scopeLabel }: RulerDependencies, { tenant, namespa
   return group
 }
 
-function checkLimits({ savedGroups, loaded }: RulerDependencies, { tenant, namespace }: GroupChange, group: RuleGroup): void {
+function checkLimits(deps: RulerDependencies, { tenant, namespace }: GroupChange, group: RuleGroup): void {
   if (tenant === '') return
-  const { rulesMax, ruleIntervalMsMin } = limitOfTenant(loaded().tenantLimits, tenant)
-  if (group.intervalMs !== null && group.intervalMs < ruleIntervalMsMin)
-    throw refusal(`the interval of the tenant ${quote(tenant)} must be at least ${printDuration(ruleIntervalMsMin)}`)
-  const present = savedGroups.list(tenant)
-  const count = countRules(present.filter(({ data }) => data.namespace !== namespace || data.name !== group.name)) + group.rules.length
+  const limit = limitOfTenant(deps.loaded().tenantLimits, tenant)
+  const present = groupsOf(deps, tenant)
+  const count = countRules([group, ...present.filter(({ saved, name }) => saved?.namespace !== namespace || name !== group.name)])
   // After a limit was lowered, the tenant can still correct and remove rules
-  if (rulesMax > 0 && count > Math.max(rulesMax, countRules(present)))
-    throw refusal(`the tenant ${quote(tenant)} would have ${count} rules, and its limit is ${rulesMax}`)
+  const problem = limitProblem(tenant, count > countRules(present) ? limit : { ...limit, rulesMax: 0 }, [group], count)
+  if (problem !== null) throw refusal(problem)
 }

@@ -1,10 +1,14 @@
 // Completes a configuration with what teams have written: it restricts their PrometheusRules to their tenants, and adds the saved groups.
+import type { MonitorsStatus, MonitorStatus } from '../../../protocols/http/monitor-responses.ts'
+import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { mergePairs } from '../../model/label-changes.ts'
 import { labelValue } from '../../model/labels.ts'
 import type { RuleGroup } from '../../rules/options.ts'
+import { resourceFilePrefix } from '../../rules/slots.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
+import { resourcesOverLimits } from './rule-limits.ts'
 import type { SavedGroups } from './saved-groups.ts'
 
 export type TeamRuleDependencies = Readonly<{
@@ -13,8 +17,13 @@ export type TeamRuleDependencies = Readonly<{
   scopeLabel: () => string
   /** --kubernetes.monitors.unrestricted-rule-namespaces. Empty: all, with a warning. */
   unrestricted: readonly string[]
+  notices: Pick<Notifications, 'add' | 'remove'>
   logger: Logger
 }>
+
+const unrestrictedNotice = 'A setting for PrometheusRules is missing.'
+const unrestrictedWarning =
+  'The PrometheusRules of a namespace can read and write all tenants: set --kubernetes.monitors.unrestricted-rule-namespaces'
 
 export class TeamRules {
   readonly saved: SavedGroups
@@ -24,6 +33,8 @@ export class TeamRules {
   /** Keeps unchanged groups the same objects. */
   #restricted = new WeakMap<RuleGroup, RuleGroup>()
   #invalid = 0
+  /** Why PrometheusRules are left out, by their file. */
+  #overLimits: ReadonlyMap<string, string> = new Map()
 
   constructor(deps: TeamRuleDependencies) {
     this.saved = deps.saved
@@ -37,19 +48,52 @@ export class TeamRules {
 
   addTo(loaded: Loaded): Loaded {
     const label = this.#deps.scopeLabel()
-    if (label !== this.#label) this.#restricted = new WeakMap()
+    if (label !== this.#label) {
+      this.#restricted = new WeakMap()
+      this.#warnedNamespaces.clear()
+      this.#deps.notices.remove(unrestrictedNotice)
+    }
     this.#label = label
     this.saved.configure(loaded.config.global.metricNameValidationScheme, label)
     const all = this.saved.list()
     const valid = all.flatMap(({ group }) => group ?? [])
     this.#invalid = all.length - valid.length
-    return { ...loaded, groups: [...loaded.groups.map((group) => this.#restrict(group)), ...valid] }
+    const groups = [...loaded.groups.map((group) => this.#restrict(group)), ...valid]
+    const overLimits = resourcesOverLimits(groups, label, loaded.tenantLimits)
+    for (const [file, err] of overLimits)
+      if (!this.#overLimits.has(file)) this.#deps.logger.error({ file, err }, 'A PrometheusRule is not evaluated')
+    this.#overLimits = overLimits
+    return { ...loaded, groups: groups.filter(({ file }) => !overLimits.has(file)) }
+  }
+
+  /** Marks the PrometheusRules that exceed a limit of their tenant. */
+  withRejections(status: MonitorsStatus | null): MonitorsStatus | null {
+    if (status === null || this.#overLimits.size === 0) return status
+    const resources = status.resources.map((one): MonitorStatus => {
+      const reason = this.#overLimits.get(`${resourceFilePrefix}${one.namespace}/${one.name}`)
+      return one.kind === 'PrometheusRule' && reason !== undefined ? { ...one, state: 'rejected', reason, ruleGroups: 0 } : one
+    })
+    return { ...status, resources: resources.sort((a, b) => Number(b.state === 'rejected') - Number(a.state === 'rejected')) }
   }
 
   metrics(): MetricFamily[] {
-    const help = 'Saved rule groups that are not evaluated, because they have become invalid.'
+    const gauge = (name: string, help: string, value: number): MetricFamily => ({
+      name,
+      help,
+      kind: 'gauge',
+      samples: [{ suffix: '', labels: [], value }],
+    })
     return [
-      { name: 'promhive_saved_rule_groups_invalid', help, kind: 'gauge', samples: [{ suffix: '', labels: [], value: this.#invalid }] },
+      gauge(
+        'promhive_saved_rule_groups_invalid',
+        'Saved rule groups that are not evaluated, because they have become invalid.',
+        this.#invalid,
+      ),
+      gauge(
+        'promhive_rule_resources_over_limit',
+        'PrometheusRules that are not evaluated, because they exceed a limit of their tenant.',
+        this.#overLimits.size,
+      ),
     ]
   }
 
@@ -66,9 +110,7 @@ export class TeamRules {
   #warn(namespace: string): void {
     if (this.#warnedNamespaces.has(namespace)) return
     this.#warnedNamespaces.add(namespace)
-    this.#deps.logger.warn(
-      { namespace },
-      'The PrometheusRules of a namespace can read and write all tenants: set --kubernetes.monitors.unrestricted-rule-namespaces',
-    )
+    this.#deps.logger.warn({ namespace }, unrestrictedWarning)
+    this.#deps.notices.add(unrestrictedNotice, [unrestrictedWarning, 'In the chart, this is monitors.unrestrictedRuleNamespaces'])
   }
 }

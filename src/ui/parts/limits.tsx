@@ -91,7 +91,7 @@ export function TenantLimits() {
   return (
     <section>
       <h2>Limits of rules and queries</h2>
-      <Facts columns={['Tenant', '#Saved rules', '#Limit of rules', '#Shortest interval', '#Concurrent queries']} variant="">
+      <Facts columns={['Tenant', '#Rules', '#Limit of rules', '#Shortest interval', '#Concurrent queries']} variant="">
         {tenants.map(({ tenant, rules, rulesMax, ruleIntervalMsMin, queriesMax }) => (
           <tr key={tenant}>
             <td>{tenant}</td>

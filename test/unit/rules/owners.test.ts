@@ -1,5 +1,6 @@
 // Which groups get an owner, what such a group reads and writes, and what tenants see of shared errors.
 import { expect, it } from 'vitest'
+import { Notifications } from '../../../src/api/prometheus/notifications.ts'
 import { scopedBackend } from '../../../src/api/prometheus/scoped-backend.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
@@ -24,17 +25,32 @@ const rules = [
 ]
 const resource = { kind: 'PrometheusRule', namespace: 'shop', name: 'p', spec: { groups: [{ name: 'g', rules }] } }
 
-function complete({ label = 'team', unrestricted = ['monitoring'], prometheus = {}, documents = [] }) {
+function complete({
+  label = 'team',
+  unrestricted = ['monitoring'],
+  prometheus = {},
+  documents = [],
+  resources = [resource],
+  tenantLimits,
+}) {
   const warnings = []
   const saved = new SavedGroups({ list: () => documents }, checks, silentLogger)
-  const teams = new TeamRules({ saved, scopeLabel: () => label, unrestricted, logger: { warn: (fields) => warnings.push(fields) } })
+  const notices = new Notifications(() => 0, 0, new MetricsRegistry())
+  const teams = new TeamRules({
+    saved,
+    notices,
+    scopeLabel: () => label,
+    unrestricted,
+    logger: { error() {}, warn: (fields) => warnings.push(fields) },
+  })
   const loaded = {
     config: { global: {} },
     sharedChecksum: 0xabc,
-    groups: ruleGroups(resource, { prometheus, namespace: '' }, checks, allFeatures),
+    tenantLimits,
+    groups: resources.flatMap((one) => ruleGroups(one, { prometheus, namespace: '' }, checks, allFeatures)),
   }
   expect(teams.addTo(loaded).groups[0]).toBe(teams.addTo(loaded).groups[0])
-  return { ...teams.addTo(loaded), warnings, invalid: teams.metrics()[0].samples[0].value }
+  return { ...teams.addTo(loaded), teams, notices, warnings, invalid: teams.metrics()[0].samples[0].value }
 }
 
 it.each([
@@ -46,7 +62,8 @@ it.each([
   [{ unrestricted: [], prometheus: { enforcedNamespaceLabel: 'team' } }, ['team', 'shop'], 0],
   [{ prometheus: { enforcedNamespaceLabel: 'ns' } }, ['ns', 'shop', 'team', 'shop'], 0],
 ])('the owner of a PrometheusRule with %j', (settings, owner, warned) => {
-  const { groups, warnings } = complete(settings)
+  const { groups, warnings, notices } = complete(settings)
+  expect(notices.list()).toHaveLength(warned)
   expect([groups[0].owner, warnings.length]).toEqual([owner, warned])
 })
 
@@ -98,4 +115,23 @@ it('shows a tenant only errors that cannot quote others', async () => {
   const { rules: own, targets } = scopedBackend(backend, new Scope([equals('team', 'shop')]))
   expect((await own.groups()).map((group) => group.rules[0].lastError)).toEqual([expect.stringContaining('hidden'), 'secret'])
   expect((await targets.active({})).map(({ lastError }) => lastError.includes('secret'))).toEqual([false, false, false, true])
+})
+
+it.each([
+  [6, 10_000, []],
+  [5, 10_000, ['a: the tenant "shop" would have 6 rules, and its limit is 5']],
+  [0, 11_000, ['a: the interval of the tenant "shop" must be at least 11s']],
+])('leaves out the newest PrometheusRules beyond %i rules, and those below %i ms', (rulesMax, ruleIntervalMsMin, expected) => {
+  const spec = { groups: [{ name: 'g', interval: '10s', rules }] }
+  const resources = [
+    { ...resource, name: 'a', createdAt: '2026-02-01T00:00:00Z', spec },
+    { ...resource, name: 'b', createdAt: '2026-01-01T00:00:00Z' },
+    { ...resource, namespace: 'bank' },
+    { ...resource, namespace: 'monitoring', spec },
+  ]
+  const documents = [{ owner: 'shop', name: 'n/g', text: JSON.stringify({ name: 'g', rules }) }]
+  const { groups, teams } = complete({ resources, documents, tenantLimits: { usual: { rulesMax, ruleIntervalMsMin }, except: new Map() } })
+  const rejected = teams.withRejections({ resources }).resources.filter(({ state }) => state === 'rejected')
+  expect(rejected.map(({ name, reason }) => `${name}: ${reason}`)).toEqual(expected)
+  expect(groups).toHaveLength(5 - expected.length)
 })

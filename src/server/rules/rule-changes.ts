@@ -1,0 +1,34 @@
+// Finds what a user has changed in a saved rule. Forms start from the rule in /api/v1/rules, where the expression is reformatted and has
+// no comments, and the labels include those of the group. Saving all of that would rewrite what the user has not touched.
+import { mergePairs } from '../../model/label-changes.ts'
+import { labelPairs } from '../../model/labels.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
+import { readExpression } from '../../rules/expression.ts'
+import type { RuleOptions, RulePairs } from '../../rules/options.ts'
+import type { KeyPath } from '../../yaml/list-edit.ts'
+
+/** Null if the rule is replaced as a whole. */
+export function changedFields(
+  before: RuleOptions | undefined,
+  after: RuleOptions,
+  groupLabels: RulePairs,
+  features: PromqlFeatures,
+): KeyPath[] | null {
+  if (before?.kind !== 'alert' || after.kind !== 'alert') return null
+  const isSame = {
+    alert: after.name === before.name,
+    expr: after.expr === before.expr || after.expr === readExpression(before.expr, features).text,
+    for: after.forMs === before.forMs,
+    keep_firing_for: after.keepFiringForMs === before.keepFiringForMs,
+  }
+  return [
+    ...Object.entries(isSame).flatMap(([key, same]) => (same ? [] : [[key]])),
+    ...changedPairs('labels', mergePairs(groupLabels, before.labels), mergePairs(groupLabels, after.labels)),
+    ...changedPairs('annotations', before.annotations, after.annotations),
+  ]
+}
+
+function changedPairs(key: string, before: RulePairs, after: RulePairs): KeyPath[] {
+  const [old, now] = [new Map(labelPairs(before)), new Map(labelPairs(after))]
+  return [...new Set([...old.keys(), ...now.keys()])].filter((name) => old.get(name) !== now.get(name)).map((name) => [key, name])
+}
