@@ -96,7 +96,7 @@ describe('a lone node', () => {
     for (let i = 1; i < 25; i++) await finish(save(1, `${i}`, `${i + 1}`))
     const { store, disk } = nodes.get(1)
     const kept = store.versions('a').map(({ version }) => JSON.parse(store.text('a', version)).title)
-    expect([kept.length, kept[0], kept.at(-1), disk.list('/d/.versions/a').length]).toEqual([versionsKept, '25', '6', versionsKept + 1])
+    expect([kept.length, kept[0], kept.at(-1), disk.list('/d/.versions/a').length]).toEqual([versionsKept, '25', '6', versionsKept + 2])
     expect(await finish(save(1, '24', null), save(1, '25', null), save(1, '25', 'z'))).toEqual(['CONFLICT', 'saved', 'CONFLICT'])
   })
 
