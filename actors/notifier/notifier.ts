@@ -26,6 +26,8 @@ export type NotifierDependencies<R> = Readonly<{
   /** Compiles a list of relabel_configs. */
   compileRelabel: (configs: readonly R[]) => Relabel
   userAgent: string
+  /** The label whose values are the tenants. Default: none. */
+  tenantLabel?: (() => string) | undefined
   /** Signs requests for AWS. */
   signed: (client: HttpClient, sigv4: SigV4Options) => HttpClient
   /** The Alertmanager in this process, which gets all alerts whatever is configured; null if there is none. */
@@ -162,7 +164,18 @@ export class Notifier<R> {
   #connect(entry: Entry<R>, url: string): SendQueue {
     const { runtime, flags, clock, logger, userAgent } = this.#deps
     const { timeoutMs } = entry.options
-    return new SendQueue({ runtime, url, client: entry.client, timeoutMs, flags, clock, logger, metrics: this.#metrics, userAgent })
+    return new SendQueue({
+      runtime,
+      url,
+      client: entry.client,
+      timeoutMs,
+      flags,
+      clock,
+      logger,
+      metrics: this.#metrics,
+      userAgent,
+      tenantLabel: this.#deps.tenantLabel,
+    })
   }
 
   #close(entry: Entry<R>): void {

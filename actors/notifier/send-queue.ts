@@ -26,6 +26,7 @@ export type SendQueueDependencies = Readonly<{
   logger: Logger
   metrics: NotifierMetrics
   userAgent: string
+  tenantLabel: (() => string) | undefined
 }>
 
 /**
@@ -40,7 +41,7 @@ export class SendQueue implements SendWork {
   constructor(deps: SendQueueDependencies) {
     this.#deps = deps
     this.url = deps.url
-    this.#queue = new AlertQueue(deps.flags.queueCapacity)
+    this.#queue = new AlertQueue(deps.flags.queueCapacity, deps.tenantLabel)
     deps.metrics.add(deps.url)
     this.#actor = deps.runtime.start({
       id: deps.url,

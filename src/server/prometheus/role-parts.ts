@@ -154,6 +154,7 @@ export function createNotifier({ settings: { flags }, ports, runtime }: RoleCont
     runtime,
     http,
     logger: logger.child({ component: 'notifier' }),
+    tenantLabel: ports.scopeLabel,
     flags: {
       queueCapacity: flags['alertmanager.notification-queue-capacity'],
       batchSize: flags['alertmanager.notification-batch-size'],

@@ -299,3 +299,16 @@ it('signs for AWS, with a new key after it has changed', async () => {
   expect(received.map(({ request }) => request.headers['authorization'])).toEqual(['signed with a', 'signed with a', 'signed with b'])
   await notifier.stop()
 })
+
+it.each([
+  ['', ['bank 5', 'bank 6', 'bank 7', 'bank 8', 'shop 0']],
+  ['team', ['shop 0', 'bank 6', 'bank 7', 'bank 8', 'shop 0']],
+])('with the label %j for tenants, a flood leaves %j in the queue', (label, expected) => {
+  const queue = new AlertQueue(5, () => label)
+  const add = (team, length) => queue.add(Array.from({ length }, (_, i) => ({ labels: ['i', String(i), 'team', team] })))
+  add('sent', 1)
+  add('shop', 1)
+  queue.take(1)
+  expect([add('bank', 4), add('bank', 9), add('shop', 1)]).toEqual([0, 9, 1])
+  expect(queue.take(Infinity).map(({ labels }) => `${labels[3]} ${labels[1]}`)).toEqual(expected)
+})
