@@ -4,6 +4,7 @@ import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { verdict } from '../../../src/tsdb/head/ha-replicas.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
+import { SeriesCaps } from '../../../src/tsdb/head/series-caps.ts'
 import { hiddenMsMax, type Isolation } from '../shared/isolation.ts'
 import type { RecordId } from '../shared/operations.ts'
 
@@ -78,26 +79,27 @@ export class RecentSamples {
   }
 
   /** The newest time that a query may see, for the series that have hidden samples; null if there are none. */
-  capsOf(isolation: Isolation = []): ReadonlyMap<number, number> | null {
+  capsOf(isolation: Isolation = []): SeriesCaps | null {
     const mayHide = isolation.some(({ publisher, sequences, unfinished }) => {
       return unfinished.length > 0 || this.#newest.get(publisher)?.some((sequence, shard) => sequence > sequences[shard]!)
     })
     if (!mayHide) return null
     this.#expire(this.#clock.monotonicMs())
-    const caps = new Map<number, number>()
-    const mask = this.#series.length - 1
     const { hidden, shown } = this.#divide(isolation)
+    if (hidden.length === 0) return null
+    const caps = new SeriesCaps(this.#head.xor.times.length)
+    const [ringSeries, ringTimes] = [this.#series, this.#times]
+    const mask = ringSeries.length - 1
     for (const [from, to] of hidden)
       for (let at = from; at < to; at++) {
-        const series = this.#series[at & mask]! - 1
-        if (series >= 0) caps.set(series, Math.min(caps.get(series) ?? Infinity, Math.ceil(this.#times[at & mask]!) - 1))
+        const series = ringSeries[at & mask]! - 1
+        if (series >= 0) caps.set(series, Math.min(caps.get(series), Math.ceil(ringTimes[at & mask]!) - 1))
       }
-    if (caps.size === 0) return null
     // A finished append may have continued a series of an unfinished one, or repeated its sample
     for (const [from, to] of shown)
       for (let at = from; at < to; at++) {
-        const series = Math.abs(this.#series[at & mask]!) - 1
-        if (this.#times[at & mask]! > (caps.get(series) ?? Infinity)) caps.set(series, this.#times[at & mask]!)
+        const series = Math.abs(ringSeries[at & mask]!) - 1
+        if (series >= 0 && ringTimes[at & mask]! > caps.get(series)) caps.set(series, ringTimes[at & mask]!)
       }
     return caps
   }

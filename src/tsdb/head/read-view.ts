@@ -10,6 +10,7 @@ import type { Labels } from '../../model/labels.ts'
 import type { SampleColumns, SeriesSet } from '../../model/samples.ts'
 import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
 import { LabelSets } from '../../model/label-sets.ts'
+import type { SeriesCaps } from './series-caps.ts'
 
 /** All open views of a head. */
 export class ReadViews {
@@ -24,7 +25,7 @@ export class ReadViews {
   }
 
   /** @param hidden for series with samples that the query must not see: the newest time that it sees. */
-  open(hidden: ReadonlyMap<number, number> | null = null): ReadView {
+  open(hidden: SeriesCaps | null = null): ReadView {
     const view = new ReadView(
       () => (this.#caps ??= this.#newest()),
       () => this.#open.delete(view),
@@ -57,11 +58,11 @@ export class ReadView {
   caps: Float64Array | null = null
   readonly #freeze: () => Float64Array
   readonly #closed: () => void
-  readonly #hidden: ReadonlyMap<number, number> | null
+  readonly #hidden: SeriesCaps | null
   #set: ViewSet | null = null
   #isOpen = true
 
-  constructor(freeze: () => Float64Array, closed: () => void, hidden: ReadonlyMap<number, number> | null) {
+  constructor(freeze: () => Float64Array, closed: () => void, hidden: SeriesCaps | null) {
     this.#freeze = freeze
     this.#closed = closed
     this.#hidden = hidden
@@ -71,7 +72,7 @@ export class ReadView {
   capOf(series: number): number {
     const { caps } = this
     const frozenMs = caps === null ? Infinity : series < caps.length ? caps[series]! : -Infinity
-    return this.#hidden === null ? frozenMs : Math.min(frozenMs, this.#hidden.get(series) ?? Infinity)
+    return this.#hidden === null ? frozenMs : Math.min(frozenMs, this.#hidden.get(series))
   }
 
   /** Hides all newer samples from now on. To be called before the query pauses. */

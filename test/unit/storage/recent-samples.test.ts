@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import { hiddenMsMax } from '../../../actors/storage-shard/shared/isolation.ts'
 import { RecentSamples, ringEntriesLeast } from '../../../actors/storage-shard/worker/recent-samples.ts'
+import { SeriesCaps } from '../../../src/tsdb/head/series-caps.ts'
 
 /** Three series, whose refs are their numbers. Publisher 1 writes to shard 0. */
 function start() {
@@ -14,7 +15,10 @@ function start() {
     recent.note(0, { publisher: 1, sequence: ++sequence }, batch, Uint32Array.of(1, 2, 3), null)
     for (const ref of new Set(refs)) head.xor.times[ref] = Math.max(head.xor.times[ref], timeMs)
   }
-  const caps = (last, ...unfinished) => Object.fromEntries(recent.capsOf([{ publisher: 1, sequences: [last], unfinished }]) ?? [])
+  const caps = (last, ...unfinished) => {
+    const found = recent.capsOf([{ publisher: 1, sequences: [last], unfinished }])
+    return Object.fromEntries([0, 1, 2].map((series) => [series, found?.get(series) ?? Infinity]).filter(([, ms]) => ms !== Infinity))
+  }
   return { clock, apply, caps }
 }
 
@@ -50,4 +54,11 @@ it.each([
   apply(new Uint32Array(100), 20)
   apply(new Uint32Array(length).fill(1), 30)
   expect(caps(1)).toEqual(expected)
+})
+
+it.each([1, 64, 65, 192, 193, 2_000])('the caps of %i series equal a Map', (count) => {
+  const [caps, expected] = [new SeriesCaps(count), new Map()]
+  for (let i = 0; i < count / 2; i++) for (const one of [caps, expected]) one.set(count - 1 - ((i * 131) % count), i)
+  const all = Array.from({ length: count + 200 }, (_, series) => series)
+  expect(all.map((series) => caps.get(series))).toEqual(all.map((series) => expected.get(series) ?? Infinity))
 })

@@ -1,0 +1,37 @@
+// The newest time that one query may see, for the series that have hidden samples. Every query builds these anew, and a large scrape or
+// a slow disk affects most series, so a Map would be too slow and too large. The series of a target mostly have adjacent numbers. So the
+// times are kept in pages, which take at most 8 bytes for each series of the head.
+import { lengthen } from '../../base/grow-column.ts'
+
+const pageBits = 6
+const pageLength = 1 << pageBits
+
+export class SeriesCaps {
+  /** By page: its start in `#times`. Pages without caps share the first one, which never changes. */
+  readonly #starts: Uint32Array
+  #times = new Float64Array(4 * pageLength).fill(Infinity)
+  #end = pageLength
+
+  /** @param seriesEnd only series below this number can get a cap. */
+  constructor(seriesEnd: number) {
+    this.#starts = new Uint32Array(Math.ceil(seriesEnd / pageLength))
+  }
+
+  /** Infinity for a series without a cap. */
+  get(series: number): number {
+    return this.#times[(this.#starts[series >> pageBits] ?? 0) + (series & (pageLength - 1))]!
+  }
+
+  set(series: number, timeMs: number): void {
+    const start = (this.#starts[series >> pageBits] ||= this.#addPage())
+    this.#times[start + (series & (pageLength - 1))] = timeMs
+  }
+
+  #addPage(): number {
+    const start = this.#end
+    this.#end += pageLength
+    if (start === this.#times.length)
+      this.#times = lengthen(this.#times, Math.min(2 * start, (this.#starts.length + 1) * pageLength)).fill(Infinity, start)
+    return start
+  }
+}
