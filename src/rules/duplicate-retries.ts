@@ -12,8 +12,10 @@ const failingMax = 10_000
 export function withDuplicateRetries(query: QueryFunction, clock: Readonly<{ sleep(delayMs: number): Promise<void> }>): QueryFunction {
   /** Expressions for which waiting has not helped. Until they succeed, they fail at once, and do not hold up their groups. */
   const failing = new Set<string>()
+  /** Evaluation times whose samples have had the whole wait to arrive. The other rules of the group do not wait for them again. */
+  const awaitedTimes = new Set<number>()
   return async (...request) => {
-    const [expr, , signal, , scope] = request
+    const [expr, timeMs, signal, , scope] = request
     // The same expression may fail for one tenant, and succeed for another
     const key = scope === undefined ? expr : JSON.stringify([expr, scope])
     for (let attempt = 0; ; attempt++) {
@@ -23,9 +25,11 @@ export function withDuplicateRetries(query: QueryFunction, clock: Readonly<{ sle
         return result
       } catch (thrown) {
         if (!duplicateError.test(messageOf(thrown)) || failing.has(key) || signal.aborted) throw thrown
-        if (attempt === pausesMs.length) {
+        if (attempt === pausesMs.length || awaitedTimes.has(timeMs)) {
           if (failing.size === failingMax) failing.clear()
+          if (awaitedTimes.size === failingMax) awaitedTimes.clear()
           failing.add(key)
+          awaitedTimes.add(timeMs)
           throw thrown
         }
         await clock.sleep(pausesMs[attempt]!)

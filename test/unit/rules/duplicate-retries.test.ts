@@ -4,11 +4,12 @@ import { withDuplicateRetries } from '../../../src/rules/duplicate-retries.ts'
 
 it('waits for duplicates to end, unless that has not helped the last time', async () => {
   let [nowMs, failsForMs, message] = [0, 0, '']
+  let timeMs = 0
   const inner = async () => (nowMs < failsForMs ? Promise.reject(new Error(message)) : 'ok')
   const query = withDuplicateRetries(inner, { sleep: async (ms) => void (nowMs += ms) })
   const check = async (forMs: number, text = duplicateText) => {
     ;[nowMs, failsForMs, message] = [0, forMs, text]
-    return `${await query('a * b', 0, new AbortController().signal).catch(() => 'fails')} after ${nowMs}`
+    return `${await query('a * b', (timeMs += 15_000), new AbortController().signal).catch(() => 'fails')} after ${nowMs}`
   }
   expect(await check(100, 'query timed out')).toBe('fails after 0')
   expect(await check(5_100)).toBe('ok after 6500')
@@ -16,4 +17,12 @@ it('waits for duplicates to end, unless that has not helped the last time', asyn
   expect(await check(Infinity)).toBe('fails after 0')
   expect(await check(0)).toBe('ok after 0')
   expect(await check(100)).toBe('ok after 250')
+})
+
+it('waits only once for all rules of an evaluation', async () => {
+  let waitedMs = 0
+  const query = withDuplicateRetries(() => Promise.reject(new Error(duplicateText)), { sleep: async (ms) => void (waitedMs += ms) })
+  for (const timeMs of [0, 15_000])
+    for (const expr of 'abcde') await expect(query(expr, timeMs, new AbortController().signal)).rejects.toThrow(duplicateText)
+  expect(waitedMs).toBe(6_500)
 })
