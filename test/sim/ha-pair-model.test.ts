@@ -50,7 +50,7 @@ async function stored(events, { nodes = 1, rng = seededRng(1), ...more } = {}): 
   for (const event of events.toSorted((a, b) => a.atMs - b.atMs)) {
     await world.clock.advance(Math.max(0, startMs + event.atMs - world.clock.nowMs()))
     if (event.restart === 'election') elect = pairElections(world.clock, null)
-    await event.act?.(world)
+    await event.act?.(world, storage)
     if (event.act !== undefined || event.restart === 'election') continue
     if (event.restart === undefined) {
       const body = fleetBody(event, startMs, event.labels)
@@ -277,4 +277,21 @@ it('a backlog has the first sample of a series that a restarted partner has sent
   const partner = [request(1, 0, 105, up), request(2, 5, 110, up), request(2, 612, 612, up), request(2, 612)]
   const samples = await stored([...partner, request(1, 120, 600, { ...up, at: 613 }), request(1, 600, 600, { at: 613 })])
   expect(of(samples, 'depth p0').map(({ timeMs }) => timeMs)).toEqual([600_000, 612_000])
+})
+
+it.each([161, 175, 900])('the journal does not bring back samples that are deleted at %i s, after a failover', async (at) => {
+  const act = (world, { appender }) => world.run(appender.deleteSeries(everything.matchers, 0, 2e12))
+  const events = [...scrapes(1, 0, 90), ...scrapes(2, 10, 160), { atMs: at * 1000, act }, { atMs: at * 1000 + 100, restart: 'crash' }]
+  expect(await stored(events)).toEqual([])
+})
+
+it.each([0, 0.3, 0.6, 0.97])('a journal whose files are damaged at %f of their size works again', async (share) => {
+  const act = (world) => {
+    for (const path of world.files('/node0'))
+      world.disk.damage(path, Math.floor(share * world.disk.read(path).length), Uint8Array.of(0xa5, 0x5a))
+  }
+  const crashes = [602_000, 911_000].map((atMs) => ({ atMs, restart: 'crash' }))
+  const samples = await stored([...scrapes(1, 0, 900), ...scrapes(2, 10, 910), { atMs: 602_000, act }, ...crashes])
+  expect(flawsOf(samples).gapMs).toBeLessThanOrEqual(30_000)
+  expect(samples.at(-1).timeMs).toBe(910_000)
 })
