@@ -73,7 +73,7 @@ export function openRules(
       lacksAlerts: false,
       hasLeftSeries: false,
       isBroken: false,
-      written: new WrittenSeriesSet(),
+      written: new WrittenSeriesSet(options.isLimited === true && alerting === null),
       health: 'unknown',
       lastError: '',
       evaluationMs: 0,

@@ -19,6 +19,12 @@ export type WriteOutcome = Readonly<{
 
 export class WrittenSeriesSet {
   #series = new Map<string, WrittenSeries>()
+  readonly #isLimited: boolean
+
+  /** @param isLimited series limits may refuse new series. Each write tries these again. */
+  constructor(isLimited = false) {
+    this.#isLimited = isLimited
+  }
 
   /** Takes over all series of another set, which is empty afterwards. */
   adopt(from: WrittenSeriesSet): void {
@@ -66,8 +72,13 @@ export class WrittenSeriesSet {
       const labels = samples.labels[i]!
       const key = labelsKey(labels)
       let series = this.#series.get(key)
+      if (this.#isLimited && series !== undefined && appender.isRefused(series.handle)) {
+        appender.release(series.handle)
+        this.#series.delete(key)
+        series = undefined
+      }
       if (series === undefined) {
-        series = { labels, handle: appender.open(labels) }
+        series = { labels, handle: appender.open(labels, !this.#isLimited) }
         opened.push(series.handle)
       }
       next.set(key, series)
@@ -109,6 +120,8 @@ export class WrittenSeriesSet {
 
 function refusal(result: AppendResult, wanted: number): string {
   if (result.pending || result.appended >= wanted) return ''
+  // The text of the cause may quote series of other tenants
+  if (result.overLimit > 0) return `a series limit has refused ${result.overLimit} of ${wanted} series`
   return result.firstError === '' ? `${wanted - result.appended} of ${wanted} samples were not appended` : result.firstError
 }
 

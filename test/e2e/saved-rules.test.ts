@@ -51,6 +51,7 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
       '--web.enable-config-api',
       '--web.enable-dashboard-editing',
       '--web.enable-admin-api',
+      '--web.enable-lifecycle',
       '--enable-feature=promql-experimental-functions',
     ]
     guarded = await startGuarded({
@@ -184,6 +185,36 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     expect((await put('shop', 'd', { 'If-Match': shop.tag })).status).toBe(412)
     await send('admin', 'DELETE', source('d@bank'), null, { 'If-Match': bank.tag })
     expect(await listed('admin')).toEqual(['d@shop,both,', 'shared,admin,'])
+  })
+
+  it("refuses a tenant's recorded series at its limit, and writes them when there is room", async () => {
+    const limitBank = async (seriesMax) => {
+      for (const node of guarded.nodes) {
+        node.write('limits.yml', limits.replace('1000', `1000, except: { bank: ${seriesMax} }`))
+        expect((await fetch(`${node.server}/-/reload`, { method: 'POST', headers: bearer('admin') })).status).toBe(200)
+      }
+    }
+    const errors = async () => (await data('bank', '/api/v1/rules?file[]=flood')).groups[0]?.rules.map(({ lastError }) => lastError ?? '')
+    const expr = Array.from({ length: 60 }, (_, i) => `label_replace(vector(1), "i", "${i}", "", "")`).join(' or ')
+    await limitBank(10)
+    await ruler(
+      'bank',
+      'POST',
+      '/flood',
+      JSON.stringify({
+        name: 'g',
+        rules: [
+          { record: 'flood', expr },
+          { alert: 'Flood', expr },
+        ],
+      }),
+    )
+    await expect.poll(errors, { timeout: 60_000 }).toEqual([expect.stringContaining('a series limit has refused'), ''])
+    await expect.poll(() => query('ALERTS{alertname="Flood"}'), { timeout: 60_000 }).toHaveLength(60)
+    expect((await query('flood')).length).toBeLessThan(60)
+    await limitBank(1000)
+    await expect.poll(() => query('flood'), { timeout: 60_000 }).toHaveLength(60)
+    await expect.poll(errors, { timeout: 60_000 }).toEqual(['', ''])
   })
 
   it('has everything after a restart, and stops the rules of tenants if their label is removed', async () => {

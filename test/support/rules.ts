@@ -19,6 +19,10 @@ export class RecordingAppender implements Appender {
   openBytes(): number {
     throw new Error('not used')
   }
+  isRefused(): boolean {
+    return false
+  }
+
   release(handle: number): void {
     if (!this.open_.delete(handle)) throw new Error(`handle ${handle} is not open`)
   }

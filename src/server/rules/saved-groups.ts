@@ -60,6 +60,10 @@ export class SavedGroups {
     }
     // Without a slash, because the nodes of a hive identify a file by its base name
     const file = ['saved', tenant, namespace].map((part) => part.replace(/[%/:;]/g, encodeURIComponent)).join(':')
-    return { data, printed, group: { ...group, name, file, saved, ...(tenant !== '' && { owner: [this.#scopeLabel, tenant] }) } }
+    return {
+      data,
+      printed,
+      group: { ...group, name, file, saved, ...(tenant !== '' && { owner: [this.#scopeLabel, tenant], isLimited: true }) },
+    }
   }
 }

@@ -100,10 +100,11 @@ export class TeamRules {
   #restrict(group: RuleGroup): RuleGroup {
     const { unrestricted } = this.#deps
     const { namespace, owner = [] } = group
-    if (namespace === undefined || this.#label === '' || labelValue(owner, this.#label) !== '') return group
-    if (unrestricted.length === 0) this.#warn(namespace)
+    if (namespace === undefined || this.#label === '') return group
+    if (unrestricted.length === 0 && labelValue(owner, this.#label) === '') this.#warn(namespace)
     if (unrestricted.length === 0 || unrestricted.includes('*') || unrestricted.includes(namespace)) return group
-    if (!this.#restricted.has(group)) this.#restricted.set(group, { ...group, owner: mergePairs(owner, [this.#label, namespace]) })
+    if (!this.#restricted.has(group))
+      this.#restricted.set(group, { ...group, owner: mergePairs(owner, [this.#label, namespace]), isLimited: true })
     return this.#restricted.get(group)!
   }
 
