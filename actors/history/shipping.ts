@@ -121,7 +121,7 @@ export class Shipping {
     const { clock, state, storage, status } = this.#deps
     const times = { nowMs: clock.nowMs(), dueUntilMs: this.#windowAt(storage.dueUntilMs()).startMs }
     const survey = await storage.survey()
-    return observed(state.coverage, { ...survey, ...times, bucket: status().ownBlocks })
+    return observed(state.coverage, { ...survey, ...times, bucket: status().ownBlocks, deletions: state.deletions })
   }
 
   #noteFailure(range: TimeRange): void {

@@ -8,6 +8,7 @@ import { noCoverage, type Coverage } from '../../src/history/coverage.ts'
 import type { Deletion } from '../../src/history/deletions.ts'
 import { replaceFile, type Disk } from '../../src/ports/disk.ts'
 import type { TimeRange } from '../../src/history/cover.ts'
+import type { BlockShard } from '../../src/tsdb/block/meta.ts'
 
 export type HistoryStateDependencies = Readonly<{
   disk: Disk
@@ -21,8 +22,19 @@ export type HistoryStateDependencies = Readonly<{
   onDeletions: (all: readonly Deletion[]) => Promise<unknown>
 }>
 
-/** A local block whose samples are all in the bucket, at these times. `shard` is null for a foreign block. */
-export type UploadedBlock = Readonly<{ ulid: string; shard: number | null; ranges: readonly TimeRange[] }>
+/** A local block in whose time the storage and the bucket had the same samples. */
+export type UploadedBlock = Readonly<{
+  ulid: string
+  /** Null for a foreign block. */
+  shard: BlockShard | null
+  /** The parts of its time for which the bucket had blocks, and whether there are other parts. */
+  ranges: readonly TimeRange[]
+  hasGaps: boolean
+  /** Null if it has tombstones. */
+  samples: number | null
+  /** How many deletions the storage had applied. */
+  deletions: number
+}>
 
 export class HistoryState {
   readonly #deps: HistoryStateDependencies

@@ -7,11 +7,11 @@ import type { Logger } from '../../src/base/logger.ts'
 import { Serial } from '../../src/base/serial.ts'
 import type { LocalBlock } from '../../src/history/coverage.ts'
 import type { HistoryStatus } from '../../src/history/history.ts'
-import { intersection, rangeOf, union } from '../../src/history/ranges.ts'
+import { difference, intersection, rangeOf, touches, union } from '../../src/history/ranges.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
-import type { BlockShard } from '../../src/tsdb/block/meta.ts'
+import { readMeta, type BlockMeta, type BlockShard } from '../../src/tsdb/block/meta.ts'
 import type { HistoryClient } from '../history/client.ts'
 import type { HistoryState, UploadedBlock } from '../history/state.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
@@ -19,7 +19,9 @@ import { printSpan } from '../storage-shard/shared/losses.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import { repairOperations } from '../storage-shard/shared/repair-operations.ts'
 
-type StoredBlock = LocalBlock & Readonly<{ shard: BlockShard | null }>
+/** As in a block's meta.json, which omits zeros. */
+type WrittenMeta = LocalBlock & Readonly<{ stats: Partial<BlockMeta['stats']>; promhive?: BlockShard }>
+type StoredBlock = WrittenMeta & Readonly<{ shard: BlockShard | null }>
 
 export type BucketRepairDependencies = Readonly<{
   workers: StorageWorkers
@@ -67,8 +69,8 @@ export class BucketRepair {
       this.#dueMs = new Map(damaged.map(({ ulid }) => [ulid, this.#dueMs.get(ulid) ?? firstMs]))
       for (const block of damaged) {
         if (this.#isStopped || (!isUrgent && clock.monotonicMs() < this.#dueMs.get(block.ulid)!)) continue
-        await this.#repair(block).catch(warn(block.ulid))
-        this.#dueMs.set(block.ulid, clock.monotonicMs() + retryMs)
+        const outcome = await this.#repair(block).catch(warn(block.ulid))
+        this.#dueMs.set(block.ulid, outcome === 'incomplete' ? Infinity : clock.monotonicMs() + retryMs)
       }
     })
   }
@@ -87,41 +89,68 @@ export class BucketRepair {
 
   async #recordUploads(): Promise<void> {
     const { workers, state, status, uploaded } = this.#deps
-    const metas = (await workers.requestAll(operations.blocks, null)).flat() as (LocalBlock & Readonly<{ promhive?: BlockShard }>)[]
+    const deletions = state.deletions.length
+    const metas = (await workers.requestAll(operations.blocks, null)).flat() as WrittenMeta[]
     const needed = new Set([...metas.map(({ ulid }) => ulid), ...workers.losses.all.map(({ id }) => id)])
     const kept = state.uploaded.filter(({ ulid }) => needed.has(ulid))
     const known = new Set(kept.map(({ ulid }) => ulid))
     const inBucket = union(status().ownBlocks.map(rangeOf))
     const added = uploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
       .filter(({ ulid }) => !known.has(ulid))
-      .map((meta) => ({ ulid: meta.ulid, shard: meta.shard?.shard ?? null, ranges: intersection([rangeOf(meta)], inBucket), meta }))
+      // Samples that only the bucket has may be deleted ones: release 0.2 did not pass its deletions on
+      .filter((meta) => !touches(state.coverage.uncovered, rangeOf(meta)))
       // The bucket's own retention may have removed the beginning
-      .filter(({ ranges, meta }) => ranges.length > 0 && inBucket[0]!.startMs <= meta.minTime)
-      .map(({ meta: _, ...block }) => block)
+      .filter((meta) => touches(inBucket, rangeOf(meta)) && inBucket[0]!.startMs <= meta.minTime)
+      .map((meta): UploadedBlock => ({
+        ulid: meta.ulid,
+        shard: meta.shard && { shard: meta.shard.shard, generation: meta.shard.generation },
+        ranges: intersection([rangeOf(meta)], inBucket),
+        hasGaps: difference([rangeOf(meta)], inBucket).length > 0,
+        samples: (meta.stats.numTombstones ?? 0) > 0 ? null : (meta.stats.numSamples ?? null),
+        deletions,
+      }))
     if (added.length > 0 || kept.length < state.uploaded.length) state.noteUploaded([...kept, ...added])
   }
 
-  async #repair(block: UploadedBlock): Promise<void> {
+  async #repair(block: UploadedBlock): Promise<'done' | 'incomplete'> {
     const { workers, client, pull, firstShards, logger } = this.#deps
     const { ulid: id, ranges } = block
     await pull?.()
     await client.call('list', null)
     const [loss] = this.#lossesOf(id)
-    if (loss === undefined) return
+    if (loss === undefined) return 'done'
     const span = { startMs: ranges[0]!.startMs, endMs: ranges.at(-1)!.endMs }
-    for (const shard of block.shard === null ? Array.from({ length: firstShards }, (_, i) => i) : [block.shard]) {
+    let samples = 0
+    for (const shard of block.shard === null ? Array.from({ length: firstShards }, (_, i) => i) : [block.shard.shard]) {
       // A single server does not know the shard of a block without meta.json, so the loss may be noted for other shards
       if (pull === null) await workers.requestOwner(shard, repairOperations.addLoss, { shard, id, span, cause: loss.cause })
-      await this.#fill(shard, block, loss)
+      samples += await this.#fill(shard, block, loss)
+    }
+    if (!this.#isComplete(block, samples)) {
+      logger.warn({ block: id, range: printSpan(span) }, 'The bucket may lack samples of a damaged block: the warnings stay')
+      return 'incomplete'
     }
     // The end of the first loss sets the block aside, so all shards must have their samples by then
     for (const { shard } of this.#lossesOf(id))
       await workers.requestOwner(shard, repairOperations.install, { shard, id, path: null, rest: null })
     await workers.requestAll(operations.maintain, null)
     logger.info({ block: id, range: printSpan(span) }, 'A block is repaired from the bucket')
+    return 'done'
   }
 
-  async #fill(shard: number, { ulid: id, ranges }: UploadedBlock, { startMs, endMs }: Loss): Promise<void> {
+  /**
+   * A block that is removed from the bucket is not uploaded again, and its gap looks like a time without samples. The number of samples
+   * tells them apart, unless a deletion or a split has lowered it.
+   */
+  #isComplete({ shard, ranges, hasGaps, samples, deletions }: UploadedBlock, copied: number): boolean {
+    const { state, workers, firstShards } = this.#deps
+    const hasSplit = shard !== null && workers.modulusOf(shard.shard) !== Math.max(firstShards, shard.generation)
+    const hasDeleted = state.deletions.slice(deletions).some((deletion) => touches(ranges, deletion))
+    return (samples !== null && copied >= samples) || (!hasGaps && (samples === null || hasSplit || hasDeleted))
+  }
+
+  /** Returns the number of samples that it has copied. */
+  async #fill(shard: number, { ulid: id, ranges }: UploadedBlock, { startMs, endMs }: Loss): Promise<number> {
     const { workers, client, state, firstShards, directory, disk } = this.#deps
     const { deletions, target } = state
     const modulus = workers.modulusOf(shard)
@@ -132,8 +161,12 @@ export class BucketRepair {
       // The loss collects the deletions since it began, but the replica may have been replaced meanwhile
       if (state.deletions !== deletions || state.target !== target)
         throw new PromhiveError('UNAVAILABLE', 'samples were deleted, or the external labels have changed')
-      for (const name of blockNames(disk, directory))
+      let samples = 0
+      for (const name of blockNames(disk, directory)) {
+        samples += readMeta(disk, `${directory}/${name}`).stats.numSamples
         await workers.requestOwner(shard, repairOperations.install, { shard, id, path: `${directory}/${name}`, rest: { startMs, endMs } })
+      }
+      return samples
     } finally {
       if (!this.#isStopped) disk.remove(directory)
     }

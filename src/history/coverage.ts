@@ -10,6 +10,7 @@
 //   an idle head changes         late samples that are never cut     pending
 //   a local source disappears    retention, damage, an old backup    uncovered, and pending
 //   a bucket's source appears    another program, a crash            uncovered, and pending
+//   a deletion appears           one of release 0.2 is repeated      pending, if it is uncovered
 //
 // The record lies beside the blocks and not in the bucket, so that it is lost or restored with them. Shards name blocks by their window, so
 // a new disk has sources of the same names with fewer samples. Without a record all sources are new, which costs time but no samples.
@@ -38,6 +39,8 @@ export type Coverage = Readonly<{
   bucketSources: readonly number[]
   /** The keys of `Observation.uncut`. */
   uncut: readonly string[]
+  /** The number of `Observation.deletions`. */
+  deletions: number
   /** The end of the bucket's blocks, and of the windows for which the heads were looked at. */
   uploadedUntilMs: number
   headsUntilMs: number
@@ -54,6 +57,7 @@ export const noCoverage: Coverage = {
   localSources: [],
   bucketSources: [],
   uncut: [],
+  deletions: 0,
   uploadedUntilMs: neverMs,
   headsUntilMs: neverMs,
   uncovered: [],
@@ -71,6 +75,8 @@ export type Observation = Readonly<{
   uncut: readonly (TimeRange & Readonly<{ key: string; isSettled: boolean }>)[]
   /** Times at which heads have lost samples, which no source shows. */
   headLosses?: readonly TimeRange[]
+  /** All that the storage has applied. */
+  deletions?: readonly TimeRange[]
   /** Windows that end by this time are complete; −∞ if that is unknown. */
   dueUntilMs: number
   /** Retention is removing the blocks before this time, so their loss is not worth a comparison. */
@@ -86,7 +92,7 @@ export function uncoveredBy(coverage: Coverage, local: readonly LocalBlock[], bu
 
 /** Notes all changes of both sides. Returns the same record if there are none. */
 export function observed(coverage: Coverage, observation: Observation): Coverage {
-  const { nowMs, local, bucket, heads, uncut, headLosses = [], dueUntilMs, leavingUntilMs } = observation
+  const { nowMs, local, bucket, heads, uncut, headLosses = [], deletions = [], dueUntilMs, leavingUntilMs } = observation
   const { kept, lost } = splitSources(coverage, local)
   const known = new Set(kept.map(([name]) => name))
   const added = local.flatMap(sourcesOf).filter(([name]) => !known.has(name))
@@ -94,11 +100,12 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
   const headsUntilMs = dueUntilMs === -Infinity ? coverage.headsUntilMs : dueUntilMs
   const noted = new Set(coverage.uncut)
   const settled = uncut.filter(({ key, isSettled }) => isSettled || noted.has(key))
+  const deleted = deletions.length === coverage.deletions ? [] : intersection(coverage.uncovered, deletions)
   const pending = [
     ...settled.filter(({ key }) => !noted.has(key)),
     ...coverage.pending,
     ...added.map(timeOf),
-    ...difference([...lost.map(timeOf), ...unknownIn(bucket, coverage)], before(leavingUntilMs)),
+    ...difference([...lost.map(timeOf), ...unknownIn(bucket, coverage), ...deleted], before(leavingUntilMs)),
     ...intersection([heads], [{ startMs: coverage.headsUntilMs, endMs: headsUntilMs - 1 }]),
     // The bucket has lost its newest blocks. Older ones that leave it were removed on purpose.
     { startMs: uploadedUntilMs, endMs: coverage.uploadedUntilMs - 1 },
@@ -107,6 +114,7 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
     ...coverage,
     localSources: [...kept, ...added],
     uncut: settled.map(({ key }) => key).sort(),
+    deletions: deletions.length,
     bucketSources: [...new Set(bucket.flatMap(({ sources }) => [...sources]))].sort((a, b) => a - b),
     uploadedUntilMs,
     headsUntilMs,

@@ -1,5 +1,6 @@
 // Damaged blocks whose only intact copy is in the bucket.
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { repairOperations } from '../../actors/storage-shard/shared/repair-operations.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { uploadBlock } from '../../src/history/blocks/upload.ts'
@@ -11,16 +12,30 @@ import { BucketServer } from '../support/buckets/servers.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { StoredHive } from '../support/hive/stored-hive.ts'
 import { openSeries, readAll } from '../support/storage/model.ts'
+import { smallWorld } from '../support/storage/world.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const startMs = 1_700_000_000_000
 const names = ['a', 'b', 'c', 'd']
 const rowsAt = (timeMs) => names.map((name) => ({ labels: { __name__: `old_${name}` }, samples: [[timeMs, 1]] }))
+const everything = [{ name: '__name__', kind: '=~', value: '.+' }]
+
+/** Release 0.2 did not write these files. */
+function forgetBucketState(disk) {
+  for (const name of ['coverage.json', 'uploaded.json']) disk.remove(`/data/promhive/history/${name}`)
+  disk.syncDirectory('/data/promhive/history')
+}
 
 /** A server with 80 samples of ten hours. */
-async function uploadedServer() {
+async function uploadedServer(options = {}) {
   const store = new HiveBucket([], hour / 3)
-  const server = new BucketServer(store, startMs, { shards: 2, workers: 2, chunkRangeMs: 2 * hour, outOfOrderTimeWindowMs: 24 * hour })
+  const server = new BucketServer(store, startMs, {
+    shards: 2,
+    workers: 2,
+    chunkRangeMs: 2 * hour,
+    outOfOrderTimeWindowMs: 24 * hour,
+    ...options,
+  })
   await server.start()
   onTestFinished(() => server.end())
   const { world } = server
@@ -80,9 +95,8 @@ describe('a single server', () => {
       nowMs: 0,
     })
     await world.clock.advance(hour)
-    const matchers = [{ name: '__name__', kind: '=~', value: '.+' }]
-    await world.run(node().storage.appender.deleteSeries(matchers, 0, timeMs))
-    await world.run(node().history.deleteSeries([matchers], 0, timeMs))
+    await world.run(node().storage.appender.deleteSeries(everything, 0, timeMs))
+    await world.run(node().history.deleteSeries([everything], 0, timeMs))
     const before = await local()
     const block = blockAt(timeMs, shard)
     flip(`/data/${block}/${file}`)
@@ -108,6 +122,41 @@ describe('a single server', () => {
     store.isAway = false
     await world.clock.advance(hour)
     expect((await local()).losses).toHaveLength(fault === 'is down' ? 0 : 1)
+  })
+
+  const upgrades = [false, true].flatMap((isCleaned) => [false, true].map((isRepeated) => ({ isCleaned, isRepeated })))
+  it.each(upgrades)('does not undo a deletion of release 0.2: %o', async ({ isCleaned, isRepeated }) => {
+    const { server, world, node, blockAt, flip, scrub, local } = await uploadedServer()
+    await world.run(node().storage.appender.deleteSeries(everything, 0, startMs + 1))
+    if (isCleaned) await world.run(node().storage.workers.requestAll(operations.cleanTombstones, null))
+    forgetBucketState(world.disk)
+    await server.crash()
+    await world.clock.advance(hour)
+    if (isRepeated) await world.run(node().history.deleteSeries([everything], 0, startMs + 1))
+    await world.clock.advance(hour)
+    const before = await local()
+    flip(`/data/${blockAt(startMs + hour, 1)}/chunks/000001`)
+    await scrub()
+    await world.clock.advance(hour)
+    if (isRepeated) expect(await local()).toEqual(before)
+    else expect((await local()).losses).toHaveLength(1)
+  })
+
+  it.each([false, true])('keeps the loss if a window was removed from the bucket before a compaction; deletion: %s', async (deletes) => {
+    const { store, world, node, write, blockAt, flip, scrub, local } = await uploadedServer({
+      blocks: { ...smallWorld.blocks, maxBlockMs: 6 * hour },
+    })
+    const removed = readMeta(store.disk, `/bucket/${blockNames(store.disk, '/bucket').sort().at(-2)}`)
+    const uncompacted = blockAt(removed.minTime, 1)
+    store.disk.remove(`/bucket/${removed.ulid}`)
+    await write(12)
+    const block = blockAt(removed.minTime, 1)
+    expect(block).not.toBe(uncompacted)
+    if (deletes) await world.run(node().history.deleteSeries([[{ name: 'job', kind: '=', value: 'none' }]], 0, Infinity))
+    flip(`/data/${block}/chunks/000001`)
+    await scrub()
+    await world.clock.advance(hour)
+    expect((await local()).losses).toHaveLength(1)
   })
 })
 
