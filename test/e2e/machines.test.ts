@@ -32,7 +32,7 @@ const machine = (instance, diskPercent, times = {}) =>
       ['node_filesystem_avail_bytes', { mountpoint }, 100 - percent],
       ['node_filesystem_size_bytes', { mountpoint }, 100],
     ]),
-  ].map(([name, labels, value]) => series(name, { instance, ...labels }, value, times))
+  ].map(([name, labels, value]) => series(name, Object.assign({ instance }, labels), value, times))
 
 describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`}`, { timeout: 180_000 }, () => {
   let guarded, browser, site

@@ -68,7 +68,7 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
         { __name__: 'target_info', region: `of-${tenant}` },
       ]
       const series = all.map((labels) => ({
-        labels: Object.entries({ ...labels, instance: 'i', job: 'j' }).sort(),
+        labels: Object.entries({ ...labels, instance: 'i', job: 'j' }).sort(([a], [b]) => (a < b ? -1 : 1)),
         samples: [[1, Date.now() - 1_000]],
       }))
       expect((await send(tenant, 'POST', '/api/v1/write', compressed(encodeV1(series)))).status).toBe(204)
@@ -143,7 +143,7 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
 
   it('keeps concurrent saves within the limit, and deletes a namespace', async () => {
     const saves = await Promise.all(['a', 'b', 'c'].map((name) => ruler('small', 'POST', '/n', groupOf(name, 1, { interval: '1m' }))))
-    expect(saves.map(({ status }) => status).sort()).toEqual([202, 202, 400])
+    expect(saves.map(({ status }) => status).sort((a, b) => a - b)).toEqual([202, 202, 400])
     for (const [token, status] of [['shop', 404], ['small', 202], ['small', 404]]) expect((await ruler(token, 'DELETE', '/n')).status).toBe(status) // prettier-ignore
     await until('the groups have stopped', async () => (await data('small', '/api/v1/rules')).groups.length === 0)
   })

@@ -59,10 +59,12 @@ const startServer = () => startUnit('promhive', '127.0.0.1:9090')
 
 describe.skipIf(root === undefined)('the tutorial (skipped unless run by npm run test:debian)', { timeout: 300_000 }, () => {
   const notifications = []
-  const slack = createServer(async (request, response) => {
+  const slack = createServer((request, response) => {
     if (request.url !== '/hook') return void response.writeHead(404).end()
-    notifications.push((await json(request)).attachments[0])
-    response.end('ok')
+    void json(request).then(({ attachments }) => {
+      notifications.push(attachments[0])
+      response.end('ok')
+    })
   })
   let server, web2, site
   afterAll(() => void slack.close())

@@ -68,9 +68,10 @@ async function live(hive: StoredHive, rng) {
     ))
   async function check() {
     const fromMs = retained()
-    const result = await hive
-      .read(pick(world.nodes).name, fromMs)
-      .catch((thrown) => void expect(thrown.code, thrown.message).toBe('UNAVAILABLE'))
+    const result = await hive.read(pick(world.nodes).name, fromMs).catch((thrown) => {
+      expect(thrown.code, thrown.message).toBe('UNAVAILABLE')
+      return null
+    })
     if (result?.warnings.length === 0 && retained() === fromMs) expect(result).toEqual({ missing: 0, wrong: 0, warnings: [] })
   }
   for (let step = 0; step < 8; step++) {

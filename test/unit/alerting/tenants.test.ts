@@ -101,7 +101,7 @@ describe('the configuration file', () => {
     file.route.routes = [{ matchers: ['team=own'] }]
     const { fire, requests } = await open({ file, separatesGroups })
     await fire('shop/A', 'bank/A', 'own/A')
-    expect(requests.map(({ groupKey }) => groupKey).sort()).toEqual(keys)
+    expect(requests.map(({ groupKey }) => String(groupKey)).sort()).toEqual(keys)
   })
 })
 

@@ -133,6 +133,7 @@ describe('a backtest', () => {
       clock: { monotonicMs: () => 0 },
       loaded: () => ({ config, groups: [] }),
       queries: () => ({ range: () => blocked.promise }),
+      scopeLabel: () => '',
       ownAlertmanagerConfig: () => null,
       alertmanagerConnections: () => [],
     })
