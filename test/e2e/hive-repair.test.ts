@@ -72,6 +72,10 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
       readFileSync(join(home.dataDirectory, 'promhive/history/uploaded.json'), 'utf8').includes(oldest(home, 1).slice(-26))
     await until('a node knows of the upload', () => Promise.any(Object.values(hive.homes).map(async (home) => isUploaded(home))), waitMs)
     expect((await fetch(`${hive.servers.a.url}/api/v1/admin/tsdb/delete_series?match[]=old{i=~"1."}`, { method: 'POST' })).status).toBe(204)
+    // Otherwise a compaction of the tombstones may replace the block just as it is damaged
+    for (const { url } of Object.values(hive.servers))
+      expect((await fetch(`${url}/api/v1/admin/tsdb/clean_tombstones`, { method: 'POST' })).status).toBe(204)
+    await until('a node knows of the new block', () => Promise.any(Object.values(hive.homes).map(async (home) => isUploaded(home))), waitMs)
     for (const home of Object.values(hive.homes)) damages['an index'](home, 1)
     await expect.poll(async () => (await hive.tool('verify')).code, polling).toBe(0)
     expect(
