@@ -38,7 +38,7 @@ export function serviceFiles(setup: Setup): NewFile[] {
   const files = [{ path: flagsFile, purpose: 'the flags of the server', text }]
   if (isDebianPackage) return files
   const command = program.map((path) => JSON.stringify(path).replaceAll('%', '%%')).join(' ')
-  const unit = readFileSync(`${root}examples/promhive.service`, 'utf8').replace('/usr/bin/promhive', () => command)
+  const unit = readFileSync(`${root}examples/promhive-init.service`, 'utf8').replace('/usr/bin/promhive', () => command)
   return [...files, { path: unitFile, purpose: 'the unit', text: unit }]
 }
 

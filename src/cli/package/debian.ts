@@ -33,7 +33,7 @@ export function writeDebianPackage(tree: string, stage: string, file: string, op
     return join(stage, path)
   }
   const shell = (command: string): string => execFileSync('sh', ['-c', command], { cwd: stage, encoding: 'utf8' })
-  cpSync(join(tree, 'examples/promhive.service'), prepared('usr/lib/systemd/system/promhive.service'))
+  cpSync(join(tree, 'examples/promhive-init.service'), prepared('usr/lib/systemd/system/promhive.service'))
   const licences = ['LICENSE', 'THIRD-PARTY-LICENSES'].map((name) => readFileSync(join(tree, name), 'utf8'))
   writeFileSync(prepared('usr/share/doc/promhive/copyright'), licences.join('\n'))
   writeFileSync(prepared('usr/share/bash-completion/completions/promhive'), 'eval "$(promhive completion bash)"\n')
