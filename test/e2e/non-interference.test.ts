@@ -166,7 +166,7 @@ async function startServer() {
       ['/shop', '/shared', '/bank']
         .flatMap(ofShop)
         .map((one) => stable(JSON.stringify(one)))
-        .sort(),
+        .sort((a, b) => a.localeCompare(b)),
   }
 }
 
