@@ -82,6 +82,8 @@ export class RuleManager {
   readonly #changes = new Serial()
   /** The latest options, with the groups of all nodes. */
   #options: RuleManagerOptions | null = null
+  /** The configured groups, including those of other nodes. */
+  #byName = new Map<string, RuleGroup[]>()
   readonly #unshare: (() => void) | undefined
   #expiring: Timer | null = null
   #started = false
@@ -106,7 +108,7 @@ export class RuleManager {
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
-      onAlertsSent: (group, rule, alerts) => deps.firing?.publish(ruleKey(group, rule), alerts),
+      onAlertsSent: (group, rule, alerts) => deps.firing?.publish(this.#ruleKey(group, rule), alerts),
       notify: (expr, alerts) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl))),
     }
     if (deps.firing !== undefined)
@@ -202,13 +204,19 @@ export class RuleManager {
     )
   }
 
-  /**
-   * The shortest end of a path that distinguishes the groups with this name, because nodes may keep their files in different directories.
-   * A PrometheusRule has the same path everywhere, and another namespace may use its name at any time.
-   */
+  /** How a pause names a file. A PrometheusRule has the same path everywhere, and another namespace may use its name at any time. */
   #endingOf(name: string, file: string): string {
-    if (file.startsWith(resourceFilePrefix)) return file
-    const namesakes = (this.#options?.groups ?? []).filter((group) => group.name === name).map((group) => pathEndings(group.file))
+    return file.startsWith(resourceFilePrefix) ? file : this.#shortestEnding(name, file)
+  }
+
+  /** Names a rule in the same way on all nodes. */
+  #ruleKey({ name, file }: RuleGroup, rule: string): string {
+    return `${groupKey({ file: this.#shortestEnding(name, file), name })};${rule}`
+  }
+
+  /** The shortest end of a path that distinguishes the groups with this name, because nodes may use different directories. */
+  #shortestEnding(name: string, file: string): string {
+    const namesakes = (this.#byName.get(name) ?? []).map((group) => pathEndings(group.file))
     return pathEndings(file).find((ending) => namesakes.filter((endings) => endings.includes(ending)).length <= 1) ?? file
   }
 
@@ -256,6 +264,7 @@ export class RuleManager {
       })
     }
     this.#options = options
+    this.#byName = Map.groupBy(options.groups, ({ name }) => name)
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
     this.#release((group) => configured.has(groupKey(group)) && !wanted.has(groupKey(group)))
     const leaving = [...this.#groups].filter(([key]) => wanted.get(key)?.state !== null)
@@ -333,7 +342,7 @@ export class RuleManager {
   }
 
   #inherit({ state, isTakenOver }: Running): void {
-    if (isTakenOver) state.inherit((rule) => this.#deps.firing?.of(ruleKey(state.options, rule)) ?? [])
+    if (isTakenOver) state.inherit((rule) => this.#deps.firing?.of(this.#ruleKey(state.options, rule)) ?? [])
   }
 
   async #end({ actor }: Running): Promise<void> {
@@ -355,9 +364,4 @@ export class RuleManager {
 /** A text that is equal for groups with the same definition. The position in the file does not matter. */
 function definitionOf(group: RuleGroup, intervalMs: number): string {
   return JSON.stringify({ ...group, intervalMs, rules: group.rules.map((rule) => ({ ...rule, position: null })) })
-}
-
-/** Names a rule in the same way on all nodes. */
-function ruleKey(group: RuleGroup, rule: string): string {
-  return `${groupKey({ file: sharedFile(group.file), name: group.name })};${rule}`
 }

@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest'
+import { FiringAlerts } from '../../../actors/rule-group/firing-alerts.ts'
+import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { RuleManager } from '../../../actors/rule-group/manager.ts'
 import { Pauses } from '../../../actors/runtime/pauses.ts'
 import type { OutgoingAlert } from '../../../src/notifier/alert.ts'
@@ -50,7 +52,7 @@ type Setup = {
   failures: string[]
 }
 
-function setUp(flags: Partial<RuleFlags> = {}, logger = silentLogger, share?, disk = new MemoryDisk()): Setup {
+function setUp(flags: Partial<RuleFlags> = {}, logger = silentLogger, share?, disk = new MemoryDisk(), firing?): Setup {
   const failures: string[] = []
   const clock = simulatedClock(startMs)
   const appender = new RecordingAppender()
@@ -83,6 +85,7 @@ function setUp(flags: Partial<RuleFlags> = {}, logger = silentLogger, share?, di
     flags: { ...defaultRuleFlags, externalUrl: 'http://prom', ...flags },
     features: allFeatures,
     share,
+    firing,
     pauses: new Pauses({ disk, clock, dataDirectory: '/data', logger }),
   })
   return { clock, appender, answers, asked, sent, manager, registry, slow, last, failures }
@@ -488,4 +491,19 @@ it.each([
   expect(paused()).toEqual(teams.map(fileOf))
   manager.pause({ kind: 'group', of: 'g', one: fileOf('shop'), untilMs: 0, orderedMs: startMs + 1 })
   expect(paused()).toEqual(teams.filter((team) => team !== 'shop').map(fileOf))
+})
+
+it('a group that is taken over inherits no alerts from its namesake in another namespace', async () => {
+  const clock = simulatedClock(startMs)
+  const firing = new FiringAlerts(embeddedBus(clock), clock)
+  const node = () => setUp({}, silentLogger, { isOwn: () => true, onChange: () => () => {} }, new MemoryDisk(), firing)
+  const groups = ['bank', 'shop'].map((team) => group('g', [alert('Down', team)], { file: `prometheusRule/${team}/alerts` }))
+  const [first, second] = [node(), node()]
+  first.answers.set('shop', vectorOf([{ job: 'shop' }, 1]))
+  await first.manager.apply(options(...groups))
+  first.manager.start()
+  await first.clock.advance(180_000)
+  await second.manager.apply(options(...groups))
+  second.manager.start()
+  expect(second.manager.groups().map(({ rules }) => rules[0].alerts.length)).toEqual([0, 1])
 })
