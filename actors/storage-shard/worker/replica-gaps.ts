@@ -10,6 +10,7 @@ import type { Head } from '../../../src/tsdb/head/head.ts'
 import { readSeries } from '../../../src/tsdb/head/read.ts'
 import type { Bounds } from '../shared/record-bounds.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
+import { growTo } from '../../../src/base/grow-column.ts'
 import { equals } from '../../../src/model/matcher.ts'
 import { compileMatchers } from '../../../src/model/matching.ts'
 import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
@@ -18,6 +19,12 @@ type StoredShard = Readonly<{ head: Head; minTime: number; blocks: () => readonl
 type JudgedRecord = Readonly<{ batch: WriteBatch; bounds: Bounds; verdicts: Uint8Array | null }>
 
 const nearby = new SampleColumns()
+/**
+ * For each series, its hash and the last range that a block was found to cover. Without this, a backlog would search the blocks for each of
+ * its samples.
+ */
+const coveredRanges = new WeakMap<Head, Float64Array>()
+const readAheadMs = 3_600_000
 
 /** Whether an entry of a record is dropped in favour of the other server of its HA pair. */
 export function isCovered(
@@ -31,11 +38,14 @@ export function isCovered(
   const { batch, bounds, verdicts } = record
   if (verdicts === null) return false
   if (verdicts[entry] !== verdict.store) return !fillsGap(shard, record, entry, series, timeMs, isMarker)
+  // A series that has ended leaves the head with its row. The standby's backlog then looks like a series that the elected server lacks.
   return batch.origins?.[entry] === origin.standby && timeMs < bounds.minValidMs && isInBlocks(shard, series, timeMs)
 }
 
-/** A series that has ended leaves the head with its row. The standby's backlog then looks like a series that the elected server lacks. */
+/** Whether a block covers the time of a standby's sample, or ends its series just before. */
 function isInBlocks({ head, blocks }: StoredShard, series: number, timeMs: number): boolean {
+  const [ranges, at] = [coveredRanges.get(head), 3 * series]
+  if (ranges !== undefined && ranges[at] === head.hashes[series] && ranges[at + 1]! <= timeMs && timeMs <= ranges[at + 2]!) return true
   const stepMs = head.replicas.stepMs(series)
   const [startMs, endMs] = [timeMs - standbyWaitMs(stepMs), timeMs + standbyWaitMs(stepMs)]
   const parts = blocks().filter(({ minTime, maxTime }) => minTime <= endMs && maxTime >= startMs)
@@ -43,12 +53,14 @@ function isInBlocks({ head, blocks }: StoredShard, series: number, timeMs: numbe
   const labels = head.labels(series)
   const matchers = compileMatchers(Array.from({ length: labels.length / 2 }, (_, i) => equals(labels[2 * i]!, labels[2 * i + 1]!)))
   try {
-    for (const set of parts.map((part) => part.select(matchers, startMs, endMs)))
+    for (const set of parts.values().map((part) => part.select(matchers, startMs, endMs + readAheadMs)))
       for (let index = 0; index < set.length; index++) {
         if (set.labels(index).length !== labels.length) continue
         set.read(index, nearby)
-        const last = nearby.length - 1
-        if (last >= 0 && (nearby.times[last]! >= timeMs - stepMs * spacingSteps || isStaleAt(nearby.bits, last))) return true
+        const last = nearby.times.subarray(0, nearby.length).findLastIndex((one) => one <= endMs)
+        if (last < 0 || (nearby.times[last]! < timeMs - stepMs * spacingSteps && !isStaleAt(nearby.bits, last))) continue
+        noteCovered(head, series, timeMs, last)
+        return true
       }
   } catch (thrown) {
     // A block that cannot be read covers nothing. Queries and the scrub report it
@@ -57,15 +69,26 @@ function isInBlocks({ head, blocks }: StoredShard, series: number, timeMs: numbe
   return false
 }
 
+/** Remembers the range from a time to the first gap that follows sample `index` of `nearby`. */
+function noteCovered(head: Head, series: number, fromMs: number, index: number): void {
+  const { times, length } = nearby
+  const gapMs = 1.5 * head.replicas.stepMs(series, 0)
+  while (index + 1 < length && times[index + 1]! - times[index]! <= gapMs) index++
+  let ranges = coveredRanges.get(head) ?? new Float64Array(0)
+  if (3 * series >= ranges.length) coveredRanges.set(head, (ranges = growTo(ranges, 3 * Math.ceil(1.25 * (series + 1)))))
+  ranges.set([head.hashes[series]!, fromMs, times[index]!], 3 * series)
+}
+
 /** Whether an entry is stored, although its verdict is not `store`. */
 function fillsGap(
-  { head, minTime }: StoredShard,
+  shard: StoredShard,
   { batch, bounds, verdicts }: JudgedRecord,
   entry: number,
   series: number,
   timeMs: number,
   isMarker: boolean,
 ): boolean {
+  const { head, minTime } = shard
   const judged = verdicts![entry]
   const role = batch.origins?.[entry] ?? origin.plain
   const stepMs = head.replicas.stepMs(series, role === origin.elected && !isMarker ? shortStepMs : undefined)
@@ -87,7 +110,8 @@ function fillsGap(
   if (isMarker || fromMs < oldestMs || read(head, series, fromMs, toMs) > 0) return false
   // The previous sample is usually near, and a long backlog must not be read again for each of its samples
   const before = read(head, series, Math.max(oldestMs, fromMs - stepMs), timeMs) || read(head, series, oldestMs, timeMs)
-  return before > 0 && !isStaleAt(nearby.bits, before - 1)
+  // Late samples leave the head with any cut, however recent they are
+  return before > 0 && !isStaleAt(nearby.bits, before - 1) && !isInBlocks(shard, series, timeMs)
 }
 
 /** Reads the samples of a closed range into `nearby`, and returns their number. */
