@@ -96,6 +96,23 @@ describe.skipIf(missing)(`a server with a password, below a path ${missing}`, { 
     expect(await promhive(`remove ${origin}/?a=1&b=2`)).toMatch(/^0: Removed/)
   })
 
+  it('warns of an exporter given as a site, and keeps sites apart that were appended by hand', async () => {
+    const output = await promhive(`add http://${own.address} --force`)
+    expect(output).toContain(`add http://${own.address}/metrics`)
+    const file = / in (.*)/.exec(output)[1]
+    writeFileSync(file, readFileSync(file, 'utf8').replace(']', `, "http://${other.address}"]`))
+    await promhive(`add http://${own.address}/shop --name=shop --force`)
+    await untilCount(`up{job="sites", instance=~"http://${own.address}|http://${other.address}|shop"}`, 3)
+    writeFileSync(file, '# paused\n')
+    expect(await promhive(`add http://${own.address} --force`)).toContain(`Edit or delete ${file}`)
+  })
+
+  it('removes a target whose name is no valid host', async () => {
+    expect(await promhive(`add ${other.address} --name=ubuntu-24.04`)).toMatch(/^0: Added/)
+    expect(await promhive(`add ${other.address} --name=db`)).toContain('keeps its name')
+    expect(await promhive('remove ubuntu-24.04')).toMatch(/^0: Removed/)
+  })
+
   it('accepts a new hash without a restart', async () => {
     expect(await promhive('tool hash-password', 'ü'.repeat(37))).toMatch(/^1: .*72 bytes/)
     const password = 'x'.repeat(72)

@@ -4,7 +4,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { identifyExporter, knownExporters, nodeExporterPort, portOf } from '../init/exporters.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { addressOf, parseArgument, type Argument } from './argument.ts'
+import { addressOf, isName, parseArgument, type Argument } from './argument.ts'
 import { checkSite } from './site-check.ts'
 import { TargetFiles, type ListedTarget, type NewTarget } from './target-files.ts'
 
@@ -30,7 +30,18 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
         'BAD_REQUEST',
         `cannot add ${instance}: it is the name of ${namesake.address} in ${namesake.file}. If this is another target, give another --name`,
       )
+    if (same !== undefined && flags.name !== undefined && same.instance !== instance)
+      io.printError(`${same.instance} keeps its name. To rename it, remove it first.`)
   }
+  if (kind === 'sites') await warnOfExporter(argument.url, io)
+}
+
+/** Exporters have a start page, whose URL people copy from the browser. It passes the check of a site. */
+async function warnOfExporter(site: URL, io: ToolIo): Promise<void> {
+  if (site.port === '' || site.pathname !== '/') return
+  const url = new URL('/metrics', site)
+  if ('job' in (await identifyExporter(url, toolPorts.http)))
+    io.printError(`Warning: a web site is only checked for being up. To collect the metrics that it serves, add ${url.href}`)
 }
 
 const failedCheck = (address: string, why: string): Error =>
@@ -77,11 +88,13 @@ function exporterTarget(url: URL, job: string, name: string | undefined): NewTar
 }
 
 export function remove(text: string, directory: string | undefined, io: ToolIo): void {
-  const argument = parseArgument(text)
-  const names = [text, addressOf(argument)]
-  const path = argument.kind === 'exporter' && text.includes('://') ? argument.url.pathname : null
+  // A name such as ubuntu-24.04 is no valid host
+  const argument = isName(text) && !URL.canParse(`http://${text}`) ? null : parseArgument(text)
+  const names = argument === null ? [text] : [text, addressOf(argument)]
+  const isMachine = argument === null || argument.kind === 'machine'
+  const path = argument?.kind === 'exporter' && text.includes('://') ? argument.url.pathname : null
   const isMeant = ({ address, instance, metricsPath }: ListedTarget): boolean =>
-    [address, instance].some((name) => names.includes(argument.kind === 'machine' ? name.replace(/:\d+$/, '') : name)) &&
+    [address, instance].some((name) => names.includes(isMachine ? name.replace(/:\d+$/, '') : name)) &&
     (path === null || path === (metricsPath || '/metrics'))
   const files = new TargetFiles(directory, io)
   const listed = files.list()

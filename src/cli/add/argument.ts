@@ -5,6 +5,9 @@ import { portOf } from '../init/exporters.ts'
 
 export type Argument = Readonly<{ kind: 'machine' | 'exporter' | 'site'; url: URL }>
 
+/** Whether `--name` accepts this text. */
+export const isName = (text: string): boolean => /^[\p{L}\p{N}_.-]{1,100}$/u.test(text)
+
 export function parseArgument(given: string): Argument {
   const text = given.trim()
   const hasScheme = text.includes('://')
@@ -21,10 +24,11 @@ export function parseArgument(given: string): Argument {
   const isMetrics = /\/metrics\/?$/.test(url.pathname)
   if (isMetrics && url.search !== '')
     throw new PromhiveError('BAD_REQUEST', `cannot use ${text}: an exporter with parameters needs a job in prometheus.yml`)
-  if (hasScheme) return { kind: isMetrics ? 'exporter' : 'site', url }
+  if (hasScheme && !isMetrics) return { kind: 'site', url }
+  // As `init` writes it, so that this machine is not added a second time. A certificate may need the name
+  if (url.hostname === 'localhost' && url.protocol === 'http:') url.hostname = '127.0.0.1'
+  if (hasScheme) return { kind: 'exporter', url }
   url.pathname = '/metrics'
-  // As `init` writes it, so that this machine is not added a second time
-  if (url.hostname === 'localhost') url.hostname = '127.0.0.1'
   return { kind: /:\d+$/.test(host) ? 'exporter' : 'machine', url }
 }
 

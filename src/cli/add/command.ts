@@ -4,6 +4,7 @@ import { wellKnownPorts } from '../init/exporters.ts'
 import { readPorts } from '../init/flag-values.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { AddFlags } from './add.ts'
+import { isName } from './argument.ts'
 
 const targetCommand = (name: string): Command =>
   new Command(`promhive ${name}`)
@@ -32,7 +33,6 @@ export function removeCommand(io: ToolIo): Command {
 }
 
 function readName(text: string): string {
-  if (!/^[\p{L}\p{N}_.-]{1,100}$/u.test(text))
-    throw new InvalidArgumentError('It must be up to 100 letters, digits and the characters _ . -')
+  if (!isName(text)) throw new InvalidArgumentError('It must be up to 100 letters, digits and the characters _ . -')
   return text
 }

@@ -81,11 +81,17 @@ export class TargetFiles {
     const directory = join(this.#directory, targetDirectories[kind])
     const readable = labels.instance.replace(/^https?:\/\//, '').match(/[a-z\d]+/gi) ?? ['target']
     const path = join(directory, `${readable.join('-').slice(0, 80)}-${hash('sha256', labels.instance).slice(0, 6)}.yml`)
-    const pairs = Object.entries(labels).map(([name, value]) => `    ${name}: ${JSON.stringify(value)}\n`)
+    if (existsSync(path))
+      throw new PromhiveError('BAD_REQUEST', `cannot add ${labels.instance}: its file exists, but has been edited. Edit or delete ${path}`)
+    // An address that somebody appends to the file would share an explicit `instance`, and their samples would be mixed
+    const needed = Object.entries(labels).filter(([name, value]) => name !== 'instance' || value !== address)
+    const pairs = needed.map(([name, value]) => `    ${name}: ${JSON.stringify(value)}\n`)
     const draft = `${path}.${process.pid}`
     mkdirSync(directory, { recursive: true })
     try {
-      writeFileSync(draft, `- targets: [${JSON.stringify(address)}]\n  labels:\n${pairs.join('')}`, { flush: true })
+      writeFileSync(draft, `- targets: [${JSON.stringify(address)}]\n${pairs.length === 0 ? '' : '  labels:\n'}${pairs.join('')}`, {
+        flush: true,
+      })
       // The service must be able to read it, whatever root's umask is
       chmodSync(draft, 0o644)
       // Unlike a rename, this overwrites nothing

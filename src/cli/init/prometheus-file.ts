@@ -22,6 +22,7 @@ export const addedJobs = (blackboxAddress: string): string => `  # Exporters fro
       - files: [${targetDirectories.sites}/*.yml]
     relabel_configs:
       - { source_labels: [__address__], target_label: __param_target }
+      - { source_labels: [instance, __address__], regex: ';(.*)', target_label: instance } # the URL, unless it has a name
       - { target_label: __address__, replacement: '${blackboxAddress}' }
 `
 

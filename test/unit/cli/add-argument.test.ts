@@ -6,6 +6,8 @@ it.each([
   ['::1', 'machine [::1]'],
   ['[::1]:9100', 'exporter [::1]:9100'],
   ['localhost:80', 'exporter 127.0.0.1:80'],
+  ['http://localhost:9100/metrics', 'exporter 127.0.0.1:9100'],
+  ['http://localhost:3000', 'site http://localhost:3000'],
   ['https://localhost/x/metrics', 'exporter localhost:443'],
   ['HTTPS://Shop.example:443/#top', 'site https://shop.example'],
   ['http://bücher.example/a b/', 'site http://xn--bcher-kva.example/a%20b/'],
