@@ -18,6 +18,8 @@ if (command === 'alertmanager') setLightFlags()
 
 // Without a handler, SIGHUP would end the program. The handler has nothing to do, because the configuration is read later
 if (isServe) process.on('SIGHUP', () => {})
+// The clock's timers do not keep a process alive, and a start may wait for one before it has a worker or a socket
+if (isServe || command === 'alertmanager' || command === 'pushgateway') setInterval(() => {}, 2 ** 30)
 
 const root = fileURLToPath(new URL('../..', import.meta.url)).slice(0, -1)
 const built = isBuilt(root)

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, describe, expect, it, vi } from 'vitest'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, temporaryDirectory, until } from '../support/processes.ts'
 import { launcherOf, releases } from '../support/releases.ts'
@@ -189,7 +189,11 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
   ])('directory of 80019cb that %s has refused, after %s', async (commit, signal) => {
     const { directory, results } = await directoryOf('80019cb', signal)
     await refuse(commit, directory)
-    expect(await run(program, directory, resultsOf)).toEqual(results)
+    // With late timers, the recovery waits for one while the process has neither a worker nor a socket
+    const lateTimers =
+      'const { setTimeout: set } = globalThis; globalThis.setTimeout = (task, ms, ...rest) => set(task, ms || 200, ...rest)'
+    vi.stubEnv('NODE_OPTIONS', `--import=data:text/javascript,${encodeURIComponent(lateTimers)}`)
+    expect(await run(program, directory, resultsOf).finally(() => vi.unstubAllEnvs())).toEqual(results)
     expect(await run(program, directory, resultsOf)).toEqual(results)
   })
 
