@@ -112,7 +112,7 @@ export class KeyedScrape implements SeriesCache {
   #live = false
   #vanished: SeriesHandle[] = []
   #taken = 0
-  #objectsMax = Infinity
+  #seriesMax = Infinity
   #exceedsBucketLimit = false
   /** Sorted hashes of series that failed scrapes have counted as new, so that the next scrape does not count them again. */
   #counted = noHashes
@@ -132,9 +132,9 @@ export class KeyedScrape implements SeriesCache {
     { batch, starts, scratch }: ScrapeBuffers,
     nowMs: number,
     counts: ScrapeCounts,
-    objectsMax = Infinity,
+    seriesMax = Infinity,
   ): Steps {
-    this.#objectsMax = objectsMax
+    this.#seriesMax = seriesMax
     this.#starts = this.#rules.zeroAtStart ? starts : null
     counts.scraped = counts.kept = counts.added = counts.duplicates = counts.outOfBounds = 0
     this.#round++
@@ -279,7 +279,7 @@ export class KeyedScrape implements SeriesCache {
 
   /** @returns the row of a new series; −1 if it is beyond the sample limit. */
   #open(cursor: ExpositionCursor, counts: ScrapeCounts): number {
-    if (counts.scraped > this.#objectsMax)
+    if (counts.scraped > this.#seriesMax)
       throw new PromhiveError('SCRAPE', `the response is too large for the memory limit: stopped after ${counts.scraped} series`)
     const series = this.#series
     const { sampleLimit } = this.#rules

@@ -11,7 +11,7 @@ import type { BodyBuffer } from '../ports/body-buffer.ts'
 export const sampleLimitError = 'sample limit exceeded'
 
 const unwatchedBytes = 1 << 20
-/** The memory for reading a response: for each of its bytes and lines, and for each series if it is read into objects. */
+/** The memory for reading a response: for each of its bytes and lines, and for each series that KeyedScrape opens. */
 const cost = { byte: 2.5, line: 100, keyedSeries: 500 } as const
 /** The memory that a target and the appender keep for a refused series. */
 const refusedSeriesBytes = 60
@@ -90,7 +90,7 @@ export class BodyWatch {
     return this.#heldBytes > 0
   }
 
-  /** The number of series that may be read into objects. */
+  /** The number of series that KeyedScrape may read. */
   get keyedSeriesMax(): number {
     return this.isWatched ? (this.#memory.bytesMax - this.#heldBytes) / cost.keyedSeries : Infinity
   }

@@ -11,16 +11,9 @@ export interface SeriesCache {
   /**
    * Fills the batch with the samples of a response, and with staleness markers of ended series. Throws PromhiveError SCRAPE if the scrape
    * must fail. Then, and also if the steps are not continued, the batch is empty and the cache unchanged. `counts` is filled in any case.
-   * @param objectsMax the number of series for which there is memory, if each takes an object.
+   * @param seriesMax the number of series for which KeyedScrape has memory.
    */
-  ingest(
-    body: Uint8Array,
-    format: ExpositionFormat,
-    buffers: ScrapeBuffers,
-    nowMs: number,
-    counts: ScrapeCounts,
-    objectsMax?: number,
-  ): Steps
+  ingest(body: Uint8Array, format: ExpositionFormat, buffers: ScrapeBuffers, nowMs: number, counts: ScrapeCounts, seriesMax?: number): Steps
   /** Adds staleness markers for all series, once: after a failed or empty scrape, and at the end. */
   markStale(batch: BatchBuilder): void
   /** Releases the handles of series that ended in the last ingest. To be called after the batch was appended. */
