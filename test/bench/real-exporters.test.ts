@@ -1,9 +1,11 @@
-// The main job on real input, beside the Prometheus in BENCH_PEERS: servers with three hours of samples scrape real exporters and evaluate
-// the rules of kube-prometheus, through a block cut. Promhive must miss no scrape and no evaluation. Only with BENCH=1.
+// The main job on real input, beside the programs in BENCH_PEERS: servers with three hours of samples scrape real exporters and evaluate
+// the rules of kube-prometheus, through a block cut. Promhive must miss no scrape and no evaluation, and must have the series and alerts of
+// the first peer, a Prometheus 3. VictoriaMetrics can take part only without rules and protobuf. Only with BENCH=1.
 //
 //   MACHINES  targets that relay a node exporter (80)      SOURCES   other exporters, separated by spaces: JOB,TARGETS,URL[,TOKEN]
 //   NODES     1, or the size of a hive; comma-separated    CUT_AFTER_MINUTES  from the start, with the aging (8); 0: new servers, no cut
 //   RULES=0   no rules                                     PROTOBUF=1  scrapes native histograms
+//   MINUTES   goes on for so long, and reports every ten minutes. From 60 on, memory must stay level
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -17,9 +19,11 @@ import { root } from '../support/server.ts'
 import { AgingTarget, hourMs, intervalMs, sliceMs } from '../support/tsdb/aging.ts'
 import { cpuOf, mebibytesOf } from '../support/usage.ts'
 
-const { BENCH, MACHINES = 80, SOURCES = '', NODES = '1', CUT_AFTER_MINUTES = 8, RULES, PROTOBUF } = process.env
+const { BENCH, MACHINES = 80, SOURCES = '', NODES = '1', CUT_AFTER_MINUTES = 8, MINUTES = 0, RULES, PROTOBUF } = process.env
 const warmUpMs = 60_000
 const measuredMsMin = 120_000
+const reportMinutes = 10
+const timeout = (Number(CUT_AFTER_MINUTES) + 2 * MINUTES + 20) * 60_000
 const [own, ...peers] = comparedServers
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0)
 const dataOf = async (server, route) => JSON.parse(String((await server.send(`/api/v1/${route}`)).body)).data
@@ -43,7 +47,7 @@ async function startJobs() {
       job_name: job,
       scheme: relay.scheme,
       tls_config: { insecure_skip_verify: true },
-      scrape_native_histograms: PROTOBUF === '1',
+      ...(PROTOBUF === '1' && { scrape_native_histograms: true }),
       metric_relabel_configs: [{ source_labels: ['__name__'], regex: 'go_godebug_.*|apiserver_admission_step_.*', action: 'drop' }],
       static_configs: Array.from({ length: Number(targets) }, (_, n) => ({ targets: [relay.address], labels: targetLabels(job, n) })),
     }
@@ -80,7 +84,8 @@ function blockLengthMs(startMs) {
 }
 
 async function startSystems(flags) {
-  const start = (compared, more = []) => stoppedAtEnd(startCompared(compared, {}, { flags: [...flags, ...more] }))
+  const start = (compared, more = []) =>
+    stoppedAtEnd(startCompared(compared, {}, { flags: compared.isVictoria ? [] : [...flags, ...more] }))
   const systems = []
   for (const peer of peers) systems.push({ name: peer.name, servers: [await start(peer)], pids: [] })
   for (const count of NODES.split(',').map(Number)) {
@@ -122,7 +127,7 @@ async function missedScrapes({ servers }, fromMs) {
   return { targets: result.length, missed: sum(result.map(({ value }) => Math.max(0, intervals - value[1]))) }
 }
 
-/** Prints CPU time and peak memory during a wait, with the ratios to the first system. */
+/** Prints CPU time and peak memory during a wait, with the ratios to the first system. Returns the peaks. */
 async function report(title, systems, durationMs) {
   const cpu = () => systems.map(({ pids }) => sum(pids.map(cpuOf)))
   const before = cpu()
@@ -133,9 +138,27 @@ async function report(title, systems, durationMs) {
   const cell = (values, i) => `${values[i].toFixed(1)} (${(values[i] / values[0]).toFixed(2)})`
   console.log(`${title}, ${Math.round(durationMs / 1_000)} s`)
   console.table(Object.fromEntries(systems.map(({ name }, i) => [name, { 'CPU, s': cell(used, i), 'anonymous MiB': cell(peaks, i) }])))
+  return peaks
 }
 
-it.skipIf(BENCH !== '1')('real exporters and rules (skipped unless BENCH=1: it takes minutes)', { timeout: 10_800_000 }, async () => {
+/** Each server scrapes and evaluates at its own times, so a difference may last for some intervals. */
+async function expectSameSeries(systems, selector) {
+  if (peers.length === 0) return
+  const seriesOf = async ({ servers }) =>
+    new Set((await resultOf(servers[0], selector)).map(({ metric }) => JSON.stringify(metric, Object.keys(metric).sort())))
+  for (const system of systems.slice(peers.length)) {
+    const compare = async () => {
+      const [wanted, found] = await Promise.all([systems[0], system].map(seriesOf))
+      const [missing, extra] = [[...wanted.difference(found)], [...found.difference(wanted)]]
+      if (missing.length + extra.length > 0) throw new Error(`missing: ${missing.slice(0, 5)}; extra: ${extra.slice(0, 5)}`)
+      console.log(`${system.name}: the same ${found.size} series of ${selector}`)
+      return true
+    }
+    expect.soft(await until(`${system.name}: ${selector}`, compare, 120_000, intervalMs).catch(String)).toBe(true)
+  }
+}
+
+it.skipIf(BENCH !== '1')('real exporters and rules (skipped unless BENCH=1: it takes minutes)', { timeout }, async () => {
   const isAged = CUT_AFTER_MINUTES > 0
   const cutMs = Date.now() + CUT_AFTER_MINUTES * 60_000
   const startMs = cutMs - 3 * hourMs
@@ -144,7 +167,12 @@ it.skipIf(BENCH !== '1')('real exporters and rules (skipped unless BENCH=1: it t
   if (isAged) await age(systems, await agingTargets(jobs), startMs)
 
   const rules = RULES === '0' ? [] : [join(root, 'charts/promhive/rules/*.yaml')]
-  const config = { global: { scrape_interval: `${intervalMs}ms`, evaluation_interval: '30s' }, rule_files: rules, scrape_configs: jobs }
+  const global = { scrape_interval: `${intervalMs}ms` }
+  const config = {
+    global,
+    scrape_configs: jobs,
+    ...(rules.length > 0 && { global: { ...global, evaluation_interval: '30s' }, rule_files: rules }),
+  }
   const servers = systems.flatMap((system) => system.servers)
   for (const { configFile } of servers) writeFileSync(configFile, JSON.stringify(config))
   for (const { status, body } of await Promise.all(servers.map(({ send }) => send('/-/reload', new Uint8Array()))))
@@ -154,10 +182,18 @@ it.skipIf(BENCH !== '1')('real exporters and rules (skipped unless BENCH=1: it t
   const fromMs = Date.now()
   if (isAged) expect(cutMs - fromMs, 'the aging took too long: raise CUT_AFTER_MINUTES').toBeGreaterThan(30_000)
   const series = await servers[0].value('sum(scrape_samples_post_metric_relabeling)')
-  await report(`${series} series`, systems, isAged ? cutMs - fromMs : measuredMsMin)
-  if (isAged) await report('with the block cut', systems, measuredMsMin)
+  const peaks = [await report(`${series} series`, systems, isAged ? cutMs - fromMs : measuredMsMin)]
+  if (isAged) peaks.push(await report('with the block cut', systems, measuredMsMin))
+  for (let minute = 0; minute < MINUTES; minute += reportMinutes) {
+    peaks.push(await report(`${minute} minutes later`, systems, Math.min(reportMinutes, MINUTES - minute) * 60_000))
+    await expectSameSeries(systems, 'ALERTS')
+  }
+  await expectSameSeries(systems, '{__name__=~".+"}')
 
   for (const system of systems.slice(peers.length)) {
+    const memory = peaks.map((all) => all[systems.indexOf(system)])
+    const earlyPeak = Math.max(...memory.slice(0, memory.length >> 1))
+    if (MINUTES >= 60) expect.soft(memory.at(-1), `${system.name}: MiB`).toBeLessThan(1.2 * earlyPeak)
     expect
       .soft(await missedScrapes(system, fromMs), system.name)
       .toEqual({ targets: sum(jobs.map((job) => job.static_configs.length)), missed: 0 })

@@ -11,7 +11,7 @@ import { node, program } from '../server.ts'
 const peers = (process.env['BENCH_PEERS'] ?? '').split(',').filter((path) => path !== '')
 export const comparedServers = [
   { name: 'promhive', command: [node, process.env['LAUNCHER'] ?? program, 'serve'] },
-  ...peers.map((path) => ({ name: basename(path), command: [path] })),
+  ...peers.map((path) => ({ name: basename(path), command: [path], isVictoria: basename(path).includes('victoria') })),
 ]
 
 function usedBytes(path: string): number {
@@ -25,14 +25,13 @@ function usedBytes(path: string): number {
 }
 
 export async function startCompared(
-  { name, command: [file, ...args] }: (typeof comparedServers)[number],
+  { name, isVictoria, command: [file, ...args] }: (typeof comparedServers)[number],
   config: object,
   { flags: more = [], env = {} } = {},
 ) {
   const { path, remove } = temporaryDirectory()
   const [configFile, data, address] = [join(path, 'prometheus.yml'), join(path, 'data'), `127.0.0.1:${await freePort()}`]
   writeFileSync(configFile, JSON.stringify(config))
-  const isVictoria = name.includes('victoria')
   const flags = isVictoria
     ? [`-promscrape.config=${configFile}`, `-storageDataPath=${data}`, `-httpListenAddr=${address}`, '-search.latencyOffset=0s']
     : [`--config.file=${configFile}`, `--storage.tsdb.path=${data}`, `--web.listen-address=${address}`, '--web.enable-remote-write-receiver'] // prettier-ignore
