@@ -1,5 +1,5 @@
-// The appender's state for one shard: the record being built, the sealed records that wait to be sent, and the durable ones that await an
-// ack. It also allocates refs, the numbers by which records identify series.
+// The appender's state for one shard: the record being built, and the sealed records that wait to be sent. It also allocates refs, the
+// numbers by which records identify series.
 import type { AppendOutcome } from '../../../cluster/ports.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { appendAll } from '../../../src/base/append-all.ts'
@@ -7,21 +7,9 @@ import type { Clock } from '../../../src/ports/clock.ts'
 import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { OpenSeries } from './open-series.ts'
 import type { PendingAppend } from './pending-append.ts'
-import type { WriterLimits } from './writer-limits.ts'
-import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
 
 /** The samples of one append in a record: floats in [from, to), and histograms in [histogramFrom, histogramTo). */
 export type Part = { readonly owner: PendingAppend; readonly from: number; to: number; readonly histogramFrom: number; histogramTo: number }
-/** A durable record that awaits its ack. `parts` is empty once its callers have stopped waiting. */
-export type RecordWaiter = {
-  parts: readonly Part[]
-  readonly sequence: number
-  readonly floats: number
-  readonly size: number
-  readonly sinceMs: number
-  /** In a hive, the record, which a child needs too if the shard splits before the ack. */
-  readonly bytes: Uint8Array | null
-}
 export type Sealed = Readonly<{ bytes: Uint8Array; sequence: number; parts: readonly Part[]; floats: number; released: readonly number[] }>
 
 export interface ShardOutbox {
@@ -51,25 +39,11 @@ export interface ShardOutbox {
   readonly freeRefs: number[]
   /** In a hive: released refs that cannot be reused yet (see `restMs`), oldest first. */
   readonly quarantinedRefs: { readonly sinceMs: number; refs: readonly number[]; isSifted: boolean }[]
-  /** Durable records that are not applied yet, by offset, in order. */
-  readonly waiting: Map<number, RecordWaiter>
-  /** Offset of the newest record that the log has confirmed. */
-  durable: number
-  /** Acks that arrived before the log confirmed their record: the rejected samples, by offset. */
-  readonly earlyAcks: Map<number, Uint32Array | null>
-  /** Whether an ack is overdue and none has arrived since. While this is set, appends do not wait for acks. */
-  isUnresponsive: boolean
-  /** The newest durable offset when all series were last announced again. Unknown refs up to there need no further announcement. */
-  announcedAt: number
-  /** Offset of the last record that a partial replica has acknowledged. */
-  partialUntil: number
   /**
    * The next record requests a clock check if the wall clock is before this time: that of the previous record, or Infinity to force a
    * check.
    */
   checkClockBeforeMs: number
-  /** Monotonic time at which rejected samples last forced a clock check. */
-  forcedCheckMs: number
   /** The open series; null if they never have to be announced again. */
   readonly open: OpenSeries | null
 }
@@ -95,14 +69,7 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
     unusedRefs: { first: 0 },
     freeRefs: [],
     quarantinedRefs: [],
-    waiting: new Map(),
-    durable: 0,
-    earlyAcks: new Map(),
-    isUnresponsive: false,
-    announcedAt: -1,
-    partialUntil: -1,
     checkClockBeforeMs: Infinity,
-    forcedCheckMs: -Infinity,
     open: keepsSeries ? new OpenSeries() : null,
   }
 }
@@ -111,11 +78,18 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
  * The outbox of a shard that splits off. It begins with all records of the parent that are not acked, because the split may precede them in
  * the parent's log. The child's replicas drop those that they have inherited, by their sequence numbers.
  * The parent's builder must be empty.
+ * @param durable the parent's records that await an ack.
  */
-export function childOutbox(parent: ShardOutbox, child: number, modulus: number, recordBytesMax = Infinity): ShardOutbox {
-  const { sequence, unusedRefs, freeRefs, quarantinedRefs, waiting, inFlight } = parent
-  const unacked = [...waiting.values(), ...(inFlight === null ? [] : [inFlight]), ...parent.queue]
-  const queue = unacked.map((one): Sealed => ({ bytes: one.bytes!.slice(), sequence: one.sequence, parts: one.parts, floats: one.floats, released: [] })) // prettier-ignore
+export function childOutbox(
+  parent: ShardOutbox,
+  durable: readonly Omit<Sealed, 'released'>[],
+  child: number,
+  modulus: number,
+  recordBytesMax = Infinity,
+): ShardOutbox {
+  const { sequence, unusedRefs, freeRefs, quarantinedRefs, inFlight } = parent
+  const unacked = [...durable, ...(inFlight === null ? [] : [inFlight]), ...parent.queue]
+  const queue = unacked.map((one): Sealed => ({ bytes: one.bytes.slice(), sequence: one.sequence, parts: one.parts, floats: one.floats, released: [] })) // prettier-ignore
   for (const { parts } of queue) for (const { owner } of parts) owner.parts++
   const open = parent.open!.split(parent.shard, child, modulus)
   const unfinished = [...parent.unfinished]
@@ -165,22 +139,6 @@ export function leave(parts: readonly Part[]): void {
   }
 }
 
-/**
- * For a record that no in-sync replica has acked: fails those appends whose samples the shard may have rejected as too old, so that their
- * clients retry. Scrapes are exempt, because they cannot be repeated.
- * @param safeAgeMs the age up to which a shard never rejects samples as too old.
- */
-export function failIfTooOld({ parts, sinceMs }: RecordWaiter, clock: Clock, safeAgeMs: number): void {
-  const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
-  for (const { owner } of parts) {
-    if (owner.lingers || durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs)) continue
-    owner.failure ??= new PromhiveError(
-      'UNAVAILABLE',
-      'cannot append: samples may be too old, and no node with an in-sync replica has said whether they are stored',
-    )
-  }
-}
-
 /** Records that the next samples of the open record belong to this append, so that rejections can be traced back to it. */
 export function beginPart(outbox: ShardOutbox, owner: PendingAppend): void {
   if (outbox.owner === owner) return
@@ -221,21 +179,4 @@ export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<A
     }
   }
   return queued.reduce((sum, { bytes }) => sum + bytes.length, 0)
-}
-
-/** Passes each rejected sample of a record to its append. */
-export function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array, limits: WriterLimits): void {
-  readRefusals(refusals, (index, reason, why) => {
-    const histogram = index - waiter.floats
-    const part = waiter.parts.find((p) =>
-      histogram >= 0 ? histogram >= p.histogramFrom && histogram < p.histogramTo : index >= p.from && index < p.to,
-    )
-    if (reason === overLimit) limits.refused(shard, why().limited!, waiter.sequence, part?.owner, histogram >= 0)
-    else if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
-    else if (part !== undefined)
-      part.owner.failure ??= new PromhiveError(
-        'UNAVAILABLE',
-        'cannot append: a replica does not know all series yet, which the next append announces',
-      )
-  })
 }
