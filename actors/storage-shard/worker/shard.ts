@@ -6,17 +6,12 @@ import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import type { Steps } from '../../../src/base/steps.ts'
 import type { Logger } from '../../../src/base/logger.ts'
-import type { Histogram } from '../../../src/model/histogram.ts'
 import { taggedReplica, untagged } from '../../../src/model/senders/replica-tag.ts'
 import { hashOfLabelBytes } from '../../../protocols/bus/shard-numbers.ts'
-import { isStale, isStaleAt, staleNaN } from '../../../src/model/staleness.ts'
-import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
-import { chunkTimeMax } from '../../../src/tsdb/chunks/xor-append.ts'
 import type { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { growTo } from '../../../src/base/grow-column.ts'
 import { nextCapacity } from '../../../src/tsdb/head/columns.ts'
-import { verdict } from '../../../src/tsdb/head/ha-replicas.ts'
-import { outcome, type Head } from '../../../src/tsdb/head/head.ts'
+import type { Head } from '../../../src/tsdb/head/head.ts'
 import { deleteSamples } from '../../../src/tsdb/head/delete.ts'
 import { SeriesLimiter } from '../../../src/tsdb/head/series-limiter.ts'
 import type { ShardState } from '../../../src/tsdb/head/snapshot.ts'
@@ -25,37 +20,13 @@ import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
 import { BatchColumns, decodeWriteBatch, isClockCheck, modulusOfRecord, wasSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
-import { boundsOf, mayBeBacklog, mayHaveLate, setBackMsMax, type Bounds } from '../shared/record-bounds.ts'
+import { boundsOf, setBackMsMax } from '../shared/record-bounds.ts'
 import type { RecentSamples } from './recent-samples.ts'
-import { isCovered } from './replica-gaps.ts'
+import { SampleIngester } from './ingest/sample-ingester.ts'
 import { judgeRecord, setReplica, type PublisherRefs } from '../shared/replica-verdicts.ts'
 import { counted, countsLength } from '../shared/counts.ts'
 import { publisherEpochs, replaces, successorOf } from '../shared/publishers.ts'
-import { HistogramOrder } from '../shared/histogram-order.ts'
-import { OverLimitList, refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, superseded, unannounced } from '../shared/refusals.ts'
-
-/** Staleness marker of a histogram series. */
-const staleMarker = { ...staleHistogram, isFloat: false, sum: staleNaN }
-
-type LateSample = Readonly<{
-  entry: number
-  series: number
-  time: number
-  given: Readonly<{ high: number; low: number; histogram: Histogram | null }>
-}>
-
-type Applying = Readonly<{
-  publisherId: number
-  /** The record was made before the shard's last split, so it may have samples of other shards. */
-  isWide: boolean
-  overLimit: OverLimitList
-  publisher: Publisher
-  batch: WriteBatch
-  bounds: Bounds
-  verdicts: Uint8Array | null
-  counts: Float64Array
-  refusals: number[]
-}>
+import { OverLimitList, superseded } from '../shared/refusals.ts'
 
 interface Publisher extends PublisherRefs {
   lastSequence: number
@@ -69,6 +40,7 @@ export class Shard {
   readonly id: number
   readonly head: Head
   readonly limiter: SeriesLimiter
+  readonly ingester: SampleIngester = new SampleIngester(this)
   readonly publishers = new Map<number, Publisher>()
   /** Offset of the last record applied. */
   applied = 0
@@ -79,8 +51,6 @@ export class Shard {
    */
   modulus = 1
   #arrivals = new Arrivals()
-  /** Time of the oldest sample that was accepted from the record being applied. */
-  #oldestMs = Infinity
   /** The timestamp of the newest sample, in ms. */
   maxTime = -Infinity
   minTime = Infinity
@@ -89,15 +59,10 @@ export class Shard {
   /** The offset at which the shard last rewound; 0 if never. It is part of block names, because a window may be cut again afterwards. */
   rewoundAt = 0
   readonly totals = new Float64Array(countsLength)
-  histogramsAppended = 0
-  /** Samples that were dropped in favour of the other server of their HA pair. */
-  replicaDuplicates = 0
   /** The number of applied deletions: if it changes while a block is being cut, the cut begins again. */
   deletions = 0
   /** Counts removals of series from the head, and rewinds. Long jobs start over when it changes. */
   collections = 0
-  /** Called for every sample that is older than its series' newest one, with its distance from the newest sample of the head in ms. */
-  onLate: ((behindMs: number) => void) | null = null
   /** Called with the deletions of a record, because they concern blocks as well. */
   onDeletions: ((offset: number, deletions: readonly BatchDeletion[]) => void) | null = null
   /** Called for records that request that stale series are written to blocks. */
@@ -155,7 +120,6 @@ export class Shard {
       return
     }
     if (isClockCheck(bytes)) this.#checkClock(offset, batch.appendedMs)
-    this.#oldestMs = Infinity
     if (this.lacksUntilMs === Infinity && !wasSpooled(bytes)) this.lacksUntilMs = batch.appendedMs
     const before = counts.slice()
     const bounds = boundsOf(batch, this)
@@ -163,10 +127,7 @@ export class Shard {
     this.recent?.note(this.id, { publisher: publisherId, sequence }, batch, publisher.refs, verdicts)
     const overLimit = new OverLimitList(refusals, (cause) => this.limiter.cause(cause))
     const isWide = this.modulus > 1 && modulusOfRecord(bytes) < this.modulus
-    const applying: Applying = { publisherId, isWide, overLimit, publisher, batch, bounds, verdicts, counts, refusals }
-    const order = batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (index) => batch.histograms[index]!.ref)
-    this.#floats(applying, order)
-    order?.rest((index) => this.#histogram(applying, index))
+    const oldestMs = this.ingester.ingest({ publisherId, isWide, overLimit, publisher, batch, bounds, verdicts, counts, refusals })
     for (const exemplar of batch.exemplars) {
       const series = (publisher.refs[exemplar.ref] ?? 0) - 1
       const replica = publisher.replicas?.[exemplar.ref] ?? 0
@@ -182,7 +143,7 @@ export class Shard {
     this.limiter.advance(this.maxTime)
     if (batch.cutStaleSeries) this.limiter.cutStaleSeries(this.maxTime)
     if (batch.cutStaleSeries) this.onCutStaleSeries?.(offset)
-    if (this.#oldestMs < Infinity) this.#arrivals.note(offset, this.#oldestMs)
+    if (oldestMs < Infinity) this.#arrivals.note(offset, oldestMs)
     for (let i = 0; i < counts.length; i++) this.totals[i]! += counts[i]! - before[i]!
     const unknown = counts[counted.unknownRef]! - before[counted.unknownRef]!
     if (unknown > 0 && !this.#hasWarnedOfLack) {
@@ -387,156 +348,6 @@ export class Shard {
   /** Samples older than this are late: they are rejected unless out-of-order samples are accepted. */
   get minValidMs(): number {
     return Math.max(this.cutUntil, this.maxTime - this.head.options.chunkRangeMs / 2)
-  }
-
-  #floats(applying: Applying, order: HistogramOrder | null): void {
-    const { publisher, batch, bounds, verdicts, counts } = applying
-    const { head } = this
-    const { refs, bits, times, length } = batch
-    const hasStarts = batch.startTimes !== null || !head.starts.isEmpty
-    const known = publisher.refs
-    const { minValidMs } = bounds
-    let { maxTime } = this
-    let oldestMs = Infinity
-    // The index after the current run of samples with the same ref. Remote write sends many samples of one series in a row.
-    let end = 0
-    for (let i = 0; i < length;) {
-      const ref = refs[i]!
-      const series = (known[ref] ?? 0) - 1
-      const time = times[i]!
-      if (series < 0) {
-        this.#lack(applying, i++, ref, time)
-        continue
-      }
-      if (verdicts !== null && this.#isDuplicate(applying, i, series, time, isStaleAt(bits, i))) {
-        i++
-        continue
-      }
-      if (i >= end) for (end = i + 1; end < length && refs[end] === ref && (verdicts === null || verdicts[end] === verdict.store);) end++
-      let next = i
-      if (order !== null) order.before(ref, time, (index) => this.#histogram(applying, index))
-      else if (!hasStarts && time >= minValidMs) {
-        const isOfScrape = verdicts === null && end === i + 1 && end < length && times[end] === time
-        next = isOfScrape ? head.appendAcross(known, batch, i) : head.appendRun(series, times, bits, i, end)
-      }
-      if (next > i) counts[counted.appended]! += next - i
-      else if (!this.#float(applying, series, i, hasStarts)) {
-        i++
-        continue
-      } else next = i + 1
-      if (times[next - 1]! > maxTime) maxTime = times[next - 1]!
-      if (time < oldestMs) oldestMs = time
-      i = next
-    }
-    this.maxTime = Math.max(this.maxTime, maxTime)
-    this.minTime = Math.min(this.minTime, oldestMs)
-    this.#oldestMs = Math.min(this.#oldestMs, oldestMs)
-  }
-
-  /** The slow path, for a sample that may start a chunk, be late or be rejected. Returns whether it is now the newest of its series. */
-  #float(applying: Applying, series: number, i: number, hasStarts: boolean): boolean {
-    const { batch, bounds, counts, refusals } = applying
-    const { head } = this
-    const { bits, times, startTimes } = batch
-    const time = times[i]!
-    let result: number
-    if (isStaleAt(bits, i) && head.isHistogram(series)) result = head.appendHistogram(series, time, staleMarker, bounds.minValidMs)
-    else result = head.append(series, times, bits, i, time >= bounds.minValidMs)
-    if (result === outcome.appended) {
-      if (hasStarts) head.starts.append(series, times, startTimes, i)
-      counts[counted.appended]!++
-      return true
-    }
-    if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
-    if (mayHaveLate(batch, bounds) || this.limiter.usage.mayBeRemoved(series)) {
-      const given = { high: bits[i * 2 + 1]!, low: bits[i * 2]!, histogram: null }
-      result = this.#late(result, { entry: i, series, time, given }, applying)
-      if (hasStarts && result === outcome.appended) head.starts.insert(series, time, startTimes?.[i] ?? 0)
-    }
-    counts[result]!++
-    if (result === outcome.unchanged || result === outcome.appended) return false
-    if (result !== outcome.duplicate) refusals.push(i, result)
-    else if (head.isHistogram(series)) refuseDuplicate(refusals, i, refusedBesideHistogram, time, batch, 0, 0)
-    else refuseDuplicate(refusals, i, refusedBesideFloat, time, batch, head.xor.values[series * 2]!, head.xor.values[series * 2 + 1]!)
-    return false
-  }
-
-  #histogram(applying: Applying, index: number): void {
-    const { publisher, batch, bounds, counts, refusals } = applying
-    const { ref, timeMs: time, startTimeMs, histogram } = batch.histograms[index]!
-    const { starts } = this.head
-    const series = (publisher.refs[ref] ?? 0) - 1
-    if (series < 0) return this.#lack(applying, batch.length + index, ref, time)
-    if (this.#isDuplicate(applying, batch.length + index, series, time, isStale(histogram.sum))) return
-    this.limiter.beforeHistogram(series, histogram)
-    let result: number = this.head.appendHistogram(series, time, histogram, bounds.minValidMs)
-    if (result === outcome.appended) {
-      this.histogramsAppended++
-      if (startTimeMs !== 0 || !starts.isEmpty) starts.change(series, time, startTimeMs)
-      this.maxTime = Math.max(this.maxTime, time)
-      this.minTime = Math.min(this.minTime, time)
-      this.#oldestMs = Math.min(this.#oldestMs, time)
-      counts[result]!++
-      return
-    }
-    if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
-    if (mayHaveLate(batch, bounds) || this.limiter.usage.mayBeRemoved(series)) {
-      result = this.#late(result, { entry: batch.length + index, series, time, given: { high: 0, low: 0, histogram } }, applying)
-      if (result === outcome.appended) {
-        this.histogramsAppended++
-        if (startTimeMs !== 0 || !starts.isEmpty) starts.insert(series, time, startTimeMs)
-      }
-    }
-    counts[result]!++
-    if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + index, result)
-  }
-
-  /** Whether an entry of the record is dropped in favour of the other server of its HA pair. This is counted, but is no error. */
-  #isDuplicate(applying: Applying, entry: number, series: number, time: number, isMarker: boolean): boolean {
-    if (!isCovered(this, applying, entry, series, time, isMarker)) return false
-    this.replicaDuplicates++
-    return true
-  }
-
-  /**
-   * Rejects a sample whose ref stands for no series. Either a limit has refused the series, or this replica never received the record that
-   * announced it. The writer then announces its series again. In a wide record, the series is another shard's, which gets the record too.
-   */
-  #lack({ publisherId, isWide, overLimit, counts, refusals }: Applying, index: number, ref: number, time: number): void {
-    const cause = this.limiter.refusalOf(publisherId, ref)
-    if (cause !== 0) return overLimit.add(index, ref, cause)
-    if (isWide) return
-    counts[counted.unknownRef]!++
-    refusals.push(index, unannounced)
-    this.lacksUntilMs = Math.max(this.lacksUntilMs, time + 1)
-  }
-
-  #noteLate(time: number): void {
-    const behindMs = this.head.maxTime - time
-    if (behindMs > 0 && behindMs < Infinity) this.onLate?.(behindMs)
-  }
-
-  /** Accepts or rejects a late sample, and returns the outcome. Source: prometheus tsdb/head_append.go (appendable). */
-  #late(refused: number, { entry, series, time, given }: LateSample, { batch, bounds, verdicts, counts }: Applying): number {
-    const isReturning = this.limiter.usage.isInOrderElsewhere(series, time)
-    const isResumed = isReturning && time >= bounds.minValidMs && Math.abs(time) < chunkTimeMax
-    if (isResumed) this.limiter.usage.resume(series, time, given)
-    if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax)) return refused
-    const { head } = this
-    const isMissing = isReturning || time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
-    const isAccepted = time >= bounds.oldestMs || isResumed || (isMissing && mayBeBacklog(batch, entry, time, bounds))
-    if (!isAccepted && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
-    if (!head.outOfOrder.insert(this.id, series, time, given)) return outcome.unchanged
-    counts[counted.appendedOutOfOrder]!++
-    this.#oldestMs = Math.min(this.#oldestMs, time)
-    if (time < head.minTime) head.minTime = time
-    return outcome.appended
-  }
-
-  /** Whether a sample would be in order if it were not for the samples written before the clock was set back. */
-  #isInTime(series: number, time: number, { setBackToMs }: Bounds): boolean {
-    const newest = this.head.xor.times[series]!
-    return time >= setBackToMs - this.head.options.chunkRangeMs / 2 && (newest < time || newest > setBackToMs)
   }
 
   /** Whether applying a record would change nothing: it is already applied, or a newer epoch of its node has superseded its publisher. */

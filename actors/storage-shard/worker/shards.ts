@@ -151,7 +151,7 @@ export class WorkerShards {
     const { runtime, setup, clock, blocks, cuts, deletions, snapshots, late } = this.#deps
     const { id } = shard
     snapshots.opened(id, shard.applied)
-    shard.onLate = (behindMs) => late.observe(behindMs / 1000)
+    shard.ingester.onLate = (behindMs) => late.observe(behindMs / 1000)
     shard.onDeletions = (offset, given) => {
       if (deletions.apply(id, offset, given) && blocks.hide(given)) this.#deps.send({ kind: 'foreignDeletions', deletions: given })
       this.#deps.hinted.delete(id, given)
@@ -213,10 +213,10 @@ export class WorkerShards {
       refusals.length = 0
       const before = sum(counts)
       const created = shard.head.seriesCreated
-      const { histogramsAppended, replicaDuplicates } = shard
+      const { histogramsAppended, replicaDuplicates } = shard.ingester
       shard.apply(record.offset, record.publisher, record.sequence, record.bytes, counts, refusals)
-      this.counters.histogramsAppended += shard.histogramsAppended - histogramsAppended
-      this.counters.replicaDuplicates += shard.replicaDuplicates - replicaDuplicates
+      this.counters.histogramsAppended += shard.ingester.histogramsAppended - histogramsAppended
+      this.counters.replicaDuplicates += shard.ingester.replicaDuplicates - replicaDuplicates
       schedule.applied(record.shard, sum(counts) - before, shard.head.seriesCreated - created)
       hinted.applied(shard)
       offsets[i * 3] = record.shard

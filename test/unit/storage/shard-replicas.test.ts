@@ -63,7 +63,7 @@ function check(script: string, { windowMs = 0, isHistogram = false } = {}) {
   return {
     stored,
     refusals,
-    duplicates: shard.replicaDuplicates,
+    duplicates: shard.ingester.replicaDuplicates,
     exemplars: [...exemplars.entries()].map(({ exemplar }) => exemplar.labels[1]),
   }
 }

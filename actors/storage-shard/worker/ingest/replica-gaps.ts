@@ -1,19 +1,19 @@
 // Finds the late samples of an HA pair that are no duplicates. Those of either server may fill a gap, but must not be mixed with their
 // partner's. They arrive when a server sends its backlog, and in a hive when a node sends the records that it spooled while NATS was down.
-import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
-import { origin } from '../../../src/model/senders/sample-origin.ts'
-import { SampleColumns } from '../../../src/model/samples.ts'
-import { isStaleAt } from '../../../src/model/staleness.ts'
-import { reachSteps, shortStepMs, spacingSteps, standbyWaitMs } from '../../../src/tsdb/head/ha-elected.ts'
-import { verdict } from '../../../src/tsdb/head/ha-replicas.ts'
-import type { Head } from '../../../src/tsdb/head/head.ts'
-import { readSeries } from '../../../src/tsdb/head/read.ts'
-import type { Bounds } from '../shared/record-bounds.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
-import { growTo } from '../../../src/base/grow-column.ts'
-import { equals } from '../../../src/model/matcher.ts'
-import { compileMatchers } from '../../../src/model/matching.ts'
-import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
+import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
+import { origin } from '../../../../src/model/senders/sample-origin.ts'
+import { SampleColumns } from '../../../../src/model/samples.ts'
+import { isStaleAt } from '../../../../src/model/staleness.ts'
+import { reachSteps, shortStepMs, spacingSteps, standbyWaitMs } from '../../../../src/tsdb/head/ha-elected.ts'
+import { verdict } from '../../../../src/tsdb/head/ha-replicas.ts'
+import type { Head } from '../../../../src/tsdb/head/head.ts'
+import { readSeries } from '../../../../src/tsdb/head/read.ts'
+import type { Bounds } from '../../shared/record-bounds.ts'
+import { PromhiveError } from '../../../../src/base/errors.ts'
+import { growTo } from '../../../../src/base/grow-column.ts'
+import { equals } from '../../../../src/model/matcher.ts'
+import { compileMatchers } from '../../../../src/model/matching.ts'
+import type { SeriesPart } from '../../../../src/tsdb/query/merged-source.ts'
 
 type StoredShard = Readonly<{ head: Head; minTime: number; blocks: () => readonly SeriesPart[] }>
 type JudgedRecord = Readonly<{ batch: WriteBatch; bounds: Bounds; verdicts: Uint8Array | null }>
