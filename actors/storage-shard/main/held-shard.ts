@@ -54,3 +54,10 @@ export function endReplay(held: HeldShard): void {
   held.replay?.done()
   held.replay = null
 }
+
+/** Does nothing for a shard that has been removed. */
+export function noteApplied(held: HeldShard | undefined, offset: number): void {
+  if (held === undefined) return
+  held.applied = offset
+  if (offset >= (held.replay?.end ?? Infinity)) endReplay(held)
+}

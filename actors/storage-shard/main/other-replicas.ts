@@ -1,4 +1,4 @@
-// What the storage workers (workers.ts) need from the rest of a hive, mainly to recover a replica whose log is truncated, lost or replaced.
+// What the log feeder (log-feeder.ts) needs from the rest of a hive, mainly to recover a replica whose log is truncated, lost or replaced.
 import type { LogReadFailure, LogRecord } from '../../../cluster/ports.ts'
 import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
 import type { Offset, ShardId } from '../../../src/model/ids.ts'

@@ -1,20 +1,15 @@
-// Manages the storage worker threads from the main thread: starts them, feeds each shard's log to the worker that owns the shard, and sends
-// them requests. A worker that dies is restarted, and recovers from its snapshots and the log.
+// Manages the storage worker threads from the main thread: starts them, assigns shards to them, and sends them requests. Their records come
+// from log-feeder.ts. A worker that dies is restarted, and recovers from its snapshots and the log.
 import type { Cancellation } from '../../../src/base/cancel.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { noteWork } from '../../../src/base/work.ts'
 import type { RunningWorker } from '../../../src/ports/compute.ts'
-import type { Log, LogRecord } from '../../../cluster/ports.ts'
-import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { backOffMs, restartDefault } from '../../runtime/back-off.ts'
-import { close, endReplay, newShard, type HeldShard } from './held-shard.ts'
+import { close, newShard, noteApplied, type HeldShard } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
-import { splitReplica, type SplitSteps } from './replica-split.ts'
 import { closeWorker, operations, type Operation, type SeriesHolders } from '../shared/operations.ts'
-import { isLogLost, type ReplicaPosition } from './other-replicas.ts'
-import { publisherEpochs } from '../shared/publishers.ts'
+import type { ReplicaPosition } from './other-replicas.ts'
 import { WorkerOutbox } from './worker-outbox.ts'
-import { trimLog } from './trim-log.ts'
 import { foreignBlocksWorker, type FromWorker, type WorkerSetup, type ToWorker } from '../shared/worker-protocol.ts'
 import { memoryBudget } from '../../../src/base/memory-budget.ts'
 import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
@@ -22,10 +17,10 @@ import { MemoryPool, newPoolSetup } from '../../../src/base/query-memory/pool.ts
 import { reservationOf } from '../../../src/base/query-memory/reservation.ts'
 import { MemoryQueue } from '../../query/memory-queue.ts'
 import { KnownLosses } from './known-losses.ts'
+import { LogFeeder, type ReadableLog } from './log-feeder.ts'
 import type { ReplayProgress, WorkersOptions } from './workers-options.ts'
 
-/** What a worker needs of a log. */
-export type ReadableLog = Omit<Log, 'append'>
+export type { ReadableLog }
 
 interface Running {
   readonly index: number
@@ -46,28 +41,23 @@ export class StorageWorkers {
   #options: WorkersOptions
   readonly #running: Running[]
   readonly #requests = new PendingRequests()
+  readonly #feeder: LogFeeder
   readonly #stamps: SharedArrayBuffer
   readonly #labelStamps: Int32Array
   #stopping = false
-  /** The number of splits that have begun, and of those that have not ended. */
-  readonly #splits = { begun: 0, running: 0 }
-  #log: Promise<ReadableLog> | null = null
-  /** The highest publisher epoch that any shard has seen, in snapshots or in the log. */
-  publisher = 0
+  /** The highest publisher epoch in the snapshots that shards were opened from. */
+  #snapshotPublisher = 0
   readonly replay: ReplayProgress
   /** The memory that all queries share, in the workers and in the main thread. */
   readonly queryMemory: MemoryQueue
   readonly losses = new KnownLosses()
   /** The number of times a crashed worker was restarted. */
   restarts = 0
-  /** Records that shards have skipped, because the log was damaged. */
-  recordsLost = 0
-  /** Those of the lost records that are in the log but cannot be read. */
-  recordsCorrupt = 0
 
   constructor(options: WorkersOptions) {
     this.#options = options
     this.replay = options.replay
+    this.#feeder = new LogFeeder(options, this, () => this.#stopping)
     const { workers, setup, held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard) } = options
     const pool = new MemoryPool(newPoolSetup(setup.memory ?? memoryBudget(Infinity), workers))
     this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock, options.freeBytes)
@@ -93,6 +83,19 @@ export class StorageWorkers {
     return this.#running.length
   }
 
+  /** The highest publisher epoch that any shard has seen, in snapshots or in the log. */
+  get publisher(): number {
+    return Math.max(this.#snapshotPublisher, this.#feeder.publisher)
+  }
+
+  get recordsLost(): number {
+    return this.#feeder.recordsLost
+  }
+
+  get recordsCorrupt(): number {
+    return this.#feeder.recordsCorrupt
+  }
+
   /** An estimate of the memory that the series of all heads take. */
   get headBytes(): number {
     return this.#running.reduce((sum, { headBytes }) => sum + headBytes, 0)
@@ -110,7 +113,7 @@ export class StorageWorkers {
 
   /** Resolves when every shard has replayed its log. The log is a promise, so that it can open while the workers load snapshots. */
   async start(log: Promise<ReadableLog>): Promise<void> {
-    this.#log = log
+    this.#feeder.start(log)
     await Promise.all(this.#running.map((running) => this.#start(running)))
   }
 
@@ -139,38 +142,8 @@ export class StorageWorkers {
       noteWork('storage answer', (message as FromWorker).kind)
       this.#heard(running, message as FromWorker)
     })
-    await Promise.all(shards.map((shard, i) => this.#catchUp(running, shard, opened[i]!)))
+    await Promise.all(shards.map((shard, i) => this.#feeder.catchUp(running, shard, opened[i]!)))
     if (running.worker === worker) running.restart = null
-  }
-
-  /** Resolves when a shard has applied all records that its log contained when it was opened. */
-  async #catchUp(running: Running, shard: number, opened: Promise<void>): Promise<void> {
-    const { worker } = running
-    const held = running.shards.get(shard)
-    const isHere = (): boolean => running.worker === worker && running.shards.get(shard) === held
-    await opened
-    const log = await this.#log!
-    if (held === undefined || !isHere()) return
-    if (this.#options.others?.isInUse(shard, held.log!) === false) {
-      this.#send(running, { kind: 'caughtUp', shard })
-      return void this.#join(running, log, shard, held.applied)
-    }
-    const end = log.end(shard)
-    let { applied } = held
-    this.#options.others?.saved(shard, applied)
-    if (end === 0 && this.#options.others !== undefined) {
-      // NATS may be down for long, so the replica catches up from the records on the local disk. The log is trimmed only up to the
-      // snapshot, because the next start needs these records again.
-      await log.trim(shard, applied + 1)
-      applied = await this.#recall(running, held, shard, applied, () => !isHere())
-      if (!isHere()) return
-    }
-    this.replay.total += Math.max(0, end - applied)
-    const replayed = Promise.withResolvers<void>()
-    if (applied < end) held.replay = { end, done: replayed.resolve }
-    this.#follow(running, log, shard, applied + 1)
-    if (applied < end) await replayed.promise
-    if (isHere()) this.#send(running, { kind: 'caughtUp', shard })
   }
 
   #workerOf(shard: number): Running {
@@ -220,9 +193,9 @@ export class StorageWorkers {
 
   /** Makes a TSDB snapshot of all shards. Throws UNAVAILABLE if one splits meanwhile, because the snapshot might lack its child. */
   async snapshotTo(directory: string, skipHead: boolean): Promise<void> {
-    const { begun, running } = this.#splits
+    const { begun, running } = this.#feeder.splits
     if (running === 0) await this.requestAll(operations.snapshotTo, { directory, skipHead })
-    if (running > 0 || this.#splits.begun !== begun)
+    if (running > 0 || this.#feeder.splits.begun !== begun)
       throw new PromhiveError('UNAVAILABLE', 'cannot create a snapshot while shards are splitting: try again afterwards')
   }
 
@@ -249,7 +222,7 @@ export class StorageWorkers {
       this.#send(running, { kind: 'skip', shard, until: inLog - 1 })
       this.#send(running, { kind: 'replaced', shard, first: inLog })
     }
-    await this.#catchUp(running, shard, opened)
+    await this.#feeder.catchUp(running, shard, opened)
   }
 
   /** Removes a shard from this node because other nodes have it. Deletes its files, except for the blocks if `keepsBlocks` is set. */
@@ -265,148 +238,6 @@ export class StorageWorkers {
     const gone = new Promise<void>((resolve) => running.leaving.set(shard, resolve))
     this.#send(running, { kind: 'abandon', shard, keepsBlocks })
     await gone
-  }
-
-  #applied(held: HeldShard | undefined, offset: number): void {
-    if (held === undefined) return
-    held.applied = offset
-    if (offset >= (held.replay?.end ?? Infinity)) endReplay(held)
-  }
-
-  /**
-   * In a hive, when a replica's log is lost or replaced: finds out where the replica continues, and follows the log from there.
-   * @param offset the offset of the replica's last record.
-   */
-  async #join(running: Running, log: ReadableLog, shard: number, offset: number): Promise<void> {
-    const held = running.shards.get(shard)
-    if (held === undefined) return
-    const joining = (held.state = { kind: 'joining' })
-    endReplay(held)
-    const isOver = (): boolean => held.state !== joining
-    const before = { log: held.log!, offset: await this.#recall(running, held, shard, offset, isOver) }
-    if (isOver()) return
-    const position = await this.#options.others!.continueLog(shard, before, isOver)
-    if (isOver()) return
-    held.state = { kind: 'open' }
-    if (position === null) return
-    if (position.log !== before.log) {
-      held.log = position.log
-      this.#send(running, { kind: 'replaced', shard, first: position.log })
-    }
-    this.#follow(running, log, shard, position.offset + 1)
-  }
-
-  /**
-   * Replays the received records that this node keeps on its disk, for when NATS has lost them or is down. Resolves with the offset of the
-   * replica's last record.
-   */
-  async #recall(running: Running, held: HeldShard, shard: number, offset: number, isOver: () => boolean): Promise<number> {
-    const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
-    held.replay = { end: Infinity, done }
-    for await (const record of this.#options.others!.received(shard, offset + 1)) {
-      if (isOver()) return offset
-      if (this.#splitsAt(held, record)) await this.#split(running, held, shard, record)
-      else this.#forward(running, shard, record)
-      offset = record.offset
-    }
-    if (isOver()) return offset
-    running.outbox.flush()
-    held.replay = { end: offset, done }
-    this.#applied(held, held.applied)
-    return replayed.then(() => offset)
-  }
-
-  /**
-   * Follows a shard's log and forwards its records to the worker. At a gap, a replica in a hive recovers from other nodes if it can.
-   * Otherwise the lost records are skipped, and the shard continues after them.
-   */
-  #follow(running: Running, log: ReadableLog, shard: number, from: number): void {
-    const { worker, outbox } = running
-    const held = running.shards.get(shard)!
-    let last = from - 1
-    const cancel = log.follow(
-      shard,
-      from,
-      (record) => {
-        last = record.offset
-        if (!this.#splitsAt(held, record)) return this.#forward(running, shard, record)
-        cancel()
-        void this.#split(running, held, shard, record).then((isOpen) => isOpen && this.#follow(running, log, shard, last + 1))
-      },
-      (why) => {
-        if (running.worker !== worker || this.#stopping) return
-        outbox.sendDeferred(shard)
-        outbox.flush()
-        const { logger, logDirectory, others } = this.#options
-        if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: last }, why)) {
-          logger.warn({ shard, applied: last, ...why }, 'NATS lacks records that this node has: it finds where the log continues')
-          return void this.#join(running, log, shard, last)
-        }
-        if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
-          this.#send(running, { kind: 'skip', shard, until: why.first - 1 })
-          this.#follow(running, log, shard, why.first)
-          return
-        }
-        if (why.kind === 'truncated' && others?.isCopiedAnew(shard) === true) {
-          endReplay(held)
-          return
-        }
-        if (why.kind === 'regressed') {
-          logger.error(
-            { shard, log: logDirectory, applied: from - 1, ...why },
-            'the log ends before what a shard has applied: its newest records are lost',
-          )
-          this.#applied(held, why.last)
-          this.#send(running, { kind: 'regressed', shard, last: why.last })
-          this.#follow(running, log, shard, why.last + 1)
-          return
-        }
-        const until = why.kind === 'truncated' ? why.first - 1 : why.offset
-        if (why.kind === 'truncated') this.recordsLost += why.first - from
-        else {
-          this.recordsLost++
-          this.recordsCorrupt++
-        }
-        logger.error({ shard, log: logDirectory, until, ...why }, 'records of the log are damaged: the shard continues after them')
-        this.#send(running, { kind: 'skip', shard, until })
-        this.#follow(running, log, shard, until + 1)
-      },
-    )
-    held.unfollow = cancel
-  }
-
-  #splitsAt(held: HeldShard, { bytes }: LogRecord): boolean {
-    return this.#options.others !== undefined && modulusOfRecord(bytes) > held.modulus
-  }
-
-  /** Splits a shard, and then forwards the record that caused this. Resolves with false if the shard was closed meanwhile. */
-  async #split(running: Running, held: HeldShard, shard: number, record: LogRecord): Promise<boolean> {
-    const { clock, logger, others } = this.#options
-    const { worker } = running
-    const steps: SplitSteps = {
-      isOver: () => this.#stopping || running.worker !== worker || running.shards.get(shard) !== held,
-      request: (operation, request) => {
-        running.outbox.flush()
-        return this.requestOwner(shard, operation, request)
-      },
-      forward: () => this.#forward(running, shard, record),
-      open: (child) => void (this.#stopping || this.hold(child)),
-    }
-    this.#splits.begun++
-    this.#splits.running++
-    held.splitsFrom = held.modulus
-    await splitReplica(shard, held, modulusOfRecord(record.bytes), steps, { workers: this, others: others!, clock, logger })
-    if (!steps.isOver()) held.splitsFrom = null
-    this.#splits.running--
-    others!.hasSplit()
-    return !steps.isOver()
-  }
-
-  #forward(running: Running, shard: number, record: LogRecord): void {
-    this.publisher = Math.max(this.publisher, record.publisher % publisherEpochs)
-    const replay = running.shards.get(shard)?.replay ?? null
-    if (replay === null && this.#options.others?.mayWait(shard) === true) running.outbox.defer({ shard, ...record })
-    else running.outbox.add({ shard, ...record }, replay !== null && record.offset < replay.end)
   }
 
   /** Sends the deferred records of these shards to their workers now. */
@@ -433,7 +264,7 @@ export class StorageWorkers {
           held.modulus = message.modulus
           held.onOpened()
         }
-        this.publisher = Math.max(this.publisher, message.publisher)
+        this.#snapshotPublisher = Math.max(this.#snapshotPublisher, message.publisher)
         return
       }
       case 'losses':
@@ -447,7 +278,7 @@ export class StorageWorkers {
         for (let i = 0; i < offsets.length; i += 3) {
           const shard = offsets[i]!
           const offset = offsets[i + 1]!
-          this.#applied(running.shards.get(shard), offset)
+          noteApplied(running.shards.get(shard), offset)
           if (this.replay.done < this.replay.total) this.replay.done++
           this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!, running.shards.get(shard)?.modulus ?? 1)
         }
@@ -455,7 +286,7 @@ export class StorageWorkers {
       }
       case 'snapshot':
         this.#options.others?.saved(message.shard, message.applied)
-        void trimLog(this.#log!, message.shard, message.trimBefore, this.#options)
+        this.#feeder.trim(message.shard, message.trimBefore)
         return
       case 'foreignDeletions':
         // Outside a hive, that worker has shard 0, and finds the deletions in its log.
