@@ -1,14 +1,11 @@
 // Full chunks of the head. Their bytes are in segments of 1 MiB: the newest in memory,
-// older ones in files, from which single chunks are read (segment-files.ts).
+// older ones in files, from which single chunks are read (segments/segment-pool.ts).
 //
 //   chunk in a segment, at a multiple of 16   ┌ encoding <u8> │ length, bits 16–23 <u8> │ length <u16 LE> │ data ┐    the CRC is the segment's
 //   table, one entry per full chunk           minTimes f64 │ spans u32 │ places u32 (segment << 16 | offset / 16) │ previous u32 (entry + 1, 0 = none)
 //
 // A segment belongs to one shard, so that a shard can be moved to another node. Its file is ‹directory›/‹file number, 8 digits›.
-// A segment that leaves memory before a snapshot needs it is spilled: written to ‹file›.tmp without a sync, so that appends do not wait for
-// the disk. The log still has its samples. The next snapshot syncs and renames the file.
-import { viewOf } from '../../base/byte-ranges.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { firstCapacity, growTo } from '../../base/grow-column.ts'
@@ -18,14 +15,13 @@ import { chunkEncoding, decodeChunk } from '../chunks/decode.ts'
 import { lookAheadBytes } from '../chunks/xor.ts'
 import { nextCapacity } from './columns.ts'
 import { DecodedChunks } from './decoded-chunks.ts'
-import { fileName, readSegmentFile, SegmentReader, writeSegmentFile } from './segment-files.ts'
-import { Segment, type Bytes } from './segment.ts'
+import { SegmentReader } from './segments/segment-files.ts'
+import { SegmentPool } from './segments/segment-pool.ts'
+import { Segment, type Bytes } from './segments/segment.ts'
 
 const segmentBytesDefault = 1 << 20
 const unit = 16
 const headerBytes = 4
-/** Beyond this number, a read may have to open its file again. */
-export const openFilesMax = 256
 const copiesBytes = 64 << 10
 /** The longest time from the first to the last sample of a chunk, as `spans` has 32 bits: 49.7 days. */
 export const chunkSpanMsMax = 0xffffffff
@@ -48,7 +44,6 @@ export type ChunkStoreProblem = Readonly<{
 /** A chunk without samples, which stands for a lost one. */
 const emptyChunk = new Uint8Array(2)
 const emptyEncoding = 1
-const damagedPrefix = 'damaged-'
 
 export class ChunkStore {
   minTimes = new Float64Array(firstCapacity)
@@ -71,14 +66,9 @@ export class ChunkStore {
   #doomed: { shard: number; path: string; snapshots: number }[] = []
   readonly #disk: Disk
   readonly #directoryOf: (shard: number) => string
-  readonly #residentBytesMax: number
   readonly #segmentBytes: number
-  readonly #onProblem: (problem: ChunkStoreProblem) => void
+  readonly #pool: SegmentPool
   readonly #decoded = new DecodedChunks(1 << 12)
-  #resident = 0
-  /** Full segments that are in memory, and segments with an open file; both oldest first. */
-  readonly #evictable = new Set<Segment>()
-  readonly #reading = new Set<Segment>()
   /** Where the chunk that `#find` found last begins, and the length of its data. */
   #at = 0
   #length = 0
@@ -98,9 +88,21 @@ export class ChunkStore {
   ) {
     this.#disk = disk
     this.#directoryOf = directoryOf
-    this.#residentBytesMax = residentBytesMax
-    this.#onProblem = onProblem
     this.#segmentBytes = segmentBytes
+    this.#pool = new SegmentPool({
+      disk,
+      directoryOf,
+      residentBytesMax,
+      onLost: (segment, path, why) => {
+        this.segmentsLost++
+        this.chunksLost += segment.chunks
+        onProblem({ shard: segment.shard, path, chunks: segment.chunks, why, lost: this.#timesOf(segment) })
+      },
+      onWriteFailed: ({ shard }, path, why) => {
+        this.failedWrites++
+        onProblem({ shard, path, chunks: 0, why })
+      },
+    })
   }
 
   /**
@@ -187,7 +189,7 @@ export class ChunkStore {
 
   /** Closes all files. A later read opens them again. */
   close(): void {
-    for (const segment of this.#reading) this.#closeReader(segment)
+    this.#pool.close()
   }
 
   /**
@@ -197,15 +199,7 @@ export class ChunkStore {
   *verify(shard: number): Generator<number> {
     for (const segment of this.#segments) {
       if (segment?.shard !== shard || segment.lost || (segment.saved === 0 && !segment.isSpilled)) continue
-      const length = segment.isSpilled ? segment.used : segment.saved
-      try {
-        readSegmentFile(this.#disk, this.#currentPath(segment), length)
-      } catch (thrown) {
-        if (!isDamage(thrown)) throw thrown
-        if (segment.memory === null) this.#lose(segment, thrown.message)
-        else segment.saved = 0
-      }
-      yield length
+      yield this.#pool.verify(segment)
     }
   }
 
@@ -242,8 +236,7 @@ export class ChunkStore {
     })
     for (const segment of unsaved) {
       yield
-      if (segment.isSpilled) yield* this.#saveSpilled(segment)
-      else if (segment.memory !== null) yield* this.#saveFromMemory(segment, segment.memory)
+      yield* this.#pool.save(segment)
     }
     this.#disk.syncDirectory(this.#directoryOf(shard))
     return out
@@ -350,7 +343,7 @@ export class ChunkStore {
     // A segment that was open may have no chunk whose release would drop it
     for (const [index, segment] of this.#segments.entries()) if (segment?.shard === shard) this.#dropIfUnused(index)
     const owned = new Set(
-      this.#segments.flatMap((segment) => (segment?.shard === shard ? [this.#path(segment), this.#currentPath(segment)] : [])),
+      this.#segments.flatMap((segment) => (segment?.shard === shard ? [this.#pool.path(segment), this.#pool.currentPath(segment)] : [])),
     )
     const directory = this.#directoryOf(shard)
     for (const name of this.#disk.list(directory)) {
@@ -372,7 +365,7 @@ export class ChunkStore {
 
   get residentBytes(): number {
     const checksums = this.#segments.reduce((sum, segment) => sum + (segment?.checksums?.byteLength ?? 0), 0)
-    return this.#resident + checksums + this.places.length * 22
+    return this.#pool.residentBytes + checksums + this.places.length * 22
   }
 
   /** Size of all chunks, in memory and in files. */
@@ -396,17 +389,10 @@ export class ChunkStore {
     this.#open.set(shard, index)
     if (before !== undefined) {
       if (this.#segments[before]!.chunks === 0) this.#drop(before)
-      else this.#evictable.add(this.#segments[before]!)
+      else this.#pool.unpin(this.#segments[before]!)
     }
-    const size = Math.max(this.#segmentBytes, need)
-    const freed = this.#makeRoom(size)
-    this.#keep(segment, freed?.length === size ? freed.fill(0) : new Uint8Array(size))
+    this.#pool.allocate(segment, Math.max(this.#segmentBytes, need))
     return index
-  }
-
-  #keep(segment: Segment, bytes: Uint8Array): Bytes {
-    this.#resident += bytes.length
-    return (segment.memory = { bytes, view: viewOf(bytes) })
   }
 
   /** The bytes that hold a chunk, from `#at` on; null if its file is damaged. */
@@ -416,7 +402,7 @@ export class ChunkStore {
     if (segment.lost) return null
     const offset = (place & 0xffff) * unit
     try {
-      const source = segment.memory ?? segment.reader ?? this.#openFile(segment)
+      const source = segment.memory ?? segment.reader ?? this.#pool.open(segment)
       const { reader } = segment
       const at = reader === null ? offset : reader.load(offset, headerBytes)
       const { bytes } = source
@@ -425,48 +411,9 @@ export class ChunkStore {
       return source
     } catch (thrown) {
       if (!isDamage(thrown)) throw thrown
-      this.#lose(segment, thrown.message)
+      this.#pool.lose(segment, thrown.message)
       return null
     }
-  }
-
-  /** A file of an earlier process is read whole once, for its checksums, and stays in memory if there is room. */
-  #openFile(segment: Segment): Bytes {
-    const path = this.#currentPath(segment)
-    if (segment.checksums === null) {
-      const { bytes, checksums } = readSegmentFile(this.#disk, path, segment.used)
-      segment.checksums = checksums
-      if (this.#resident + bytes.length <= this.#residentBytesMax) {
-        this.#evictable.add(segment)
-        return this.#keep(segment, bytes)
-      }
-    }
-    if (this.#reading.size >= openFilesMax) this.#closeReader(this.#reading.values().next().value!)
-    segment.reader = new SegmentReader(this.#disk.open(path, 'read'), segment.used, segment.checksums)
-    this.#reading.add(segment)
-    return segment.reader
-  }
-
-  #closeReader(segment: Segment): void {
-    this.#reading.delete(segment)
-    segment.reader?.close()
-    segment.reader = null
-  }
-
-  /** Renames the damaged file of a segment, and reports it. */
-  #lose(segment: Segment, why: string): void {
-    segment.lost = true
-    this.segmentsLost++
-    this.chunksLost += segment.chunks
-    this.#closeReader(segment)
-    const path = this.#currentPath(segment)
-    segment.isSpilled = false
-    try {
-      if (this.#disk.exists(path)) this.#disk.rename(path, `${this.#directoryOf(segment.shard)}/${damagedPrefix}${fileName(segment.file)}`)
-    } catch {
-      // The file keeps its name, but is not read again by this process
-    }
-    this.#onProblem({ shard: segment.shard, path, chunks: segment.chunks, why, lost: this.#timesOf(segment) })
   }
 
   #timesOf(segment: Segment): Readonly<{ startMs: number; endMs: number }> {
@@ -483,117 +430,11 @@ export class ChunkStore {
     return times
   }
 
-  #path(segment: Segment): string {
-    return `${this.#directoryOf(segment.shard)}/${fileName(segment.file)}`
-  }
-
-  /** The file that has all bytes of a segment that is not in memory. */
-  #currentPath(segment: Segment): string {
-    return this.#path(segment) + (segment.isSpilled ? '.tmp' : '')
-  }
-
-  *#saveFromMemory(segment: Segment, { bytes }: Bytes): Steps {
-    const { used } = segment
-    const path = this.#path(segment)
-    this.#disk.makeDirectory(this.#directoryOf(segment.shard))
-    // A snapshot may name a shorter, earlier state of this file.
-    // So the new state is written to another file, and replaces it only when it is durable
-    const file = this.#disk.open(`${path}.snapshot.tmp`, 'create')
-    try {
-      segment.checksums = writeSegmentFile(file, bytes, used)
-      if ((yield () => file.sync()) !== true) file.syncNow()
-    } finally {
-      file.close()
-    }
-    this.#disk.rename(file.path, path)
-    segment.saved = used
-  }
-
-  *#saveSpilled(segment: Segment): Steps {
-    if (!this.#disk.exists(this.#currentPath(segment))) return this.#lose(segment, 'the file was removed')
-    const file = this.#disk.open(this.#currentPath(segment), 'append')
-    try {
-      if ((yield () => file.sync()) !== true) file.syncNow()
-    } catch (thrown) {
-      // A second sync could succeed without having written anything, so the file must be written again
-      if (segment.isSpilled) this.#reloadSpilled(segment)
-      throw thrown
-    } finally {
-      file.close()
-    }
-    if (segment.lost) return
-    this.#closeReader(segment)
-    this.#disk.rename(file.path, this.#path(segment))
-    segment.isSpilled = false
-    segment.saved = segment.used
-  }
-
-  #reloadSpilled(segment: Segment): void {
-    this.#closeReader(segment)
-    try {
-      this.#keep(segment, readSegmentFile(this.#disk, this.#currentPath(segment), segment.used).bytes)
-    } catch (thrown) {
-      if (!isDamage(thrown)) throw thrown
-      return this.#lose(segment, thrown.message)
-    }
-    this.#evictable.add(segment)
-    this.#removeSpilled(segment)
-  }
-
-  #spill(segment: Segment, bytes: Uint8Array): void {
-    this.#disk.makeDirectory(this.#directoryOf(segment.shard))
-    const file = this.#disk.open(`${this.#path(segment)}.tmp`, 'create')
-    try {
-      segment.checksums = writeSegmentFile(file, bytes, segment.used)
-    } finally {
-      file.close()
-    }
-    segment.isSpilled = true
-  }
-
-  #removeSpilled(segment: Segment): void {
-    segment.isSpilled = false
-    try {
-      this.#disk.remove(`${this.#path(segment)}.tmp`)
-    } catch {
-      // The next start removes it
-    }
-  }
-
   #drop(index: number): void {
     const segment = this.#segments[index]!
-    this.#freeMemory(segment)
-    this.#closeReader(segment)
-    if (segment.isSpilled) this.#removeSpilled(segment)
+    this.#pool.release(segment)
     // A snapshot on disk may still name the file
-    if (segment.saved > 0) this.#doomed.push({ shard: segment.shard, path: this.#path(segment), snapshots: 0 })
+    if (segment.saved > 0) this.#doomed.push({ shard: segment.shard, path: this.#pool.path(segment), snapshots: 0 })
     this.#segments[index] = null
-  }
-
-  #freeMemory(segment: Segment): void {
-    this.#resident -= segment.memory?.bytes.length ?? 0
-    this.#evictable.delete(segment)
-    segment.memory = null
-  }
-
-  /** Evicts the oldest full segments until `size` more bytes fit. Returns the memory of the last one, to be used again. */
-  #makeRoom(size: number): Uint8Array | null {
-    let freed: Uint8Array | null = null
-    for (const segment of this.#evictable) {
-      if (this.#resident + size <= this.#residentBytesMax) break
-      const { bytes } = segment.memory!
-      try {
-        if (segment.saved < segment.used) this.#spill(segment, bytes)
-      } catch (thrown) {
-        // A full disk must not stop the head: it exceeds the memory limit until there is room
-        this.#removeSpilled(segment)
-        this.failedWrites++
-        this.#onProblem({ shard: segment.shard, path: this.#path(segment), chunks: 0, why: messageOf(thrown) })
-        break
-      }
-      this.#freeMemory(segment)
-      freed = bytes
-    }
-    return freed
   }
 }

@@ -3,7 +3,8 @@ import { expect, it } from 'vitest'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { ChunkStore, openFilesMax } from '../../../src/tsdb/head/chunk-store.ts'
+import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
+import { openFilesMax } from '../../../src/tsdb/head/segments/segment-pool.ts'
 
 it('a file goes with the second snapshot that does not name it', () => {
   const disk = simulatedDisk(seededRng(1))

@@ -1,4 +1,4 @@
-// The state of one segment of full head chunks (chunk-store.ts).
+// The state of one segment of full head chunks (../chunk-store.ts).
 import type { SegmentReader } from './segment-files.ts'
 
 export type Bytes = Readonly<{ bytes: Uint8Array; view: DataView }>

@@ -1,15 +1,15 @@
-// The files of the head's chunk segments (chunk-store.ts), and reads of single chunks from them.
+// The files of the head's chunk segments (../chunk-store.ts), and reads of single chunks from them.
 //
 //   file   ┌ bytes of the segment │ their CRC32C <u32 LE> ┐
 //
 // The file has one checksum, but a read must not cost a whole file. So the running value of that checksum after every 256 bytes is kept in
 // memory: any range can be checked by continuing from the value before it. Nothing else is cached, because a block cut reads more chunks
 // than any cache holds, and the operating system caches the files anyway.
-import { crc32cOfView } from '../../base/crc32c.ts'
-import { viewOf } from '../../base/byte-ranges.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import type { Disk, DiskFile } from '../../ports/disk.ts'
-import { lookAheadBytes } from '../chunks/xor.ts'
+import { crc32cOfView } from '../../../base/crc32c.ts'
+import { viewOf } from '../../../base/byte-ranges.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import type { Disk, DiskFile } from '../../../ports/disk.ts'
+import { lookAheadBytes } from '../../chunks/xor.ts'
 
 const checkedBytes = 256
 /** Reading this much takes hardly longer than reading one chunk, and often fetches the chunks of the next series too. */
