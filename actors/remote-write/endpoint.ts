@@ -2,45 +2,26 @@
 // samples to its write shards, which send in parallel. It reads only while they have room, so a receiver that is down costs disk space but
 // no memory. A position is a record's offset and the index of an entry (a sample) in that record, see entry-order.ts.
 //
-//   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels ─▶ requests (write-shard.ts)
+//   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels (sample-router.ts) ─▶ requests (write-shard.ts)
 import { messageOf } from '../../src/base/errors.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { Numbers } from '../../src/base/metrics.ts'
 import { decodeLabels, hashBytes } from '../../src/model/label-bytes.ts'
 import { taggedState, untagged } from '../../src/model/senders/replica-tag.ts'
-import { isStaleAt } from '../../src/model/staleness.ts'
-import { verdict } from '../../src/tsdb/head/ha-replicas.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { BatchColumns, decodeWriteBatch } from '../../protocols/bus/write-batch.ts'
-import { WriteRequestV1, WriteRequestV2, type SentExemplar, type WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
+import { WriteRequestV1, WriteRequestV2, type WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
 import { AnnouncedSeries } from './announced.ts'
-import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
-import { mixedOrder } from './entry-order.ts'
 import { WriteShard } from './write-shard.ts'
-import { exemplarsByRef } from './exemplars.ts'
-import { setBackMsMax, setBackTo } from '../storage-shard/shared/record-bounds.ts'
-import { mayFillGap } from '../storage-shard/shared/replica-verdicts.ts'
 import { later, type EndpointPositions, type Positions } from './positions.ts'
-import type { DropReason, SampleKind } from './metrics.ts'
 import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
 import { LogMerge, type SendableRecord } from './log-merge.ts'
-import { begun, isToSend, readTo, repeated, type Reading } from './reading.ts'
-import { SampleFilter } from './sample-filter.ts'
+import { begun, readTo, repeated, type Reading } from './reading.ts'
+import { SampleRouter } from './sample-router.ts'
 import { SentSeries } from './sent-series.ts'
 import { StatelessSeries } from './stateless.ts'
 import { Wake } from './wake.ts'
-
-/** A record that is being sent. `verdicts` marks duplicates from HA pairs, and `late` collects the entries for `#sendLate`. */
-type Taking = Readonly<{
-  shard: number
-  offset: number
-  batch: WriteBatch
-  verdicts: Uint8Array | null
-  filter: SampleFilter
-  late: number[]
-  exemplars: Map<number, SentExemplar[]> | null
-}>
 
 /** The poll interval at the end of the log, unless the log sets its own. */
 const pollMs = 200
@@ -63,14 +44,12 @@ export class Endpoint {
   readonly #wake: Wake
   readonly #former: WriteRequestBuilder
   readonly #rates = new WriteShardRates()
-  /** Null if native histograms with custom buckets are not converted to classic ones. */
-  readonly #classic: ClassicSeries | null
+  readonly #router: SampleRouter
   /** Null if series of unknown type are sent too. */
   readonly #stateless: StatelessSeries | null
   #wantedWriteShards: number
   #stopping = false
   #sinceTurn = 0
-  #unknown = 0
   /** The time at which the record that was read last had been written to the log. */
   #appendedMs = 0
   readonly ended: Promise<void>
@@ -80,10 +59,10 @@ export class Endpoint {
     const { positions, shards, options, clock, metrics } = deps
     const { minShards, maxShards, capacity, maxSamplesPerSend } = options.queue
     this.#wake = new Wake(clock)
-    this.#classic = options.convertNhcbToClassic ? new ClassicSeries() : null
     this.#stateless = options.mode === 'none' ? null : new StatelessSeries(options.mode === 'stateless-st', deps.metadata?.of)
     this.#former = this.#builder()
     this.#at = new Float64Array(shards * 2)
+    this.#router = new SampleRouter({ ...deps, at: this.#at, former: this.#former, rates: this.#rates, stateless: this.#stateless })
     this.#reading = begun(positions)
     this.#merge = this.#open(positions.done)
     this.#wantedWriteShards =
@@ -116,7 +95,7 @@ export class Endpoint {
     const keeper = {
       add: this.#add,
       remove: (one: number) => {
-        this.#classic?.forget(one)
+        this.#router.forget(one)
         series.remove(one, this.#appendedMs)
       },
     }
@@ -330,7 +309,7 @@ export class Endpoint {
         batch = decodeWriteBatch(bytes, columns)
       }
       const verdicts = announced.judge(bytes, batch, this.#series.replicas)
-      if (isNew) this.#entries(shard, offset, batch, verdicts)
+      if (isNew) this.#route(shard, offset, batch, verdicts)
       // A record rebuilt from the storage may hold unsent samples. Noting their times would drop them as duplicates when the log has them.
       else if (isRebuilt !== true) announced.noteTimes(batch, verdicts, this.#series.newest)
       announced.release(batch)
@@ -357,214 +336,10 @@ export class Endpoint {
     if (this.#reading.state === 'skipping') this.#reading = readTo(this.#reading, at)
   }
 
-  /** The write shard for an entry; null if the entry is not sent now. */
-  #writeShardOf(series: number, shard: number, offset: number, entry: number): WriteShard | null {
-    const index = this.#series.hashes[series]! % this.#writeShards.length
-    if (this.#reading.state !== 'following' && !isToSend(this.#reading, index, shard, offset, entry)) return null
-    return this.#writeShards[index]!
-  }
-
-  #entries(shard: number, offset: number, batch: WriteBatch, verdicts: Uint8Array | null): void {
-    const { options, clock, metrics } = this.#deps
-    const { length, histograms } = batch
-    const exemplars = this.#exemplarsOf(batch)
-    const filter = new SampleFilter(options, this.#series, this.#stateless, clock.nowMs())
-    const taking: Taking = { shard, offset, batch, verdicts, filter, late: [], exemplars }
-    const takesHistograms = histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null)
-    const unknownBefore = this.#unknown
-    // The order does not depend on the options, because positions outlast a change of them.
-    const order = mixedOrder(batch)
-    const count = length + histograms.length
-    const first = order === null ? 0 : 2 * count
-    let newestMs = order === null ? this.#floats(taking, 0, length, 0) : -Infinity
-    for (let i = order === null ? length : 0; i < count; i++) {
-      const entry = order?.[i] ?? i
-      if (entry < length) newestMs = Math.max(newestMs, this.#floats(taking, entry, entry + 1, first + i))
-      else if (takesHistograms) newestMs = Math.max(newestMs, this.#histogram(taking, entry, first + i))
-    }
-    this.#sendLate(taking, first + count)
-    this.#sinceTurn += length
-    this.#rates.in += takesHistograms ? count : length
-    metrics.read('samples', length)
-    if (takesHistograms) metrics.read('histograms', histograms.length)
-    if (this.#unknown > 0 && unknownBefore === 0)
-      this.#deps.logger.error(
-        { shard: this.#shown(shard), offset, samples: this.#unknown },
-        'samples are not sent whose series were announced in records that are lost',
-      )
-    // The remaining exemplars belong to samples that are not sent.
-    if (exemplars !== null) for (const { length: count } of exemplars.values()) this.#drop('exemplars', count, 'dropped_series')
-    if (newestMs > this.#rates.newestMs) {
-      this.#rates.newestMs = newestMs
-      if (newestMs / 1000 > metrics.of(metrics.all.highestRead).value) metrics.of(metrics.all.highestRead).set(newestMs / 1000)
-      if (newestMs / 1000 > metrics.all.highest.value) metrics.all.highest.set(newestMs / 1000)
-    }
-  }
-
-  /** Sends the floats [from, to), the first of which has `position`. Returns the time of the newest one. */
-  #floats(taking: Taking, from: number, to: number, position: number): number {
-    const { shard, offset, batch, verdicts, filter, exemplars } = taking
-    const { refs, times, startTimes, bits } = batch
-    const { refs: known, isWide } = this.#announced[shard]!
-    const series = this.#series
-    const { oldestMs } = filter
-    const at = this.#at
-    let newestMs = -Infinity
-    let [tooOld, dropped, unknown] = [0, 0, 0]
-    for (let i = from; i < to; i++, position++) {
-      const one = (known[refs[i]!] ?? 0) - 1
-      if (one < 0) {
-        if (!isWide) unknown++
-        continue
-      }
-      if (verdicts !== null && verdicts[i] === verdict.duplicate) continue
-      const time = times[i]!
-      const newest = series.newest[one]!
-      if (time > newest) series.newest[one] = time
-      else if (!this.#takesLate(taking, i, time, newest)) continue
-      if (time > newestMs) newestMs = time
-      if (time < oldestMs) {
-        tooOld++
-        continue
-      }
-      if (!series.isSent(one)) {
-        dropped++
-        continue
-      }
-      const why = this.#stateless?.refuses(one, isStaleAt(bits, i) ? 'end' : 'float', startTimes?.[i] ?? 0) ?? null
-      if (why !== null) {
-        this.#drop('samples', 1, why)
-        continue
-      }
-      const writeShard = this.#writeShardOf(one, shard, offset, position)
-      if (writeShard === null) continue
-      if (writeShard.isLate) writeShard.separate(false)
-      at[shard * 2] = offset
-      at[shard * 2 + 1] = position + 1
-      // A float ends the classic series of a converted histogram: it is a staleness marker, or the series has changed its type.
-      if (this.#classic !== null && this.#classic.has(one)) {
-        this.#classic.end(one, writeShard.builder.labelsOf(series.form(one)), floatSender(this.#former, writeShard.builder, time))
-        if (isStaleAt(bits, i)) {
-          writeShard.added('samples', time, shard)
-          continue
-        }
-      }
-      if (startTimes !== null) writeShard.builder.startTimeMs = startTimes[i]!
-      const own = exemplars?.get(refs[i]!)
-      if (own === undefined) writeShard.builder.sample(series.form(one), time, bits[i * 2]!, bits[i * 2 + 1]!)
-      else {
-        writeShard.builder.sampleWith(series.form(one), time, [bits[i * 2]!, bits[i * 2 + 1]!], own)
-        exemplars!.delete(refs[i]!)
-      }
-      writeShard.added('samples', time, shard, own?.length)
-    }
-    this.#drop('samples', tooOld, 'too_old')
-    this.#drop('samples', dropped, 'dropped_series')
-    this.#drop('samples', unknown, 'unintentionally_dropped_series')
-    this.#unknown += unknown
-    return newestMs
-  }
-
-  /**
-   * Whether a sample that is not newer than the last one of its series is sent with the others. Duplicates and samples outside the
-   * out-of-order window are dropped, as in the storage, because a receiver would reject the whole request. Valid samples may be late after
-   * a clock was set back, or in a hive after a NATS outage; they are added to `late` and sent in separate requests.
-   */
-  #takesLate({ shard, batch, verdicts, late }: Taking, entry: number, timeMs: number, newestMs: number): boolean {
-    if (timeMs === newestMs) return false
-    const announced = this.#announced[shard]!
-    const isInWindow = newestMs - timeMs <= batch.outOfOrderWindowMs
-    // The storage also accepts a record that newer ones have overtaken, because its writer was suspended, or a clock is or was wrong.
-    const isOvertaken = newestMs > Math.min(setBackTo(batch, Math.max(newestMs, this.#rates.newestMs)), batch.appendedMs + setBackMsMax - 1)
-    if (!isInWindow && !isOvertaken && !mayFillGap(batch, verdicts, entry)) {
-      announced.refuse(entry)
-      return false
-    }
-    if (isInWindow && this.#deps.log.isShared !== true) return true
-    if (announced.again === null || announced.again.has(entry)) late.push(entry)
-    return false
-  }
-
-  /** Sends late samples. Their positions begin at `first`, after those of all other entries of the record. */
-  #sendLate({ shard, offset, batch, filter, late }: Taking, first: number): void {
-    const { refs, times, startTimes, bits, length, histograms } = batch
-    for (const entry of late.sort((a, b) => a - b)) {
-      const sample = histograms[entry - length]
-      const one = this.#announced[shard]!.refs[sample?.ref ?? refs[entry]!]! - 1
-      const timeMs = sample?.timeMs ?? times[entry]!
-      const startTimeMs = sample?.startTimeMs ?? startTimes?.[entry] ?? 0
-      const isMarker = sample === undefined && isStaleAt(bits, entry)
-      const why =
-        sample !== undefined ? filter.dropsHistogram(one, sample) : filter.drops(one, isMarker ? 'end' : 'float', timeMs, startTimeMs)
-      if (why !== null) {
-        if (why !== 'unwanted') this.#drop(sample === undefined ? 'samples' : 'histograms', 1, why)
-        continue
-      }
-      const position = first + entry
-      const writeShard = this.#writeShardOf(one, shard, offset, position)
-      if (writeShard === null) continue
-      writeShard.separate(true)
-      this.#at[shard * 2] = offset
-      this.#at[shard * 2 + 1] = position + 1
-      const { builder } = writeShard
-      const form = this.#series.form(one)
-      if (sample !== undefined && filter.converts(sample))
-        sendAsClassic(builder.labelsOf(form), sample.histogram, floatSender(this.#former, builder, timeMs, startTimeMs))
-      else if (isMarker && this.#classic?.has(one) === true)
-        this.#classic.end(one, builder.labelsOf(form), floatSender(this.#former, builder, timeMs), true)
-      else {
-        builder.startTimeMs = startTimeMs
-        if (sample === undefined) builder.sample(form, timeMs, bits[entry * 2]!, bits[entry * 2 + 1]!)
-        else builder.sampleWith(form, timeMs, sample.histogram, [])
-      }
-      writeShard.added(sample === undefined ? 'samples' : 'histograms', timeMs, shard)
-    }
-  }
-
-  #drop(kind: SampleKind, count: number, reason: DropReason): void {
-    if (count > 0) this.#deps.metrics.drop({ samples: 0, exemplars: 0, histograms: 0, [kind]: count }, reason)
-  }
-
-  /** Sends a histogram. Returns its time, or −Infinity if it is a duplicate, late or of an unknown series. */
-  #histogram(taking: Taking, entry: number, position: number): number {
-    const { shard, offset, batch, verdicts, filter, exemplars } = taking
-    const sample = batch.histograms[entry - batch.length]!
-    const { ref, timeMs, startTimeMs, histogram } = sample
-    const series = this.#series
-    const one = (this.#announced[shard]!.refs[ref] ?? 0) - 1
-    if (one < 0 && !this.#announced[shard]!.isWide) this.#drop('histograms', 1, 'unintentionally_dropped_series')
-    if (one < 0 || verdicts?.[entry] === verdict.duplicate) return -Infinity
-    if (timeMs > series.newest[one]!) series.newest[one] = timeMs
-    else if (!this.#takesLate(taking, entry, timeMs, series.newest[one]!)) return -Infinity
-    const why = filter.dropsHistogram(one, sample)
-    if (why !== null && why !== 'unwanted') this.#drop('histograms', 1, why)
-    // A histogram that is not wanted still ends the classic series of its predecessors.
-    const onlyEnds = why === 'unwanted' && this.#classic?.has(one) === true
-    const writeShard = why === null || onlyEnds ? this.#writeShardOf(one, shard, offset, position) : null
-    if (writeShard === null) return timeMs
-    if (writeShard.isLate) writeShard.separate(false)
-    this.#at[shard * 2] = offset
-    this.#at[shard * 2 + 1] = position + 1
-    const isConverted = filter.converts(sample)
-    if (this.#classic !== null && (isConverted || this.#classic.has(one))) {
-      const labels = writeShard.builder.labelsOf(series.form(one))
-      if (isConverted) this.#classic.send(one, labels, histogram, floatSender(this.#former, writeShard.builder, timeMs, startTimeMs))
-      else this.#classic.end(one, labels, floatSender(this.#former, writeShard.builder, timeMs))
-    }
-    const own = exemplars?.get(ref) ?? []
-    if (!onlyEnds) exemplars?.delete(ref)
-    const isNative = !isConverted && !onlyEnds
-    writeShard.builder.startTimeMs = isNative ? startTimeMs : 0
-    if (isNative) writeShard.builder.sampleWith(series.form(one), timeMs, histogram, own)
-    writeShard.added(onlyEnds ? 'samples' : 'histograms', timeMs, shard, isNative ? own.length : 0)
-    return timeMs
-  }
-
-  /** The exemplars of a record by ref; null if there are none to send. */
-  #exemplarsOf({ exemplars, appendedMs }: WriteBatch): Map<number, SentExemplar[]> | null {
-    if (exemplars.length === 0 || !this.#deps.options.sendExemplars) return null
-    this.#deps.metrics.read('exemplars', exemplars.length)
-    return exemplarsByRef(exemplars, appendedMs)
+  #route(shard: number, offset: number, batch: WriteBatch, verdicts: Uint8Array | null): void {
+    const reader = { series: this.#series, announced: this.#announced[shard]!, reading: this.#reading, writeShards: this.#writeShards }
+    this.#router.route(shard, offset, batch, verdicts, reader)
+    this.#sinceTurn += batch.length
   }
 
   #countWriteShards(tookMs: number): void {
