@@ -1,5 +1,5 @@
 // Implements a node's membership in the hive. Every second, the node publishes a heartbeat, and works out from the table and the others'
-// heartbeats which shards it leads and which work it owns.
+// heartbeats which shards it leads and which work it owns (work-assigner.ts).
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
@@ -35,18 +35,16 @@ import {
 } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness, type Heartbeat } from './liveness.ts'
-import { Inventories } from './inventories.ts'
 import { leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { Planner } from './planner.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
-import { OwnWork, type Restart } from './work-share.ts'
+import { WorkAssigner } from './work-assigner.ts'
+import type { OwnWork } from './work-share.ts'
 import { busyPollMs, heartbeatEveryMs, lostMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 const heartbeatSubject = 'hive.beat'
-/** A node that crashes may lose the samples of its last moments, because writes are batched. */
-const unwrittenMs = 3_000
 const changeDeadlineMs = 30_000
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3_000
@@ -75,14 +73,12 @@ export class NodeMembership implements Membership {
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
   readonly #unresponsive = new Set<number>()
-  #known: KnownWork = { targets: () => [], groups: () => [], failingJobs: () => [] }
   #diskReport: () => DiskReport | undefined = () => undefined
-  readonly #inventories: Inventories
+  readonly #assigner: WorkAssigner
   /** The result of `#describeLiveNodes` when the handlers were last called. */
   #liveNodes = ''
   /** The shards of which this node is the leader. */
   #ledShards: readonly number[] = []
-  #configuration = ''
   /** When this node ended its work, by the monotonic clock; null while it works. */
   #endedMs: number | null = null
   #timer: Timer | null = null
@@ -106,17 +102,28 @@ export class NodeMembership implements Membership {
     this.#joinedRevision = this.table.revision
     this.bus = scopedBus(deps.bus, scopeOf(this.table))
     localTable.refusal = () => this.fence?.why ?? null
-    this.work = new OwnWork(number, deps.clock)
-    const items = () => [...this.#known.targets(), ...this.#known.groups()]
-    this.#inventories = new Inventories(number, this.bus, items, () => this.#assignWork())
-    this.#lost = new LostTable(number, localTable, deps)
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
-    this.#planner = new Planner({ ...deps, membership: this, localTable, weights: () => this.#weights, pinned: () => this.#pinnedSlots })
+    this.#assigner = new WorkAssigner(this, {
+      bus: this.bus,
+      clock: deps.clock,
+      liveness: this.#liveness,
+      unreached: this.#unreached,
+      sendHeartbeat: () => this.#sendHeartbeat(),
+    })
+    this.work = this.#assigner.work
+    this.#lost = new LostTable(number, localTable, deps)
+    this.#planner = new Planner({
+      ...deps,
+      membership: this,
+      localTable,
+      weights: () => this.#assigner.weights,
+      pinned: () => this.#assigner.pinnedSlots,
+    })
     this.#endings = [
       this.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(body as Heartbeat)),
       deps.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
       localTable.onChange(() => this.#changed()),
-      this.#inventories.stop,
+      () => this.#assigner.stop(),
     ]
     localTable.watch()
     this.#changed()
@@ -183,7 +190,7 @@ export class NodeMembership implements Membership {
     if (!this.#life.send({ type: kind })) return
     this.fence = { kind, why }
     this.#deps.logger.error({ node: this.number }, `This process takes no more writes: ${why}`)
-    this.#assignWork()
+    this.#assigner.assign()
     for (const handler of this.#handlers) handler()
   }
 
@@ -256,14 +263,11 @@ export class NodeMembership implements Membership {
 
   /** Sets the checksum of the configuration, after it has been applied. This node takes no work before the first call. */
   configure(checksum: string): void {
-    if (checksum === this.#configuration) return
-    this.#configuration = checksum
-    this.#sendHeartbeat()
-    this.#pollInventories()
+    this.#assigner.configure(checksum)
   }
 
   offerWork(work: KnownWork): void {
-    this.#known = work
+    this.#assigner.known = work
   }
 
   endWork(): void {
@@ -272,12 +276,12 @@ export class NodeMembership implements Membership {
 
   /** The checksum of a node's configuration; '' if it takes no work, undefined before its first heartbeat. */
   configurationOf(node: NodeId): string | undefined {
-    return node === this.number ? this.#shared : this.#liveness.configurationOf(node)
+    return this.#assigner.configurationOf(node)
   }
 
   /** Each node's fraction of the hive's work, by the slot weights that this node knows. */
   workShares(): ReadonlyMap<number, number> {
-    return workShares(this.table, this.#weights)
+    return workShares(this.table, this.#assigner.weights)
   }
 
   promote(shard: ShardId): Promise<void> {
@@ -353,7 +357,7 @@ export class NodeMembership implements Membership {
   /** Distributes targets and rule groups evenly now, even if the nodes differ only slightly. */
   async rebalance(): Promise<void> {
     await this.#localTable.change((table) => {
-      const work = planWork(table, (node) => this.isAlive(node), this.#weights, { uneven: 0 })
+      const work = planWork(table, (node) => this.isAlive(node), this.#assigner.weights, { uneven: 0 })
       return work === table.work ? null : { work }
     }, changeDeadlineMs)
   }
@@ -390,7 +394,7 @@ export class NodeMembership implements Membership {
     this.#checkForChanges()
     this.#followTable()
     if (this.fence !== null) return
-    this.#pollInventories()
+    this.#assigner.poll()
     void this.#lost.poll()
     void this.#unreached.poll(this)
     void this.#publishEntry()
@@ -400,12 +404,12 @@ export class NodeMembership implements Membership {
 
   #sendHeartbeat(): void {
     if (this.fence !== null) return
-    const unseen = this.#known.failingJobs()
+    const unseen = this.#assigner.known.failingJobs()
     const disk = this.#diskReport()
     const heartbeat: Heartbeat = {
       ...this.clocks.read(),
-      configuration: this.#configurationForOlder,
-      checksum: this.#shared,
+      configuration: this.#assigner.configurationForOlder,
+      checksum: this.#assigner.checksum,
       ...(unseen.length > 0 && { unseen }),
       ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
       ...(this.#incarnation !== null && { epoch: this.#incarnation.epoch }),
@@ -416,11 +420,6 @@ export class NodeMembership implements Membership {
     this.bus.publish(heartbeatSubject, { body: heartbeat })
   }
 
-  /** The checksum of this node's configuration; '' if it takes no work, because it is starting, is fenced or has a wrong clock. */
-  get #shared(): string {
-    return this.fence !== null || this.clocks.problem !== null ? '' : this.#configuration
-  }
-
   #hear(heartbeat: Heartbeat): void {
     // NATS servers without the table may not be the ones that the hive uses, so their heartbeats must not count for liveness.
     if (this.#localTable.isMissing) return this.#lost.hear(heartbeat.number)
@@ -428,13 +427,7 @@ export class NodeMembership implements Membership {
     if (number === this.number) this.noteEpoch(epoch ?? 0)
     // A superseded process that has not noticed yet says nothing about its node.
     if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
-    const checksum = this.configurationOf(number)
-    const lastSignMs = this.#liveness.lastSignMs(number)
-    this.#liveness.hear(heartbeat)
-    // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are made up for.
-    if (checksum !== '' && this.configurationOf(number) === '' && this.#deps.clock.nowMs() - lastSignMs < lostMs)
-      this.#assignWork({ node: number, stoppedMs: lastSignMs - unwrittenMs })
-    if (this.#liveness.sharesByChecksum(number) && ![checksum, ''].includes(heartbeat.configuration)) this.#yieldToOlder(number)
+    this.#assigner.hear(heartbeat)
     if (this.#life.state === 'joining' && revision >= this.#joinedRevision && isEstablished(this.table, number))
       this.#life.send({ type: 'admitted' })
     this.#unreached.hear(heartbeat.number)
@@ -458,12 +451,8 @@ export class NodeMembership implements Membership {
   #describeLiveNodes(): string {
     return this.table.nodes
       .filter(({ number }) => this.isAlive(number))
-      .map(({ number }) => `${number}:${this.#works(number)}`)
+      .map(({ number }) => `${number}:${this.#assigner.works(number)}`)
       .join()
-  }
-
-  #works(node: NodeId): boolean {
-    return !this.#unreached.has(node) && this.#liveness.idleMs(node) <= unresponsiveMs
   }
 
   #changed(): void {
@@ -471,7 +460,7 @@ export class NodeMembership implements Membership {
     this.#followTable()
     this.#logUnresponsive()
     this.#announceLeadership()
-    this.#assignWork()
+    this.#assigner.assign()
     for (const handler of this.#handlers) handler()
   }
 
@@ -480,71 +469,6 @@ export class NodeMembership implements Membership {
     const before = this.#ledShards
     this.#ledShards = [...this.table.rows.keys()].filter((shard) => leaderOf(this, shard) === this.number)
     if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#sendHeartbeat()
-  }
-
-  /** The nodes that take work. One that has not been heard yet probably does, unless this node hears nobody. */
-  get #candidates(): NodeId[] {
-    const takesWork = (node: NodeId): boolean => {
-      const checksum = this.configurationOf(node)
-      return this.#works(node) && (checksum === undefined ? !this.isPartitioned : checksum !== '')
-    }
-    return this.table.nodes.filter(({ number, state }) => state !== 'left' && takesWork(number)).map(({ number }) => number)
-  }
-
-  /** A node of release 0.1 shares work only with nodes that send the same checksum, so this node sends that node's checksum to it. */
-  get #configurationForOlder(): string {
-    const older = this.#candidates.find((node) => this.#liveness.sharesByChecksum(node))
-    return older === undefined || this.#shared === '' ? this.#shared : this.configurationOf(older)!
-  }
-
-  /**
-   * After a reload, a node of release 0.1 does all work until the others send its new checksum. This node assigns all work to it and
-   * takes its own back at once, which pauses its rule groups for one handover, so that they do not run on both nodes.
-   */
-  #yieldToOlder(node: NodeId): void {
-    this.#sendHeartbeat()
-    this.work.update({ slots: this.table.work, candidates: [{ number: node, inventory: null, failingJobs: [] }] })
-    this.#assignWork()
-  }
-
-  /** The number of targets in each slot. */
-  get #weights(): number[] {
-    const weights = this.table.work.map(() => 0)
-    for (const { keyHash } of this.#known.targets()) weights[keyHash % weights.length]!++
-    return weights
-  }
-
-  /** The slots of rule groups that have just moved. Each move pauses a group, so one that kept moving would never be evaluated. */
-  get #pinnedSlots(): ReadonlySet<number> {
-    const moved = this.work.movedSlots
-    const slots = moved.size === 0 ? [] : this.#known.groups().map(({ keyHash }) => keyHash % this.table.work.length)
-    return new Set(slots.filter((slot) => moved.has(slot)))
-  }
-
-  #pollInventories(): void {
-    const heard = this.#candidates.filter((node) => this.configurationOf(node) !== undefined)
-    const differ = new Set(heard.map((node) => this.configurationOf(node))).size > 1
-    this.#inventories.poll(differ ? heard : [], (node) => this.#liveness.sharesByChecksum(node))
-    this.#assignWork()
-  }
-
-  #assignWork(restart?: Restart): void {
-    const candidates = this.#candidates.map((number) => ({
-      number,
-      inventory: this.#inventories.of(number),
-      failingJobs: number === this.number ? this.#known.failingJobs() : this.#liveness.failingJobsOf(number),
-    }))
-    this.work.update({ slots: this.table.work, candidates }, (node) => this.#stoppedMs(node), restart)
-  }
-
-  /** The wall time from which a node that has just stopped working may have left gaps; Infinity for other nodes. */
-  #stoppedMs(node: NodeId): number {
-    const idleMs = this.#liveness.idleMs(node)
-    if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
-    const nowMs = this.#deps.clock.nowMs()
-    // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival suggests.
-    const lastSignMs = this.#liveness.lastSignMs(node)
-    return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
   }
 
   /** Logs which nodes have stopped or resumed sending heartbeats. A partitioned node cannot know this. */

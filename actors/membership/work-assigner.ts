@@ -1,0 +1,146 @@
+// Decides which nodes are candidates for targets and rule groups, from their heartbeats and configurations, and keeps this node's share
+// of the work (work-share.ts) up to date with them.
+import type { Clock } from '../../src/ports/clock.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Bus } from '../../cluster/ports.ts'
+import { Inventories } from './inventories.ts'
+import type { Heartbeat, Liveness } from './liveness.ts'
+import type { KnownWork, Membership } from './membership.ts'
+import { heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
+import type { UnreachedNodes } from './unreached-nodes.ts'
+import { OwnWork, type Restart } from './work-share.ts'
+
+type LocalNode = Pick<Membership, 'number' | 'table' | 'fence' | 'isPartitioned'>
+
+type WorkAssignerDependencies = Readonly<{
+  bus: Bus
+  clock: Clock
+  liveness: Liveness
+  unreached: Pick<UnreachedNodes, 'has'>
+  sendHeartbeat: () => void
+}>
+
+/** A node that crashes may lose the samples of its last moments, because writes are batched. */
+const unwrittenMs = 3_000
+
+export class WorkAssigner {
+  readonly work: OwnWork
+  known: KnownWork = { targets: () => [], groups: () => [], failingJobs: () => [] }
+  readonly #node: LocalNode
+  readonly #deps: WorkAssignerDependencies
+  readonly #liveness: Liveness
+  readonly #inventories: Inventories
+  #configuration = ''
+
+  constructor(node: LocalNode, deps: WorkAssignerDependencies) {
+    this.#node = node
+    this.#deps = deps
+    this.#liveness = deps.liveness
+    this.work = new OwnWork(node.number, deps.clock)
+    const items = () => [...this.known.targets(), ...this.known.groups()]
+    this.#inventories = new Inventories(node.number, deps.bus, items, () => this.assign())
+  }
+
+  stop(): void {
+    this.#inventories.stop()
+  }
+
+  configure(checksum: string): void {
+    if (checksum === this.#configuration) return
+    this.#configuration = checksum
+    this.#deps.sendHeartbeat()
+    this.poll()
+  }
+
+  /** Passes a heartbeat to `Liveness`, and moves work if it shows that its node has restarted or reloaded. */
+  hear(heartbeat: Heartbeat): void {
+    const { number } = heartbeat
+    const checksum = this.configurationOf(number)
+    const lastSignMs = this.#liveness.lastSignMs(number)
+    this.#liveness.hear(heartbeat)
+    // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are made up for.
+    if (checksum !== '' && this.configurationOf(number) === '' && this.#deps.clock.nowMs() - lastSignMs < lostMs)
+      this.assign({ node: number, stoppedMs: lastSignMs - unwrittenMs })
+    if (this.#liveness.sharesByChecksum(number) && ![checksum, ''].includes(heartbeat.configuration)) this.#yieldToOlder(number)
+  }
+
+  /** The checksum of a node's configuration; '' if it takes no work, undefined before its first heartbeat. */
+  configurationOf(node: NodeId): string | undefined {
+    return node === this.#node.number ? this.checksum : this.#liveness.configurationOf(node)
+  }
+
+  /** The checksum of this node's configuration; '' if it takes no work, because it is starting, is fenced or has a wrong clock. */
+  get checksum(): string {
+    return this.#node.fence !== null || this.#liveness.clocks.problem !== null ? '' : this.#configuration
+  }
+
+  /** Whether a node is neither dead nor shutting down. */
+  works(node: NodeId): boolean {
+    return !this.#deps.unreached.has(node) && this.#liveness.idleMs(node) <= unresponsiveMs
+  }
+
+  /** The nodes that take work. One that has not been heard yet probably does, unless this node hears nobody. */
+  get #candidates(): NodeId[] {
+    const takesWork = (node: NodeId): boolean => {
+      const checksum = this.configurationOf(node)
+      return this.works(node) && (checksum === undefined ? !this.#node.isPartitioned : checksum !== '')
+    }
+    return this.#node.table.nodes.filter(({ number, state }) => state !== 'left' && takesWork(number)).map(({ number }) => number)
+  }
+
+  /** A node of release 0.1 shares work only with nodes that send the same checksum, so this node sends that node's checksum to it. */
+  get configurationForOlder(): string {
+    const older = this.#candidates.find((node) => this.#liveness.sharesByChecksum(node))
+    return older === undefined || this.checksum === '' ? this.checksum : this.configurationOf(older)!
+  }
+
+  /**
+   * After a reload, a node of release 0.1 does all work until the others send its new checksum. This node assigns all work to it and
+   * takes its own back at once, which pauses its rule groups for one handover, so that they do not run on both nodes.
+   */
+  #yieldToOlder(node: NodeId): void {
+    this.#deps.sendHeartbeat()
+    this.work.update({ slots: this.#node.table.work, candidates: [{ number: node, inventory: null, failingJobs: [] }] })
+    this.assign()
+  }
+
+  /** The number of targets in each slot. */
+  get weights(): number[] {
+    const weights = this.#node.table.work.map(() => 0)
+    for (const { keyHash } of this.known.targets()) weights[keyHash % weights.length]!++
+    return weights
+  }
+
+  /** The slots of rule groups that have just moved. Each move pauses a group, so one that kept moving would never be evaluated. */
+  get pinnedSlots(): ReadonlySet<number> {
+    const moved = this.work.movedSlots
+    const slots = moved.size === 0 ? [] : this.known.groups().map(({ keyHash }) => keyHash % this.#node.table.work.length)
+    return new Set(slots.filter((slot) => moved.has(slot)))
+  }
+
+  poll(): void {
+    const heard = this.#candidates.filter((node) => this.configurationOf(node) !== undefined)
+    const differ = new Set(heard.map((node) => this.configurationOf(node))).size > 1
+    this.#inventories.poll(differ ? heard : [], (node) => this.#liveness.sharesByChecksum(node))
+    this.assign()
+  }
+
+  assign(restart?: Restart): void {
+    const candidates = this.#candidates.map((number) => ({
+      number,
+      inventory: this.#inventories.of(number),
+      failingJobs: number === this.#node.number ? this.known.failingJobs() : this.#liveness.failingJobsOf(number),
+    }))
+    this.work.update({ slots: this.#node.table.work, candidates }, (node) => this.#stoppedMs(node), restart)
+  }
+
+  /** The wall time from which a node that has just stopped working may have left gaps; Infinity for other nodes. */
+  #stoppedMs(node: NodeId): number {
+    const idleMs = this.#liveness.idleMs(node)
+    if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
+    const nowMs = this.#deps.clock.nowMs()
+    // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival suggests.
+    const lastSignMs = this.#liveness.lastSignMs(node)
+    return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
+  }
+}
