@@ -1,0 +1,64 @@
+// The commands and flags of `promhive tool bucket`.
+import { type Command, Option } from 'commander'
+import type * as BucketVerbs from './bucket.ts'
+import type { BucketFlags } from './bucket.ts'
+import type { CleanupFlags, MarkFlags } from './bucket-cleanup.ts'
+import type { PurgeFlags } from './bucket-purge.ts'
+import type { UploadFlags } from './bucket-upload.ts'
+import { gatherPairs, readDuration, type Verb } from './command-line.ts'
+import { bucketPorts, progressBar, type ToolIo } from './tool-io.ts'
+
+type BucketTool = BucketVerbs.OpenedBucket & Readonly<{ of: typeof BucketVerbs }>
+
+export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
+  const bucketVerb = (name: string, about: string, run: (tool: BucketTool, flags: never, args: string[]) => Promise<number>): Command =>
+    verb(bucket, name, about, async (...given: unknown[]) => {
+      const command = given.at(-1) as Command
+      const flags = command.opts<BucketFlags>()
+      const of = await import('./bucket.ts')
+      const ports = bucketPorts()
+      return of.withBucket(flags, ports, (opened, catalog) => run({ of, ports, bucket: opened, catalog }, flags as never, command.args))
+    })
+      .option('--objstore.config-file <path>', 'file that configures the bucket, as for promhive serve')
+      .option('--objstore.config <content>', 'the content of such a file')
+  bucketVerb('ls', 'Lists blocks.', async ({ of, catalog }, { output }: { output: 'names' | 'json' }) =>
+    of.listBucket(catalog, output, io.print),
+  ).addOption(
+    new Option('-o, --output <form>', 'output format: names, or one JSON object per line').choices(['names', 'json']).default('names'),
+  )
+  bucketVerb('inspect', 'Shows time, size, labels and state of each block.', async ({ of, catalog }) => of.inspectBucket(catalog, io.print))
+  bucketVerb('verify', 'Reads the index of each block, and lists damaged and overlapping blocks.', async ({ of, ports, bucket: opened, catalog }, { chunks }: { chunks: boolean }) =>
+    of.verifyBucket(opened, catalog, chunks, ports, ports.temporary, io.print),
+  ).option('--chunks', 'also read all chunks', false) // prettier-ignore
+  bucketVerb('mark', 'Marks blocks for deletion, or excludes them from compaction or downsampling.', async ({ ports, bucket: opened }, flags: MarkFlags) =>
+    (await import('./bucket-cleanup.ts')).markBlocks(opened, flags, ports.clock.nowMs(), io.print),
+  ) // prettier-ignore
+    .requiredOption('--id <ulid>', 'a block; may be repeated', (id: string, before?: string[]) => [...(before ?? []), id])
+    .addOption(
+      new Option('--marker <file>', 'the mark')
+        .choices(['deletion-mark.json', 'no-compact-mark.json', 'no-downsample-mark.json'])
+        .makeOptionMandatory(),
+    )
+    .option('--details <text>', 'the reason, which is stored in the mark', '')
+    .option('--remove', 'remove the mark instead', false)
+  bucketVerb('cleanup', 'Removes marked blocks of all servers, and abandoned uploads.', async ({ ports, bucket: opened }, flags: CleanupFlags) =>
+    (await import('./bucket-cleanup.ts')).cleanBucket(opened, flags, ports.clock.nowMs(), io.print),
+  ) // prettier-ignore
+    .addOption(new Option('--delete-delay <duration>', 'how long marked blocks stay').argParser(readDuration).default(172_800_000, '48h'))
+    .option('--dry-run', 'only print what would be removed', false)
+  bucketVerb(
+    'upload',
+    'Uploads the blocks of a data directory or a backup. Run it again to resume.',
+    async (tool, flags: UploadFlags, [from]) =>
+      (await import('./bucket-upload.ts')).uploadDirectory(tool, from!, flags, { print: io.print, progress: progressBar(io) }),
+  )
+    .argument('<directory>', 'the directory with the blocks')
+    .addOption(
+      new Option('--label <name=value>', 'external label of the server; may be repeated').argParser(gatherPairs).default({}, 'none'),
+    )
+  bucketVerb('purge', 'Writes blocks again without the samples that the admin API has deleted.', async (tool, flags: PurgeFlags) =>
+    (await import('./bucket-purge.ts')).purgeBucket(tool, flags, io.print),
+  )
+    .option('--dry-run', 'only print the blocks with deleted samples', false)
+    .option('--history.delete-other-servers', 'also purge what a server with this flag has deleted in the blocks of others', false)
+}

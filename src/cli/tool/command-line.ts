@@ -1,0 +1,43 @@
+// What the commands of `promhive tool` are declared with: shared flags, and parsers of their values.
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { readGoDuration } from '../../model/go-duration.ts'
+import { parseDuration } from '../../model/duration.ts'
+
+type Run = (...args: never[]) => Promise<number> | number
+/** Adds a command whose action returns the exit code. */
+export type Verb = (parent: Command, usage: string, about: string, run: Run) => Command
+export type Group = (parent: Command, name: string, about: string) => Command
+
+export const httpConfigHelp = 'file with HTTP client settings (basic_auth, authorization, oauth2, tls_config, …)'
+
+export function matchOption(): Option {
+  return new Option('--match <selector>', 'selector of the series; may be repeated').argParser(gather)
+}
+
+export function headerOption(): Option {
+  return new Option('--header <key=value>', 'additional header of the request; may be repeated').argParser(gatherPairs).default({}, 'none')
+}
+
+export function gather(text: string, before: readonly string[] | undefined): string[] {
+  return [...(before ?? []), text]
+}
+
+export function gatherPairs(text: string, before: Readonly<Record<string, string>>): Record<string, string> {
+  const at = text.indexOf('=')
+  if (at <= 0) throw new InvalidArgumentError(`expected KEY=VALUE got '${text}'`)
+  return { ...before, [text.slice(0, at)]: text.slice(at + 1) }
+}
+
+/** Reads a duration of Go, or of Prometheus for days and longer units, as milliseconds. */
+export function readDuration(text: string): number {
+  const go = readGoDuration(text)
+  if (typeof go === 'number') return go
+  const { ms, problem } = parseDuration(text)
+  if (problem !== null) throw new InvalidArgumentError(go.problem)
+  return ms
+}
+
+export function readInteger(text: string): number {
+  if (!/^[-+]?\d+$/.test(text)) throw new InvalidArgumentError(`expected a whole number, got '${text}'`)
+  return Number(text)
+}
