@@ -31,6 +31,17 @@ type Bounds = Readonly<{ minTime: number; maxTime: number }>
 /** `bounds` is called when all series are written. */
 type Target = Readonly<{ directory: string; ulid: string; bounds: () => Bounds; hints: readonly string[] }>
 
+export type Destination = Readonly<{
+  directory: string
+  chunkRangeMs: number
+  /** Whether a block already exists. */
+  present: (ulid: string) => boolean
+  /** Called when a new block is visible. */
+  written: (ulid: string) => void
+  /** Called when a window has been dropped from the head. If it returns false, late samples remain there. */
+  dropped: () => boolean
+}>
+
 export type BlockCutDependencies = Readonly<{
   disk: Disk
   clock: Clock
@@ -78,41 +89,26 @@ export class BlockCut {
     return this.#packed(head, encodeChunks(columns, 0, columns.length, this.histogramStarts))
   }
 
-  /**
-   * Writes the shard's oldest window and its late samples to blocks, and drops them from the head. `present` returns whether a block
-   * already exists, and `written` is called when a new one is visible.
-   */
-  *oldestWindow(
-    shard: Shard,
-    given: Readonly<{
-      directory: string
-      chunkRangeMs: number
-      present: (ulid: string) => boolean
-      written: (ulid: string) => void
-      /** Called when the window has been dropped from the head. If it returns false, late samples remain there. */
-      dropped: () => boolean
-    }>,
-  ): Steps {
-    const { directory, chunkRangeMs, present, written } = given
+  /** Writes the shard's oldest window and its late samples to blocks, and drops them from the head. */
+  *oldestWindow(shard: Shard, destination: Destination): Steps {
     const start = shard.windowStart
-    const end = start + chunkRangeMs
-    const ulid = blockUlid(shard.id, start, end, 'head', shard.rewoundAt)
-    for (;;) {
-      const version = versionOf([shard])
-      if (!present(ulid)) {
-        const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [] }
-        const mine = yield* membersOf([shard])
-        const whole = yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
-        if (!whole) continue
-        written(ulid)
-      }
-      yield
-      if (versionOf([shard]) === version) break
-    }
-    yield* this.#collect(shard.dropUntil(end))
+    yield* restartedOnChange([shard], () => this.#writeWindow(shard, start, destination))
+    yield* this.#collect(shard.dropUntil(start + destination.chunkRangeMs))
     this.#metrics.cuts++
     yield
-    if (given.dropped()) yield* this.lateSamples(shard, given)
+    if (destination.dropped()) yield* this.lateSamples(shard, destination)
+  }
+
+  *#writeWindow(shard: Shard, start: number, { directory, chunkRangeMs, present, written }: Destination): Steps {
+    const end = start + chunkRangeMs
+    const ulid = blockUlid(shard.id, start, end, 'head', shard.rewoundAt)
+    if (!present(ulid)) {
+      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [] }
+      const mine = yield* seriesByLabels([shard])
+      yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
+      written(ulid)
+    }
+    yield
   }
 
   /**
@@ -120,38 +116,33 @@ export class BlockCut {
    * `offset` is that of the record that requested this. With `kind` it determines the names of the blocks. A replay of that record finds
    * the blocks by name and drops all `stale` series, so the blocks must also have the series that were announced again meanwhile.
    */
-  *staleSeries(
-    shard: Shard,
-    stale: ReadonlySet<number>,
-    offset: number,
-    { directory, chunkRangeMs, present, written }: Parameters<BlockCut['oldestWindow']>[1],
-    kind = 'stale series',
-  ): Steps {
-    for (;;) {
-      const version = versionOf([shard])
-      const mine = (yield* membersOf([shard])).filter((series) => stale.has(series))
-      let oldest = Infinity
-      let newest = -Infinity
-      for (const series of mine) {
-        oldest = Math.min(oldest, shard.head.oldestTime(series))
-        newest = Math.max(newest, shard.head.xor.times[series]!)
-      }
-      let whole = true
-      for (let start = Math.floor(oldest / chunkRangeMs) * chunkRangeMs; start <= newest && whole; start += chunkRangeMs) {
-        yield
-        const end = start + chunkRangeMs
-        const ulid = blockUlid(shard.id, start, end, kind, offset)
-        if (present(ulid)) continue
-        // A block that reached into the future would be read by every rule and instant query
-        const bounds = (): Bounds => ({ minTime: start, maxTime: Math.min(end, shard.maxTime + 1) })
-        const target: Target = { directory, ulid, bounds, hints: [blockHints.staleSeries] }
-        whole = yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
-        if (whole) written(ulid)
-      }
-      yield
-      if (whole && versionOf([shard]) === version) break
-    }
+  *staleSeries(shard: Shard, stale: ReadonlySet<number>, offset: number, destination: Destination, kind = 'stale series'): Steps {
+    const nameOf = (start: number, end: number): string => blockUlid(shard.id, start, end, kind, offset)
+    yield* restartedOnChange([shard], () => this.#writeStale(shard, stale, nameOf, destination))
     yield* this.#collect(shard.dropRetiring())
+  }
+
+  *#writeStale(shard: Shard, stale: ReadonlySet<number>, nameOf: (start: number, end: number) => string, destination: Destination): Steps {
+    const { directory, chunkRangeMs, present, written } = destination
+    const mine = (yield* seriesByLabels([shard])).filter((series) => stale.has(series))
+    let oldest = Infinity
+    let newest = -Infinity
+    for (const series of mine) {
+      oldest = Math.min(oldest, shard.head.oldestTime(series))
+      newest = Math.max(newest, shard.head.xor.times[series]!)
+    }
+    for (let start = Math.floor(oldest / chunkRangeMs) * chunkRangeMs; start <= newest; start += chunkRangeMs) {
+      yield
+      const end = start + chunkRangeMs
+      const ulid = nameOf(start, end)
+      if (present(ulid)) continue
+      // A block that reached into the future would be read by every rule and instant query
+      const bounds = (): Bounds => ({ minTime: start, maxTime: Math.min(end, shard.maxTime + 1) })
+      const target: Target = { directory, ulid, bounds, hints: [blockHints.staleSeries] }
+      yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
+      written(ulid)
+    }
+    yield
   }
 
   *#collect(drop: Steps): Steps {
@@ -164,7 +155,11 @@ export class BlockCut {
    * Writes all head samples of some shards as one block to another directory, unless the block exists. Samples that arrive meanwhile may or
    * may not be included. Returns the block's name; null if there are no samples.
    */
-  *whole(shards: readonly Shard[], directory: string): Steps<string | null> {
+  whole(shards: readonly Shard[], directory: string): Steps<string | null> {
+    return restartedOnChange(shards, () => this.#writeWhole(shards, directory))
+  }
+
+  *#writeWhole(shards: readonly Shard[], directory: string): Steps<string | null> {
     const [first] = shards
     if (first === undefined) return null
     const { head } = first
@@ -180,19 +175,16 @@ export class BlockCut {
       readSeries(head, series, -Infinity, Infinity, columns)
       return this.#encoded(head, series, columns)
     }
-    for (;;) {
-      const { minTime, maxTime } = bounds()
-      if (!(maxTime > minTime)) return null
-      // The snapshots of a hive's nodes are restored into one directory, so blocks of different shards need different names.
-      const kind = ['snapshot', ...shards.slice(1).map(({ id }) => id)].join(' ')
-      const ulid = blockUlid(first.id, minTime, maxTime, kind, largest(shards.map(({ applied }) => applied)))
-      const isWritten = (): boolean => this.#disk.exists(`${directory}/${ulid}`)
-      if (isWritten()) return ulid
-      const version = versionOf(shards)
-      const mine = yield* membersOf(shards)
-      if (versionOf(shards) !== version) continue
-      if (yield* this.#write(shards, { directory, ulid, bounds, hints: [] }, mine, chunksOf)) return isWritten() ? ulid : null
-    }
+    const { minTime, maxTime } = bounds()
+    if (!(maxTime > minTime)) return null
+    // The snapshots of a hive's nodes are restored into one directory, so blocks of different shards need different names.
+    const kind = ['snapshot', ...shards.slice(1).map(({ id }) => id)].join(' ')
+    const ulid = blockUlid(first.id, minTime, maxTime, kind, largest(shards.map(({ applied }) => applied)))
+    const isWritten = (): boolean => this.#disk.exists(`${directory}/${ulid}`)
+    if (isWritten()) return ulid
+    const mine = yield* seriesByLabels(shards)
+    yield* this.#write(shards, { directory, ulid, bounds, hints: [] }, mine, chunksOf)
+    return isWritten() ? ulid : null
   }
 
   /**
@@ -201,7 +193,7 @@ export class BlockCut {
    */
   *recovered(shard: Shard, offset: number, directory: string, chunkRangeMs: number): Steps<string[]> {
     const { head } = shard
-    const members = yield* membersOf([shard])
+    const members = yield* seriesByLabels([shard])
     const columns = new SampleColumns()
     const read = (series: number, startMs: number, endMs: number): SampleColumns => {
       columns.clear()
@@ -234,46 +226,39 @@ export class BlockCut {
   }
 
   /** Writes the shard's late samples to blocks, one per window, and drops them from the head. */
-  *lateSamples(shard: Shard, { directory, chunkRangeMs, present, written }: Parameters<BlockCut['oldestWindow']>[1]): Steps {
-    const late = shard.head.outOfOrder
-    for (;;) {
-      const { applied } = shard
-      const version = versionOf([shard])
-      const frozen: FrozenChunks = late.freeze(shard.id)
-      if (frozen.size === 0) return
-      const mine = (yield* membersOf([shard])).filter((series) => frozen.has(series))
-      let whole = true
-      for (const start of late.windowsOf(frozen, chunkRangeMs)) {
-        const end = start + chunkRangeMs
-        const ulid = lateBlockUlid(shard.id, start, end, applied)
-        if (present(ulid)) continue
-        const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.outOfOrder] }
-        const range = { startMs: start, endMs: end - 1 }
-        const chunksOf = (series: number): ChunkData[] => this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
-        whole = yield* this.#write([shard], target, mine, chunksOf)
-        if (!whole) break
-        written(ulid)
-        yield
-      }
-      // a block that was written before a deletion gets tombstones for the deleted samples, like all blocks
-      if (!whole || versionOf([shard]) !== version) continue
-      shard.head.views.beforeRemoval()
-      late.drop(frozen)
-      // Another cut may have frozen the same chunks, and must start over
-      shard.collections++
-      return
-    }
+  lateSamples(shard: Shard, destination: Destination): Steps {
+    return restartedOnChange([shard], () => this.#cutLate(shard, destination))
   }
 
-  /** Returns false if a deletion occurred in the meantime, or series have left the head: then nothing is written. */
+  *#cutLate(shard: Shard, { directory, chunkRangeMs, present, written }: Destination): Steps {
+    const late = shard.head.outOfOrder
+    const { applied } = shard
+    const frozen: FrozenChunks = late.freeze(shard.id)
+    if (frozen.size === 0) return
+    const mine = (yield* seriesByLabels([shard])).filter((series) => frozen.has(series))
+    for (const start of late.windowsOf(frozen, chunkRangeMs)) {
+      const end = start + chunkRangeMs
+      const ulid = lateBlockUlid(shard.id, start, end, applied)
+      if (present(ulid)) continue
+      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.outOfOrder] }
+      const range = { startMs: start, endMs: end - 1 }
+      const chunksOf = (series: number): ChunkData[] => this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
+      yield* this.#write([shard], target, mine, chunksOf)
+      written(ulid)
+      yield
+    }
+    shard.head.views.beforeRemoval()
+    late.drop(frozen)
+    // Another cut may have frozen the same chunks, and must start over
+    shard.collections++
+  }
+
   *#write(
     shards: readonly Shard[],
     { directory, ulid, bounds, hints }: Target,
     members: readonly number[],
     chunksOf: (series: number) => ChunkData[],
-  ): Steps<boolean> {
-    const version = versionOf(shards)
-    const isSame = (): boolean => versionOf(shards) === version
+  ): Steps {
     const [first] = shards
     const writer = new BlockWriter(this.#disk, directory, ulid, this.#segmentBytesMax)
     let finished = false
@@ -283,20 +268,13 @@ export class BlockCut {
       for (const series of members) {
         const chunks = chunksOf(series)
         if (chunks.length > 0) writer.add(first!.head.labels(series), chunks)
-        if (++steps % seriesPerStep !== 0) continue
-        yield
-        if (!isSame()) return false
+        if (++steps % seriesPerStep === 0) yield
       }
       yield
-      if (!isSame()) return false
       const shard = shards.length === 1 && first !== undefined ? { shard: first.id, generation: first.modulus, hive: this.#hive } : null
       const description = { compaction: newCompaction(ulid, hints), shard }
-      finished =
-        (yield* stepsWhile(
-          writer.finishing(() => ({ ...bounds(), ...description })),
-          isSame,
-        )) !== null
-      return finished
+      yield* writer.finishing(() => ({ ...bounds(), ...description }))
+      finished = true
     } finally {
       this.#metrics.writing--
       if (!finished) abort(writer)
@@ -304,9 +282,17 @@ export class BlockCut {
   }
 }
 
-/** A number that changes with every deletion, and when series leave the head. Series and samples read before that are out of date. */
-function versionOf(shards: readonly Shard[]): number {
-  return shards.reduce((sum, { deletions, collections }) => sum + deletions + collections, 0)
+/**
+ * Runs steps that read the head, and starts them over after a deletion or when series or chunks have left it. The numbers of series and
+ * chunks that they hold may then belong to others. Blocks that they have finished stay, and get tombstones like all blocks.
+ */
+function* restartedOnChange<T>(shards: readonly Shard[], steps: () => Steps<T>): Steps<T> {
+  const changes = (): number => shards.reduce((sum, { deletions, collections }) => sum + deletions + collections, 0)
+  for (;;) {
+    const before = changes()
+    const result = yield* stepsWhile(steps(), () => changes() === before)
+    if (result !== null) return result.value
+  }
 }
 
 /** Removes an unfinished block. Files that cannot be removed now are removed at the next start, or when the block is written again. */
@@ -315,14 +301,5 @@ function abort(writer: BlockWriter): void {
     writer.abort()
   } catch {
     // the error that led here is reported instead
-  }
-}
-
-/** The series of some shards, sorted by labels. Begins again if series have left the head in the meantime. */
-function* membersOf(shards: readonly Shard[]): Steps<number[]> {
-  for (;;) {
-    const version = versionOf(shards)
-    const found = yield* stepsWhile(seriesByLabels(shards), () => versionOf(shards) === version)
-    if (found !== null) return found.value
   }
 }

@@ -7,7 +7,7 @@ import type { Clock } from '../../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
 import { isDamaged, linkBlock } from '../../../src/tsdb/block/directory.ts'
 import { headBytes } from '../../../src/tsdb/head/series-usage.ts'
-import { BlockCut } from './block-cut.ts'
+import { BlockCut, type Destination } from './block-cut.ts'
 import type { BlockDeletions } from './block-deletions.ts'
 import type { BlockMetrics } from './block-metrics.ts'
 import type { Shard } from './shard.ts'
@@ -218,7 +218,7 @@ export class HeadCuts {
     return { series: live - head.live, bytes: headBytes(head) }
   }
 
-  #target(shard: Shard): Parameters<BlockCut['oldestWindow']>[1] {
+  #target(shard: Shard): Destination {
     const { setup, blocks, deletions } = this.#deps
     return {
       directory: setup.dataDirectory,
