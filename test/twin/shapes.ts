@@ -265,10 +265,12 @@ class WithBucket extends Shape {
     const wantedMs = Math.floor((newestMs - 3.5 * hour) / (2 * hour)) * 2 * hour
     const uploadedMs = async (): Promise<number> => 1000 * (await node.server.metric('promhive_history_uploaded_until_timestamp_seconds'))
     const isUploaded = async () => (await uploadedMs()) >= wantedMs && (await node.server.metric('promhive_history_uploads_waiting')) === 0
-    // The first upload comes three seconds after a start, so another restart is quicker than waiting half a minute for the next one
+    // The first upload comes three seconds after a start, so another restart is quicker than waiting half a minute for the next one.
+    // Each attempt gets longer, because a restart cancels an upload that is slow
+    let attemptMs = 3_000
     const restartAndUpload = async (): Promise<boolean> => {
       await this.restart()
-      return until('blocks are uploaded', isUploaded, 6_000, 200)
+      return until('blocks are uploaded', isUploaded, (attemptMs *= 2), 200)
     }
     await until('blocks are uploaded', restartAndUpload, waitMs)
     const untilMs = await uploadedMs()
