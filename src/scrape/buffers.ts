@@ -13,6 +13,9 @@ import { FlatLayout, PrefixIndex } from './layout.ts'
 const keptMax = 2
 /** Larger buffers are not kept, because most targets do not need them. */
 const keptBytesMax = 16 << 20
+/** Once in this number of scrapes, a lower limit applies. Most large targets change so rarely that their buffers would lie unused. */
+const roundScrapes = 256
+const lastingBytesMax = 1 << 20
 
 /** Memory for comparing the lines of a response with those of the previous one. */
 export class LayoutScratch {
@@ -29,8 +32,8 @@ export class LayoutScratch {
     this.hashSeed = hashSeed
   }
 
-  trim(): void {
-    if (this.before.bytes.length + this.after.bytes.length <= Math.min(keptBytesMax, threadCaches.spareBytesMax)) return
+  trim(bytesMax: number): void {
+    if (this.before.bytes.length + this.after.bytes.length <= Math.min(bytesMax, threadCaches.spareBytesMax)) return
     for (const { bytes, starts, handles } of [this.before, this.after]) for (const column of [bytes, starts, handles]) freeColumn(column)
     this.before = new FlatLayout()
     this.after = new FlatLayout()
@@ -54,6 +57,7 @@ export class BufferPool {
   readonly #hashSeed: number
   readonly #free: ScrapeBuffers[] = []
   readonly #long = new Serial()
+  #scrapes = 0
 
   constructor(hashSeed = 0) {
     this.#hashSeed = hashSeed
@@ -66,8 +70,9 @@ export class BufferPool {
   give(buffers: ScrapeBuffers): void {
     assert(!this.#free.includes(buffers), 'scrape buffers are returned twice, so two scrapes would share a batch')
     if (this.#free.length >= keptMax) return
-    buffers.scratch.trim()
+    buffers.scratch.trim(keptBytesMax)
     this.#free.push(buffers)
+    if (++this.#scrapes % roundScrapes === 0) for (const { scratch } of this.#free) scratch.trim(lastingBytesMax)
   }
 
   /**

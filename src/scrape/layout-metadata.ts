@@ -7,8 +7,6 @@ import { decodeText } from '../../protocols/exposition/line-text.ts'
 import { flag, type FlatLayout, type Layout } from './layout.ts'
 import type { FamilyMetadata, MetadataSize } from './series-cache.ts'
 
-const typeReaders: Readonly<Record<string, LineReader>> = { text: new LineReader('text'), openmetrics: new LineReader('openmetrics') }
-
 /** The type in a # TYPE entry: its last word, in ASCII. */
 export function typeOf(layout: FlatLayout, k: number): MetricType {
   let word = ''
@@ -39,7 +37,7 @@ export function metadataLines(layout: FlatLayout): Uint8Array {
 /** @param newer lines that replace those of the layout. */
 export function readMetadata(layout: Layout, newer: Uint8Array, dialect: Dialect): readonly FamilyMetadata[] {
   const families = new Map<string, { family: string; type: MetricType; help: string; unit: string }>()
-  const reader = typeReaders[dialect]!
+  const reader = new LineReader(dialect)
   const take = (kind: number): void => {
     if (kind !== entry.type && kind !== entry.help && kind !== entry.unit) return
     const family = readFamily(reader)
@@ -60,7 +58,7 @@ export function readMetadata(layout: Layout, newer: Uint8Array, dialect: Dialect
 
 /** Counts the families and the bytes of their metadata. The lines of a family are next to each other. */
 export function* measureMetadata(layout: FlatLayout, dialect: Dialect): Steps<MetadataSize> {
-  const reader = typeReaders[dialect]!
+  const reader = new LineReader(dialect)
   let entries = 0
   let bytes = 0
   let family = ''

@@ -8,17 +8,20 @@ const namesMax = 10_000
 const storedMax = 100
 
 export class StoredNames {
-  /** For each exposed name, the stored names; empty if all its series are dropped. */
-  readonly #stored = new Map<string, Set<string>>()
+  /**
+   * For each exposed name, the stored names; null if all its series are dropped.
+   * Nearly all have a single one, for which a set would take 200 bytes more in every target.
+   */
+  readonly #stored = new Map<string, Set<string> | string | null>()
 
   /** To be called for each new series. `stored` is null if it was dropped. */
   note(exposed: string, stored: string | null): void {
-    let names = this.#stored.get(exposed)
-    if (names === undefined) {
-      if (this.#stored.size >= namesMax) return
-      this.#stored.set(exposed, (names = new Set()))
-    }
-    if (stored !== null && names.size < storedMax) names.add(stored)
+    const names = this.#stored.get(exposed)
+    if (names === undefined && this.#stored.size >= namesMax) return
+    if (names === undefined || names === null) this.#stored.set(exposed, stored)
+    else if (stored === null || stored === names) return
+    else if (typeof names === 'string') this.#stored.set(exposed, new Set([names, stored]))
+    else if (names.size < storedMax) names.add(stored)
   }
 
   /** Renames families. A family without known series is not changed. */
@@ -31,7 +34,7 @@ export class StoredNames {
         const names = this.#stored.get(family + suffix)
         if (names === undefined) continue
         isSeen = true
-        for (const name of names) found.add(familyOf(name, family, suffix))
+        for (const name of typeof names === 'string' ? [names] : (names ?? [])) found.add(familyOf(name, family, suffix))
       }
       return isSeen ? Array.from(found, (name) => ({ ...one, family: name })) : [one]
     })

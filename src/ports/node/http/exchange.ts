@@ -106,7 +106,7 @@ export type WireRequest = Readonly<{
   host: string
   /** Names and values alternately, without the host. */
   headers: readonly string[]
-  head: Buffer
+  head: Uint8Array
   body: Uint8Array | undefined
 }>
 

@@ -44,6 +44,7 @@ export function wireRequest(
   }
   if (body !== undefined || method === 'POST' || method === 'PUT') lines += `content-length: ${body?.length ?? 0}\r\n`
   const target = (whole ? `${url.protocol}//${named}` : '') + url.pathname + url.search
-  const head = Buffer.from(`${method} ${target} HTTP/1.1\r\nhost: ${host}\r\n${lines}\r\n`, 'latin1')
+  // A target keeps its request, and a small Buffer would keep alive the whole pool that it was cut from
+  const head = new Uint8Array(Buffer.from(`${method} ${target} HTTP/1.1\r\nhost: ${host}\r\n${lines}\r\n`, 'latin1'))
   return { method, target, host, headers: others, head, body }
 }
