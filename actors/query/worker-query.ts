@@ -34,6 +34,7 @@ import { overlaid } from '../../src/promql/leaf/overlay.ts'
 import { notingCoverage } from '../../src/promql/leaf/windows.ts'
 import { parseExpr, printProblem } from '../../src/promql/parse/parse.ts'
 import { queryValueSteps } from '../../src/promql/result-json.ts'
+import { freeVector } from '../../src/promql/vector.ts'
 import type { ReadView } from '../../src/tsdb/head/read-view.ts'
 import { remotePart } from '../remote-read/series-part.ts'
 import type { SeriesSource } from '../../src/model/samples.ts'
@@ -373,6 +374,8 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
   const sortMs = (): number => context.monotonicMs() - timing.evaluatedMs
   query.writer = new ResponseWriter(pages, budget, memory, isStreamed, function* (out) {
     yield* queryValueSteps(value, out, budget, request.form === 'columns')
+    // A large result has outlived the collections of young objects by now, and would stay until the next full collection
+    if (value.kind === 'matrix') freeVector(value.vector)
     if (request.stats === 'none' && request.estimate === null) return
     // Removes the closing brace, to append members to the object
     out.unwriteByte()

@@ -1,7 +1,7 @@
 // Keeps the JSON of label sets that answers contain repeatedly: dashboards ask for the same series every few seconds.
 // A label set never changes, so its JSON is found by the object itself. Only label sets that were announced with `expect` are kept, because
 // most others are made anew for each query.
-import { growTo } from '../base/grow-column.ts'
+import { lengthen } from '../base/grow-column.ts'
 import type { Labels } from './labels.ts'
 
 /** Longer texts are not kept. They would not fit into one page of an answer. */
@@ -54,10 +54,10 @@ class LabelTexts {
     const start = this.#ends[this.#count]!
     if (length > textLengthMax || start + length > this.bytesMax) return
     if (start + length + overrun > this.#bytes.length) {
-      this.#bytes = growTo(this.#bytes, Math.min(this.bytesMax, Math.max(start + length, 1 << 16) * 2) + overrun)
+      this.#bytes = lengthen(this.#bytes, Math.min(this.bytesMax, Math.max(start + length, 1 << 16) * 2) + overrun)
       this.#view = new DataView(this.#bytes.buffer)
     }
-    if (this.#count + 1 === this.#ends.length) this.#ends = growTo(this.#ends, this.#ends.length * 2)
+    if (this.#count + 1 === this.#ends.length) this.#ends = lengthen(this.#ends, this.#ends.length * 2)
     this.#bytes.set(bytes.subarray(from, to), start)
     this.#ends[++this.#count] = start + length
     this.#texts.set(labels, this.#count)

@@ -23,6 +23,8 @@ export class SampleColumns {
   uncounted = 0
   /** Where decoders may put the buckets of histograms. Set by a reader that copies the histograms that it keeps. */
   reusedBuckets: ReusedBuckets | null = null
+  /** The memory of earlier weights. A query reads all its series into the same columns, and would leave an array behind for each. */
+  #spareWeights: Float64Array | null = null
   constructor(capacity = 256) {
     this.times = new Float64Array(capacity)
     this.values = new Float64Array(capacity)
@@ -59,7 +61,10 @@ export class SampleColumns {
   /** Sets how many samples the one at `index` stands for. */
   weigh(index: number, weight: number): void {
     if (this.weights === null && weight === 1) return
-    this.weights ??= new Float64Array(this.times.length).fill(1)
+    if (this.weights === null) {
+      if (this.#spareWeights?.length !== this.times.length) this.#spareWeights = new Float64Array(this.times.length)
+      this.weights = this.#spareWeights.fill(1)
+    }
     this.weights[index] = weight
   }
 }

@@ -6,6 +6,7 @@
 //
 // Rows without samples are removed. A finished vector never changes, so nodes of a plan may share it.
 import { PromhiveError } from '../base/errors.ts'
+import { freeColumn } from '../base/short-lived-columns.ts'
 import { IdList, LabelIds } from '../model/label-ids.ts'
 import { LabelSets } from '../model/label-sets.ts'
 import { labelsKey, type Labels } from '../model/labels.ts'
@@ -73,6 +74,11 @@ function reserveRows(vector: Vector, rows: number, budget: Budget): void {
   vector.values = values
   vector.presence = presence
   if (before > 0) budget.release(before * cellBytes)
+}
+
+/** Frees the cells of a vector that nothing reads any more. Columns that are part of a larger buffer are left to the garbage collector. */
+export function freeVector({ values, presence }: Vector): void {
+  for (const column of [values, presence]) if (column.length > 0 && column.byteLength === column.buffer.byteLength) freeColumn(column)
 }
 
 /** Makes room for one more row, and returns its start. `pushRow` then adds the row. @param rowsMax the most rows that it can get. */

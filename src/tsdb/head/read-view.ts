@@ -6,6 +6,7 @@
 // rare, because a window is cut only when half its length has passed since. When data is removed or moved, the query selects its series
 // again, and keeps their numbers and labels.
 import { assert } from '../../base/assert.ts'
+import { freeColumn } from '../../base/short-lived-columns.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { SampleColumns, SeriesSet } from '../../model/samples.ts'
 import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
@@ -28,7 +29,10 @@ export class ReadViews {
   open(hidden: SeriesCaps | null = null): ReadView {
     const view = new ReadView(
       () => (this.#caps ??= this.#newest()),
-      () => this.#open.delete(view),
+      (caps) => {
+        this.#open.delete(view)
+        this.#freeUnused(caps)
+      },
       hidden,
     )
     this.#open.add(view)
@@ -37,7 +41,16 @@ export class ReadViews {
 
   /** To be called when records are applied, or series are restored from a snapshot: views that are frozen later see them. */
   advance(): void {
+    const caps = this.#caps
     this.#caps = null
+    this.#freeUnused(caps)
+  }
+
+  /** A busy server makes many copies between two garbage collections, each with eight bytes for every series. */
+  #freeUnused(caps: Float64Array | null): void {
+    if (caps === null || caps === this.#caps) return
+    for (const view of this.#open) if (view.caps === caps) return
+    freeColumn(caps)
   }
 
   /** To be called before samples, chunks or blocks are removed or moved. */
@@ -47,7 +60,7 @@ export class ReadViews {
 
   /** To be called with the numbers of removed series. They will be used again for series that no open view has seen. */
   removed(series: Iterable<number>): void {
-    this.#caps = null
+    this.advance()
     for (const view of this.#open) view.removed(series)
   }
 }
@@ -57,12 +70,12 @@ export class ReadView {
   /** By series, the newest time when the view was frozen; null until then. */
   caps: Float64Array | null = null
   readonly #freeze: () => Float64Array
-  readonly #closed: () => void
+  readonly #closed: (caps: Float64Array | null) => void
   readonly #hidden: SeriesCaps | null
   #set: ViewSet | null = null
   #isOpen = true
 
-  constructor(freeze: () => Float64Array, closed: () => void, hidden: SeriesCaps | null) {
+  constructor(freeze: () => Float64Array, closed: (caps: Float64Array | null) => void, hidden: SeriesCaps | null) {
     this.#freeze = freeze
     this.#closed = closed
     this.#hidden = hidden
@@ -97,9 +110,9 @@ export class ReadView {
 
   close(): void {
     this.#isOpen = false
+    this.#closed(this.caps)
     this.caps = null
     this.#set = null
-    this.#closed()
   }
 }
 

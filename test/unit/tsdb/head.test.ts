@@ -405,3 +405,21 @@ it('a paused query does not see a new series that has the number of a removed on
   readSeries(head, series, 0, 30, into, view.caps[series])
   expect(into.length).toBe(0)
 })
+
+it.each(['close', 'advance'])('frees the times that views share only when none can use them (%s comes last)', (last) => {
+  const head = newHead()
+  const series = seriesOf(head, ['__name__', 'a'])
+  append(head, series, 20, 1)
+  const [first, second] = [head.views.open(), head.views.open()]
+  first.freeze()
+  second.freeze()
+  const { caps } = first
+  if (last === 'close') head.views.advance()
+  first.close()
+  first.close()
+  expect(second.capOf(series)).toBe(20)
+  second.close()
+  expect(caps.buffer.detached).toBe(last === 'close')
+  head.views.advance()
+  expect(caps.buffer.detached).toBe(true)
+})
