@@ -29,6 +29,9 @@ function intoScratch(chunk: Uint8Array): void {
   scratch.fill(0, chunk.length, chunk.length + lookAheadBytes)
 }
 
+/** In the high word of a float; all are set for NaN and infinities. */
+const exponentBits = 0x7ff00000
+
 /** Times within ±2^51 take at most 8 bytes. */
 const timeBytesMax = 8
 
@@ -132,12 +135,19 @@ export function decodeXorWithin(
     } else {
       window = view.getInt32(position >>> 3) << (position & 7)
       if (window >>> 30 === 0) {
-        // A series with a steady interval and value takes two bits a sample: handles as many of them at once as the window shows
-        const last = Math.min(count, i + Math.min(12, Math.clz32(window) >>> 1))
+        // A series with a steady interval and value takes two bits a sample: handles a whole run of them at once
+        const isLong = window >>> 8 === 0
+        const zeros = isLong ? zeroBits(view, position, end) : Math.clz32(window)
+        const last = Math.min(count, i + (zeros >>> 1))
         position += (last - i) * 2
         if (position > end) throw broken(`sample ${last - 1} of ${count} ends at bit ${position - start * 8} of ${length * 8}`)
         const lastTime = time + (last - i) * delta
         if (delta >= 0 && lastTime < startMs && lastTime <= endMs) {
+          time = lastTime
+          i = last
+        } else if (isLong && delta >= 0 && time >= startMs && lastTime <= endMs && (high & exponentBits) !== exponentBits) {
+          // Not for NaN, because a staleness marker must be copied as bits
+          n = repeatLast(into, n, last - i, delta)
           time = lastTime
           i = last
         }
@@ -238,6 +248,25 @@ export function decodeXorWithin(
   into.length = n
   if (into.histograms !== null) for (let i = lengthBefore; i < n; i++) into.histograms[i] = null
   if (into.startTimes !== null) into.startTimes.fill(0, lengthBefore, n)
+}
+
+/** The number of zero bits from `position` on. Stops counting soon after `end`. */
+function zeroBits(view: DataView, position: number, end: number): number {
+  for (let at = position; ; at += 24) {
+    const zeros = Math.min(24, Math.clz32(view.getInt32(at >>> 3) << (at & 7)))
+    if (zeros < 24 || at >= end) return at + zeros - position
+  }
+}
+
+/** Repeats the value of sample `n − 1` at a steady interval. Returns the index after the new samples. */
+function repeatLast({ times, values }: SampleColumns, n: number, count: number, delta: number): number {
+  const value = values[n - 1]!
+  const end = n + count
+  for (let time = times[n - 1]!; n < end; n++) {
+    times[n] = time += delta
+    values[n] = value
+  }
+  return end
 }
 
 function broken(why: string): PromhiveError {

@@ -71,6 +71,23 @@ describe('XOR chunks', () => {
     }
   })
 
+  it.each([
+    ['a staleness marker', 0x7ff00000, 2],
+    ['negative zero', 0x80000000, 0],
+    ['a fraction', 0x3fb99999, 0x9999999a],
+  ])('a run of %s keeps its bits, and ends where the value or the interval changes', (_, high, low) => {
+    for (let run = 1; run <= 64; run++) {
+      const times = Float64Array.from({ length: 3 * run }, (_, i) => i * 1000 + (i < 2 * run ? 0 : 7))
+      const bits = Uint32Array.from({ length: 6 * run }, (_, i) => (i < 2 * run ? 1 : i % 2 === 0 ? low : high))
+      const into = new SampleColumns(1)
+      decodeXor(encodeXor(times, bits, 0, times.length), 0, Infinity, into)
+      expect([into.times.subarray(0, into.length).join(), into.bits.subarray(0, into.length * 2).join()]).toEqual([
+        times.join(),
+        bits.join(),
+      ])
+    }
+  })
+
   it('are read within a closed range', () => {
     const times = Float64Array.from({ length: 50 }, (_, i) => i * 10)
     const values = Float64Array.from({ length: 50 }, (_, i) => i)
