@@ -31,15 +31,17 @@ export class CacheAllowance {
   }
 }
 
-const usualBytes = { compiled: 16 << 20, results: 16 << 20, spare: 64 << 20 }
+const usualBytes = { compiled: 16 << 20, results: 16 << 20, selections: 8 << 20, spare: 64 << 20 }
 /** The runtime's share of the budget includes this much, which the rules and dashboards of a small server need. */
-const leastBytes = { compiled: 3 << 20, results: 1 << 20, spare: 1 << 20 }
+const leastBytes = { compiled: 3 << 20, results: 1 << 20, selections: 0, spare: 1 << 20 }
 
 export const threadCaches = {
   /** Syntax trees, matchers and regular expressions. */
   compiled: new CacheAllowance(usualBytes.compiled),
   /** The results of regular expressions for label values. */
   results: new CacheAllowance(usualBytes.results),
+  /** The series that selectors have found in blocks, and their unions. */
+  selections: new CacheAllowance(usualBytes.selections),
   /** For the strings that a head has made of its label values. */
   labelValueBytesMax: Infinity,
   /** For each pool of buffers that wait for the next scrape or request. */
@@ -48,9 +50,9 @@ export const threadCaches = {
 
 /** To be called by the main thread and by each storage worker. */
 export function limitThreadCaches(budget: MemoryBudget, workers: number): void {
-  const patternBytes = cacheBytes(budget, 'patterns', Infinity) / (workers + 1) / 2
-  for (const kind of ['compiled', 'results'] as const)
-    threadCaches[kind].bytesMax = Math.min(usualBytes[kind], leastBytes[kind] + patternBytes)
+  const kinds = ['compiled', 'results', 'selections'] as const
+  const patternBytes = cacheBytes(budget, 'patterns', Infinity) / (workers + 1) / kinds.length
+  for (const kind of kinds) threadCaches[kind].bytesMax = Math.min(usualBytes[kind], leastBytes[kind] + patternBytes)
   threadCaches.labelValueBytesMax = cacheBytes(budget, 'labelValues', Infinity) / workers
   threadCaches.spareBytesMax = Math.min(usualBytes.spare, leastBytes.spare + budget.scrapeBytes / 8)
 }

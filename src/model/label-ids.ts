@@ -5,9 +5,20 @@ import type { SeriesSet } from './samples.ts'
 
 /** The series that a selector has found in a part of the data. All of them have different labels. */
 export interface PartSet extends SeriesSet {
+  /** Within a thread, sets with the same id have the same labels at each index. Their samples may differ. */
+  readonly selectionId?: number | undefined
   /** Returns a function that appends the ids of a series' names and values, sorted by name. */
   idReader(ids: LabelIds): (index: number, into: IdList) => void
 }
+
+let selections = 0
+
+export function newSelectionId(): number {
+  return ++selections
+}
+
+/** Memory of a text besides its characters: its header, and entries in a Map and an array. */
+const textBytes = 64
 
 /** Assigns the ids 1, 2, 3 … to texts. */
 export class LabelIds {
@@ -27,6 +38,10 @@ export class LabelIds {
   /** Number of ids, which are 1 … count. */
   get count(): number {
     return this.#texts.length - 1
+  }
+
+  get sizeBytes(): number {
+    return this.#texts.reduce((sum, text) => sum + textBytes + text.length, 0)
   }
 
   text(id: number): string {

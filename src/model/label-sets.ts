@@ -18,6 +18,11 @@ export class LabelSets {
     this.#ids = ids
   }
 
+  /** Without the texts. */
+  get sizeBytes(): number {
+    return this.#column.byteLength + this.#starts.byteLength + this.#hashes.byteLength + this.#table.byteLength
+  }
+
   /** Returns the number of a label set, and adds the set if it is new. In this case, the number is the previous `count`. */
   add(list: IdList): number {
     const known = this.find(list)

@@ -10,6 +10,7 @@ import { lastWindowEnd, moveSample, nextWindowStart } from '../../model/samples.
 import type { SampleColumns, SelectHints, SelectQuery, SeriesSet, SeriesSource, StepWindows } from '../../model/samples.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { IdList, LabelIds } from '../../model/label-ids.ts'
+import { KnownPostings, type IndexSelection } from '../index/known-postings.ts'
 import { valuesOfSeries } from '../index/label-values.ts'
 import { IndexReader, SeriesEntry } from '../index/reader.ts'
 import { selectPostings } from '../index/select.ts'
@@ -27,6 +28,7 @@ export class BlockReader implements SeriesSource {
   readonly chunks: ChunkSegmentsReader
   readonly #disk: Disk
   readonly #indexFile: PagedFile
+  readonly #postings: KnownPostings
   #meta: BlockMeta
   #tombstones: Tombstones
   /** True if there are deletions that have not been written to the files yet. */
@@ -56,6 +58,7 @@ export class BlockReader implements SeriesSource {
     this.#indexFile = new PagedFile(disk, cache, `${path}/index`)
     try {
       this.index = new IndexReader(this.#indexFile)
+      this.#postings = new KnownPostings(this.index)
       this.chunks = new ChunkSegmentsReader(disk, cache, `${path}/chunks`, foreignEncoding)
     } catch (thrown) {
       this.#indexFile.close()
@@ -91,11 +94,14 @@ export class BlockReader implements SeriesSource {
 
   selectCompiled(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints: SelectHints = {}): BlockSeriesSet {
     const range = { startMs, endMs, windows: hints.windows ?? null }
-    if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, new Uint32Array(0), range)
-    const found = this.#readable(() => selectPostings(this.index, matchers))
+    if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, { refs: new Uint32Array(0) }, range)
+    const selection = this.isDamaged
+      ? { refs: this.#readable(() => selectPostings(this.index, matchers)) }
+      : this.#postings.select(matchers)
+    const found = selection.refs
     // Every series of a block has a chunk in it. So if the whole block is wanted, no series needs to be read
     if (startMs <= this.#meta.minTime && endMs >= this.#meta.maxTime - 1 && this.#tombstones.count === 0)
-      return new BlockSeriesSet(this, found, range)
+      return new BlockSeriesSet(this, selection, range)
     const kept = new Uint32Array(found.length)
     const onlyChunks = new Float64Array(found.length)
     let n = 0
@@ -105,7 +111,7 @@ export class BlockReader implements SeriesSource {
       onlyChunks[n] = entry.chunkCount === 1 ? entry.chunkRefs[0]! : severalChunks
       kept[n++] = ref
     }
-    return new BlockSeriesSet(this, kept.subarray(0, n), range, onlyChunks)
+    return new BlockSeriesSet(this, n === found.length ? selection : { refs: kept.subarray(0, n) }, range, onlyChunks)
   }
 
   /** All series, sorted by labels. */
@@ -323,6 +329,7 @@ const severalChunks = -1
 export class BlockSeriesSet implements SeriesSet {
   /** Series references, ascending. This is also the order of their labels. */
   readonly refs: Uint32Array
+  readonly selectionId: number | undefined
   readonly #block: BlockReader
   readonly #range: ReadRange
   readonly #onlyChunks: Float64Array | null
@@ -330,8 +337,9 @@ export class BlockSeriesSet implements SeriesSet {
    * @param onlyChunks for each series, the reference of its only chunk in the range, or `severalChunks`.
    * An instant query would otherwise spend more time on the series' list of chunks than on the one that it needs.
    */
-  constructor(block: BlockReader, refs: Uint32Array, range: ReadRange, onlyChunks: Float64Array | null = null) {
+  constructor(block: BlockReader, { refs, id }: IndexSelection, range: ReadRange, onlyChunks: Float64Array | null = null) {
     this.refs = refs
+    this.selectionId = id
     this.#block = block
     this.#range = range
     this.#onlyChunks = onlyChunks
@@ -343,7 +351,7 @@ export class BlockSeriesSet implements SeriesSet {
   filtered(passes: (ref: number) => boolean): BlockSeriesSet {
     const isKept = Uint8Array.from(this.refs, (ref) => Number(passes(ref)))
     const kept = (_: number, index: number): boolean => isKept[index] === 1
-    return new BlockSeriesSet(this.#block, this.refs.filter(kept), this.#range, this.#onlyChunks?.filter(kept))
+    return new BlockSeriesSet(this.#block, { refs: this.refs.filter(kept) }, this.#range, this.#onlyChunks?.filter(kept))
   }
   labels(index: number): Labels {
     return this.#block.labelsOf(this.refs[index]!)

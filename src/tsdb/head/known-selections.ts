@@ -1,6 +1,8 @@
 // The series that selectors have found. Dashboards and rules repeat their selectors every few seconds, and the answer stays the same until
 // a series of the selected metric is added, or any series is removed.
+import { newSelectionId } from '../../model/label-ids.ts'
 import { labelsKey, metricNameLabel, type Labels } from '../../model/labels.ts'
+import { matchersKey } from '../../model/matcher.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { byCreation } from './creation-order.ts'
 import type { Head } from './head.ts'
@@ -16,6 +18,8 @@ const entriesMax = 1 << 18
 export type Selection = Readonly<{
   /** Never changed. */
   series: Uint32Array
+  /** See `PartSet.selectionId`. Only a selection that is kept has one. */
+  id?: number | undefined
   isInCreationOrder: boolean
   /** Functions that give some of the labels of a series, by the names of these labels; null if the selection is not kept. */
   someLabels: Map<string, (index: number) => Labels> | null
@@ -40,15 +44,29 @@ class KnownSelections {
     this.#head = head
   }
 
-  /** Series of all shards that pass the matchers, by creation unless there are many and `inAnyOrder` allows to leave them unsorted. */
-  find(matchers: readonly CompiledMatcher[], inAnyOrder: boolean): Selection {
+  /**
+   * Series that pass the matchers, by creation unless there are many and `inAnyOrder` allows to leave them unsorted.
+   * @param shards 1 for each shard whose series are wanted; null: all.
+   */
+  find(matchers: readonly CompiledMatcher[], inAnyOrder: boolean, shards: Uint8Array | null = null): Selection {
+    const all = this.#ofAllShards(matchers, inAnyOrder)
+    if (shards === null) return all
+    // Tested each time, because a split moves series to another shard
+    const shardOf = this.#head.shards
+    const series = new Uint32Array(all.series.length)
+    let count = 0
+    for (const one of all.series) if (shards[shardOf[one]!] === 1) series[count++] = one
+    if (count === series.length) return all
+    return { series: series.subarray(0, count), isInCreationOrder: all.isInCreationOrder, someLabels: null }
+  }
+
+  #ofAllShards(matchers: readonly CompiledMatcher[], inAnyOrder: boolean): Selection {
     const head = this.#head
     if (head.seriesRemoved !== this.#removed) {
       this.#clear()
       this.#removed = head.seriesRemoved
     }
-    let key = ''
-    for (const { name, kind, value } of matchers) key += `${name.length} ${name}${kind}${value.length} ${value}`
+    const key = matchersKey(matchers)
     const known = this.#selections.get(key)
     const version = this.#versionOf(matchers)
     if (known?.version === version) return known
@@ -57,7 +75,13 @@ class KnownSelections {
     const isInCreationOrder = isKept || !inAnyOrder
     // A copy, because the found series may be the beginning of a much longer array
     const series = isInCreationOrder ? byCreation(head, isKept ? found.slice() : found) : found
-    const selection = { series, isInCreationOrder, someLabels: isKept ? new Map() : null, version }
+    const selection = {
+      series,
+      id: isKept ? newSelectionId() : undefined,
+      isInCreationOrder,
+      someLabels: isKept ? new Map() : null,
+      version,
+    }
     if (isKept) {
       this.#count(series.length + key.length + 16)
       this.#selections.set(key, selection)

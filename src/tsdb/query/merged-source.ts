@@ -5,7 +5,6 @@ import type { CompiledMatcher } from '../../model/matching.ts'
 import { compileMatchers } from '../../model/matching.ts'
 import type { Labels } from '../../model/labels.ts'
 import { SampleColumns, type SelectHints, type SelectQuery, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
-import { growTo } from '../../base/grow-column.ts'
 import type { Head } from '../head/head.ts'
 import { readCount, readInOrder, readNewest, readSeries } from '../head/read.ts'
 import type { ReadView } from '../head/read-view.ts'
@@ -15,6 +14,7 @@ import { knownSelections, type Selection } from '../head/known-selections.ts'
 import { selectSeries } from '../head/select.ts'
 import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
 import { LabelSets } from '../../model/label-sets.ts'
+import { seriesUnion } from './series-union.ts'
 
 /** A part of the data with its own index, such as a block. Like SeriesSource, but with compiled matchers. */
 export interface SeriesPart {
@@ -63,6 +63,7 @@ export function headPart(head: Head, { view = null, shards = null }: SourceScope
       const allLabels = (index: number): Labels => (isKnown ? head.knownLabels.of(found[index]!) : head.labels(found[index]!))
       return {
         length: found.length,
+        selectionId: selection.id,
         isInCreationOrder,
         createdUs: (index) => head.created[found[index]!]!,
         labels: names === null ? allLabels : knownSelections(head).someLabels(selection, names, () => sharedLabels(head, names)),
@@ -84,9 +85,8 @@ function selected(
   inAnyOrder: boolean,
   isLate: boolean,
 ): Selection {
-  if (shards === null && !isLate) return knownSelections(head).find(matchers, inAnyOrder)
-  let series = selectSeries(head, matchers, shards)
-  if (isLate) series = series.filter((one) => head.outOfOrder.has(one))
+  if (!isLate) return knownSelections(head).find(matchers, inAnyOrder, shards)
+  const series = selectSeries(head, matchers, shards).filter((one) => head.outOfOrder.has(one))
   return { series: inAnyOrder ? series : byCreation(head, series), isInCreationOrder: !inAnyOrder, someLabels: null }
 }
 
@@ -177,36 +177,7 @@ function counted(matcher: CompiledMatcher, tick: (work: number) => void): Compil
 
 /** Merges sets that are sorted by time as far as possible. Among samples with the same time, that of the later set counts. */
 function mergeSets(sets: readonly PartSet[]): PartSet {
-  let total = 0
-  for (const set of sets) total += set.length
-  const ids = new LabelIds()
-  const merged = new LabelSets(ids)
-  /** Entry k is series k − starts[s] of set s. The entries of each merged series are linked, beginning with the oldest set. */
-  const starts = new Uint32Array(sets.length)
-  const next = new Uint32Array(total)
-  let first = new Uint32Array(256)
-  let last = new Uint32Array(256)
-  const list = new IdList()
-  let entry = 0
-  sets.forEach((set, s) => {
-    starts[s] = entry
-    const reader = set.idReader(ids)
-    for (let i = 0; i < set.length; i++, entry++) {
-      list.length = 0
-      reader(i, list)
-      const known = merged.count
-      const series = merged.add(list)
-      if (series < known) next[last[series]!] = entry
-      else {
-        if (series === first.length) {
-          first = growTo(first, series * 2)
-          last = growTo(last, series * 2)
-        }
-        first[series] = entry
-      }
-      last[series] = entry
-    }
-  })
+  const { ids, merged, starts, first, last, next } = seriesUnion(sets)
   const part = new SampleColumns()
   const read = (s: number, at: number, into: SampleColumns): void => sets[s]!.read(at - starts[s]!, into)
   return {

@@ -41,7 +41,9 @@ it('caches that share an allowance stay within it together, and skip very large 
 
 it('a small memory limit makes them small', () => {
   limitThreadCaches(memoryBudget(256 << 20), 1)
-  expect(compiled.bytesMax + results.bytesMax + threadCaches.labelValueBytesMax + threadCaches.spareBytesMax).toBeLessThan(9 << 20)
+  expect(
+    compiled.bytesMax + results.bytesMax + threadCaches.selections.bytesMax + threadCaches.labelValueBytesMax + threadCaches.spareBytesMax,
+  ).toBeLessThan(9 << 20)
 })
 
 it.each([

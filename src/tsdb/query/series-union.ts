@@ -1,0 +1,66 @@
+// Finds the series that several parts of the data have in common, which takes a read of all their labels.
+// A rule over a day selects the same series from dozens of blocks at each evaluation, so the union of unchanged selections is cached.
+import { growTo } from '../../base/grow-column.ts'
+import { threadCaches } from '../../base/thread-caches.ts'
+import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
+import { LabelSets } from '../../model/label-sets.ts'
+
+/** Entry k is series k − starts[s] of set s. Has no reference to the sets, and is never changed. */
+export type SeriesUnion = Readonly<{
+  ids: LabelIds
+  /** The distinct series, in the order of their first entries. */
+  merged: LabelSets
+  starts: Uint32Array
+  /** The entries of each distinct series are a linked list, in the order of the sets. */
+  first: Uint32Array
+  last: Uint32Array
+  next: Uint32Array
+}>
+
+const unions = new Map<string, SeriesUnion>()
+/** The memory of a union's objects, without their content. */
+const unionBytes = 2048
+
+export function seriesUnion(sets: readonly PartSet[]): SeriesUnion {
+  if (sets.some(({ selectionId }) => selectionId === undefined)) return buildUnion(sets)
+  const key = sets.map(({ selectionId }) => selectionId).join()
+  const known = unions.get(key)
+  if (known !== undefined) return known
+  const union = buildUnion(sets)
+  const { ids, merged, starts, first, last, next } = union
+  const linkBytes = starts.byteLength + first.byteLength + last.byteLength + next.byteLength
+  return threadCaches.selections.keep(unions, key, union, unionBytes + ids.sizeBytes + merged.sizeBytes + linkBytes)
+}
+
+function buildUnion(sets: readonly PartSet[]): SeriesUnion {
+  let total = 0
+  for (const set of sets) total += set.length
+  const ids = new LabelIds()
+  const merged = new LabelSets(ids)
+  const starts = new Uint32Array(sets.length)
+  const next = new Uint32Array(total)
+  let first = new Uint32Array(256)
+  let last = new Uint32Array(256)
+  const list = new IdList()
+  let entry = 0
+  sets.forEach((set, s) => {
+    starts[s] = entry
+    const reader = set.idReader(ids)
+    for (let i = 0; i < set.length; i++, entry++) {
+      list.length = 0
+      reader(i, list)
+      const known = merged.count
+      const series = merged.add(list)
+      if (series < known) next[last[series]!] = entry
+      else {
+        if (series === first.length) {
+          first = growTo(first, series * 2)
+          last = growTo(last, series * 2)
+        }
+        first[series] = entry
+      }
+      last[series] = entry
+    }
+  })
+  return { ids, merged, starts, first, last, next }
+}

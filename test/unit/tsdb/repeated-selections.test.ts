@@ -1,0 +1,90 @@
+// Selections of blocks and their unions are cached. Repeated selectors are compared with a plain list of samples while the data changes.
+import { afterEach, expect, it } from 'vitest'
+import { seededRng } from '../../../src/base/rng.ts'
+import { threadCaches } from '../../../src/base/thread-caches.ts'
+import { labelBytes } from '../../../src/model/label-bytes.ts'
+import { printLabels } from '../../../src/model/labels.ts'
+import { equals } from '../../../src/model/matcher.ts'
+import { PageCache } from '../../../src/tsdb/block/pages.ts'
+import { BlockReader } from '../../../src/tsdb/block/reader.ts'
+import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
+import { Head } from '../../../src/tsdb/head/head.ts'
+import { knownPostingsMax } from '../../../src/tsdb/index/known-postings.ts'
+import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
+import { seriesUnion } from '../../../src/tsdb/query/series-union.ts'
+import { readAll, writeBlock } from '../../support/tsdb/blocks.ts'
+import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
+
+const { selections } = threadCaches
+const usualBytes = selections.bytesMax
+afterEach(() => void (selections.bytesMax = usualBytes))
+
+const range = (length) => Array.from({ length }, (_, i) => i)
+const labelsOf = (n) => ['__name__', 'm', 'n', `${n}`]
+
+/** Each series has one sample, whose value is the number in its label. */
+function blockOf(samples) {
+  const disk = new MemoryDisk()
+  const rows = samples.map(({ n, timeMs }) => ({ labels: { __name__: 'm', n: `${n}` }, samples: [[timeMs, n]] }))
+  return BlockReader.open(disk, new PageCache(1 << 20), `/data/${writeBlock(disk, '/data', rows).ulid}`)
+}
+
+it.each([usualBytes, 64 << 10, 0])(
+  'repeated selectors follow series, blocks, deletions and shards, with a cache of %d bytes',
+  (bytesMax) => {
+    selections.bytesMax = bytesMax
+    const rng = seededRng(1)
+    const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks'), { samplesPerChunk: 10, chunkRangeMs: 1000 })
+    const inHead = new Map()
+    const stored = []
+    const replaceBlock = (index) => {
+      const samples = range(10).flatMap((n) => (n === index || rng.below(2) === 0 ? [{ n, timeMs: index * 10 + rng.below(10) }] : []))
+      stored[index] = { samples, block: blockOf(samples) }
+    }
+    const addOrRemove = (n) => {
+      const known = inHead.get(n)
+      if (inHead.delete(n)) return head.removeSeries(new Set([known.series]))
+      const bytes = labelBytes(labelsOf(n))
+      const series = head.series(bytes, 0, bytes.length, 0, head.seriesCreated)
+      head.append(series, Float64Array.of(50), new Uint32Array(Float64Array.of(n).buffer), 0, true)
+      inHead.set(n, { n, timeMs: 50, series })
+    }
+    const moveToOtherShard = (n) => inHead.has(n) && (head.shards[inHead.get(n).series] ^= 1)
+    const deleteInBlock = (n) => {
+      const one = stored[rng.below(3)]
+      one.block.hide([equals('n', `${n}`)], 0, 99)
+      one.samples = one.samples.filter((sample) => sample.n !== n)
+    }
+    const parts = () =>
+      stored.map(({ block }) => ({
+        minTime: block.meta.minTime,
+        maxTime: block.meta.maxTime - 1,
+        select: block.selectCompiled.bind(block),
+      }))
+    const check = (kind, startMs, shards) => {
+      const expected = {}
+      const ofShards = [...inHead.values()].filter(({ series }) => shards?.[head.shards[series]] !== 0)
+      for (const { n, timeMs } of [...stored.flatMap(({ samples }) => samples), ...ofShards])
+        if (timeMs >= startMs && (kind === '=~' ? n < 5 : n >= 5)) (expected[printLabels(labelsOf(n))] ??= []).push([timeMs, n])
+      const matchers = [equals('__name__', 'm'), { name: 'n', kind, value: '[0-4]' }]
+      expect(readAll(mergedSource(head, parts, { shards }).select({ matchers, startMs, endMs: 99 }))).toEqual(expected)
+    }
+
+    range(3).forEach(replaceBlock)
+    const changes = [addOrRemove, addOrRemove, moveToOtherShard, deleteInBlock, (n) => replaceBlock(n % 3)]
+    for (let step = 0; step < 60; step++) {
+      changes[rng.below(changes.length)](rng.below(10))
+      for (const kind of ['=~', '!~']) {
+        check(kind, 0, null)
+        check(kind, rng.below(30), Uint8Array.of(1, rng.below(2)))
+      }
+    }
+  },
+)
+
+it('selections and their unions are kept up to a size', () => {
+  const block = blockOf(range(knownPostingsMax + 1).map((n) => ({ n, timeMs: 1 })))
+  const union = (value) => seriesUnion([block.select({ matchers: [{ name: 'n', kind: '!=', value }], startMs: 0, endMs: 1 })])
+  expect([union('0').merged.count, union('0') === union('0')]).toEqual([knownPostingsMax, true])
+  expect([union('').merged.count, union('') === union('')]).toEqual([knownPostingsMax + 1, false])
+})
