@@ -113,3 +113,12 @@ it('decodes short and long elements alike near the end of a block and far from i
           if (offset === first) expect(() => unsnappy(blockOf(copy.with(1, first + 1)), 1_000)).toThrow('corrupt')
         }
 })
+
+it('decodes a block that ends with any short literal, and refuses it if it claims more', () => {
+  for (let last = 1; last <= 18; last++) {
+    const elements = [59 << 2, ...sample(60, 256), (last - 1) << 2, ...sample(last, 256)]
+    const block = Uint8Array.of(60 + last, ...elements)
+    expect(unsnappy(block, 1_000).join()).toBe(snappyjs.uncompress(block).join())
+    expect(() => unsnappy(Uint8Array.of(0x80, 2, ...elements), 1_000)).toThrow(`holds ${60 + last} bytes and claims 256`)
+  }
+})
