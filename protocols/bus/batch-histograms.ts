@@ -1,51 +1,74 @@
-// The native histograms of a write batch. They are a BatchHistogram[] in MessagePack, which every release reads. A general codec would
-// take most of the time that a histogram needs from the network to its chunk, so they are written with fixed widths and a fixed order of
-// keys, and read without looking at the keys.
+// The native histograms of a write batch. They are a BatchHistogram[] in msgpackr's dialect of MessagePack, which every release reads.
+// A general codec would take most of the time that a histogram needs from the network to its chunk, so only these forms are written:
 //
-//   list, spans   array 32        sample   map 32, which tells this form from that of releases before 0.3
-//   numbers       float 64        buckets  ext 32, msgpackr's type for a Float64Array, little-endian
-import { viewOf } from '../../src/base/byte-ranges.ts'
+//   list      array 32                                 spans     fixarray or array 32
+//   numbers   fixint below 64, int 32 or float 64      buckets   ext 32, msgpackr's type for a Float64Array, little-endian
+//   objects   msgpackr's records: the id of a structure, then the values. The first one of a structure in the list also has the keys
+//
+// Releases before 0.3 wrote objects as maps. Their lists are left to the general codec.
 import { ByteReader, ByteWriter, utf8Bytes } from '../../src/base/bytes.ts'
 import { messageOf } from '../../src/base/errors.ts'
-import { pooledBuckets } from '../../src/model/bucket-pool.ts'
+import { pooledBuckets, type ReusedBuckets } from '../../src/model/bucket-pool.ts'
+import { noBuckets, noSpans } from '../../src/model/histogram-buckets.ts'
 import type { CounterReset, Span } from '../../src/model/histogram.ts'
 import { corrupt } from './batch-columns.ts'
 import { unpacked, type BatchHistogram } from './batch-parts.ts'
 
-const tag = { smallMap: 0x80, smallText: 0xa0, nil: 0xc0, false: 0xc2, true: 0xc3, ext: 0xc9, float: 0xcb, array: 0xdd, map: 0xdf } as const
-const float64Array = { extension: 0x74, kind: 8 } as const
+const tag = {
+  firstStructure: 0x40,
+  smallArray: 0x90,
+  smallText: 0xa0,
+  nil: 0xc0,
+  false: 0xc2,
+  true: 0xc3,
+  ext: 0xc9,
+  float: 0xcb,
+  int: 0xd2,
+  smallExt: 0xd4,
+  array: 0xdd,
+} as const
+const extension = { structure: 0x72, typedArray: 0x74 } as const
+const float64Kind = 8
+const smallArrayMax = 15
 const listHeadBytes = 5
+const floatsHeadBytes = 7
+/** Upper bounds for a sample with all definitions but without the items of its lists, and for a span. */
+const sampleBytesMax = 512
+const spanBytesMax = 19
 const keptBytesMax = 256 << 10
 
-/** The constant bytes before a value. */
-type Key = Readonly<{ view: DataView; length: number }>
+type Structure = Readonly<{ id: number; bit: number; definition: Uint8Array }>
 
-const text = (name: string): number[] => [tag.smallText | name.length, ...utf8Bytes(name)]
-const keyOf = (...bytes: number[]): Key => ({ view: viewOf(Uint8Array.from(bytes)), length: bytes.length })
-const numberKey = (name: string): Key => keyOf(...text(name), tag.float)
+function structureOf(index: number, keys: readonly string[]): Structure {
+  const id = tag.firstStructure + index
+  const texts = keys.flatMap((key) => [tag.smallText | key.length, ...utf8Bytes(key)])
+  const definition = Uint8Array.from([tag.smallExt, extension.structure, id, tag.smallArray | keys.length, ...texts])
+  return { id, bit: 1 << index, definition }
+}
 
-const keys = {
-  ref: keyOf(tag.map, 0, 0, 0, 4, ...text('ref'), tag.float),
-  timeMs: numberKey('timeMs'),
-  startTimeMs: numberKey('startTimeMs'),
-  isFloat: keyOf(...text('histogram'), tag.smallMap | 12, ...text('isFloat')),
-  schema: numberKey('schema'),
-  zeroThreshold: numberKey('zeroThreshold'),
-  zeroCount: numberKey('zeroCount'),
-  count: numberKey('count'),
-  sum: numberKey('sum'),
-  positiveSpans: keyOf(...text('positiveSpans'), tag.array),
-  negativeSpans: keyOf(...text('negativeSpans'), tag.array),
-  offset: keyOf(tag.smallMap | 2, ...text('offset'), tag.float),
-  length: numberKey('length'),
-  positiveBuckets: keyOf(...text('positiveBuckets')),
-  negativeBuckets: keyOf(...text('negativeBuckets')),
-  customBounds: keyOf(...text('customBounds')),
-  counterReset: keyOf(...text('counterReset')),
+const structures = {
+  sample: structureOf(0, ['ref', 'timeMs', 'startTimeMs', 'histogram']),
+  histogram: structureOf(1, [
+    'isFloat',
+    'schema',
+    'zeroThreshold',
+    'zeroCount',
+    'count',
+    'sum',
+    'positiveSpans',
+    'negativeSpans',
+    'positiveBuckets',
+    'negativeBuckets',
+    'customBounds',
+    'counterReset',
+  ]),
+  span: structureOf(2, ['offset', 'length']),
 }
 
 export class HistogramListWriter {
   #out = new ByteWriter(0)
+  /** The bits of the structures that the list has defined. */
+  #defined = 0
   count = 0
 
   get byteLength(): number {
@@ -53,130 +76,178 @@ export class HistogramListWriter {
   }
 
   add({ ref, timeMs, startTimeMs, histogram }: BatchHistogram): void {
-    if (this.count === 0) {
-      this.#out.u8(tag.array)
-      this.#out.u32be(0)
-    }
-    this.#out.view.setUint32(1, ++this.count)
-    this.#number(keys.ref, ref)
-    this.#number(keys.timeMs, timeMs)
-    this.#number(keys.startTimeMs, startTimeMs)
-    this.#key(keys.isFloat).u8(histogram.isFloat ? tag.true : tag.false)
-    this.#number(keys.schema, histogram.schema)
-    this.#number(keys.zeroThreshold, histogram.zeroThreshold)
-    this.#number(keys.zeroCount, histogram.zeroCount)
-    this.#number(keys.count, histogram.count)
-    this.#number(keys.sum, histogram.sum)
-    this.#spans(keys.positiveSpans, histogram.positiveSpans)
-    this.#spans(keys.negativeSpans, histogram.negativeSpans)
-    this.#floats(keys.positiveBuckets, histogram.positiveBuckets)
-    this.#floats(keys.negativeBuckets, histogram.negativeBuckets)
-    this.#floats(keys.customBounds, histogram.customBounds)
-    this.#key(keys.counterReset).u8(histogram.counterReset)
+    const { positiveSpans, negativeSpans, positiveBuckets, negativeBuckets, customBounds } = histogram
+    const out = this.#out
+    const floats = positiveBuckets.length + negativeBuckets.length + (customBounds?.length ?? 0)
+    out.reserve(sampleBytesMax + (positiveSpans.length + negativeSpans.length) * spanBytesMax + floats * 8)
+    const { view } = out
+    view.setUint8(0, tag.array)
+    view.setUint32(1, ++this.count)
+    let at = this.#putStructure(Math.max(out.length, listHeadBytes), structures.sample)
+    at = putNumber(view, at, ref)
+    at = putFloat(view, at, timeMs)
+    at = putNumber(view, at, startTimeMs)
+    at = this.#putStructure(at, structures.histogram)
+    view.setUint8(at++, histogram.isFloat ? tag.true : tag.false)
+    at = putNumber(view, at, histogram.schema)
+    at = putFloat(view, at, histogram.zeroThreshold)
+    at = putNumber(view, at, histogram.zeroCount)
+    at = putFloat(view, at, histogram.count)
+    at = putFloat(view, at, histogram.sum)
+    at = this.#putSpans(at, positiveSpans)
+    at = this.#putSpans(at, negativeSpans)
+    at = putFloats(view, at, positiveBuckets)
+    at = putFloats(view, at, negativeBuckets)
+    if (customBounds === null) view.setUint8(at++, tag.nil)
+    else at = putFloats(view, at, customBounds)
+    view.setUint8(at++, histogram.counterReset)
+    out.length = at
   }
 
   /** Empties the list, and returns its bytes, which are valid until the next `add`. */
   take(): Uint8Array {
     const bytes = this.#out.written()
     if (bytes.length > keptBytesMax) this.#out = new ByteWriter(0)
-    this.count = this.#out.length = 0
+    this.count = this.#defined = this.#out.length = 0
     return bytes
   }
 
-  #key({ view, length }: Key): ByteWriter {
-    this.#out.range(view, 0, length)
-    return this.#out
-  }
-
-  #number(key: Key, value: number): void {
-    const out = this.#key(key)
-    out.reserve(8)
-    out.view.setFloat64(out.length, value)
-    out.length += 8
-  }
-
-  #spans(key: Key, spans: readonly Span[]): void {
-    this.#key(key).u32be(spans.length)
-    for (const { offset, length } of spans) {
-      this.#number(keys.offset, offset)
-      this.#number(keys.length, length)
+  #putStructure(at: number, { id, bit, definition }: Structure): number {
+    if ((this.#defined & bit) !== 0) {
+      this.#out.bytes[at] = id
+      return at + 1
     }
+    this.#defined |= bit
+    this.#out.bytes.set(definition, at)
+    return at + definition.length
   }
 
-  #floats(key: Key, floats: Float64Array | null): void {
-    const out = this.#key(key)
-    if (floats === null) return out.u8(tag.nil)
-    out.u8(tag.ext)
-    out.u32be(1 + floats.length * 8)
-    out.u8(float64Array.extension)
-    out.u8(float64Array.kind)
-    out.reserve(floats.length * 8)
-    const { view, length: at } = out
-    for (let i = 0; i < floats.length; i++) view.setFloat64(at + i * 8, floats[i]!, true)
-    out.length += floats.length * 8
+  #putSpans(from: number, spans: readonly Span[]): number {
+    const { view } = this.#out
+    const isSmall = spans.length <= smallArrayMax
+    view.setUint8(from, isSmall ? tag.smallArray | spans.length : tag.array)
+    if (!isSmall) view.setUint32(from + 1, spans.length)
+    let at = from + (isSmall ? 1 : listHeadBytes)
+    for (let i = 0; i < spans.length; i++) {
+      at = this.#putStructure(at, structures.span)
+      at = putNumber(view, at, spans[i]!.offset)
+      at = putNumber(view, at, spans[i]!.length)
+    }
+    return at
   }
 }
 
-/** The buckets are pooled (src/model/bucket-pool.ts). Throws PromhiveError STORAGE_CORRUPT. */
-export function unpackedHistograms(bytes: Uint8Array): readonly BatchHistogram[] {
-  if (bytes.length <= listHeadBytes || bytes[0] !== tag.array || bytes[listHeadBytes] !== tag.map) return unpacked(bytes)
+// These write into reserved bytes, and return the offset behind the value.
+
+function putNumber(view: DataView, at: number, value: number): number {
+  if ((value | 0) !== value || Object.is(value, -0)) return putFloat(view, at, value)
+  if (value >= 0 && value < tag.firstStructure) {
+    view.setUint8(at, value)
+    return at + 1
+  }
+  view.setUint8(at, tag.int)
+  view.setInt32(at + 1, value)
+  return at + 5
+}
+
+function putFloat(view: DataView, at: number, value: number): number {
+  view.setUint8(at, tag.float)
+  view.setFloat64(at + 1, value)
+  return at + 9
+}
+
+function putFloats(view: DataView, from: number, floats: Float64Array): number {
+  const { length } = floats
+  view.setUint8(from, tag.ext)
+  view.setUint32(from + 1, 1 + length * 8)
+  view.setUint8(from + 5, extension.typedArray)
+  view.setUint8(from + 6, float64Kind)
+  let at = from + floatsHeadBytes
+  for (let i = 0; i < length; i++, at += 8) view.setFloat64(at, floats[i]!, true)
+  return at
+}
+
+/**
+ * Throws PromhiveError STORAGE_CORRUPT.
+ * @param reused receives the buckets; without it, they are pooled (src/model/bucket-pool.ts).
+ */
+export function unpackedHistograms(bytes: Uint8Array, reused: ReusedBuckets | null = null): readonly BatchHistogram[] {
+  if (bytes.length <= listHeadBytes || bytes[0] !== tag.array || bytes[listHeadBytes] !== tag.smallExt) return unpacked(bytes)
   const reader = new ByteReader(bytes, 1)
   const samples: BatchHistogram[] = []
+  reused?.reset()
   try {
-    for (let left = reader.u32be(); left > 0; left--) samples.push(readSample(reader))
+    for (let left = reader.u32be(); left > 0; left--) samples.push(readSample(reader, reused))
   } catch (thrown) {
     throw corrupt(`the histograms cannot be unpacked: ${messageOf(thrown)}`)
   }
   return samples
 }
 
-function readSample(reader: ByteReader): BatchHistogram {
+// The reader's view ends with the list, so it throws if one of these reads too far.
+
+function readSample(reader: ByteReader, reused: ReusedBuckets | null): BatchHistogram {
   return {
-    ref: readNumber(reader, keys.ref),
-    timeMs: readNumber(reader, keys.timeMs),
-    startTimeMs: readNumber(reader, keys.startTimeMs),
+    ref: readNumber(behind(reader, structures.sample)),
+    timeMs: readFloat(reader),
+    startTimeMs: readNumber(reader),
     histogram: {
-      isFloat: behind(reader, keys.isFloat).u8() === tag.true,
-      schema: readNumber(reader, keys.schema),
-      zeroThreshold: readNumber(reader, keys.zeroThreshold),
-      zeroCount: readNumber(reader, keys.zeroCount),
-      count: readNumber(reader, keys.count),
-      sum: readNumber(reader, keys.sum),
-      positiveSpans: readSpans(reader, keys.positiveSpans),
-      negativeSpans: readSpans(reader, keys.negativeSpans),
-      positiveBuckets: readFloats(reader, keys.positiveBuckets) ?? pooledBuckets(0),
-      negativeBuckets: readFloats(reader, keys.negativeBuckets) ?? pooledBuckets(0),
-      customBounds: readFloats(reader, keys.customBounds),
-      counterReset: behind(reader, keys.counterReset).u8() as CounterReset,
+      isFloat: readByte(behind(reader, structures.histogram)) === tag.true,
+      schema: readNumber(reader),
+      zeroThreshold: readFloat(reader),
+      zeroCount: readNumber(reader),
+      count: readFloat(reader),
+      sum: readFloat(reader),
+      positiveSpans: readSpans(reader),
+      negativeSpans: readSpans(reader),
+      positiveBuckets: readFloats(reader, reused) ?? noBuckets,
+      negativeBuckets: readFloats(reader, reused) ?? noBuckets,
+      // Not reused, because `unpooled` would not copy them
+      customBounds: readFloats(reader, null),
+      counterReset: readByte(reader) as CounterReset,
     },
   }
 }
 
-function behind(reader: ByteReader, key: Key): ByteReader {
-  reader.position += key.length
+function readByte(reader: ByteReader): number {
+  return reader.view.getUint8(reader.position++)
+}
+
+function behind(reader: ByteReader, { id, definition }: Structure): ByteReader {
+  if (readByte(reader) !== id) reader.position += definition.length - 1
   return reader
 }
 
-function readNumber(reader: ByteReader, key: Key): number {
-  behind(reader, key).need(8)
-  reader.position += 8
+function readNumber(reader: ByteReader): number {
+  const first = reader.view.getUint8(reader.position)
+  if (first === tag.float) return readFloat(reader)
+  reader.position += first === tag.int ? 5 : 1
+  return first === tag.int ? reader.view.getInt32(reader.position - 4) : first
+}
+
+function readFloat(reader: ByteReader): number {
+  reader.position += 9
   return reader.view.getFloat64(reader.position - 8)
 }
 
-function readSpans(reader: ByteReader, key: Key): Span[] {
-  const spans: Span[] = []
-  for (let left = behind(reader, key).u32be(); left > 0; left--)
-    spans.push({ offset: readNumber(reader, keys.offset), length: readNumber(reader, keys.length) })
+function readSpans(reader: ByteReader): readonly Span[] {
+  const first = readByte(reader)
+  const length = first === tag.array ? reader.u32be() : first & smallArrayMax
+  if (length === 0) return noSpans
+  reader.need(length)
+  const spans = new Array<Span>(length)
+  for (let i = 0; i < length; i++) spans[i] = { offset: readNumber(behind(reader, structures.span)), length: readNumber(reader) }
   return spans
 }
 
-function readFloats(reader: ByteReader, key: Key): Float64Array | null {
-  if (behind(reader, key).u8() === tag.nil) return null
-  const length = reader.u32be() >>> 3
-  const at = (reader.position += 2)
+function readFloats(reader: ByteReader, reused: ReusedBuckets | null): Float64Array | null {
+  const { view, position } = reader
+  if (readByte(reader) === tag.nil) return null
+  const length = view.getUint32(position + 1) >>> 3
+  let at = (reader.position = position + floatsHeadBytes)
   reader.need(length * 8)
-  const floats = pooledBuckets(length)
-  for (let i = 0; i < length; i++) floats[i] = reader.view.getFloat64(at + i * 8, true)
-  reader.position += length * 8
+  const floats = reused?.take(length) ?? pooledBuckets(length)
+  for (let i = 0; i < length; i++, at += 8) floats[i] = view.getFloat64(at, true)
+  reader.position = at
   return floats
 }

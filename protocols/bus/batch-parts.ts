@@ -23,7 +23,7 @@ export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>
 export type OriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin]
 
 /**
- * A decoded batch. The columns are views: of the record, or of the BatchColumns it was decoded into,
+ * A decoded batch. The columns and the buckets of histograms are views: of the record, or of the BatchColumns it was decoded into,
  * and then only valid until those are used again.
  */
 export type WriteBatch = Readonly<{

@@ -24,6 +24,7 @@ import { assert } from '../../src/base/assert.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
 import { firstCapacity, growTo } from '../../src/base/grow-column.ts'
 import type { SampleBatch } from '../../src/model/appender.ts'
+import { ReusedBuckets } from '../../src/model/bucket-pool.ts'
 import { origin, type Origin } from '../../src/model/senders/sample-origin.ts'
 import { readAnnouncements } from './announcements.ts'
 import { corrupt, packRuns, packValues, unpackRuns, unpackValues } from './batch-columns.ts'
@@ -54,6 +55,7 @@ export class BatchColumns {
   values = new Float64Array(0)
   bits = new Uint32Array(0)
   times = new Float64Array(0)
+  readonly buckets = new ReusedBuckets()
   reserve(samples: number): void {
     if (samples <= this.refs.length) return
     const capacity = Math.max(samples, this.refs.length * 2)
@@ -397,11 +399,11 @@ function bytesOf(column: Float64Array | Uint32Array, n: number): Uint8Array {
 }
 /**
  * Reads a record.
- * @param columns receives the samples; without it, the batch has its own memory.
+ * @param reused receives the samples and the buckets of histograms; without it, the batch has its own memory.
  * Throws PromhiveError STORAGE_CORRUPT if the lengths are inconsistent. The log's checksum has confirmed the bytes, so this means a bug, or
  * that another program wrote them.
  */
-export function decodeWriteBatch(record: Uint8Array, columns = new BatchColumns()): WriteBatch {
+export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): WriteBatch {
   if (isPlainBatch(record)) return decodePlainBatch(record)
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   if (record.length < headerBytes || view.getUint32(0, true) !== magic) throw corrupt(`${record.length} bytes without its header`)
@@ -415,6 +417,7 @@ export function decodeWriteBatch(record: Uint8Array, columns = new BatchColumns(
   let at = releasedAt + released * 4
   if (at + size(24) + size(28) + size(32) + size(40) + size(36) !== record.length || n > size(12) * 2)
     throw corrupt(`parts do not add up to ${record.length} bytes`)
+  const columns = reused ?? new BatchColumns()
   columns.reserve(n)
   const { values, bits, times, refs } = columns
   unpackValues(record, headerBytes, timesAt, values, bits, n)
@@ -424,7 +427,7 @@ export function decodeWriteBatch(record: Uint8Array, columns = new BatchColumns(
   else plainColumn(record, refsAt, releasedAt, refs, n)
   const part = (length: number): Uint8Array => (length === 0 ? noBytes : record.subarray(at, (at += length)))
   const announcements = { bytes: part(size(24)), frontCoded: true, dated: (flags & announcementsAreDated) !== 0 }
-  const histograms = unpackedHistograms(part(size(28)))
+  const histograms = unpackedHistograms(part(size(28)), reused?.buckets)
   const { exemplars, limits, origins } = unpackedExemplars(part(size(32)), n, histograms.length)
   return {
     appendedMs: view.getFloat64(16, true),

@@ -24,17 +24,29 @@ export type HistogramMessage = {
   zeroThreshold: number
   zeroCount: number
   zeroCountFloat: number
-  negativeSpans: Span[]
-  negativeDeltas: number[]
-  negativeCounts: number[]
-  positiveSpans: Span[]
-  positiveDeltas: number[]
-  positiveCounts: number[]
+  negative: SideMessage
+  positive: SideMessage
   exemplars: ExemplarPlace[]
 }
 
+/** The fields of the positive or negative buckets. Lists that grew anew for each message would be most of the garbage of a scrape. */
+export class SideMessage {
+  readonly spans: Span[] = []
+  readonly deltas: number[] = []
+  readonly floats: number[] = []
+  // The lists may be longer than these
+  spanCount = 0
+  deltaCount = 0
+  floatCount = 0
+
+  clear(): this {
+    this.spanCount = this.deltaCount = this.floatCount = 0
+    return this
+  }
+}
+
 export const emptySummary: SummaryMessage = { count: 0, sum: 0, quantiles: [] }
-export function emptyHistogram(): HistogramMessage {
+export function emptyHistogram(negative = new SideMessage(), positive = new SideMessage()): HistogramMessage {
   return {
     count: 0,
     countFloat: 0,
@@ -44,12 +56,8 @@ export function emptyHistogram(): HistogramMessage {
     zeroThreshold: 0,
     zeroCount: 0,
     zeroCountFloat: 0,
-    negativeSpans: [],
-    negativeDeltas: [],
-    negativeCounts: [],
-    positiveSpans: [],
-    positiveDeltas: [],
-    positiveCounts: [],
+    negative,
+    positive,
     exemplars: [],
   }
 }
@@ -66,6 +74,8 @@ export class MetricMessage {
   timeMs = 0
   startTimeMs = 0
   readonly #reader: Reader
+  #negative: SideMessage | undefined
+  #positive: SideMessage | undefined
 
   constructor(body: Uint8Array) {
     this.#reader = protobuf.Reader.create(body)
@@ -107,13 +117,19 @@ export class MetricMessage {
           this.timeMs = int64(reader)
           break
         case 58:
-          this.histogram = readHistogram(reader, messageEnd(reader, end), this)
+          this.histogram = readHistogram(reader, messageEnd(reader, end), this, this.#emptyHistogram())
           break
         default:
           skip(reader, tag, end, 7)
       }
     }
     return this
+  }
+
+  #emptyHistogram(): HistogramMessage {
+    this.#negative ??= new SideMessage()
+    this.#positive ??= new SideMessage()
+    return emptyHistogram(this.#negative.clear(), this.#positive.clear())
   }
 
   labels(): readonly string[] {
@@ -178,8 +194,7 @@ function readSummary(reader: Reader, end: number, metric: MetricMessage): Summar
   return summary
 }
 
-function readHistogram(reader: Reader, end: number, metric: MetricMessage): HistogramMessage {
-  const out = emptyHistogram()
+function readHistogram(reader: Reader, end: number, metric: MetricMessage, out: HistogramMessage): HistogramMessage {
   while (reader.pos < end) {
     const tag = reader.uint32()
     switch (tag) {
@@ -212,14 +227,14 @@ function readHistogram(reader: Reader, end: number, metric: MetricMessage): Hist
       case 82:
       case 89:
       case 90:
-        readNativeBuckets(reader, tag, end, out.negativeSpans, out.negativeDeltas, out.negativeCounts)
+        readNativeBuckets(reader, tag, end, out.negative)
         break
       case 98:
       case 104:
       case 106:
       case 113:
       case 114:
-        readNativeBuckets(reader, tag, end, out.positiveSpans, out.positiveDeltas, out.positiveCounts)
+        readNativeBuckets(reader, tag, end, out.positive)
         break
       case 122:
         metric.startTimeMs = readTimestamp(reader, messageEnd(reader, end))
@@ -235,11 +250,11 @@ function readHistogram(reader: Reader, end: number, metric: MetricMessage): Hist
 }
 
 /** Reads one field of the negative buckets (9 to 11) or the positive ones (12 to 14). */
-function readNativeBuckets(reader: Reader, tag: number, end: number, spans: Span[], deltas: number[], counts: number[]): void {
+function readNativeBuckets(reader: Reader, tag: number, end: number, into: SideMessage): void {
   const field = (tag >>> 3) % 3
-  if (field === 0) spans.push(readSpan(reader, messageEnd(reader, end)))
-  else if (field === 1) readDeltas(reader, tag, end, deltas)
-  else readDoubles(reader, tag, end, counts)
+  if (field === 0) into.spans[into.spanCount++] = readSpan(reader, messageEnd(reader, end))
+  else if (field === 1) readDeltas(reader, tag, end, into)
+  else readDoubles(reader, tag, end, into)
 }
 
 function readBucket(reader: Reader, end: number): BucketMessage {
@@ -270,27 +285,28 @@ function readSpan(reader: Reader, end: number): Span {
   return { offset, length }
 }
 
-function readDeltas(reader: Reader, tag: number, end: number, into: number[]): void {
+function readDeltas(reader: Reader, tag: number, end: number, into: SideMessage): void {
+  const { deltas } = into
   if ((tag & 7) === 2) {
-    for (const packedEnd = messageEnd(reader, end); reader.pos < packedEnd;) into.push(svarint(reader))
+    for (const packedEnd = messageEnd(reader, end); reader.pos < packedEnd;) deltas[into.deltaCount++] = svarint(reader)
     return
   }
-  into.push(svarint(reader))
+  deltas[into.deltaCount++] = svarint(reader)
   // Go's client repeats the tag for each bucket. Those of up to three bytes are read here, and the others by the next call
   const { buf } = reader
   let at = reader.pos
+  let count = into.deltaCount
   while (at + 4 <= end && buf[at] === tag) {
-    let zigzag = buf[at + 1]!
-    if (zigzag < 0x80) at += 2
-    else if (buf[at + 2]! < 0x80) {
-      zigzag = (zigzag & 0x7f) | (buf[at + 2]! << 7)
-      at += 3
-    } else if (buf[at + 3]! < 0x80) {
-      zigzag = (zigzag & 0x7f) | ((buf[at + 2]! & 0x7f) << 7) | (buf[at + 3]! << 14)
-      at += 4
-    } else break
-    into.push((zigzag >> 1) ^ -(zigzag & 1))
+    // Without branches on the length, which the processor could not predict
+    const first = buf[at + 1]!
+    const second = buf[at + 2]! & ((first << 24) >> 31)
+    const third = buf[at + 3]! & ((second << 24) >> 31)
+    if (third >= 0x80) break
+    at += 2 + (first >> 7) + (second >> 7)
+    const zigzag = (first & 0x7f) | ((second & 0x7f) << 7) | (third << 14)
+    deltas[count++] = (zigzag >> 1) ^ -(zigzag & 1)
   }
+  into.deltaCount = count
   reader.pos = at
 }
 
@@ -300,13 +316,13 @@ function svarint(reader: Reader): number {
   return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
 }
 
-function readDoubles(reader: Reader, tag: number, end: number, into: number[]): void {
+function readDoubles(reader: Reader, tag: number, end: number, into: SideMessage): void {
   if ((tag & 7) !== 2) {
-    into.push(reader.double())
+    into.floats[into.floatCount++] = reader.double()
     return
   }
   const packedEnd = messageEnd(reader, end)
-  while (reader.pos < packedEnd) into.push(reader.double())
+  while (reader.pos < packedEnd) into.floats[into.floatCount++] = reader.double()
 }
 
 function readExemplarMessage(reader: Reader, end: number): Exemplar {

@@ -5,9 +5,10 @@ import protobuf from 'protobufjs/minimal.js'
 import type { Reader } from 'protobufjs'
 import { viewOf } from '../../src/base/byte-ranges.ts'
 import { growTo } from '../../src/base/grow-column.ts'
-import { pooledBuckets } from '../../src/model/bucket-pool.ts'
+import { pooledBuckets, type ReusedBuckets } from '../../src/model/bucket-pool.ts'
 import { counterReset, type Histogram, type Span } from '../../src/model/histogram.ts'
 import { compact } from '../../src/model/histogram-arithmetic.ts'
+import { noSpans } from '../../src/model/histogram-buckets.ts'
 import { ClassicHistogram } from '../../src/model/histogram-classic.ts'
 import { labelsKey, type Labels } from '../../src/model/labels.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
@@ -25,6 +26,7 @@ import {
   uvarint,
   type ExemplarPlace,
   type HistogramMessage,
+  type SideMessage,
 } from './protobuf-messages.ts'
 import { sharedText } from './shared-texts.ts'
 
@@ -65,6 +67,7 @@ export class ProtobufCursor implements ExpositionCursor {
   startTimeMs = 0
   readonly #options: ReadOptions
   readonly #seed: number
+  readonly #buckets: ReusedBuckets | null
   readonly #reader: Reader
   readonly #view: DataView
   readonly #classic = new ClassicHistogram()
@@ -91,7 +94,8 @@ export class ProtobufCursor implements ExpositionCursor {
   #seriesCount = 0
   #series = 0
 
-  constructor(body: Uint8Array, options: ReadOptions, seed: number) {
+  constructor(body: Uint8Array, options: ReadOptions, seed: number, buckets: ReusedBuckets | null = null) {
+    this.#buckets = buckets
     this.#options = options
     this.#seed = seed
     this.#reader = protobuf.Reader.create(body)
@@ -252,7 +256,7 @@ export class ProtobufCursor implements ExpositionCursor {
   #pushHistogram(message: HistogramMessage): void {
     const { nativeHistograms, keepClassic, convertClassic } = this.#options
     if (nativeHistograms && isNative(message)) {
-      this.#histogram = toHistogram(message, this.#wireType, this.metadata.family)
+      this.#histogram = toHistogram(message, this.#wireType, this.metadata.family, this.#buckets)
       this.#push(part.histogram, 0)
       if (keepClassic && message.buckets.length > 0) this.#pushClassic(message)
       return
@@ -293,19 +297,16 @@ export class ProtobufCursor implements ExpositionCursor {
  * A native histogram without observations has a span of length 0.
  */
 function isNative(histogram: HistogramMessage): boolean {
-  const { positiveSpans, negativeSpans, zeroThreshold, zeroCount, zeroCountFloat } = histogram
-  return positiveSpans.length > 0 || negativeSpans.length > 0 || zeroThreshold > 0 || zeroCount > 0 || zeroCountFloat > 0
+  const { positive, negative, zeroThreshold, zeroCount, zeroCountFloat } = histogram
+  return positive.spanCount > 0 || negative.spanCount > 0 || zeroThreshold > 0 || zeroCount > 0 || zeroCountFloat > 0
 }
 
 /** Throws RangeError if spans and buckets do not match. */
-export function toHistogram(message: HistogramMessage, wireType: WireType, name: string): Histogram {
+export function toHistogram(message: HistogramMessage, wireType: WireType, name: string, reused: ReusedBuckets | null = null): Histogram {
+  const { positive, negative } = message
   // a float histogram without observations also has float buckets
-  const hasFloats = message.positiveCounts.length + message.negativeCounts.length > 0
+  const hasFloats = positive.floatCount + negative.floatCount > 0
   const isFloat = message.countFloat > 0 || message.zeroCountFloat > 0 || hasFloats
-  const positive = isFloat ? message.positiveCounts : message.positiveDeltas
-  const negative = isFloat ? message.negativeCounts : message.negativeDeltas
-  checkSide(name, 'positive', message.positiveSpans, positive.length)
-  checkSide(name, 'negative', message.negativeSpans, negative.length)
   return compact({
     isFloat,
     schema: message.schema,
@@ -313,24 +314,28 @@ export function toHistogram(message: HistogramMessage, wireType: WireType, name:
     zeroCount: isFloat ? message.zeroCountFloat : message.zeroCount,
     count: isFloat ? message.countFloat : message.count,
     sum: message.sum,
-    positiveSpans: message.positiveSpans,
-    negativeSpans: message.negativeSpans,
-    positiveBuckets: isFloat ? Float64Array.from(positive) : fromDeltas(positive),
-    negativeBuckets: isFloat ? Float64Array.from(negative) : fromDeltas(negative),
+    positiveSpans: checkedSpans(positive, isFloat, name, 'positive'),
+    negativeSpans: checkedSpans(negative, isFloat, name, 'negative'),
+    positiveBuckets: bucketsOf(positive, isFloat, reused),
+    negativeBuckets: bucketsOf(negative, isFloat, reused),
     customBounds: null,
     counterReset: wireType === 'gaugehistogram' ? counterReset.gauge : counterReset.unknown,
   })
 }
 
-function checkSide(name: string, side: string, spans: readonly Span[], buckets: number): void {
+function checkedSpans(side: SideMessage, isFloat: boolean, name: string, sign: string): readonly Span[] {
+  const { spans, spanCount } = side
+  const buckets = isFloat ? side.floatCount : side.deltaCount
   let total = 0
-  for (const span of spans) total += span.length
-  if (total !== buckets) throw new RangeError(`histogram "${name}": ${side} side: spans require ${total} buckets, have ${buckets}`)
+  for (let i = 0; i < spanCount; i++) total += spans[i]!.length
+  if (total !== buckets) throw new RangeError(`histogram "${name}": ${sign} side: spans require ${total} buckets, have ${buckets}`)
+  return spanCount === 0 ? noSpans : spans.slice(0, spanCount)
 }
 
-function fromDeltas(deltas: readonly number[]): Float64Array {
-  const out = pooledBuckets(deltas.length)
-  let count = 0
-  for (let i = 0; i < deltas.length; i++) out[i] = count += deltas[i]!
+function bucketsOf({ deltas, deltaCount, floats, floatCount }: SideMessage, isFloat: boolean, reused: ReusedBuckets | null): Float64Array {
+  const length = isFloat ? floatCount : deltaCount
+  const out = reused?.take(length) ?? pooledBuckets(length)
+  if (isFloat) for (let i = 0; i < length; i++) out[i] = floats[i]!
+  else for (let i = 0, count = 0; i < length; i++) out[i] = count += deltas[i]!
   return out
 }

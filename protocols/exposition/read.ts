@@ -1,4 +1,5 @@
 // Reads an exposition of any format as entries.
+import type { ReusedBuckets } from '../../src/model/bucket-pool.ts'
 import { convertClassicHistograms } from './classic.ts'
 import { EntryCursor, type ExpositionCursor } from './cursor.ts'
 import { readTextEntries, type MetricEntry, type ReadOptions } from './entries.ts'
@@ -14,7 +15,18 @@ export function readEntries(body: Uint8Array, format: ExpositionFormat, options:
   return options.convertClassic ? convertClassicHistograms(entries, options.keepClassic) : entries
 }
 
-/** @param seed of the fingerprints. */
-export function openCursor(body: Uint8Array, format: ExpositionFormat, options: ReadOptions, seed: number): ExpositionCursor {
-  return format === 'protobuf' ? new ProtobufCursor(body, options, seed) : new EntryCursor(readEntries(body, format, options), seed)
+/**
+ * @param seed of the fingerprints.
+ * @param buckets may receive those of native histograms.
+ */
+export function openCursor(
+  body: Uint8Array,
+  format: ExpositionFormat,
+  options: ReadOptions,
+  seed: number,
+  buckets: ReusedBuckets | null = null,
+): ExpositionCursor {
+  return format === 'protobuf'
+    ? new ProtobufCursor(body, options, seed, buckets)
+    : new EntryCursor(readEntries(body, format, options), seed)
 }

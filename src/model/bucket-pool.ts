@@ -45,10 +45,10 @@ export function unpoolAll(histograms: (Histogram | undefined)[]): void {
 /** How many buckets a ReusedBuckets holds. Further ones are pooled. */
 export const reusedBucketsMax = 1 << 15
 
-/** The buckets of one series, for a query that reads many in turn. */
+/** The buckets of one series, scrape or record, for a reader of many in turn. */
 export class ReusedBuckets {
   #memory: Float64Array = none
-  /** The arrays that were taken before, in order. They fit again if the next series has as many buckets. */
+  /** The arrays that were taken before, in order. They fit again if the next one has as many buckets. */
   readonly #arrays: Float64Array[] = []
   #taken = 0
   #used = 0
@@ -61,7 +61,7 @@ export class ReusedBuckets {
   /** Its content is arbitrary. */
   take(length: number): Float64Array {
     const from = this.#used
-    if (from + length > reusedBucketsMax) return pooledBuckets(length)
+    if (length === 0 || from + length > reusedBucketsMax) return pooledBuckets(length)
     this.#used += length
     if (this.#used > this.#memory.length) this.#memory = new Float64Array(Math.min(reusedBucketsMax, this.#used * 4))
     const known = this.#arrays[this.#taken++]

@@ -2,6 +2,7 @@
 // because the appender copies a batch before `append` returns.
 import { firstCapacity, growTo } from '../base/grow-column.ts'
 import type { ExemplarSample, HistogramSample, SampleBatch, SeriesHandle } from '../model/appender.ts'
+import { ReusedBuckets } from '../model/bucket-pool.ts'
 import { isStale, isStaleAt, staleHigh, staleLow } from '../model/staleness.ts'
 
 export class BatchBuilder {
@@ -16,6 +17,8 @@ export class BatchBuilder {
   /** The start time of each sample, 0 if it has none; null while no sample has one. */
   #startTimes: Float64Array | null = null
   histograms: HistogramSample[] = []
+  /** Memory for the buckets of `histograms`. */
+  readonly buckets = new ReusedBuckets()
   exemplars: ExemplarSample[] = []
 
   begin(timeMs: number): void {
@@ -29,6 +32,7 @@ export class BatchBuilder {
     this.times = null
     this.#startTimes = null
     this.histograms = []
+    this.buckets.reset()
     this.exemplars = []
   }
 

@@ -143,7 +143,7 @@ export class KeyedScrape implements SeriesCache {
     const known = this.#series.length
     let good = false
     try {
-      const cursor = openCursor(body, format, this.#rules.reading, scratch.hashSeed)
+      const cursor = openCursor(body, format, this.#rules.reading, scratch.hashSeed, batch.buckets)
       while (this.#readSome(cursor, batch, nowMs + aheadMsMax, counts)) yield
       this.#checkLimits()
       good = true

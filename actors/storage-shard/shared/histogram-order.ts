@@ -3,31 +3,46 @@
 
 type Timed = Readonly<{ timeMs: number }>
 
+const noIndexes = new Int32Array(0)
+
 /** Tracks which histograms of a batch are still to be appended while the caller iterates over its floats. */
 export class HistogramOrder {
   readonly #histograms: readonly Timed[]
-  /** By series, the index of the next histogram. */
-  readonly #next = new Map<number, number>()
+  readonly #seriesOf: (index: number) => number
+  readonly #oldestMs: number
+  /** By series, the index of the next histogram. Null until a float is newer than some histogram, which in a scrape none is. */
+  #next: Map<number, number> | null = null
   /** By index, the index of the same series' next histogram, or −1. */
-  readonly #following: Int32Array
-  readonly #taken: Uint8Array
+  #following = noIndexes
+  #taken: Uint8Array | null = null
 
   /** @param seriesOf returns a number for the series of a histogram. */
   constructor(histograms: readonly Timed[], seriesOf: (index: number) => number) {
     this.#histograms = histograms
-    this.#following = new Int32Array(histograms.length)
-    this.#taken = new Uint8Array(histograms.length)
-    for (let index = histograms.length - 1; index >= 0; index--) {
-      const series = seriesOf(index)
-      this.#following[index] = this.#next.get(series) ?? -1
-      this.#next.set(series, index)
+    this.#seriesOf = seriesOf
+    let oldestMs = Infinity
+    for (const { timeMs } of histograms) oldestMs = Math.min(oldestMs, timeMs)
+    this.#oldestMs = oldestMs
+  }
+
+  #link(): Map<number, number> {
+    const next = new Map<number, number>()
+    this.#following = new Int32Array(this.#histograms.length)
+    for (let index = this.#histograms.length - 1; index >= 0; index--) {
+      const series = this.#seriesOf(index)
+      this.#following[index] = next.get(series) ?? -1
+      next.set(series, index)
     }
+    return next
   }
 
   /** Calls `each` with the index of every histogram of a series that is older than its float at `timeMs`. */
   before(series: number, timeMs: number, each: (index: number) => void): void {
+    if (timeMs <= this.#oldestMs) return
+    this.#next ??= this.#link()
     let position = this.#next.get(series)
     if (position === undefined) return
+    this.#taken ??= new Uint8Array(this.#histograms.length)
     while (position >= 0 && this.#histograms[position]!.timeMs < timeMs) {
       this.#taken[position] = 1
       each(position)
@@ -39,6 +54,6 @@ export class HistogramOrder {
 
   /** Calls `each` with the indexes of all remaining histograms, in order. */
   rest(each: (index: number) => void): void {
-    for (let index = 0; index < this.#taken.length; index++) if (this.#taken[index] === 0) each(index)
+    for (let index = 0; index < this.#histograms.length; index++) if (this.#taken?.[index] !== 1) each(index)
   }
 }

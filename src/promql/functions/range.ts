@@ -566,8 +566,9 @@ export function removeStale(columns: SampleColumns): number {
 export function splitHistograms(columns: SampleColumns): HistogramSeries {
   const { times, values, bits, startTimes, histograms, weights } = columns
   const own = histograms!
-  const out: HistogramSeries = { times: new Float64Array(columns.length), histograms: [], starts: null, length: 0 }
-  const starts = startTimes === null ? null : new Float64Array(columns.length)
+  const allocate = (): Float64Array => columns.reusedBuckets?.take(columns.length) ?? new Float64Array(columns.length)
+  const out: HistogramSeries = { times: allocate(), histograms: [], starts: null, length: 0 }
+  const starts = startTimes === null ? null : allocate()
   let n = 0
   for (let i = 0; i < columns.length; i++) {
     const histogram = own[i] ?? null

@@ -90,6 +90,13 @@ export class BitWriter {
     this.reserve(0)
     this.bytes.set(bytes)
   }
+  /** Replaces the stream by the first `count` (0–7) bits of a byte. */
+  loadByte(byte: number, count: number): void {
+    const { bytes } = this
+    for (let at = this.position >>> 3; at > 0; at--) bytes[at] = 0
+    bytes[0] = byte & (0xff00 >> count)
+    this.position = count
+  }
   /** What was written, padded to whole bytes; a copy. */
   written(): Uint8Array {
     return this.bytes.slice(0, (this.position + 7) >>> 3)

@@ -86,6 +86,24 @@ export function unpackLayout(from: PackedNumbers): HistogramLayout {
   return { schema, zeroThreshold, positiveSpans, negativeSpans, customBounds }
 }
 
+/** Whether `unpackLayout` would give the layout of this histogram. */
+export function hasPackedLayout(from: PackedNumbers, histogram: Histogram): boolean {
+  const { schema, customBounds } = histogram
+  if (from.next() !== schema || from.next() !== histogram.zeroThreshold) return false
+  if (!hasPackedSpans(from, histogram.positiveSpans) || !hasPackedSpans(from, histogram.negativeSpans)) return false
+  if (schema !== customBucketsSchema) return true
+  const bounds = customBounds?.length ?? 0
+  if (from.next() !== bounds) return false
+  for (let i = 0; i < bounds; i++) if (from.next() !== customBounds![i]) return false
+  return true
+}
+
+function hasPackedSpans(from: PackedNumbers, spans: readonly Span[]): boolean {
+  if (from.next() !== spans.length) return false
+  for (let i = 0; i < spans.length; i++) if (from.next() !== spans[i]!.offset || from.next() !== spans[i]!.length) return false
+  return true
+}
+
 function packSpans(into: PackedNumbers, spans: readonly Span[]): void {
   into.put(spans.length)
   for (const { offset, length } of spans) {

@@ -194,7 +194,7 @@ export class HistogramSamples {
   /** Saves the state besides the writer and the newest time. */
   pack(into: PackedNumbers, buckets: number): void {
     this.#sum.pack(into, 1)
-    into.reserve(1 + 2 * (atBuckets + buckets))
+    into.reserve(3 + 2 * (atBuckets + buckets))
     into.put(this.#delta)
     into.putAll(this.last, 0, atSum)
     into.putAll(this.last, atBuckets, atBuckets + buckets)

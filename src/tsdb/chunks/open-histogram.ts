@@ -7,21 +7,13 @@
 //   counter reset, other schema, zero threshold or bounds, gauge ⇄ counter, fresh after stale ─▶ a new chunk, its header says why
 import { assert } from '../../base/assert.ts'
 import { compact, equals } from '../../model/histogram-arithmetic.ts'
+import { spansAlike } from '../../model/histogram-buckets.ts'
 import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import { isStale, staleNaN } from '../../model/staleness.ts'
 import { decodeChunk } from './decode.ts'
 import { FloatHistogramSamples } from './float-histogram.ts'
-import {
-  bucketCount,
-  bucketIndices,
-  emptyLayout,
-  layoutOf,
-  packLayout,
-  spansOf,
-  unpackLayout,
-  type HistogramLayout,
-} from './histogram-layout.ts'
+import { bucketCount, bucketIndices, emptyLayout, layoutOf, spansOf, type HistogramLayout } from './histogram-layout.ts'
 import { atBuckets, atCount, atSum, atZeroCount, histogramHeader, HistogramSamples, resetHeader, type ResetHeader } from './histogram.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimesWriter } from './start-times.ts'
@@ -33,6 +25,14 @@ import { StartTimesWriter } from './start-times.ts'
 export function isFloatChunk(histogram: Histogram): boolean {
   return histogram.isFloat || histogram.count > Number.MAX_SAFE_INTEGER
 }
+
+/** Whether the next sample needs a new chunk. The format counts samples in 16 bits, and the head records lengths of up to 16 MiB. */
+export function isFullChunk(samples: number, bytes: number, samplesMax: number): boolean {
+  return samples >= Math.min(samplesMax, 0xffff) || bytes >= 1 << 20
+}
+
+/** What a chunk needs besides the state of its encoder to be continued. */
+type Stored = Readonly<{ data: Uint8Array; bits: number; layout: HistogramLayout; endsStale: boolean; minTime: number; maxTime: number }>
 
 /**
  * How the buckets of a histogram fit a chunk: the union of both sides' buckets, and which side lacks some.
@@ -120,9 +120,24 @@ export class OpenHistogramChunk {
     return (this.#samples.writer.position + 7) >>> 3
   }
 
-  /** Whether the next sample needs a new chunk. The format counts samples in 16 bits, and the head records lengths of up to 16 MiB. */
+  get bitLength(): number {
+    return this.#samples.writer.position
+  }
+
+  get layout(): HistogramLayout {
+    return this.#layout
+  }
+
+  get isGauge(): boolean {
+    return this.#header === resetHeader.gauge
+  }
+
+  get endsStale(): boolean {
+    return this.#lastStale
+  }
+
   isFull(samplesMax: number): boolean {
-    return this.count >= Math.min(samplesMax, 0xffff) || this.byteLength >= 1 << 20
+    return isFullChunk(this.count, this.byteLength, samplesMax)
   }
 
   /** Whether the newest sample is this histogram. Empty buckets do not count, because the chunk may have added some. */
@@ -136,30 +151,22 @@ export class OpenHistogramChunk {
     return this.#withHeader(this.#samples.writer.written())
   }
 
-  /** Replaces the content of `into` by the chunk's data and the state of its encoder. Only for chunks without start times. */
+  /** Writes the chunk's data, then the state of its encoder. Only for chunks without start times. */
   pack(into: PackedNumbers): void {
-    const { writer } = this.#samples
-    into.at = this.byteLength
-    into.reserve(2)
-    into.bytes.set(writer.bytes.subarray(0, into.at))
-    this.#withHeader(into.bytes)
-    into.put(writer.position)
-    into.put(Number(this.#lastStale))
-    packLayout(into, this.#layout)
+    into.putBytes(this.#withHeader(this.#samples.writer.bytes), this.byteLength)
     this.#samples.pack(into, this.#buckets)
   }
 
   /** Becomes the chunk that was packed. `from` must stand at the end of its data. */
-  unpack(from: PackedNumbers, { minTime, maxTime }: Readonly<{ minTime: number; maxTime: number }>): void {
-    const data = from.bytes.subarray(0, from.at)
+  unpack(from: PackedNumbers, { data, bits, layout, endsStale, minTime, maxTime }: Stored): void {
     const { count, reset } = histogramHeader(data, false)
     this.count = count
     this.#header = reset
     this.minTime = minTime
     this.maxTime = maxTime
-    this.#samples.writer.load(data, from.next())
-    this.#lastStale = from.next() === 1
-    this.#layout = unpackLayout(from)
+    this.#samples.writer.load(data, bits)
+    this.#lastStale = endsStale
+    this.#layout = layout
     this.#samples.unpack(from, this.#buckets, maxTime)
   }
 
@@ -277,7 +284,7 @@ export class OpenHistogramChunk {
     if (isStale(histogram.sum)) return { fit: 'stale', header }
     if (this.#lastStale || !this.#sameShape(histogram) || !this.#sameBounds(histogram)) return { fit: null, header }
     const { positiveSpans, negativeSpans } = this.#layout
-    if (sameSpans(positiveSpans, histogram.positiveSpans) && sameSpans(negativeSpans, histogram.negativeSpans))
+    if (spansAlike(positiveSpans, histogram.positiveSpans) && spansAlike(negativeSpans, histogram.negativeSpans))
       return { fit: { positive: sameBuckets, negative: sameBuckets }, header }
     const positive = union(bucketIndices(positiveSpans), bucketIndices(histogram.positiveSpans))
     const negative = union(bucketIndices(negativeSpans), bucketIndices(histogram.negativeSpans))
@@ -308,10 +315,7 @@ function union(chunk: Int32Array, sample: Int32Array): Union {
  * The earlier histogram's buckets are in `last`, from index `at` on.
  */
 function follow(spansBefore: readonly Span[], last: Float64Array, at: number, spans: readonly Span[], buckets: Float64Array): Union | null {
-  if (sameSpans(spansBefore, spans)) {
-    for (let i = 0; i < buckets.length; i++) if (last[at + i]! > buckets[i]!) return null
-    return sameBuckets
-  }
+  if (spansAlike(spansBefore, spans)) return hasShrunk(last, at, buckets) ? null : sameBuckets
   const before = last.subarray(at)
   const from = bucketIndices(spansBefore)
   const to = bucketIndices(spans)
@@ -324,8 +328,10 @@ function follow(spansBefore: readonly Span[], last: Float64Array, at: number, sp
   return union(from, to)
 }
 
-function sameSpans(a: readonly Span[], b: readonly Span[]): boolean {
-  return a.length === b.length && a.every((span, i) => span.offset === b[i]!.offset && span.length === b[i]!.length)
+/** Whether a bucket is smaller than in `last`, which has the same buckets from index `at` on. */
+export function hasShrunk(last: Float64Array, at: number, buckets: Float64Array): boolean {
+  for (let i = 0; i < buckets.length; i++) if (last[at + i]! > buckets[i]!) return true
+  return false
 }
 
 /** Gives the same histogram with spans that cover all of its buckets and more; the added buckets are 0. */

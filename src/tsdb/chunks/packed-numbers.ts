@@ -1,96 +1,92 @@
 // The state of a chunk's encoder in few bytes, for the time between two samples. These bytes never leave the memory.
 //
 //   small integer   LEB128 of its zig-zag form + 1        any other number   0, then its eight bytes
+//   run             the width of its numbers in bytes, then each in that width, little-endian; or 0, then each as above
 
-const float = new Float64Array(1)
-const floatBytes = new Uint8Array(float.buffer)
 const smallMax = 2 ** 29
 
-/** A cursor that writes or reads. Unlike ByteWriter and ByteReader it needs no DataView, so moving it to other bytes allocates nothing. */
+/** A cursor that writes or reads. Unlike ByteWriter and ByteReader, it can be moved to other bytes without allocating. */
 export class PackedNumbers {
-  bytes: Uint8Array = new Uint8Array(0)
+  view: DataView = new DataView(new ArrayBuffer(0))
   at = 0
+  #reserved = 0
 
-  /** Must be called before so many numbers are written. */
+  /** Must be called before so many numbers are written. A run counts as one more than it has. */
   reserve(numbers: number): void {
     const need = this.at + numbers * 9
-    if (need <= this.bytes.length) return
-    const grown = new Uint8Array(need * 2)
-    grown.set(this.bytes)
-    this.bytes = grown
+    if (need <= this.#reserved) return
+    const grown = new Uint8Array((this.#reserved = need * 2))
+    grown.set(new Uint8Array(this.view.buffer))
+    this.view = new DataView(grown.buffer)
   }
 
   /** −0 is read back as 0. */
   put(value: number): void {
+    const { view } = this
     if ((value | 0) !== value || Math.abs(value) >= smallMax) {
-      this.bytes[this.at++] = 0
-      float[0] = value
-      return this.putBytes(floatBytes, 8)
+      view.setUint8(this.at, 0)
+      view.setFloat64(this.at + 1, value, true)
+      this.at += 9
+      return
     }
     let rest = ((value << 1) ^ (value >> 31)) + 1
-    for (; rest >= 0x80; rest >>= 7) this.bytes[this.at++] = rest | 0x80
-    this.bytes[this.at++] = rest
+    for (; rest >= 0x80; rest >>= 7) view.setUint8(this.at++, rest | 0x80)
+    view.setUint8(this.at++, rest)
   }
 
   next(): number {
-    let byte = this.bytes[this.at++]!
-    if (byte === 0) {
-      this.readBytes(floatBytes, 8)
-      return float[0]!
-    }
+    const { view } = this
+    let byte = view.getUint8(this.at++)
+    if (byte === 0) return view.getFloat64((this.at += 8) - 8, true)
     let value = byte & 0x7f
-    for (let shift = 7; byte >= 0x80; shift += 7) value |= ((byte = this.bytes[this.at++]!) & 0x7f) << shift
+    for (let shift = 7; byte >= 0x80; shift += 7) value |= ((byte = view.getUint8(this.at++)) & 0x7f) << shift
     value--
     return (value >> 1) ^ -(value & 1)
   }
 
-  /** Like `put` for each, with a fast path for numbers of up to three bytes. */
+  /** Writes a run. With one width for all, no branch depends on a number: the processor could not predict it. */
   putAll(values: Float64Array, from: number, to: number): void {
-    const { bytes } = this
-    let { at } = this
-    for (let i = from; i < to; i++) {
-      const small = (values[i]! << 12) >> 12
-      if (small !== values[i]) {
-        this.at = at
-        this.put(values[i]!)
-        at = this.at
-        continue
-      }
-      let rest = ((small << 1) ^ (small >> 31)) + 1
-      for (; rest >= 0x80; rest >>= 7) bytes[at++] = rest | 0x80
-      bytes[at++] = rest
+    const { view } = this
+    const width = widthOf(values, from, to)
+    view.setUint8(this.at++, width)
+    if (width === 0) {
+      for (let i = from; i < to; i++) this.put(values[i]!)
+      return
     }
-    this.at = at
+    let { at } = this
+    // Each number overwrites the unused bytes of the one before. Those of the last one stay, because it is read as four bytes too
+    for (let i = from; i < to; i++, at += width) view.setInt32(at, values[i]!, true)
+    this.at = at + 4 - width
   }
 
   readAll(values: Float64Array, from: number, to: number): void {
-    const { bytes } = this
-    let { at } = this
-    for (let i = from; i < to; i++) {
-      let byte = bytes[at++]!
-      if (byte === 0) {
-        this.at = at - 1
-        values[i] = this.next()
-        at = this.at
-        continue
-      }
-      let value = byte & 0x7f
-      for (let shift = 7; byte >= 0x80; shift += 7) value |= ((byte = bytes[at++]!) & 0x7f) << shift
-      value--
-      values[i] = (value >> 1) ^ -(value & 1)
+    const { view } = this
+    const width = view.getUint8(this.at++)
+    if (width === 0) {
+      for (let i = from; i < to; i++) values[i] = this.next()
+      return
     }
-    this.at = at
+    const unusedBits = 32 - width * 8
+    let { at } = this
+    for (let i = from; i < to; i++, at += width) values[i] = (view.getInt32(at, true) << unusedBits) >> unusedBits
+    this.at = at + 4 - width
   }
 
   putBytes(from: Uint8Array, length: number): void {
-    const { bytes, at } = this
-    for (let i = 0; i < length; i++) bytes[at + i] = from[i]!
+    this.reserve(Math.ceil(length / 9))
+    const { view, at } = this
+    for (let i = 0; i < length; i++) view.setUint8(at + i, from[i]!)
     this.at = at + length
   }
+}
 
-  readBytes(into: Uint8Array, length: number): void {
-    const { bytes, at } = this
-    for (let i = 0; i < length; i++) into[i] = bytes[at + i]!
-    this.at = at + length
+/** The bytes that the largest of the numbers needs with its sign; 0 unless all are integers of 32 bits. */
+function widthOf(values: Float64Array, from: number, to: number): number {
+  let bits = 0
+  for (let i = from; i < to; i++) {
+    const value = values[i]! | 0
+    if (value !== values[i]) return 0
+    bits |= value ^ (value >> 31)
   }
+  return (40 - Math.clz32(bits)) >> 3
 }

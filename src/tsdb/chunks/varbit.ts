@@ -58,6 +58,29 @@ function readRow(reader: BitReader): number {
 
 /** Exact within ±2^53, rounded beyond. */
 export function readVarbitInt(reader: BitReader): number {
+  const { bytes, position } = reader
+  if (position + 24 > reader.end) return readAnyInt(reader)
+  const word = wordAt(bytes, position)
+  const ones = Math.clz32(~word)
+  if (ones > 4) return readAnyInt(reader)
+  reader.position = position + ones * 4 + 1
+  return smallValue(word, ones)
+}
+
+/** A word that begins with the next 17 bits or more. */
+function wordAt(bytes: Uint8Array, position: number): number {
+  const at = position >>> 3
+  return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8)) << (position & 7)
+}
+
+/** The signed number at the top of a word, whose prefix has at most four ones. */
+function smallValue(word: number, ones: number): number {
+  const size = 1 << (ones * 3)
+  const bits = (word >>> (31 - ones * 4)) & (size - 1)
+  return bits - (((size - bits * 2) >> 31) & size)
+}
+
+function readAnyInt(reader: BitReader): number {
   const width = readRow(reader)
   if (width === 0) return 0
   const low = reader.low >>> 0
@@ -114,16 +137,13 @@ export function addVarbitInts(reader: BitReader, sums: Float64Array, from: numbe
   for (let i = from; i < to;) {
     let { position } = reader
     for (; i < to && position + 24 <= end; i++) {
-      const at = position >>> 3
-      const word = ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8)) << (position & 7)
+      const word = wordAt(bytes, position)
       const ones = Math.clz32(~word)
       if (ones > 4) break
       position += ones * 4 + 1
-      const size = 1 << (ones * 3)
-      const bits = (word >>> (31 - ones * 4)) & (size - 1)
-      sums[i]! += bits - (((size - bits * 2) >> 31) & size)
+      sums[i]! += smallValue(word, ones)
     }
     reader.position = position
-    if (i < to) sums[i++]! += readVarbitInt(reader)
+    if (i < to) sums[i++]! += readAnyInt(reader)
   }
 }

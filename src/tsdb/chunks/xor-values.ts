@@ -7,12 +7,12 @@ import { putWindow, trailingZeros } from './xor-append.ts'
 import { PromhiveError } from '../../base/errors.ts'
 
 const noWindow = 0xff
+const packedBytes = 10
 
 /** n floats, each with its own window of significant bits. `numbers` and `bits` are views of the same memory. */
 export class XorValues {
   readonly numbers: Float64Array
   readonly bits: Uint32Array
-  #bytes: Uint8Array | null = null
   readonly #leading: Uint8Array
   readonly #trailing: Uint8Array
   constructor(count: number, forReading: boolean) {
@@ -60,17 +60,27 @@ export class XorValues {
     if (reader.bit() === 1) readWindow(reader, this.#leading, this.#trailing, i)
     readWithin(reader, this.bits, this.#leading[i]!, this.#trailing[i]!, i)
   }
-  /** Saves the first `count` values with their windows. As bytes, because a NaN may change when it passes through a number. */
+  /** Saves the first `count` values with their windows. As bits, because a NaN may change when it passes through a number. */
   pack(into: PackedNumbers, count: number): void {
     into.reserve(count * 2)
-    into.putBytes((this.#bytes ??= new Uint8Array(this.numbers.buffer)), count * 8)
-    into.putBytes(this.#leading, count)
-    into.putBytes(this.#trailing, count)
+    const { view } = into
+    for (let i = 0, { at } = into; i < count; i++, at += packedBytes) {
+      view.setUint32(at, this.bits[i * 2]!, true)
+      view.setUint32(at + 4, this.bits[i * 2 + 1]!, true)
+      view.setUint8(at + 8, this.#leading[i]!)
+      view.setUint8(at + 9, this.#trailing[i]!)
+    }
+    into.at += count * packedBytes
   }
   unpack(from: PackedNumbers, count: number): void {
-    from.readBytes((this.#bytes ??= new Uint8Array(this.numbers.buffer)), count * 8)
-    from.readBytes(this.#leading, count)
-    from.readBytes(this.#trailing, count)
+    const { view } = from
+    for (let i = 0, { at } = from; i < count; i++, at += packedBytes) {
+      this.bits[i * 2] = view.getUint32(at, true)
+      this.bits[i * 2 + 1] = view.getUint32(at + 4, true)
+      this.#leading[i] = view.getUint8(at + 8)
+      this.#trailing[i] = view.getUint8(at + 9)
+    }
+    from.at += count * packedBytes
   }
   #set(i: number, value: number): void {
     this.numbers[i] = value

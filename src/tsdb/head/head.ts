@@ -26,7 +26,8 @@ import { KnownLabels } from './known-labels.ts'
 import { LabelLists } from './label-lists.ts'
 import { LabelPairs } from './label-pairs.ts'
 import { OpenFloats, type RefSamples } from './open-floats.ts'
-import { OpenHistograms, type HistogramSlot } from './open-histograms.ts'
+import type { HistogramSlot } from './histogram-slot.ts'
+import { OpenHistograms } from './open-histograms.ts'
 import { OutOfOrder } from './out-of-order.ts'
 import { Postings } from './postings.ts'
 import { ReadViews } from './read-view.ts'
@@ -112,7 +113,7 @@ export class Head {
     this.histograms = new OpenHistograms({
       samplesPerChunk: options.samplesPerChunk,
       windowMs: this.#windowMs,
-      onClosed: (series, chunk) => this.#keepChunk(series, chunk.encoding, chunk.bytes(), chunk.minTime, chunk.maxTime, 0),
+      onClosed: (series, chunk) => this.#keepChunk(series, chunk.encoding, chunk.data(), chunk.minTime, chunk.maxTime, 0),
     })
   }
 

@@ -1,83 +1,9 @@
-// The open chunks of the head's native histograms. An encoder has several arrays with eight bytes for each bucket, so series do not keep
-// one. Each has a slot, from which a shared encoder is loaded for every sample:
-//
-//   ┌ bytes of the chunk ┬ state of its encoder ┬ free ┐
-//
-// The size of a slot follows from the newest sample alone, and a chunk is closed when it outgrows its slot. So a series takes the same
-// memory at any age and on every replica, and the series limits can charge it.
+// The open chunks of the head's native histograms, each in a slot (histogram-slot.ts), and when they are closed.
 import { growTo } from '../../base/grow-column.ts'
 import type { Histogram } from '../../model/histogram.ts'
-import { isStale } from '../../model/staleness.ts'
 import { isFloatChunk, OpenHistogramChunk } from '../chunks/open-histogram.ts'
-import { PackedNumbers } from '../chunks/packed-numbers.ts'
 import { nextCapacity } from './columns.ts'
-
-/** Room for about twenty samples in which all buckets change. A staleness marker needs none, because it ends the chunk. */
-export function slotBytesFor(histogram: Histogram): number {
-  if (isStale(histogram.sum)) return 0
-  const buckets = histogram.positiveBuckets.length + histogram.negativeBuckets.length
-  const bytes = 512 + buckets * (isFloatChunk(histogram) ? 64 : 16) + (histogram.customBounds?.length ?? 0) * 12
-  return Math.ceil(bytes / 128) * 128
-}
-
-const encoders = { integer: new OpenHistogramChunk(false, false), float: new OpenHistogramChunk(true, false) }
-const packing = new PackedNumbers()
-const unpacking = new PackedNumbers()
-const noBytes = new Uint8Array(0)
-
-export class HistogramSlot {
-  isFloat = false
-  minTime = 0
-  maxTime = 0
-  buckets = 0
-  #chunkBytes = 0
-  #memory = noBytes
-
-  /** A slot with an encoded chunk. Throws PromhiveError DECODE. */
-  static of(isFloat: boolean, bytes: Uint8Array): HistogramSlot {
-    const slot = new HistogramSlot()
-    const chunk = OpenHistogramChunk.resume(isFloat, bytes)
-    slot.store(chunk, slotBytesFor(chunk.last()), true)
-    return slot
-  }
-
-  get encoding(): 2 | 3 {
-    return this.isFloat ? 3 : 2
-  }
-
-  get byteLength(): number {
-    return this.#memory.length
-  }
-
-  /** A copy of the chunk's data. */
-  bytes(): Uint8Array {
-    return this.#memory.slice(0, this.#chunkBytes)
-  }
-
-  /** The shared encoder with this chunk, valid until any slot is loaded. */
-  load(): OpenHistogramChunk {
-    const chunk = this.isFloat ? encoders.float : encoders.integer
-    unpacking.bytes = this.#memory
-    unpacking.at = this.#chunkBytes
-    chunk.unpack(unpacking, this)
-    return chunk
-  }
-
-  /** Returns false, and changes nothing, if the chunk needs more than `slotBytes` and the slot may not be larger. */
-  store(chunk: OpenHistogramChunk, slotBytes: number, mayExceed: boolean): boolean {
-    chunk.pack(packing)
-    if (packing.at > slotBytes && !mayExceed) return false
-    const length = Math.max(slotBytes, packing.at)
-    if (length !== this.#memory.length) this.#memory = new Uint8Array(length)
-    this.#memory.set(packing.bytes.subarray(0, packing.at))
-    this.#chunkBytes = chunk.byteLength
-    this.isFloat = chunk.isFloat
-    this.minTime = chunk.minTime
-    this.maxTime = chunk.maxTime
-    this.buckets = chunk.lastBuckets
-    return true
-  }
-}
+import { HistogramSlot, slotBytesFor } from './histogram-slot.ts'
 
 export type OpenHistogramsDependencies = Readonly<{
   samplesPerChunk: number
@@ -118,7 +44,7 @@ export class OpenHistograms {
       this.#slots.set(series, (slot = new HistogramSlot()))
       slot.store(OpenHistogramChunk.start(time, histogram, null), slotBytes, true)
     } else {
-      for (const notify of this.beforeChange) notify(series, slot)
+      if (this.beforeChange.size > 0) for (const notify of this.beforeChange) notify(series, slot)
       this.byteLength -= slot.byteLength
       const next = this.#extend(slot, time, histogram, slotBytes)
       if (next !== null) {
@@ -133,10 +59,11 @@ export class OpenHistograms {
   /** Adds the sample to the slot's chunk and returns null, or returns the next chunk, which begins with the sample. */
   #extend(slot: HistogramSlot, time: number, histogram: Histogram, slotBytes: number): OpenHistogramChunk | null {
     const { samplesPerChunk, windowMs } = this.#deps
+    const leavesWindow = Math.floor(slot.minTime / windowMs) !== Math.floor(time / windowMs)
+    if (leavesWindow || slot.isFull(samplesPerChunk) || slot.isFloat !== isFloatChunk(histogram))
+      return OpenHistogramChunk.start(time, histogram, slot.load())
+    if (slot.appendInPlace(time, histogram)) return null
     const open = slot.load()
-    const leavesWindow = Math.floor(open.minTime / windowMs) !== Math.floor(time / windowMs)
-    if (leavesWindow || open.isFull(samplesPerChunk) || open.isFloat !== isFloatChunk(histogram))
-      return OpenHistogramChunk.start(time, histogram, open)
     const next = open.append(time, histogram)
     if (next !== open) return next
     return slot.store(open, slotBytes, slotBytes === 0) ? null : OpenHistogramChunk.start(time, histogram, slot.load())

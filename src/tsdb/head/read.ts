@@ -84,7 +84,7 @@ export function readInOrder(head: Head, series: number, startMs: number, endMs: 
   for (let i = order.length - 1; i >= 0; i--) chunks.read(order[i]!, startMs, endMs, into)
   const open = head.openHistogram(series)
   if (open !== undefined) {
-    if (open.maxTime >= startMs && open.minTime <= endMs) decodeChunk(open.encoding, open.bytes(), startMs, endMs, into)
+    if (open.maxTime >= startMs && open.minTime <= endMs) decodeChunk(open.encoding, open.data(), startMs, endMs, into)
   } else if (head.xor.counts[series]! > 0 && head.xor.times[series]! >= startMs && head.firstTimes[series]! <= endMs) {
     head.readOpen(series, startMs, endMs, into)
   }

@@ -9,7 +9,7 @@ import type { Accounting, LimitCause, ShardLimits } from '../../model/series-lim
 import { nextCapacity } from './columns.ts'
 import type { Head } from './head.ts'
 import { MemoryAccount, type MemoryState } from './memory-account.ts'
-import { slotBytesFor } from './open-histograms.ts'
+import { slotBytesFor } from './histogram-slot.ts'
 import { endedBy, flatHistogramBytes, histogramBytes, noRetirement, seriesCost, SeriesUsage, type Resumption } from './series-usage.ts'
 
 /** What a snapshot keeps. `refused` has the refused refs of each publisher. */

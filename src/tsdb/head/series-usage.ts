@@ -11,7 +11,7 @@ import { SampleColumns } from '../../model/samples.ts'
 import type { Accounting } from '../../model/series-limits.ts'
 import { isStale, isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
 import type { Head } from './head.ts'
-import { slotBytesFor } from './open-histograms.ts'
+import { slotBytesFor } from './histogram-slot.ts'
 import { readInOrder } from './read.ts'
 
 /** The memory that series take in the head and in their writers, in bytes. Measured by test/bench/series-limits.test.ts. */

@@ -9,7 +9,7 @@ import { ByteWriter } from '../../base/bytes.ts'
 import { ShortLivedColumns } from '../../base/short-lived-columns.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Head } from './head.ts'
-import type { HistogramSlot } from './open-histograms.ts'
+import type { HistogramSlot } from './histogram-slot.ts'
 import {
   FullChunkColumns,
   LabelColumns,

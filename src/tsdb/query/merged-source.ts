@@ -201,6 +201,7 @@ function mergeSets(sets: readonly PartSet[]): PartSet {
       let at = first[index]!
       let s = setOf(starts, at, 0)
       read(s, at, into)
+      part.reusedBuckets = into.reusedBuckets
       while (at !== last[index]!) {
         at = next[at]!
         s = setOf(starts, at, s + 1)

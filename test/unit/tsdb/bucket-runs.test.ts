@@ -6,7 +6,7 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { ReusedBuckets, reusedBucketsMax } from '../../../src/model/bucket-pool.ts'
 import { BitReader, BitWriter } from '../../../src/tsdb/chunks/bits.ts'
 import { PackedNumbers } from '../../../src/tsdb/chunks/packed-numbers.ts'
-import { addVarbitInts, putVarbitInt, putVarbitInts } from '../../../src/tsdb/chunks/varbit.ts'
+import { addVarbitInts, putVarbitInt, putVarbitInts, readVarbitInt } from '../../../src/tsdb/chunks/varbit.ts'
 import { encodeFamilies, protoTypes } from '../../support/metric-family.ts'
 
 const aroundPowers = Array.from({ length: 50 }, (_, n) => [-1, 0, 1].flatMap((by) => [2 ** n + by, 0 - (2 ** n + by)])).flat()
@@ -21,17 +21,23 @@ it.each([0, 1, 2, 3, 4, 5, 6, 7])('varbit numbers from bit %i on', (start) => {
   const [reader, sums] = [new BitReader(), new Float64Array(values.length + 8)]
   reader.reset(single.written(), 0)
   reader.position = start
+  expect(values.map(() => readVarbitInt(reader)).join()).toBe(values.join())
+  reader.position = start
   expect(() => addVarbitInts(reader, sums, 0, sums.length)).toThrow('cannot decode chunk')
   expect(sums.subarray(0, values.length).join()).toBe(values.join())
 })
 
-it('packed numbers', () => {
-  const [packed, read] = [new PackedNumbers(), new Float64Array(values.length)]
-  packed.reserve(values.length)
-  packed.putAll(values, 0, values.length)
-  packed.at = 0
-  packed.readAll(read, 0, read.length)
-  expect(read.join()).toBe(values.join())
+it('packed runs of any width', () => {
+  const runs = [[], ...aroundPowers.map((value) => [1, value, -1, value]), [0.5, 1]].map((run) => Float64Array.from(run))
+  for (const run of [...runs, values]) {
+    const [packed, read] = [new PackedNumbers(), new Float64Array(run.length)]
+    packed.reserve(run.length + 1)
+    packed.putAll(run, 0, run.length)
+    packed.view = new DataView(packed.view.buffer, 0, packed.at)
+    packed.at = 0
+    packed.readAll(read, 0, read.length)
+    expect([read.join(), packed.at]).toEqual([run.join(), packed.view.byteLength])
+  }
 })
 
 it('scraped deltas, packed or not', () => {

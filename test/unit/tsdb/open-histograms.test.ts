@@ -5,7 +5,8 @@ import { SampleColumns } from '../../../src/model/samples.ts'
 import { decodeChunk } from '../../../src/tsdb/chunks/decode.ts'
 import { OpenHistogramChunk } from '../../../src/tsdb/chunks/open-histogram.ts'
 import { PackedNumbers } from '../../../src/tsdb/chunks/packed-numbers.ts'
-import { OpenHistograms, slotBytesFor } from '../../../src/tsdb/head/open-histograms.ts'
+import { slotBytesFor } from '../../../src/tsdb/head/histogram-slot.ts'
+import { OpenHistograms } from '../../../src/tsdb/head/open-histograms.ts'
 import { counterOf, essence, histogramRunArbitrary } from '../../support/tsdb/histograms.ts'
 
 /** Appends the runs in turns, so that the series share the encoders, and reads them back. Returns the number of chunks. */
