@@ -23,7 +23,7 @@ export interface Appender {
   /** Releases a handle, which must not be used again. Earlier appends are not affected. */
   release(handle: SeriesHandle): void
   /**
-   * Appends a batch. The batch is copied before the call returns, so the caller may reuse its columns at once.
+   * Appends a batch. The batch is copied before the call returns, so the caller may reuse its columns and buckets at once.
    * Resolves when the batch is durable and, unless this takes too long, applied. Rejects with PromhiveError STORAGE_FULL or UNAVAILABLE;
    * the batch may then be stored or not.
    */

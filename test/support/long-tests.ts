@@ -13,6 +13,7 @@ export const longTests = {
   'test/bench/!(neighbours|web-application).test.ts': 'benchmarks',
   'test/e2e/dashboard-{editing,viewing}.test.ts': 'a browser that waits for polls and outages',
   'test/e2e/page-state.test.ts': 'a browser with a new page for each case',
+  'test/peers/native-histograms.test.ts': 'ninety scrapes beside a Prometheus 3',
   'test/peers/repair-model.test.ts': 'a model that changes only with the protocol',
   'test/e2e/hive-{repair,imports}.test.ts': 'test/sim covers these faults',
   'test/e2e/hive-subjects.test.ts': 'a real hive that waits for an outage of NATS',
