@@ -1,6 +1,7 @@
 // Float histogram chunks (encodings 3 and 6). They are like integer histogram chunks (histogram.ts), but counts and buckets are floats:
 // whole in the first sample, XOR-compressed in the later ones.
 // Source: prometheus tsdb/docs/format/chunks.md, chunkenc/float_histogram.go, float_histogram_st.go.
+import type { ReusedBuckets } from '../../model/bucket-pool.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { isStaleAt } from '../../model/staleness.ts'
@@ -52,16 +53,27 @@ export function decodeFloatHistogram(chunk: Uint8Array, startMs: number, endMs: 
       ? { isFloat: true, ...staleHistogram, sum }
       : withKnownSchema({
           isFloat: true,
-          ...layout,
+          schema: layout.schema,
+          zeroThreshold: layout.zeroThreshold,
           zeroCount: values.numbers[atZeroCount]!,
           count: values.numbers[atCount]!,
           sum,
-          positiveBuckets: values.numbers.slice(atBuckets, atBuckets + positives),
-          negativeBuckets: values.numbers.slice(atBuckets + positives),
+          positiveSpans: layout.positiveSpans,
+          negativeSpans: layout.negativeSpans,
+          positiveBuckets: copyOf(values.numbers, atBuckets, atBuckets + positives, into.reusedBuckets),
+          negativeBuckets: copyOf(values.numbers, atBuckets + positives, floats, into.reusedBuckets),
+          customBounds: layout.customBounds,
           counterReset: resetHint(header.reset, i),
         })
     into.push(time, sum, histogram, starts.value)
   }
+}
+
+function copyOf(numbers: Float64Array, from: number, to: number, reused: ReusedBuckets | null): Float64Array {
+  if (reused === null) return numbers.slice(from, to)
+  const out = reused.take(to - from)
+  for (let i = from; i < to; i++) out[i - from] = numbers[i]!
+  return out
 }
 
 /** Writes consecutive samples that have the same layout. open-histogram.ts decides which samples may share a chunk. */
