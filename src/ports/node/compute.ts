@@ -6,12 +6,13 @@ import { dirname } from 'node:path'
 import { MessageChannel, receiveMessageOnPort, Worker, type MessagePort, type ResourceLimits, type Transferable } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Compute, RunningWorker, WorkerEntry, WorkerPort } from '../compute.ts'
+import { threadLimits } from './heap-flags.js'
 import type { ProfileResponse, ProfileOrder } from './thread-profiler.ts'
 
 export type NodeComputeOptions = Readonly<{
   /** Default: one for each core except one. */
   workers?: number
-  /** Limits of each worker; default: Node's own. */
+  /** Limits of each worker; default: `threadLimits`. */
   resourceLimits?: ResourceLimits
   /** Threads that have already been started with worker-thread.js. The first workers use them. */
   threads?: readonly Worker[]
@@ -66,8 +67,8 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
     const { port1, port2 } = new MessageChannel()
     const start: WorkerStart = { thread: program, module: entry.module.href, port: port2, codeCache }
     const name = `worker-${++ids}`
-    const { resourceLimits } = options
-    const worker = started.shift() ?? new Worker(first, { name, ...(resourceLimits === undefined ? {} : { resourceLimits }) })
+    const { resourceLimits = threadLimits } = options
+    const worker = started.shift() ?? new Worker(first, { name, resourceLimits })
     worker.postMessage(start, [port2])
     const made: Thread = { name, module: start.module, worker, port: port1, profiles: new Map(), why: '', ready: false, exited: false }
     threads.add(made)

@@ -41,6 +41,13 @@ export function setThreadFlags() {
 }
 
 /**
+ * The resource limits of a worker thread. During a burst of queries, V8 would let the space for young objects grow to more than 100 MB in
+ * each thread, and the dead buffers that wait for its next collection grow with it.
+ * Half of this size costs large aggregations up to a fifth more CPU. Node's --max-semi-space-size overrides the limit.
+ */
+export const threadLimits = { maxYoungGenerationSizeMb: 24 }
+
+/**
  * To be called when the program has been loaded. V8 accepts compiled code, even that of Node's own modules, only with the flags with which
  * it was compiled. A thread that starts with other flags takes three times as long.
  */
