@@ -38,8 +38,8 @@ export type Destination = Readonly<{
   present: (ulid: string) => boolean
   /** Called when a new block is visible. */
   written: (ulid: string) => void
-  /** Called when a window has been dropped from the head. If it returns false, late samples remain there. */
-  dropped: () => boolean
+  /** If it returns false, late samples remain in the head. */
+  takesLate: () => boolean
 }>
 
 export type BlockCutDependencies = Readonly<{
@@ -96,7 +96,7 @@ export class BlockCut {
     yield* this.#collect(shard.dropUntil(start + destination.chunkRangeMs))
     this.#metrics.cuts++
     yield
-    if (destination.dropped()) yield* this.lateSamples(shard, destination)
+    yield* this.lateSamples(shard, destination)
   }
 
   *#writeWindow(shard: Shard, start: number, { directory, chunkRangeMs, present, written }: Destination): Steps {
@@ -116,7 +116,7 @@ export class BlockCut {
    * `offset` is that of the record that requested this. With `kind` it determines the names of the blocks. A replay of that record finds
    * the blocks by name and drops all `stale` series, so the blocks must also have the series that were announced again meanwhile.
    */
-  *staleSeries(shard: Shard, stale: ReadonlySet<number>, offset: number, destination: Destination, kind = 'stale series'): Steps {
+  *staleSeries(shard: Shard, stale: ReadonlySet<number>, offset: number, destination: Destination, kind: string): Steps {
     const nameOf = (start: number, end: number): string => blockUlid(shard.id, start, end, kind, offset)
     yield* restartedOnChange([shard], () => this.#writeStale(shard, stale, nameOf, destination))
     yield* this.#collect(shard.dropRetiring())
@@ -230,7 +230,8 @@ export class BlockCut {
     return restartedOnChange([shard], () => this.#cutLate(shard, destination))
   }
 
-  *#cutLate(shard: Shard, { directory, chunkRangeMs, present, written }: Destination): Steps {
+  *#cutLate(shard: Shard, { directory, chunkRangeMs, present, written, takesLate }: Destination): Steps {
+    if (!takesLate()) return
     const late = shard.head.outOfOrder
     const { applied } = shard
     const frozen: FrozenChunks = late.freeze(shard.id)

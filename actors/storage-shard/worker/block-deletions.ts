@@ -5,7 +5,8 @@
 //   record n applied ─▶ tombstones of every block of the shard, durable ─▶ no pending cut of earlier records ─▶ deletions: n + 1
 //
 // The file must wait for pending cuts. Otherwise a replay could cut a block with samples that n deletes, and then skip the deletion. Blocks
-// cut since startup do not depend on the file, because the offset of their last record is known.
+// cut since startup do not depend on the file, because the offset of their last record is known. It must not wait for windows that were
+// still open at n, because their blocks may have samples that were appended after it.
 //
 // A deletion is in the log of every shard. A node of a hive has only some shards, so each of them applies it to the foreign blocks too.
 import { utf8Bytes, utf8Text } from '../../../src/base/bytes.ts'
@@ -29,12 +30,12 @@ export type BlockDeletionsDependencies = Readonly<{
   blocks: Pick<WorkerBlocks, 'of' | 'foreign'>
   manifests: Manifests
   damage: BlockDamage
-  /** Whether samples of earlier records are still waiting to be cut into blocks. */
-  hasCutsAhead: (shard: number) => boolean
+  /** Whether stale series, or a window that ends by `closedMs`, are still waiting to be cut into blocks. */
+  hasCutsAhead: (shard: number, closedMs: number) => boolean
 }>
 
 /** The deletions of one record. `isNew`: blocks from before startup may lack them. `isWritten`: their tombstones are durable. */
-type Waiting = { readonly offset: number; readonly deletions: readonly BatchDeletion[]; readonly isNew: boolean; isWritten: boolean }
+type Waiting = Readonly<{ offset: number; deletions: readonly BatchDeletion[]; closedMs: number; isNew: boolean }> & { isWritten: boolean }
 
 const progressShape = object({ offset: count, check: integer })
 
@@ -63,12 +64,13 @@ export class BlockDeletions {
 
   /**
    * Adds the deletions of a record to the blocks that lack them. Tombstones that cannot be written are tried again by `retry`.
+   * @param closedMs later records have no in-order samples before this time.
    * @returns false if the record is replayed, and the blocks already had its deletions.
    */
-  apply(shard: number, offset: number, deletions: readonly BatchDeletion[]): boolean {
+  apply(shard: number, offset: number, deletions: readonly BatchDeletion[], closedMs: number): boolean {
     const waiting = this.#waiting.get(shard) ?? []
     const isNew = offset >= this.#offset(shard)
-    waiting.push({ offset, deletions, isNew, isWritten: false })
+    waiting.push({ offset, deletions, closedMs, isNew, isWritten: false })
     this.#waiting.set(shard, waiting)
     if (isNew) this.#deps.manifests.addDeletions(shard, deletions)
     this.retry(shard)
@@ -106,9 +108,12 @@ export class BlockDeletions {
       let failure: unknown = null
       for (const one of waiting) if (!one.isWritten) failure = this.#write(shard, one) ?? failure
       if (failure !== null) throw failure
-      if (!this.#deps.manifests.save(shard) || this.#deps.hasCutsAhead(shard)) return false
-      const newest = waiting.at(-1)!
-      if (newest.isNew) this.#save(shard, newest.offset + 1)
+      if (!this.#deps.manifests.save(shard)) return false
+      const finished = waiting.findLastIndex(({ closedMs }) => !this.#deps.hasCutsAhead(shard, closedMs)) + 1
+      const newest = waiting[finished - 1]
+      if (newest?.isNew === true) this.#save(shard, newest.offset + 1)
+      waiting.splice(0, finished)
+      if (waiting.length > 0) return false
     } catch (thrown) {
       this.#deps.log.error(
         { shard, deletions: waiting.length, err: messageOf(thrown) },

@@ -36,6 +36,11 @@ export type HeadCutsDependencies = Readonly<{
   onCut: () => void
 }>
 
+/** Whether stale series, or a passed window that ends by `untilMs`, have yet to be cut. */
+export function awaitsCut({ windowPassed, windowStart, retiring, head }: Shard, untilMs: number): boolean {
+  return retiring !== null || (windowPassed && windowStart + head.options.chunkRangeMs <= untilMs)
+}
+
 function retiredSeries(shard: Shard): number[] {
   return shard.members().filter((series) => shard.limiter.usage.isRetired(series))
 }
@@ -116,8 +121,7 @@ export class HeadCuts {
     if (replaying) this.#deps.jobs.finish(`cut ${shard.id}`)
     const stale = shard.endedSeries()
     if (stale.length === 0) return
-    shard.retiring = new Set(stale)
-    const steps = this.#cut.staleSeries(shard, new Set(stale), offset, this.#target(shard))
+    const steps = this.#retire(shard, stale, offset, 'stale')
     this.#deps.jobs.start(name, this.#reported(shard, stale.length, steps), { urgent: true, done: () => (shard.retiring = null) })
     if (replaying) this.#deps.jobs.finish(name)
   }
@@ -149,7 +153,7 @@ export class HeadCuts {
     const { clock, log, metrics, onCut } = this.#deps
     const target = this.#target(shard)
     try {
-      if (!target.dropped()) return
+      if (!target.takesLate()) return
       yield* this.#cut.lateSamples(shard, target)
       onCut()
     } catch (thrown) {
@@ -170,15 +174,23 @@ export class HeadCuts {
   *#retireSteps(shard: Shard): Steps {
     const { head } = shard
     const target = this.#target(shard)
-    if (unusedLateSeries(shard).length > 0 && target.dropped()) {
+    if (unusedLateSeries(shard).length > 0) {
       yield* this.#cut.lateSamples(shard, target)
       shard.dropUnused()
     }
     const retired = retiredSeries(shard).filter((series) => !head.outOfOrder.has(series))
-    shard.retiring = new Set(retired)
-    // A replay may retire other series at this offset, and must not take these blocks for theirs
-    const digest = retired.reduce((sum, series) => (sum + head.hashes[series]!) % 2 ** 52, 0)
-    yield* this.#cut.staleSeries(shard, new Set(retired), shard.applied, target, `${retired.length} retired series ${digest}`)
+    yield* this.#retire(shard, retired, shard.applied, 'retired')
+  }
+
+  /** Marks series as retiring, and returns the steps that move them to blocks. A replay trusts any block that has the same name. */
+  #retire(shard: Shard, members: readonly number[], offset: number, why: string): Steps {
+    const { clock, deletions } = this.#deps
+    // A replay may choose other series at this offset
+    const digest = members.reduce((sum, series) => (sum + shard.head.hashes[series]!) % 2 ** 52, 0)
+    // A replay repeats unfinished deletions in these blocks, which hides the samples that were appended after them
+    const unique = deletions.retry(shard.id) ? '' : ` ${clock.nowMs()}`
+    shard.retiring = new Set(members)
+    return this.#cut.staleSeries(shard, new Set(members), offset, this.#target(shard), `${members.length} ${why} series ${digest}${unique}`)
   }
 
   /** Runs a cut of `count` stale series, and reports how it ends. */
@@ -229,12 +241,22 @@ export class HeadCuts {
         const block = blocks.get(ulid)
         if (block !== undefined) deletions.wasCut(block, shard.applied)
       },
-      dropped: () => deletions.retry(shard.id),
+      takesLate: () => deletions.retry(shard.id),
     }
   }
 
+  /** The next window may have samples that were appended after a deletion, so a replay must not repeat that deletion in its block. */
+  #finishDeletions({ id, retiring }: Shard): void {
+    const { deletions, jobs } = this.#deps
+    if (deletions.retry(id) || retiring === null) return
+    jobs.finish(`stale cut ${id}`)
+    deletions.retry(id)
+  }
+
   *#cutSteps(shard: Shard): Steps {
-    while (this.canCut(shard)) {
+    for (;;) {
+      this.#finishDeletions(shard)
+      if (!this.canCut(shard)) break
       const started = this.#deps.clock.monotonicMs()
       try {
         yield* this.#cut.oldestWindow(shard, this.#target(shard))

@@ -153,7 +153,8 @@ export class WorkerShards {
     snapshots.opened(id, shard.applied)
     shard.ingester.onLate = (behindMs) => late.observe(behindMs / 1000)
     shard.onDeletions = (offset, given) => {
-      if (deletions.apply(id, offset, given) && blocks.hide(given)) this.#deps.send({ kind: 'foreignDeletions', deletions: given })
+      if (deletions.apply(id, offset, given, shard.minValidMs) && blocks.hide(given))
+        this.#deps.send({ kind: 'foreignDeletions', deletions: given })
       this.#deps.hinted.delete(id, given)
     }
     const onlyThis = new Uint8Array(id + 1).fill(1, id)

@@ -16,7 +16,7 @@ import { BlockCompaction } from './block-compaction.ts'
 import { BlockDeletions } from './block-deletions.ts'
 import { BlockMetrics } from './block-metrics.ts'
 import { HintedRecords } from './hinted-records.ts'
-import { HeadCuts } from './head-cuts.ts'
+import { awaitsCut, HeadCuts } from './head-cuts.ts'
 import { headFamilies } from './head-metrics.ts'
 import type { Shard } from './shard.ts'
 import { shardDirectory, snapshotSizes } from '../shared/shard-files.ts'
@@ -71,7 +71,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const damage: BlockDamage = new BlockDamage({ ...ofBlocks, shards, blocks, manifests })
   const scrub = new Scrub({ ...ofBlocks, shards, blocks, damage, manifests })
   blocks.reload()
-  const hasCutsAhead = (id: number): boolean => shards.get(id)!.windowPassed || shards.get(id)!.retiring !== null
+  const hasCutsAhead = (id: number, closedMs: number): boolean => awaitsCut(shards.get(id)!, closedMs)
   const deletions = new BlockDeletions({ disk, dataDirectory, log, blocks, manifests, damage, hasCutsAhead })
   const compaction = new BlockCompaction({ ...ofBlocks, blocks, deletions, damage, isReplaying: () => open.isReplaying })
   const cuts = new HeadCuts({ ...ofBlocks, blocks, deletions, onCut: () => compaction.start() })

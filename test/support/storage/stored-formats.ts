@@ -71,7 +71,7 @@ async function writeFiles(disk, record) {
   const manifests = new Manifests({ disk, setup: { dataDirectory: '/data' }, log: logger, onLosses() {} })
   manifests.open(0)
   manifests.addLoss(0, { id: 'a', startMs, endMs: startMs, cause: 'b' })
-  new BlockDeletions({ disk, dataDirectory: '/data', log: logger, blocks, manifests, hasCutsAhead: () => false }).apply(0, 1, [])
+  new BlockDeletions({ disk, dataDirectory: '/data', log: logger, blocks, manifests, hasCutsAhead: () => false }).apply(0, 1, [], 0)
 
   const places = new PositionsFile(disk, '/data', logger)
   await places.write(endpoints)

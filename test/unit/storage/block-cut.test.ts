@@ -74,7 +74,7 @@ function shardWithSamples(hasLate) {
     chunkRangeMs,
     present: (ulid) => blocks.has(ulid),
     written: (ulid) => disk.exists(`/data/${ulid}`) && blocks.set(ulid, BlockReader.open(disk, new PageCache(0), `/data/${ulid}`)),
-    dropped: () => true,
+    takesLate: () => true,
   }
   const cut = new BlockCut({ disk, clock: simulatedClock(0), metrics: new BlockMetrics(), segmentBytesMax: 1 << 20 })
   return { shard, cut, target, apply, write, remove, stored, wanted }
@@ -86,7 +86,7 @@ const cuts = {
   'stale series': ({ cut, shard, target, apply }) => {
     apply((builder) => [1, 2, 3].forEach((ref) => builder.release(ref)))
     shard.retiring = new Set(shard.members())
-    return cut.staleSeries(shard, new Set(shard.retiring), shard.applied, target)
+    return cut.staleSeries(shard, new Set(shard.retiring), shard.applied, target, 'stale series')
   },
 }
 

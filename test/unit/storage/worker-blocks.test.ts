@@ -147,7 +147,7 @@ it('merges blocks, but never one that lacks a deletion', async () => {
   disk.rename = () => {
     throw new Error('the disk is full')
   }
-  deletions.apply(0, 7, [{ matchers: [{ name: '__name__', kind: '=', value: 'w1' }], startMs: 0, endMs: 10 * range }])
+  deletions.apply(0, 7, [{ matchers: [{ name: '__name__', kind: '=', value: 'w1' }], startMs: 0, endMs: 10 * range }], 0)
   compaction.start()
   await clock.advance(100)
   expect(served()).toEqual(['w0', 'w1', 'w2', 'w3'])
@@ -170,7 +170,7 @@ it('gives up a merge when one of its blocks is deleted', async () => {
 
 it('writes blocks anew without deleted samples', async () => {
   const { compaction, deletions, clock, served, present, read } = worker([0], [['kept', 0, 0], ['gone', 0, 5]]) // prettier-ignore
-  deletions.apply(0, 7, [{ matchers: [{ name: '__name__', kind: '=', value: 'gone' }], startMs: 0, endMs: 10 * range }])
+  deletions.apply(0, 7, [{ matchers: [{ name: '__name__', kind: '=', value: 'gone' }], startMs: 0, endMs: 10 * range }], 0)
   expect(served()).toEqual(['kept', 'gone'])
   const cleaned = compaction.cleanTombstones()
   await expect(compaction.cleanTombstones()).rejects.toMatchObject({ code: 'UNAVAILABLE' })
@@ -182,7 +182,7 @@ it('writes blocks anew without deleted samples', async () => {
 it('goes on cleaning tombstones when retention deletes a block that is being merged', async () => {
   const windows = [0, 1, 2, 3].map((window) => [`w${window}`, 0, window])
   const { blocks, compaction, deletions, clock, served } = worker([0], windows)
-  deletions.apply(0, 7, [{ matchers: [{ name: '__name__', kind: '=~', value: 'w0|w3' }], startMs: 0, endMs: 10 * range }])
+  deletions.apply(0, 7, [{ matchers: [{ name: '__name__', kind: '=~', value: 'w0|w3' }], startMs: 0, endMs: 10 * range }], 0)
   compaction.start()
   const cleaned = compaction.cleanTombstones().catch(({ message }) => message)
   await clock.step()

@@ -1,0 +1,80 @@
+// A replay finds blocks by their names, and drops their samples from the head. It cuts at other moments than the first run, and may repeat
+// deletions. Whichever step of the cuts a crash follows, the samples must be those of a plain Set.
+import { expect, it } from 'vitest'
+import { DrivenWorker } from '../support/storage/driven-worker.ts'
+
+const cutStale = (worker) => worker.append((builder) => builder.cutStaleSeries())
+
+/** Stops before the snapshot that follows the cut. */
+async function cutFirstWindow(worker) {
+  worker.write(0, 1650)
+  for (let steps = 0; steps < 100; steps++) {
+    await worker.work(1)
+    worker.request('status')
+    if (worker.response.body.minTime > 1000) return
+  }
+  expect.unreachable('the window is not cut')
+}
+
+const cases = {
+  'a series that only the replay finds stale, because it cuts its late samples sooner': async (worker) => {
+    await cutFirstWindow(worker)
+    worker.write(1, 3900)
+    worker.write(1, 3800)
+    worker.end(1, 3910)
+    worker.end(2, 3920)
+    worker.write(0, 4100)
+    cutStale(worker)
+  },
+  'a sample after a deletion, while several windows wait': (worker) => {
+    worker.write(0, 1650)
+    worker.delete(0, 500, 5000)
+    worker.write(0, 1700)
+    worker.write(0, 3300)
+  },
+  'a sample after a deletion, while stale series wait': (worker) => {
+    worker.end(1, 200)
+    cutStale(worker)
+    worker.delete(0, 0, 5000)
+    worker.write(0, 300)
+    worker.write(0, 1900)
+  },
+  'a sample after a deletion, while stale series wait behind windows': (worker) => {
+    worker.end(1, 1650)
+    cutStale(worker)
+    worker.delete(0, 500, 5000)
+    worker.write(0, 1700)
+    worker.write(0, 3300)
+  },
+  'a series that ends after a deletion': (worker) => {
+    worker.write(1, 1650)
+    worker.delete(1, 0, 5000)
+    worker.write(1, 1700)
+    worker.end(1, 1800)
+    cutStale(worker)
+  },
+  'a late sample after a deletion that interrupts the cut of late samples': async (worker) => {
+    worker.write(0, 50)
+    await cutFirstWindow(worker)
+    await worker.work(2)
+    worker.write(0, 3300)
+    worker.delete(0, 0, 90)
+    worker.write(0, 60)
+  },
+}
+
+it.each(Object.keys(cases))('a crash after any step keeps %s', async (name) => {
+  for (let steps = 0, isSaved = false; !isSaved; steps++) {
+    expect(steps).toBeLessThan(200)
+    const worker = new DrivenWorker()
+    worker.write(0, 100)
+    await cases[name](worker)
+    await worker.work(steps)
+    isSaved = worker.disk.list('/data/promhive/shards/0').some((file) => file.startsWith('snapshot-'))
+    worker.restart()
+    worker.replay()
+    await worker.work(200)
+    expect(worker.stored(), `after step ${steps}`).toEqual(worker.wanted)
+    expect(worker.errors).toEqual([])
+  }
+})
