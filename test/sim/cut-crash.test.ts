@@ -1,6 +1,8 @@
 // A replay finds blocks by their names, and drops their samples from the head. It cuts at other moments than the first run, and may repeat
 // deletions. Whichever step of the cuts a crash follows, the samples must be those of a plain Set.
 import { expect, it } from 'vitest'
+import { seededRng } from '../../src/base/rng.ts'
+import { isLong } from '../support/long-tests.ts'
 import { DrivenWorker } from '../support/storage/driven-worker.ts'
 
 const cutStale = (worker) => worker.append((builder) => builder.cutStaleSeries())
@@ -77,4 +79,21 @@ it.each(Object.keys(cases))('a crash after any step keeps %s', async (name) => {
     expect(worker.stored(), `after step ${steps}`).toEqual(worker.wanted)
     expect(worker.errors).toEqual([])
   }
+})
+
+it('deleted samples stay deleted if a replay that cuts other stale series crashes too', async () => {
+  const worker = new DrivenWorker()
+  for (const ref of [1, 2]) {
+    worker.write(ref, 100)
+    worker.end(ref, 200)
+    // The second request is ignored, because the first cut still runs
+    cutStale(worker)
+  }
+  await worker.work(200)
+  worker.delete(2, 0, 5000)
+  worker.restart()
+  worker.replay(8)
+  worker.restart()
+  worker.replay()
+  expect(worker.stored()).toEqual(worker.wanted)
 })

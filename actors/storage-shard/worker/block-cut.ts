@@ -40,6 +40,8 @@ export type Destination = Readonly<{
   written: (ulid: string) => void
   /** If it returns false, late samples remain in the head. */
   takesLate: () => boolean
+  /** Further hints for a block that is begun now. */
+  hints: () => readonly string[]
 }>
 
 export type BlockCutDependencies = Readonly<{
@@ -99,11 +101,11 @@ export class BlockCut {
     yield* this.lateSamples(shard, destination)
   }
 
-  *#writeWindow(shard: Shard, start: number, { directory, chunkRangeMs, present, written }: Destination): Steps {
+  *#writeWindow(shard: Shard, start: number, { directory, chunkRangeMs, present, written, hints }: Destination): Steps {
     const end = start + chunkRangeMs
     const ulid = blockUlid(shard.id, start, end, 'head', shard.rewoundAt)
     if (!present(ulid)) {
-      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [] }
+      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: hints() }
       const mine = yield* seriesByLabels([shard])
       yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
       written(ulid)
@@ -123,7 +125,7 @@ export class BlockCut {
   }
 
   *#writeStale(shard: Shard, stale: ReadonlySet<number>, nameOf: (start: number, end: number) => string, destination: Destination): Steps {
-    const { directory, chunkRangeMs, present, written } = destination
+    const { directory, chunkRangeMs, present, written, hints } = destination
     const mine = (yield* seriesByLabels([shard])).filter((series) => stale.has(series))
     let oldest = Infinity
     let newest = -Infinity
@@ -138,7 +140,7 @@ export class BlockCut {
       if (present(ulid)) continue
       // A block that reached into the future would be read by every rule and instant query
       const bounds = (): Bounds => ({ minTime: start, maxTime: Math.min(end, shard.maxTime + 1) })
-      const target: Target = { directory, ulid, bounds, hints: [blockHints.staleSeries] }
+      const target: Target = { directory, ulid, bounds, hints: [blockHints.staleSeries, ...hints()] }
       yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
       written(ulid)
     }
@@ -230,7 +232,7 @@ export class BlockCut {
     return restartedOnChange([shard], () => this.#cutLate(shard, destination))
   }
 
-  *#cutLate(shard: Shard, { directory, chunkRangeMs, present, written, takesLate }: Destination): Steps {
+  *#cutLate(shard: Shard, { directory, chunkRangeMs, present, written, takesLate, hints }: Destination): Steps {
     if (!takesLate()) return
     const late = shard.head.outOfOrder
     const { applied } = shard
@@ -241,7 +243,8 @@ export class BlockCut {
       const end = start + chunkRangeMs
       const ulid = lateBlockUlid(shard.id, start, end, applied)
       if (present(ulid)) continue
-      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.outOfOrder] }
+      const bounds = (): Bounds => ({ minTime: start, maxTime: end })
+const target: Target = { directory, ulid, bounds, hints: [blockHints.outOfOrder, ...hints()] }
       const range = { startMs: start, endMs: end - 1 }
       const chunksOf = (series: number): ChunkData[] => this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
       yield* this.#write([shard], target, mine, chunksOf)

@@ -8,6 +8,9 @@
 // cut since startup do not depend on the file, because the offset of their last record is known. It must not wait for windows that were
 // still open at n, because their blocks may have samples that were appended after it.
 //
+// A replay may cut a block that the first run did not, before it reaches deletions that the file covers. Such a block names its offset in a
+// hint, so that it gets them after another crash too.
+//
 // A deletion is in the log of every shard. A node of a hive has only some shards, so each of them applies it to the foreign blocks too.
 import { utf8Bytes, utf8Text } from '../../../src/base/bytes.ts'
 import { crc32c } from '../../../src/base/crc32c.ts'
@@ -18,6 +21,7 @@ import { replaceFile, type Disk } from '../../../src/ports/disk.ts'
 import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { shardDirectory } from '../shared/shard-files.ts'
+import { isForeign } from './block-owners.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { Manifests } from './repair/manifests.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
@@ -36,6 +40,8 @@ export type BlockDeletionsDependencies = Readonly<{
 
 /** The deletions of one record. `isNew`: blocks from before startup may lack them. `isWritten`: their tombstones are durable. */
 type Waiting = Readonly<{ offset: number; deletions: readonly BatchDeletion[]; closedMs: number; isNew: boolean }> & { isWritten: boolean }
+
+const replayHint = 'replayed-until-'
 
 const progressShape = object({ offset: count, check: integer })
 
@@ -89,9 +95,14 @@ export class BlockDeletions {
     if (this.#ofOthers.length > 0) this.#deps.log.error({}, 'cannot write tombstones of foreign blocks: it is tried again in a minute')
   }
 
-  /** Whether a replay at this offset has yet to reach deletions that count as done. A block written now could miss them after a crash. */
+  /** Whether a replay at this offset has yet to reach deletions that count as done. */
   areAhead(shard: number, applied: number): boolean {
     return this.#offset(shard) > applied + 1
+  }
+
+  /** The hints of a block that reflects all records up to `applied`. */
+  hintsFor(shard: number, applied: number): string[] {
+    return this.areAhead(shard, applied) ? [`${replayHint}${applied}`] : []
   }
 
   /** Whether the tombstones of all deletions are durable. */
@@ -142,7 +153,8 @@ export class BlockDeletions {
     let failure: unknown = null
     for (const block of new Set([...this.#deps.blocks.of(shard), ...this.#deps.blocks.foreign()])) {
       const cutAt = this.#cutAt.get(block)
-      if (cutAt === undefined ? !one.isNew : cutAt >= one.offset) continue
+      const isLacking = cutAt === undefined ? one.isNew || replayedUntil(block) < one.offset : cutAt < one.offset
+      if (!isLacking) continue
       for (const deletion of one.deletions) failure = this.#delete(block, deletion) ?? failure
     }
     one.isWritten = failure === null
@@ -183,6 +195,12 @@ export class BlockDeletions {
     replaceFile(disk, path, utf8Bytes(JSON.stringify({ offset, check: checkOf(offset) }) + '\n'))
     this.#done.set(shard, offset)
   }
+}
+
+/** Infinity without the hint, and for a foreign block, whose offset is one of another log. */
+function replayedUntil({ meta }: BlockReader): number {
+  const hint = meta.compaction.hints.find((one) => one.startsWith(replayHint))
+  return hint === undefined || isForeign(meta) ? Infinity : Number(hint.slice(replayHint.length))
 }
 
 function progressPath(dataDirectory: string, shard: number): string {

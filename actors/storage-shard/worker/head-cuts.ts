@@ -242,6 +242,7 @@ export class HeadCuts {
         if (block !== undefined) deletions.wasCut(block, shard.applied)
       },
       takesLate: () => deletions.retry(shard.id),
+      hints: () => deletions.hintsFor(shard.id, shard.applied),
     }
   }
 

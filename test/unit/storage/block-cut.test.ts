@@ -74,6 +74,7 @@ function shardWithSamples(hasLate) {
     chunkRangeMs,
     present: (ulid) => blocks.has(ulid),
     written: (ulid) => disk.exists(`/data/${ulid}`) && blocks.set(ulid, BlockReader.open(disk, new PageCache(0), `/data/${ulid}`)),
+    hints: () => [],
     takesLate: () => true,
   }
   const cut = new BlockCut({ disk, clock: simulatedClock(0), metrics: new BlockMetrics(), segmentBytesMax: 1 << 20 })

@@ -230,3 +230,9 @@ it('links the replacement of a foreign block that another worker has deleted, an
   expect(new Set(blocks.linkTo(1, '/copy').map(({ name }) => name.split('/')[1]))).toEqual(new Set([ulidOf('new')]))
   expect(() => linkBlock(disk, `/data/${ulidOf('old')}`, '/other')).toThrow(/index/)
 })
+
+it('refuses a job whose name is taken, instead of leaving its caller waiting', async () => {
+  const jobs = new WorkerJobs(simulatedClock(0), 0)
+  jobs.start('window', [].values(), { urgent: true })
+  await expect(jobs.promised('window', new Error('closing'), [].values())).rejects.toThrow('already running')
+})
