@@ -5,8 +5,6 @@ import { seededRng } from '../../src/base/rng.ts'
 import { isLong } from '../support/long-tests.ts'
 import { DrivenWorker } from '../support/storage/driven-worker.ts'
 
-const cutStale = (worker) => worker.append((builder) => builder.cutStaleSeries())
-
 /** Stops before the snapshot that follows the cut. */
 async function cutFirstWindow(worker) {
   worker.write(0, 1650)
@@ -19,6 +17,12 @@ async function cutFirstWindow(worker) {
 }
 
 const cases = {
+  'a late sample that is in order in the replay, where its series has left the head': (worker) => {
+    worker.end(1, 1150)
+    worker.cutStale()
+    worker.write(1, 1124)
+    worker.write(1, 2801)
+  },
   'a series that only the replay finds stale, because it cuts its late samples sooner': async (worker) => {
     await cutFirstWindow(worker)
     worker.write(1, 3900)
@@ -26,7 +30,7 @@ const cases = {
     worker.end(1, 3910)
     worker.end(2, 3920)
     worker.write(0, 4100)
-    cutStale(worker)
+    worker.cutStale()
   },
   'a sample after a deletion, while several windows wait': (worker) => {
     worker.write(0, 1650)
@@ -36,14 +40,14 @@ const cases = {
   },
   'a sample after a deletion, while stale series wait': (worker) => {
     worker.end(1, 200)
-    cutStale(worker)
+    worker.cutStale()
     worker.delete(0, 0, 5000)
     worker.write(0, 300)
     worker.write(0, 1900)
   },
   'a sample after a deletion, while stale series wait behind windows': (worker) => {
     worker.end(1, 1650)
-    cutStale(worker)
+    worker.cutStale()
     worker.delete(0, 500, 5000)
     worker.write(0, 1700)
     worker.write(0, 3300)
@@ -53,11 +57,11 @@ const cases = {
     worker.delete(1, 0, 5000)
     worker.write(1, 1700)
     worker.end(1, 1800)
-    cutStale(worker)
+    worker.cutStale()
   },
   'a late sample after a deletion that interrupts the cut of late samples': async (worker) => {
     worker.write(0, 50)
-    await cutFirstWindow(worker)
+    worker.write(0, 1650)
     await worker.work(2)
     worker.write(0, 3300)
     worker.delete(0, 0, 90)
@@ -87,7 +91,7 @@ it('deleted samples stay deleted if a replay that cuts other stale series crashe
     worker.write(ref, 100)
     worker.end(ref, 200)
     // The second request is ignored, because the first cut still runs
-    cutStale(worker)
+    worker.cutStale()
   }
   await worker.work(200)
   worker.delete(2, 0, 5000)
@@ -96,4 +100,37 @@ it('deleted samples stay deleted if a replay that cuts other stale series crashe
   worker.restart()
   worker.replay()
   expect(worker.stored()).toEqual(worker.wanted)
+})
+
+/** Calls of the worker's methods. No two samples have the same time. */
+function randomEvents(rng) {
+  const used = new Set()
+  const unused = (timeMs) => (used.has(timeMs) ? unused(timeMs + 1) : used.add(timeMs) && timeMs)
+  let nowMs = 100
+  const draws = [
+    (ref) => ['write', ref, unused((nowMs += rng.below(200)))],
+    (ref) => ['write', ref, unused((nowMs += rng.below(1500)))],
+    (ref) => ['write', ref, unused(Math.max(1, nowMs - rng.below(rng.chance(0.5) ? 300 : 2000)))],
+    (ref) => ['end', ref, unused((nowMs += 10))],
+    (ref) => ['delete', ref, rng.below(nowMs), nowMs + rng.below(2000)],
+    () => ['cutStale'],
+    () => (rng.chance(0.6) ? ['work', rng.below(40)] : ['crashTwice', rng.below(15), rng.below(30)]),
+  ]
+  return [
+    ...Array.from({ length: 16 }, () => draws[rng.below(draws.length)](rng.below(2))),
+    ['work', rng.below(80)],
+    ['crashTwice', rng.below(15), rng.below(30)],
+  ]
+}
+
+async function expectRight(events, what) {
+  const worker = new DrivenWorker()
+  for (const [method, ...values] of events) await worker[method](...values)
+  await worker.work(300)
+  expect([...worker.stored()].sort(), what).toEqual([...worker.wanted].sort())
+  expect(worker.errors, what).toEqual([])
+}
+
+it('keeps the right samples through random records, steps and crashes', { timeout: 600_000 }, async () => {
+  for (let seed = 1; seed <= (isLong ? 3000 : 200); seed++) await expectRight(randomEvents(seededRng(seed)), `seed ${seed}`)
 })

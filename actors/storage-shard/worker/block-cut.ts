@@ -1,5 +1,5 @@
 // Cuts blocks: writes samples of the head to disk as blocks, in short steps. A window is the time range of one block, and has passed when
-// it is too old to get in-order samples. Its samples are written first, then late (out-of-order) ones, in one block per window.
+// it is too old to get in-order samples. Late (out-of-order) samples are written first, in one block per window, and then its own.
 //
 //   window passed ─▶ steps: series by series into ‹ULID›.tmp-for-creation ─▶ visible ─▶ dropped from the head ─▶ snapshot
 //
@@ -10,7 +10,7 @@ import { stepsWhile, type Steps } from '../../../src/base/steps.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import { blockHints, newCompaction } from '../../../src/tsdb/block/meta.ts'
-import { blockUlid, lateBlockUlid } from '../../../src/tsdb/block/ulid.ts'
+import { blockUlid, derivedUlid, lateBlockUlid } from '../../../src/tsdb/block/ulid.ts'
 import { BlockWriter } from '../../../src/tsdb/block/writer.ts'
 import { chunkEncoding, decodeChunk } from '../../../src/tsdb/chunks/decode.ts'
 import { encodeChunks, type ChunkData } from '../../../src/tsdb/chunks/encode.ts'
@@ -38,8 +38,6 @@ export type Destination = Readonly<{
   present: (ulid: string) => boolean
   /** Called when a new block is visible. */
   written: (ulid: string) => void
-  /** If it returns false, late samples remain in the head. */
-  takesLate: () => boolean
   /** Further hints for a block that is begun now. */
   hints: () => readonly string[]
 }>
@@ -94,11 +92,13 @@ export class BlockCut {
   /** Writes the shard's oldest window and its late samples to blocks, and drops them from the head. */
   *oldestWindow(shard: Shard, destination: Destination): Steps {
     const start = shard.windowStart
+    // A late sample may be in order in a replay, if its series has left the head sooner there. The replay drops it with the window as soon
+    // as the window's block exists, so it must be in a block by then.
+    yield* this.lateSamples(shard, destination)
     yield* restartedOnChange([shard], () => this.#writeWindow(shard, start, destination))
     yield* this.#collect(shard.dropUntil(start + destination.chunkRangeMs))
     this.#metrics.cuts++
     yield
-    yield* this.lateSamples(shard, destination)
   }
 
   *#writeWindow(shard: Shard, start: number, { directory, chunkRangeMs, present, written, hints }: Destination): Steps {
@@ -232,8 +232,7 @@ export class BlockCut {
     return restartedOnChange([shard], () => this.#cutLate(shard, destination))
   }
 
-  *#cutLate(shard: Shard, { directory, chunkRangeMs, present, written, takesLate, hints }: Destination): Steps {
-    if (!takesLate()) return
+  *#cutLate(shard: Shard, { directory, chunkRangeMs, present, written, hints }: Destination): Steps {
     const late = shard.head.outOfOrder
     const { applied } = shard
     const frozen: FrozenChunks = late.freeze(shard.id)
@@ -241,10 +240,11 @@ export class BlockCut {
     const mine = (yield* seriesByLabels([shard])).filter((series) => frozen.has(series))
     for (const start of late.windowsOf(frozen, chunkRangeMs)) {
       const end = start + chunkRangeMs
-      const ulid = lateBlockUlid(shard.id, start, end, applied)
-      if (present(ulid)) continue
+      // A block from before a crash may have other samples, or a replay may have repeated a deletion in it. Compaction removes duplicates.
+      let ulid = lateBlockUlid(shard.id, start, end, applied)
+      while (present(ulid)) ulid = derivedUlid(ulid, '')
       const bounds = (): Bounds => ({ minTime: start, maxTime: end })
-const target: Target = { directory, ulid, bounds, hints: [blockHints.outOfOrder, ...hints()] }
+      const target: Target = { directory, ulid, bounds, hints: [blockHints.outOfOrder, ...hints()] }
       const range = { startMs: start, endMs: end - 1 }
       const chunksOf = (series: number): ChunkData[] => this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
       yield* this.#write([shard], target, mine, chunksOf)

@@ -151,10 +151,8 @@ export class HeadCuts {
 
   *#lateSteps(shard: Shard): Steps {
     const { clock, log, metrics, onCut } = this.#deps
-    const target = this.#target(shard)
     try {
-      if (!target.takesLate()) return
-      yield* this.#cut.lateSamples(shard, target)
+      yield* this.#cut.lateSamples(shard, this.#target(shard))
       onCut()
     } catch (thrown) {
       metrics.compactionFailures++
@@ -241,7 +239,6 @@ export class HeadCuts {
         const block = blocks.get(ulid)
         if (block !== undefined) deletions.wasCut(block, shard.applied)
       },
-      takesLate: () => deletions.retry(shard.id),
       hints: () => deletions.hintsFor(shard.id, shard.applied),
     }
   }

@@ -84,6 +84,19 @@ export class DrivenWorker {
     for (let timeMs = startMs; timeMs <= endMs; timeMs++) this.wanted.delete(`s${ref} ${ref} at ${timeMs}`)
   }
 
+  cutStale(): void {
+    this.append((builder) => builder.cutStaleSeries())
+  }
+
+  /** The second crash comes after so many records and steps of the replay. */
+  async crashTwice(records: number, steps: number): Promise<void> {
+    this.restart()
+    this.replay(records)
+    await this.work(steps)
+    this.restart()
+    this.replay()
+  }
+
   request(op: string, body: unknown = null): void {
     this.send({ kind: 'request', id: 1, slot: 0, op, body, shards: null } as ToWorker)
   }

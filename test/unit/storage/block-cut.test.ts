@@ -75,7 +75,6 @@ function shardWithSamples(hasLate) {
     present: (ulid) => blocks.has(ulid),
     written: (ulid) => disk.exists(`/data/${ulid}`) && blocks.set(ulid, BlockReader.open(disk, new PageCache(0), `/data/${ulid}`)),
     hints: () => [],
-    takesLate: () => true,
   }
   const cut = new BlockCut({ disk, clock: simulatedClock(0), metrics: new BlockMetrics(), segmentBytesMax: 1 << 20 })
   return { shard, cut, target, apply, write, remove, stored, wanted }
