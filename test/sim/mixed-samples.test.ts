@@ -86,12 +86,12 @@ describe('floats, histograms and staleness markers of one series', () => {
   it('are all taken where an append is too long for one record', async () => {
     const rig = await open()
     const handle = rig.storage.appender.open(named('long'))
-    const samples = Array.from({ length: 15_000 }, (_, i) => ({
+    const samples = Array.from({ length: 32_000 }, (_, i) => ({
       timeMs: startMs + i,
       kind: kinds[(i % 2) ^ (i % 100 === 99 ? 3 : 0)]!,
       handle,
     }))
-    expect(await append(rig, samples)).toMatchObject({ appended: 15_000, firstError: '' })
+    expect(await append(rig, samples)).toMatchObject({ appended: 32_000, firstError: '' })
     expect(rig.storage.appender.recordsAppended).toBeGreaterThan(1)
     expect((await readAll(rig))['long']).toEqual(texts(samples))
     await rig.world.run(rig.storage.close())
