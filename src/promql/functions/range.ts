@@ -1,7 +1,7 @@
 // Range functions, which make one row from one series. Kernels compute the floats of all windows of a series at once.
 // A series with histograms has its floats computed in the same way, and then each window with histograms by itself.
 import { weightedOverTime, type WeightedResult } from '../../kernels/weighted.ts'
-import { countEvents, extendedGrowth, extrapolatedGrowth, growthWithStarts, instantGrowth, startedAnew } from '../../kernels/counter.ts'
+import { countEvents, extendedGrowth, extrapolatedGrowth, growthWithStarts, instantGrowth } from '../../kernels/counter.ts'
 import {
   countOverTime,
   edgeOverTime,
@@ -16,24 +16,17 @@ import {
 import { integralOverTime, isIntegralRule, regressionOverTime, smoothingOverTime } from '../../kernels/trend.ts'
 import { firstAfter, windowBounds, WindowFrame } from '../../kernels/window.ts'
 import type { Histogram } from '../../model/histogram.ts'
-import { equals, histogramSize } from '../../model/histogram-arithmetic.ts'
-import { detectReset } from '../../model/histogram-reset.ts'
+import { histogramSize } from '../../model/histogram-arithmetic.ts'
 import { labelValue, metricName, type Labels } from '../../model/labels.ts'
 import type { SampleColumns } from '../../model/samples.ts'
-import { isStaleAt } from '../../model/staleness.ts'
 import type { Annotations } from '../annotations.ts'
 import type { Span } from '../ast.ts'
 import { executionError, type Budget } from '../budget.ts'
 import { functionSignatures, traitsOf } from './signatures.ts'
 import { absent, floatSample, histogramSample, type HistogramRow } from '../vector.ts'
-import {
-  extendedHistogramGrowth,
-  histogramGrowth,
-  histogramInstantGrowth,
-  histogramSum,
-  type HistogramSeries,
-  type Noting,
-} from './range-histograms.ts'
+import { extendedHistogramGrowth, histogramGrowth, histogramSum, type HistogramSeries, type Noting } from './range-histograms.ts'
+import { mixedEvents, mixedInstantGrowth } from './range-mixed.ts'
+import { removeStale, splitHistograms } from './sample-kinds.ts'
 
 /** A range function over a selector or a subquery, as plain data. */
 export type RangeCall = Readonly<{
@@ -335,7 +328,7 @@ export class RangeRunner {
           break
         case 'irate':
         case 'idelta':
-          result = this.#instantMixed(series, a, b, k, noting)
+          result = mixedInstantGrowth({ frame, series, a, b, k }, func === 'irate', noting)
           break
         case 'first_over_time':
           if (floats > 0 && frame.times[lo[k]!]! < series.times[a]!) continue
@@ -371,110 +364,11 @@ export class RangeRunner {
     else if (func === 'ts_of_first_over_time') out[cell] = Math.min(series.times[a]!, floats > 0 ? times[lo[k]!]! : Infinity) / 1000
     else if (func === 'ts_of_last_over_time') out[cell] = Math.max(series.times[b - 1]!, floats > 0 ? times[hi[k]! - 1]! : -Infinity) / 1000
     else if (func === 'resets' || func === 'changes') {
-      const count = this.#mixedEvents(series, a, b, k, func === 'resets')
+      const anchorMs = this.#call.anchored ? this.#times.firstEndMs + k * this.#times.stepMs - this.#call.rangeMs : null
+      const count = mixedEvents({ frame: this.#frame, series, a, b, k }, func === 'resets', anchorMs)
       if (count < 0) present[cell] = absent
       else out[cell] = count
     } else throw new Error(`BUG: no function ${func} for ranges with histograms`)
-  }
-
-  /** Counts resets or changes over floats and histograms, sorted by time; −1 if an anchored range has no samples of its own. */
-  #mixedEvents(series: HistogramSeries, a: number, b: number, k: number, resets: boolean): number {
-    const { lo, hi, times, values, startTimes } = this.#frame
-    let f = lo[k]!
-    const fEnd = hi[k]!
-    let h = a
-    if (this.#call.anchored) {
-      const start = this.#times.firstEndMs + k * this.#times.stepMs - this.#call.rangeMs
-      const fIn = firstAfter(times, f, fEnd, start)
-      const hIn = firstAfter(series.times, a, b, start)
-      if (fIn === fEnd && hIn === b) return -1
-      const fAnchor = fIn > f ? times[fIn - 1]! : -Infinity
-      const hAnchor = hIn > a ? series.times[hIn - 1]! : -Infinity
-      f = fIn
-      h = hIn
-      if (fAnchor !== -Infinity || hAnchor !== -Infinity) {
-        if (fAnchor >= hAnchor) f--
-        else h--
-      }
-    }
-    let count = 0
-    let first = true
-    let previousHistogram: Histogram | null = null
-    let previousValue = 0
-    let previousTime = 0
-    let previousStart = 0
-    while (f < fEnd || h < b) {
-      let histogram: Histogram | null = null
-      let value = 0
-      let time: number
-      let start = 0
-      if (h >= b || (f < fEnd && times[f]! < series.times[h]!)) {
-        value = values[f]!
-        time = times[f]!
-        if (startTimes !== null) start = startTimes[f]!
-        f++
-      } else {
-        histogram = series.histograms[h]!
-        time = series.times[h]!
-        if (series.starts !== null) start = series.starts[h]!
-        h++
-      }
-      if (!first) {
-        if ((histogram === null) !== (previousHistogram === null)) count++
-        else if (resets) {
-          const anew = startedAnew(previousStart, previousTime, start, time)
-          if (anew || (histogram === null ? value < previousValue : detectReset(histogram, previousHistogram!))) count++
-        } else if (histogram !== null) {
-          if (!equals(histogram, previousHistogram!)) count++
-        } else if (value !== previousValue && (value === value || previousValue === previousValue)) count++
-      }
-      first = false
-      previousHistogram = histogram
-      previousValue = value
-      previousTime = time
-      previousStart = start
-    }
-    return count
-  }
-
-  /** irate or idelta of the last two samples of a window, if at least one of them is a histogram. */
-  #instantMixed(series: HistogramSeries, a: number, b: number, k: number, noting: Noting): Histogram | null {
-    const { lo, hi, times, values, startTimes, out, present, base } = this.#frame
-    const isRate = this.#call.func === 'irate'
-    let f = hi[k]! - 1
-    let h = b - 1
-    if (f - lo[k]! + 1 + b - a < 2) return null
-    const lastIsFloat = f >= lo[k]! && times[f]! > series.times[h]!
-    if (lastIsFloat) f--
-    else h--
-    const beforeIsFloat = f >= lo[k]! && (h < a || times[f]! > series.times[h]!)
-    if (lastIsFloat !== beforeIsFloat) {
-      this.#annotations.mixedFloatsHistograms(noting.name, noting.span)
-      return null
-    }
-    if (!lastIsFloat) {
-      const elapsed = series.times[h + 1]! - series.times[h]!
-      if (elapsed === 0) return null
-      const starts = series.starts
-      return histogramInstantGrowth(
-        series.histograms[h]!,
-        series.times[h]!,
-        starts === null ? 0 : starts[h]!,
-        series.histograms[h + 1]!,
-        series.times[h + 1]!,
-        starts === null ? 0 : starts[h + 1]!,
-        isRate,
-        noting,
-      )
-    }
-    const elapsed = times[f + 1]! - times[f]!
-    const anew =
-      isRate &&
-      (values[f + 1]! < values[f]! || (startTimes !== null && startedAnew(startTimes[f]!, times[f]!, startTimes[f + 1]!, times[f + 1]!)))
-    const growth = anew ? values[f + 1]! : values[f + 1]! - values[f]!
-    out[base + k] = isRate ? growth / (elapsed / 1000) : growth
-    present[base + k] = floatSample
-    return null
   }
 
   #countMixed(series: HistogramSeries): void {
@@ -533,64 +427,4 @@ function checkFactors(params: readonly Float64Array[], hasSamples: (step: number
         throw executionError(`invalid ${names[i]} factor. Expected: 0 < ${letters[i]} < 1, got: ${factor.toFixed(6)}`)
     }
   }
-}
-
-/** Removes staleness markers in place; returns the new length. */
-export function removeStale(columns: SampleColumns): number {
-  const { times, values, bits, startTimes, weights } = columns
-  const { length } = columns
-  let i = 0
-  // A marker is a NaN, and makes a sum NaN. So four samples need only one test
-  while (i + 4 <= length && !Number.isNaN(values[i]! + values[i + 1]! + (values[i + 2]! + values[i + 3]!))) i += 4
-  while (i < length) {
-    const value = values[i]!
-    if (value !== value && isStaleAt(bits, i)) break
-    i++
-  }
-  if (i === length) return length
-  let n = i
-  for (; i < length; i++) {
-    const value = values[i]!
-    if (value !== value && isStaleAt(bits, i)) continue
-    times[n] = times[i]!
-    values[n] = value
-    if (startTimes !== null) startTimes[n] = startTimes[i]!
-    if (weights !== null) weights[n] = weights[i]!
-    n++
-  }
-  columns.length = n
-  return n
-}
-
-/** Moves the histograms from the columns to a series of their own. Staleness markers at the end are dropped. */
-export function splitHistograms(columns: SampleColumns): HistogramSeries {
-  const { times, values, bits, startTimes, histograms, weights } = columns
-  const own = histograms!
-  const allocate = (): Float64Array => columns.reusedBuckets?.take(columns.length) ?? new Float64Array(columns.length)
-  const out: HistogramSeries = { times: allocate(), histograms: [], starts: null, length: 0 }
-  const starts = startTimes === null ? null : allocate()
-  let n = 0
-  for (let i = 0; i < columns.length; i++) {
-    const histogram = own[i] ?? null
-    if (histogram === null) {
-      times[n] = times[i]!
-      if (i !== n) {
-        bits[n * 2] = bits[i * 2]! // copied as bits, so that a staleness marker stays one
-        bits[n * 2 + 1] = bits[i * 2 + 1]!
-      }
-      if (startTimes !== null) startTimes[n] = startTimes[i]!
-      if (weights !== null) weights[n] = weights[i]!
-      n++
-      continue
-    }
-    if (values[i] !== values[i] && isStaleAt(bits, i)) continue
-    out.times[out.length] = times[i]!
-    if (starts !== null) starts[out.length] = startTimes![i]!
-    out.histograms.push(histogram)
-    out.length++
-  }
-  out.starts = starts
-  columns.length = n
-  columns.histograms = null
-  return out
 }
