@@ -114,7 +114,9 @@ async function afterCrash(world: StorageWorld, model: StorageModel, rng: Rng, co
   expect(await leftParents(world, storage), context).toEqual([])
   if (!rng.chance(0.2)) return
   await world.clock.advance(300) // blocks that are being cut
-  expect(strays(world), context).toEqual([])
+  // A running storage has spilled chunks in temporary files. They must be gone when it has closed
+  const unspilled = strays(world).filter((path) => !/\/chunks\/\d{8}\.tmp$/.test(path))
+  expect(unspilled, context).toEqual([])
   await live(world, storage, model, rng, 3)
   await verify(world, storage, model, `${context}, written on`)
   await world.run(storage.close())
