@@ -313,7 +313,12 @@ class Hive extends Shape {
     const { length } = this.nodes
     this.#hives++
     await super.restore()
-    await this.#growTo(length)
+    while (this.nodes.length < length) await this.addNode()
+    // Each replica imports each of about a hundred blocks, so the wait is for progress
+    const foreignBlocks = (): number => this.nodes.flatMap((node) => node.blocks()).filter(({ promhive }) => promhive === undefined).length
+    for (let left = foreignBlocks(); left > 0; left = foreignBlocks())
+      await until('another block is imported', () => foreignBlocks() < left, waitMs, 1_000)
+    await this.settled()
   }
 
   override join(): Promise<void> {
