@@ -108,10 +108,7 @@ export class BlockCompaction {
       const made = yield* stepsWhile(steps, () => plan.every(isUnchanged))
       if (made === null) return 'changed'
       const { value: meta } = made
-      if (meta !== null) {
-        this.#deps.blocks.add(meta.ulid)
-        if (this.#deps.blocks.get(meta.ulid) === undefined) throw new PromhiveError('INTERNAL', `block ${meta.ulid} does not open`)
-      }
+      if (meta !== null) this.#deps.blocks.addWritten(meta.ulid)
       for (const block of plan) this.#deps.blocks.remove(block)
       this.#deps.metrics.compactions++
       this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - started) / 1000)

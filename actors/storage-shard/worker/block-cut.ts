@@ -36,7 +36,7 @@ export type Destination = Readonly<{
   chunkRangeMs: number
   /** Whether a block already exists. */
   present: (ulid: string) => boolean
-  /** Called when a new block is visible. */
+  /** Called when a new block is visible. If it throws, the samples stay in the head. */
   written: (ulid: string) => void
   /** Further hints for a block that is begun now. */
   hints: () => readonly string[]
@@ -107,8 +107,7 @@ export class BlockCut {
     if (!present(ulid)) {
       const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: hints() }
       const mine = yield* seriesByLabels([shard])
-      yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
-      written(ulid)
+      if (yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))) written(ulid)
     }
     yield
   }
@@ -141,8 +140,7 @@ export class BlockCut {
       // A block that reached into the future would be read by every rule and instant query
       const bounds = (): Bounds => ({ minTime: start, maxTime: Math.min(end, shard.maxTime + 1) })
       const target: Target = { directory, ulid, bounds, hints: [blockHints.staleSeries, ...hints()] }
-      yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))
-      written(ulid)
+      if (yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))) written(ulid)
     }
     yield
   }
@@ -247,8 +245,7 @@ export class BlockCut {
       const target: Target = { directory, ulid, bounds, hints: [blockHints.outOfOrder, ...hints()] }
       const range = { startMs: start, endMs: end - 1 }
       const chunksOf = (series: number): ChunkData[] => this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
-      yield* this.#write([shard], target, mine, chunksOf)
-      written(ulid)
+      if (yield* this.#write([shard], target, mine, chunksOf)) written(ulid)
       yield
     }
     shard.head.views.beforeRemoval()
@@ -257,12 +254,13 @@ export class BlockCut {
     shard.collections++
   }
 
+  /** Returns false if there are no samples, and thus no block. */
   *#write(
     shards: readonly Shard[],
     { directory, ulid, bounds, hints }: Target,
     members: readonly number[],
     chunksOf: (series: number) => ChunkData[],
-  ): Steps {
+  ): Steps<boolean> {
     const [first] = shards
     const writer = new BlockWriter(this.#disk, directory, ulid, this.#segmentBytesMax)
     let finished = false
@@ -277,8 +275,9 @@ export class BlockCut {
       yield
       const shard = shards.length === 1 && first !== undefined ? { shard: first.id, generation: first.modulus, hive: this.#hive } : null
       const description = { compaction: newCompaction(ulid, hints), shard }
-      yield* writer.finishing(() => ({ ...bounds(), ...description }))
+      const meta = yield* writer.finishing(() => ({ ...bounds(), ...description }))
       finished = true
+      return meta !== null
     } finally {
       this.#metrics.writing--
       if (!finished) abort(writer)

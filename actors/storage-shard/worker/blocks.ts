@@ -3,7 +3,7 @@
 import type { Logger } from '../../../src/base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../../src/base/memory-budget.ts'
 import type { MetricFamily } from '../../../src/base/metrics.ts'
-import { messageOf } from '../../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { utf8Text } from '../../../src/base/bytes.ts'
 import type { CompiledMatcher } from '../../../src/model/matching.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
@@ -373,6 +373,20 @@ export class WorkerBlocks {
       this.#log.warn({ path }, 'corrected the versions in a block of an old Prometheus')
       return readMeta(this.#disk, path)
     }
+  }
+
+  /**
+   * Opens a block that this worker has just written. If that fails, deletes it and throws, so that the caller keeps the source of its
+   * samples. Left on disk, the block would be opened later, without the deletions in between.
+   */
+  addWritten(ulid: string): BlockReader {
+    this.add(ulid)
+    const block = this.#blocks.get(ulid)
+    if (block !== undefined) return block
+    const why = this.broken.get(ulid)?.why ?? 'its meta.json is unreadable'
+    deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
+    this.broken.delete(ulid)
+    throw new PromhiveError('UNAVAILABLE', `cannot open the new block ${ulid}: ${why}`)
   }
 
   /** Opens a block. If it can't be read, it is ignored and logged; all others are served. */

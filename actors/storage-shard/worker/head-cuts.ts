@@ -234,11 +234,7 @@ export class HeadCuts {
       directory: setup.dataDirectory,
       chunkRangeMs: setup.chunkRangeMs,
       present: (ulid) => blocks.isPresent(ulid),
-      written: (ulid) => {
-        blocks.add(ulid)
-        const block = blocks.get(ulid)
-        if (block !== undefined) deletions.wasCut(block, shard.applied)
-      },
+      written: (ulid) => deletions.wasCut(blocks.addWritten(ulid), shard.applied),
       hints: () => deletions.hintsFor(shard.id, shard.applied),
     }
   }

@@ -100,7 +100,13 @@ export class BlockWriter {
     const place = `${this.#parent}/${this.ulid}`
     this.#disk.remove(place)
     this.#disk.rename(this.#directory, place)
-    this.#disk.syncDirectory(this.#parent)
+    try {
+      this.#disk.syncDirectory(this.#parent)
+    } catch (thrown) {
+      // The caller takes the block as not written, and would apply no deletions to it
+      this.#disk.rename(place, this.#directory)
+      throw thrown
+    }
     return meta
   }
 

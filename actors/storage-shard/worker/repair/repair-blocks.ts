@@ -1,7 +1,6 @@
 // The two ends of a repair or import: one node extracts a shard's samples in a time range as a block, and another adds that block to its
 // replica. Nothing is replaced, so two replicas with different damage can complete each other. Compaction removes the duplicates.
 import type { TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
-import { PromhiveError } from '../../../../src/base/errors.ts'
 import { smallest } from '../../../../src/base/extremes.ts'
 import { stepsWhile, type Steps } from '../../../../src/base/steps.ts'
 import type { Labels } from '../../../../src/model/labels.ts'
@@ -106,9 +105,8 @@ function addBlock({ ports: { disk }, setup, blocks, manifests }: WorkerState, sh
   const hints = loss.isImport === true ? [blockHints.outOfOrder] : [blockHints.outOfOrder, repairHint]
   writeMeta(disk, path, { ...meta, ulid, shard: { ...meta.shard!, hive: setup.hive }, compaction: newCompaction(ulid, hints) })
   disk.rename(path, `${setup.dataDirectory}/${ulid}`)
-  blocks.add(ulid)
+  blocks.addWritten(ulid)
   disk.syncDirectory(setup.dataDirectory)
-  if (blocks.get(ulid) === undefined) throw new PromhiveError('UNAVAILABLE', `cannot open block ${ulid}`)
 }
 
 function blocksIn({ blocks }: WorkerState, shard: Shard, span: TimeSpan): BlockReader[] {
