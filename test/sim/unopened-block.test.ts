@@ -1,8 +1,14 @@
 // A block may be written and then fail to open, for example when the process has too many open files. Its samples must stay readable, and
 // it must not appear later without the deletions that it has missed.
 import { describe, expect, it } from 'vitest'
+import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { writeMeta } from '../../src/tsdb/block/meta.ts'
 import { DrivenWorker } from '../support/storage/driven-worker.ts'
+import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const faults = {
   'cannot be opened': (verb, path, known) => verb === 'read' && /\/\w{26}\/index$/.test(path) && !known.some((ulid) => path.includes(ulid)),
@@ -54,4 +60,22 @@ describe.each(Object.keys(faults))('a new block that %s', (fault) => {
     worker.replay()
     expect(worker.stored()).toEqual(worker.wanted)
   })
+})
+
+it.each([0, 1])('the loss of a block of worker %d ends when its meta.json can be read again', async (shard) => {
+  const disk = simulatedDisk(seededRng(1))
+  const world = new StorageWorld(disk, 10_000, { ...smallWorld, shards: 2, workers: 2 })
+  const { workers } = await world.open()
+  const meta = writeBlock(disk, '/data', [{ labels: { __name__: 'm' }, samples: [[100, 1]] }])
+  writeMeta(disk, `/data/${meta.ulid}`, { ...meta, shard: { shard, generation: 1 } })
+  const losses = async () => {
+    await world.run(workers.requestAll(operations.maintain, null))
+    await world.clock.advance(1000)
+    return workers.losses.all.length
+  }
+  disk.failing = (verb, path) => (verb === 'read' && path.endsWith('/meta.json') ? 'too many open files' : null)
+  expect(await losses()).toBe(1)
+  expect(await losses()).toBe(1)
+  disk.failing = null
+  expect(await losses()).toBe(0)
 })

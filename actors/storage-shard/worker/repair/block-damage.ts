@@ -5,6 +5,7 @@ import { messageOf, PromhiveError } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
 import type { Disk } from '../../../../src/ports/disk.ts'
 import { damagedFileOf } from '../../../../src/tsdb/block/corrupt.ts'
+import { readMeta } from '../../../../src/tsdb/block/meta.ts'
 import type { BlockReader } from '../../../../src/tsdb/block/reader.ts'
 import { ulidTimeMs } from '../../../../src/tsdb/block/ulid.ts'
 import { spanOf } from '../../shared/losses.ts'
@@ -70,7 +71,7 @@ export class BlockDamage {
 
   /** Compares the blocks with the manifests. To be called after each reload. */
   reconcile(): void {
-    const { disk, setup, log, shards, blocks, manifests } = this.#deps
+    const { setup, log, shards, blocks, manifests } = this.#deps
     for (const shard of shards.keys()) {
       for (const listed of manifests.of(shard).blocks) {
         const { ulid, startMs, endMs } = listed
@@ -86,13 +87,27 @@ export class BlockDamage {
     }
     for (const { shard, id, block } of manifests.losses) {
       if (block === undefined) continue
-      // Outside a hive, an operator who removes a damaged block accepts its loss.
-      if (setup.hive === undefined && !disk.exists(`${setup.dataDirectory}/${block}`)) manifests.removeLoss(shard, id)
+      if (setup.hive === undefined && !this.#mayBeReadHere(block)) manifests.removeLoss(shard, id)
       else this.#distrust(shard, block)
     }
     if (setup.hive !== undefined) for (const shard of shards.keys()) this.expect(shard, this.foreignBlocks())
     this.deleteInForeign(manifests.importDeletions)
     this.#save()
+  }
+
+  /**
+   * Outside a hive, an operator who removes a damaged block accepts its loss. A block without a readable meta.json counts as a loss of all
+   * shards here, but may turn out to be another worker's, which no scrub of this worker would heal.
+   */
+  #mayBeReadHere(ulid: string): boolean {
+    const { disk, setup, shards } = this.#deps
+    const path = `${setup.dataDirectory}/${ulid}`
+    try {
+      const meta = readMeta(disk, path)
+      return isForeign(meta) || shards.has(shardOf(meta))
+    } catch {
+      return disk.exists(path)
+    }
   }
 
   /** Applies deletions to the foreign blocks that they name. They are passed again and again, which also retries a failed write. */
