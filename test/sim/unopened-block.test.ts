@@ -74,8 +74,20 @@ it.each([0, 1])('the loss of a block of worker %d ends when its meta.json can be
     return workers.losses.all.length
   }
   disk.failing = (verb, path) => (verb === 'read' && path.endsWith('/meta.json') ? 'too many open files' : null)
-  expect(await losses()).toBe(1)
-  expect(await losses()).toBe(1)
+  expect(await losses()).toBe(2)
+  expect(await losses()).toBe(2)
   disk.failing = null
   expect(await losses()).toBe(0)
+})
+
+it('the second worker reports a loss if it alone cannot read the meta.json of its block', async () => {
+  const disk = simulatedDisk(seededRng(1))
+  const world = new StorageWorld(disk, 10_000, { ...smallWorld, shards: 2, workers: 2 })
+  const { workers } = await world.open()
+  const meta = writeBlock(disk, '/data', [{ labels: { __name__: 'm' }, samples: [[100, 1]] }])
+  writeMeta(disk, `/data/${meta.ulid}`, { ...meta, shard: { shard: 1, generation: 1 } })
+  disk.failing = (verb, path) => (verb === 'read' && path.endsWith('/meta.json') ? 'too many open files' : null)
+  await world.run(workers.request(1, operations.maintain, null))
+  await world.clock.advance(1000)
+  expect(workers.losses.all).toMatchObject([{ shard: 1, block: meta.ulid }])
 })

@@ -11,7 +11,7 @@ import { canLink, deleteBlock, setAsideBlock, visitBlocks } from '../../../src/t
 import { encodeMeta, isOfOtherStorage, isOfStaleSeries, readMeta, repairHint, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../src/tsdb/block/reader.ts'
-import { repairIndexVersion } from '../../../src/tsdb/block/repair.ts'
+import { needsIndexRepair, repairIndexVersion } from '../../../src/tsdb/block/repair.ts'
 import type { ReadViews } from '../../../src/tsdb/head/read-view.ts'
 import type { SeriesPart } from '../../../src/tsdb/query/merged-source.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
@@ -363,12 +363,12 @@ export class WorkerBlocks {
     this.#onReload()
   }
 
-  /** Reads a block's meta.json. If that fails, only worker 0 attempts a repair and throws; the others return null. */
+  /** Reads a block's meta.json. Only worker 0 repairs that of an old Prometheus; until then, the others return null. */
   #metaOf(path: string): BlockMeta | null {
     try {
       return readMeta(this.#disk, path)
     } catch (thrown) {
-      if (this.#setup.worker > 0) return null
+      if (this.#setup.worker > 0) return needsIndexRepair(this.#disk, path) ? null : readMeta(this.#disk, path)
       if (!repairIndexVersion(this.#disk, path)) throw thrown
       this.#log.warn({ path }, 'corrected the versions in a block of an old Prometheus')
       return readMeta(this.#disk, path)

@@ -5,6 +5,10 @@ import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { replaceFile, type Disk } from '../../ports/disk.ts'
 import { metaFile } from './meta.ts'
 
+export function needsIndexRepair(disk: Disk, block: string): boolean {
+  return oldMeta(disk, block) !== null
+}
+
 /** Returns true if the block was repaired and can now be opened. Does nothing if its meta.json cannot be read. */
 export function repairIndexVersion(disk: Disk, block: string): boolean {
   const meta = oldMeta(disk, block)
