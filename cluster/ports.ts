@@ -43,8 +43,17 @@ export interface Log {
   append(shard: ShardId, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome>
   /** Records from `from` on, gapless and in order, up to the end at the time of the call. */
   read(shard: ShardId, from: Offset): AsyncIterable<LogRecord>
-  /** Calls the handler for every record from `from` on, in order, when it is durable, until cancelled. */
-  follow(shard: ShardId, from: Offset, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void
+  /**
+   * Calls the handler for every record from `from` on, in order, when it is durable, until cancelled.
+   * @param room awaited before each batch of stored records, so that a long backlog is not read faster than it is used.
+   */
+  follow(
+    shard: ShardId,
+    from: Offset,
+    handler: (record: LogRecord) => void,
+    failed: (why: LogReadFailure) => void,
+    room?: () => Promise<void>,
+  ): () => void
   /** Offset of the last durable record; 0 if there is none. */
   end(shard: ShardId): Offset
   /** Offset of the first record that still exists; end + 1 if there is none. */

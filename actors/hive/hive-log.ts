@@ -520,7 +520,13 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /** Passes each record from an offset on to the local replica, to remote write, and to the copy on disk (received-records.ts). */
-  follow(shard: ShardId, from: Offset, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void {
+  follow(
+    shard: ShardId,
+    from: Offset,
+    handler: (record: LogRecord) => void,
+    failed: (why: LogReadFailure) => void,
+    room?: () => Promise<void>,
+  ): () => void {
     if (!this.#needed.has(shard)) this.#needed.set(shard, from)
     this.confirmed.receive(shard, from - 1)
     const take = (record: LogRecord): void => {
@@ -529,7 +535,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       this.#received?.take(shard, record)
       handler(record)
     }
-    return this.#log.follow(shard, from, take, failed)
+    return this.#log.follow(shard, from, take, failed, room)
   }
   end(shard: ShardId): Offset {
     return this.#log.end(shard)

@@ -9,6 +9,8 @@ import { unpackRecord } from './log-packing.ts'
 
 /** Largest size of one read, unless a single record is larger. */
 const spanBytesMax = 512 << 10
+/** Labels compress so well that the records of one read can be many times as large. A span ends when they reach this size. */
+const unpackedBytesMax = 2 << 20
 /** Reading across a gap of this size is cheaper than a separate read. */
 const gapBytesMax = 4 << 10
 
@@ -48,7 +50,7 @@ export class LogReader {
       return { failure: { kind: 'corrupt', offset: from, why: messageOf(thrown) } }
     }
     const records: LogRecord[] = []
-    for (let i = 0; i < count; i++) {
+    for (let i = 0, unpackedBytes = 0; i < count && unpackedBytes < unpackedBytesMax; i++) {
       const at = run.positions[start + i]! - position
       const length = run.lengths[start + i]!
       const head = decodeRecordHead(bytes, view, at, bytes.length, position + at)
@@ -70,6 +72,7 @@ export class LogReader {
         if (i > 0) break
         return { failure: { kind: 'corrupt', offset: from, why: `${record} in ${run.segment.file.path} at ${position}` } }
       }
+      unpackedBytes += record.length
       records.push({ offset: head.offset, publisher: head.publisher, sequence: head.sequence, bytes: record })
     }
     return { records }

@@ -165,18 +165,24 @@ class DiskLog implements EmbeddedLog {
     }
   }
 
-  follow(shard: number, from: number, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void {
+  follow(
+    shard: number,
+    from: number,
+    handler: (record: LogRecord) => void,
+    failed: (why: LogReadFailure) => void,
+    room?: () => Promise<void>,
+  ): () => void {
     const follower: Follower = { next: from, live: false, handler, failed }
     let followers = this.#followers.get(shard)
     if (followers === undefined) this.#followers.set(shard, (followers = new Set()))
     followers.add(follower)
-    void this.#catchUp(shard, follower, followers)
+    void this.#catchUp(shard, follower, followers, room)
     return () => void followers.delete(follower)
   }
 
   /** Feeds a follower from the disk until it has caught up. From then on, `#publish` passes it each new record. */
-  async #catchUp(shard: number, follower: Follower, followers: Set<Follower>): Promise<void> {
-    await Promise.resolve()
+  async #catchUp(shard: number, follower: Follower, followers: Set<Follower>, room?: () => Promise<void>): Promise<void> {
+    await room?.()
     while (followers.has(follower) && !this.#closed) {
       const end = this.end(shard)
       if (follower.next === end + 1) {
@@ -196,6 +202,7 @@ class DiskLog implements EmbeddedLog {
         follower.handler(record)
       }
       await this.#pause()
+      await room?.()
     }
   }
 

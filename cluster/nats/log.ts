@@ -154,11 +154,7 @@ class NatsLog implements SharedLog {
     }
   }
 
-  follow(shard: ShardId, from: Offset, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void {
-    return this.#feed(shard, from, handler, failed)
-  }
-
-  #feed(
+  follow(
     shard: ShardId,
     from: Offset,
     handler: (record: LogRecord) => void,
@@ -214,7 +210,7 @@ class NatsLog implements SharedLog {
     let failure: LogReadFailure | null = null
     let wake = (): void => {}
     let makeRoom = (): void => {}
-    const cancel = this.#feed(
+    const cancel = this.follow(
       shard,
       from,
       (record) => {

@@ -117,7 +117,7 @@ type FollowerDependencies = Readonly<{
 }>
 
 function follower({ wire, stream, ends, isLost, cancels }: FollowerDependencies): SharedLog['follow'] {
-  return (shard, from, handler, failed) => {
+  return (shard, from, handler, failed, room) => {
     const one = stream(shard)
     let next = from
     /** The last record delivered. If its offset now holds another record, NATS has lost data. */
@@ -130,12 +130,10 @@ function follower({ wire, stream, ends, isLost, cancels }: FollowerDependencies)
     const wake = (): void => {
       if (coming) return
       coming = true
-      wire.clock.after(wire.delayMs(), () => {
-        coming = false
-        deliver()
-      })
+      wire.clock.after(wire.delayMs(), () => (room === undefined ? deliver() : void room().then(deliver)))
     }
     const deliver = (): void => {
+      coming = false
       if (!one.watchers.has(wake) || !wire.hears(one)) return
       const { first, last } = one
       const replaced = before !== null && next > first && one.at(next - 1) !== before

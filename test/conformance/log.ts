@@ -148,6 +148,22 @@ export function logConformance(name: string, open: () => Promise<{ log: Log; reo
       await log.close()
     })
 
+    it('delivers a backlog only when the follower has room', async () => {
+      const { log } = await open()
+      for (let i = 1; i <= 3; i++) await log.append(1, bytes(`${i}`), id(i))
+      const [seen, room] = [[], Promise.withResolvers()]
+      let isWaiting = false
+      const take = (record) => seen.push(record.offset)
+      const cancel = log.follow(1, 1, take, expect.fail, () => ((isWaiting = true), room.promise))
+      await expect.poll(() => isWaiting).toBe(true)
+      await log.append(1, bytes('4'), id(4))
+      expect(seen).toEqual([])
+      room.resolve()
+      await expect.poll(() => seen).toEqual([1, 2, 3, 4])
+      cancel()
+      await log.close()
+    })
+
     it('drops what every shard has trimmed, and keeps ends and offsets over a restart', async () => {
       const { log, reopen, trimDrops } = await open()
       if (!trimDrops) return log.close()

@@ -118,6 +118,7 @@ export class LogFeeder {
     const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
     held.replay = { end: Infinity, done }
     for await (const record of this.#options.others!.received(shard, offset + 1)) {
+      await owner.outbox.room()
       if (isOver()) return offset
       if (this.#splitsAt(held, record)) await this.#split(owner, held, shard, record)
       else this.#forward(owner, shard, record)
@@ -185,6 +186,7 @@ export class LogFeeder {
         send(owner, { kind: 'skip', shard, until })
         this.#follow(owner, log, shard, until + 1)
       },
+      () => outbox.room(),
     )
     held.unfollow = cancel
   }

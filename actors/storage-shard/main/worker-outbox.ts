@@ -1,5 +1,5 @@
 // Batches the records for a storage worker, because a message between threads costs more than applying a record. Records that nobody waits
-// for are deferred for some seconds, or until a request needs them.
+// for are deferred for some seconds, or until a request needs them. Readers of the log wait while the worker is behind.
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { WorkerRecord } from '../shared/worker-protocol.ts'
 import { hasDeletions } from '../../../protocols/bus/write-batch.ts'
@@ -9,6 +9,8 @@ const replayBytes = 256 << 10
 /** Limits on the age and total size of deferred records. Applied together, many samples need only one lookup of their series. */
 const waitMs = 10_000
 const waitBytesMax = 4 << 20
+/** Reading a log is much faster than applying it. Without this limit, a whole backlog would wait in the worker's port. */
+export const unappliedBytesMax = 8 << 20
 
 /** Passing a buffer to a thread costs more than copying this many bytes. */
 export const smallBytesMax = 4 << 10
@@ -23,6 +25,9 @@ export class WorkerOutbox {
   readonly #waiting = new Map<number, WorkerRecord[]>()
   #waitingBytes = 0
   #willHurry = false
+  /** The size of the records that the worker has been sent, and has yet to apply. */
+  #unappliedBytes = 0
+  #room: PromiseWithResolvers<void> | null = null
 
   constructor(clock: Clock, send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void) {
     this.#clock = clock
@@ -77,11 +82,25 @@ export class WorkerOutbox {
     this.#isFlushing = false
     if (this.#records.length === 0) return
     const records = joinSmall(this.#records)
+    this.#unappliedBytes += this.#bytes
     this.#records = []
     this.#bytes = 0
     // a record with its own buffer is transferred, one in a larger buffer is copied
     const transfer = records.flatMap(({ bytes }) => (bytes.byteLength === bytes.buffer.byteLength ? [bytes.buffer as ArrayBuffer] : []))
     this.#send(records, transfer)
+  }
+
+  /** Resolves when the worker can take more records. */
+  room(): Promise<void> {
+    return this.#unappliedBytes > unappliedBytesMax ? (this.#room ??= Promise.withResolvers()).promise : Promise.resolve()
+  }
+
+  /** Must be called when the worker has applied records of this size. */
+  applied(bytes: number): void {
+    this.#unappliedBytes -= bytes
+    if (this.#unappliedBytes > unappliedBytesMax) return
+    this.#room?.resolve()
+    this.#room = null
   }
 
   /** Drops the deferred records of a shard. */
@@ -94,6 +113,7 @@ export class WorkerOutbox {
     this.#bytes = 0
     this.#waiting.clear()
     this.#waitingBytes = 0
+    this.applied(this.#unappliedBytes)
   }
 
   #queue(record: WorkerRecord): void {

@@ -274,7 +274,8 @@ export class StorageWorkers {
         running.leaving.delete(message.shard)
         return
       case 'applied': {
-        const { offsets, refusals } = message
+        const { offsets, refusals, recordBytes = 0 } = message
+        running.outbox.applied(recordBytes)
         for (let i = 0; i < offsets.length; i += 3) {
           const shard = offsets[i]!
           const offset = offsets[i + 1]!

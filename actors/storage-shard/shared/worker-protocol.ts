@@ -132,7 +132,13 @@ export type FromWorker =
   /**
    * Acks. `offsets` has a triple of shard, offset and publisher for each record. `refusals` is keyed by the index at which a triple starts.
    */
-  | Readonly<{ kind: 'applied'; offsets: Float64Array; refusals: ReadonlyMap<number, Uint32Array> | null; headBytes?: number }>
+  | Readonly<{
+      kind: 'applied'
+      offsets: Float64Array
+      refusals: ReadonlyMap<number, Uint32Array> | null
+      headBytes?: number
+      recordBytes?: number
+    }>
   /** A snapshot with all records up to offset `applied` is durable: the log before `trimBefore` is not needed any more. */
   | Readonly<{ kind: 'snapshot'; shard: number; applied: number; trimBefore: number }>
   | Readonly<{ kind: 'answer'; id: number; body: unknown }>

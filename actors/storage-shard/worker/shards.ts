@@ -205,6 +205,7 @@ export class WorkerShards {
   #apply(records: readonly WorkerRecord[]): void {
     const { schedule, hinted, cuts, send } = this.#deps
     const offsets = new Float64Array(records.length * 3)
+    const recordBytes = records.reduce((total, { bytes }) => total + bytes.length, 0)
     let refused: Map<number, Uint32Array> | null = null
     const counts = new Float64Array(countsLength)
     const refusals: number[] = []
@@ -233,7 +234,7 @@ export class WorkerShards {
         cuts.removeUnused(shard, !this.#caughtUp.has(shard.id))
     })
     for (let i = 0; i < countsLength; i++) this.counters.totals[i]! += counts[i]!
-    send({ kind: 'applied', offsets, refusals: refused, headBytes: headBytes(this.#deps.head) })
+    send({ kind: 'applied', offsets, refusals: refused, headBytes: headBytes(this.#deps.head), recordBytes })
   }
 }
 

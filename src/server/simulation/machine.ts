@@ -108,13 +108,14 @@ export class Machine {
         recordBytesMax: log.recordBytesMax,
         append: (shard, record, id) => this.arrive(log.append(shard, record, id)),
         read: (shard, from) => log.read(shard, from),
-        follow: (shard, from, handler, failed) => {
+        follow: (shard, from, handler, failed, room) => {
           let isOver = false
           const cancel = log.follow(
             shard,
             from,
             (record) => this.pass(() => isOver || handler(record)),
             (why) => this.pass(() => isOver || failed(why)),
+            room,
           )
           return () => {
             isOver = true

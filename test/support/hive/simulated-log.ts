@@ -28,7 +28,7 @@ export function simulatedLog(inner: Log, clock: Clock, rng: Rng, faults: Readonl
       return outcome.kind === 'ok' && rng.chance(faults.lostReply) ? { kind: 'ambiguous', why: 'simulated: reply lost' } : outcome
     },
     read: (shard, from) => inner.read(shard, from),
-    follow: (shard, from, handler, failed) => inner.follow(shard, from, handler, failed),
+    follow: (...follower) => inner.follow(...follower),
     end: (shard) => inner.end(shard),
     first: (shard) => inner.first(shard),
     trim: (shard, before) => inner.trim(shard, before),

@@ -1,6 +1,6 @@
 // Which records go to a storage worker in one message, and when.
 import { expect, it } from 'vitest'
-import { WorkerOutbox } from '../../../actors/storage-shard/main/worker-outbox.ts'
+import { unappliedBytesMax, WorkerOutbox } from '../../../actors/storage-shard/main/worker-outbox.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
 function outbox() {
@@ -49,4 +49,23 @@ it('keeps the order of a shard, and sends early where much waits', async () => {
   expect(sent).toEqual(['0:1 0:2', '0:3 0:4 0:5'])
   await clock.advance(10_000)
   expect(sent).toHaveLength(2)
+})
+
+it.each([
+  ['has applied some', (box) => box.applied(1)],
+  ['has ended', (box) => box.clear()],
+])('has no room beyond its limit of unapplied records, until the worker %s', async (_, makeRoom) => {
+  const { box, clock, record } = outbox()
+  box.add(record(0, 1, unappliedBytesMax), false)
+  box.flush()
+  await box.room()
+  box.add(record(0, 2, 1), false)
+  box.flush()
+  let woken = 0
+  for (let reader = 0; reader < 2; reader++) void box.room().then(() => woken++)
+  await clock.settle()
+  expect(woken).toBe(0)
+  makeRoom(box)
+  await clock.settle()
+  expect(woken).toBe(2)
 })
