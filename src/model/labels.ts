@@ -87,6 +87,11 @@ export function metricName(labels: Labels): string {
   return labelValue(labels, metricNameLabel)
 }
 
+/** A copy without spare capacity. An array that grew by `push` has room for 16 more items, which triples the size of a small set. */
+export function trimmed(labels: string[]): Labels {
+  return labels.slice()
+}
+
 /** Sets or replaces a label. An empty value removes it. */
 export function withLabel(labels: Labels, name: string, value: string): Labels {
   const out: string[] = []
@@ -101,19 +106,19 @@ export function withLabel(labels: Labels, name: string, value: string): Labels {
     out.push(labels[i]!, labels[i + 1]!)
   }
   if (!placed) out.push(name, value)
-  return out
+  return trimmed(out)
 }
 
 export function withoutLabels(labels: Labels, names: ReadonlySet<string>): Labels {
   const out: string[] = []
   for (let i = 0; i < labels.length; i += 2) if (!names.has(labels[i]!)) out.push(labels[i]!, labels[i + 1]!)
-  return out
+  return trimmed(out)
 }
 
 export function onlyLabels(labels: Labels, names: ReadonlySet<string>): Labels {
   const out: string[] = []
   for (let i = 0; i < labels.length; i += 2) if (names.has(labels[i]!)) out.push(labels[i]!, labels[i + 1]!)
-  return out
+  return out.length === labels.length ? labels : trimmed(out)
 }
 
 /** A string that is equal exactly if the label sets are, as a key for a Map. Also works for other lists of texts. */
@@ -121,6 +126,11 @@ export function labelsKey(labels: Labels): string {
   const key = labels.join('\xff')
   const needsEscapes = key.includes('\0') || labels.some((text) => text.includes('\xff'))
   return needsEscapes ? labels.map(keyPart).join('\xff') : key
+}
+
+/** A key of the values of these labels. It is joined, because a concatenated string takes several times the memory of its text. */
+export function valuesKey(labels: Labels, names: readonly string[]): string {
+  return names.length === 1 ? labelValue(labels, names[0]!) : labelsKey(names.map((name) => labelValue(labels, name)))
 }
 
 /** Escapes a text for a key whose parts are separated by U+00FF. Unlike the byte 0xff in UTF-8, that character (ÿ) is legal in labels. */

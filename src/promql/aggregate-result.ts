@@ -128,7 +128,7 @@ export function accumulated(
   budget: Budget,
 ): PartialAggregate {
   if (groupsByMetadata(names, without)) settleNames(input)
-  const accumulator = new Accumulator(op, input.steps, new Grouping(names, without), span, annotations, budget)
+  const accumulator = new Accumulator(op, input.steps, new Grouping(names, without, budget), span, annotations, budget)
   for (let i = 0; i < input.length; i++) {
     budget.tick(input.steps)
     accumulator.add(

@@ -1,10 +1,11 @@
 // sum, avg, count, group, min, max, stddev and stdvar, computed in columns for all groups and steps. All but stddev and stdvar can be
 // divided: each shard aggregates its own series, and the partial results are merged. Source of the arithmetic: prometheus promql/engine.go.
 import { addInPlace } from './functions/histogram-kernels.ts'
+import { keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
 import { counterReset, type Histogram } from '../model/histogram.ts'
 import { divide, multiply, overflows } from '../model/histogram-arithmetic.ts'
 import { addToSum, mergeSums, startSum, type HistogramSum } from '../model/histogram-sum.ts'
-import { keyPart, labelsKey, labelValue, metricName, onlyLabels, type Labels } from '../model/labels.ts'
+import { labelsKey, metricName, onlyLabels, trimmed, valuesKey, type Labels } from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { Span } from './ast.ts'
 import type { Budget } from './budget.ts'
@@ -12,17 +13,22 @@ import { floatSample, histogramSample, isMetadataLabel, type HistogramRow } from
 
 export type AccumulatedOp = 'sum' | 'avg' | 'count' | 'group' | 'min' | 'max' | 'stddev' | 'stdvar'
 
+/** Beyond this, few series share their labels, and remembering them would keep a label set of each series alive. */
+const seenMax = 4_096
+
 /** Finds the group of a series. Groups are numbered in the order in which they appear. */
 export class Grouping {
   readonly labels: Labels[] = []
   readonly #names: readonly string[]
   readonly #nameSet: ReadonlySet<string>
   readonly #without: boolean
+  readonly #budget: Budget
   readonly #groups = new Map<string, number>()
   /** Groups by the label sets that were seen; null if these are different objects for each series. */
   readonly #seen: Map<Labels, number> | null
   /** @param isShared whether series often have the same object as labels. */
-  constructor(names: readonly string[], without: boolean, isShared = false) {
+  constructor(names: readonly string[], without: boolean, budget: Budget, isShared = false) {
+    this.#budget = budget
     this.#seen = isShared && names.length > 0 ? new Map() : null
     this.#names = names
     this.#nameSet = new Set(names)
@@ -32,7 +38,9 @@ export class Grouping {
   groupOf(labels: Labels): number {
     if (this.#seen === null) return this.#find(labels)
     let group = this.#seen.get(labels)
-    if (group === undefined) this.#seen.set(labels, (group = this.#find(labels)))
+    if (group !== undefined) return group
+    group = this.#find(labels)
+    if (this.#seen.size < seenMax) this.#seen.set(labels, group)
     return group
   }
   /** The group with exactly these labels, which come from a partial result. A grouping uses either this or `groupOf`. */
@@ -46,9 +54,7 @@ export class Grouping {
       if (this.labels.length === 0) this.labels.push([])
       return 0
     }
-    let key = ''
-    if (names.length === 1) key = labelValue(labels, names[0]!)
-    else for (const name of names) key += keyPart(labelValue(labels, name)) + '\xff'
+    const key = valuesKey(labels, names)
     const known = this.#groups.get(key)
     return known === undefined ? this.#known(key, onlyLabels(labels, this.#nameSet)) : known
   }
@@ -59,11 +65,12 @@ export class Grouping {
       if (isMetadataLabel(name) || this.#nameSet.has(name)) continue
       out.push(name, labels[i + 1]!)
     }
-    return out
+    return trimmed(out)
   }
   #known(key: string, labels: Labels): number {
     const known = this.#groups.get(key)
     if (known !== undefined) return known
+    this.#budget.reserve(labelSetBytes(labels) + keyBytes(key))
     const group = this.labels.length
     this.#groups.set(key, group)
     this.labels.push(labels)
@@ -86,8 +93,7 @@ export const incremental = 16
 /** Keeps the sum of up to 2³² finite values finite. */
 const sumScale = 2 ** -32
 
-/** Memory of the labels and key of a group; then of a HistogramCell without its buckets. */
-const groupBytes = 250
+/** Memory of a HistogramCell without its buckets. */
 const histogramCellBytes = 1_400
 
 /** Histograms of one group at one step. */
@@ -152,7 +158,6 @@ export class Accumulator {
     }
     const bytesPerCell = 1 + 8 * (avg ? 4 : spread ? 3 : sums ? 2 : 1)
     this.#budget.cells(cells, bytesPerCell)
-    this.#budget.reserve((capacity - this.#capacity) * groupBytes)
     this.#state = grow(this.#state, cells)
     this.#sum = growNumbers(this.#sum, this.#op === 'count' ? 0 : cells)
     this.#rest = growNumbers(this.#rest, avg || sums ? cells : 0)

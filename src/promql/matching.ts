@@ -1,6 +1,6 @@
 // Binary operators between two vectors. The series that belong together are found once for all steps;
 // then each pair is a loop over columns. Source: prometheus promql/engine.go VectorBinop, VectorAnd, VectorOr, VectorUnless.
-import { keyPart, labelsKey, labelValue, onlyLabels, printLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
+import { labelsKey, labelValue, onlyLabels, valuesKey, printLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
 import { executionError, type Budget } from './budget.ts'
@@ -13,7 +13,6 @@ import {
   emptyVector,
   floatSample,
   histogramSample,
-  isMetadataLabel,
   nextRow,
   pushRow,
   settleNames,
@@ -22,7 +21,7 @@ import {
   type HistogramRow,
   type Vector,
 } from './vector.ts'
-import { labelSetBytes } from '../base/query-memory/estimate.ts'
+import { copiedBytes, keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
 
 export type BinaryContext = Readonly<{
   op: BinaryOp
@@ -38,19 +37,9 @@ export type BinaryContext = Readonly<{
 
 /** The labels that have to be equal on both sides, as a key. */
 function signature(labels: Labels, matching: VectorMatching, names: readonly string[], nameSet: ReadonlySet<string>): string {
-  if (matching.on) {
-    if (names.length === 1) return labelValue(labels, names[0]!)
-    let key = ''
-    for (const name of names) key += keyPart(labelValue(labels, name)) + '\xff'
-    return key
-  }
-  let key = ''
-  for (let i = 0; i < labels.length; i += 2) {
-    const name = labels[i]!
-    if (isMetadataLabel(name) || nameSet.has(name)) continue
-    key += keyPart(name) + '\xff' + keyPart(labels[i + 1]!) + '\xff'
-  }
-  return key
+  if (matching.on) return valuesKey(labels, names)
+  const rest = withoutMetadata(labels)
+  return labelsKey(names.length === 0 ? rest : withoutLabels(rest, nameSet))
 }
 
 /** Assigns numbers to signatures, the same for matching series of both sides. */
@@ -59,7 +48,9 @@ class Signatures {
   readonly #names: readonly string[]
   readonly #nameSet: ReadonlySet<string>
   readonly #known = new Map<string, number>()
-  constructor(matching: VectorMatching) {
+  readonly #budget: Budget
+  constructor(matching: VectorMatching, budget: Budget) {
+    this.#budget = budget
     this.#matching = matching
     this.#names = [...matching.labels].sort()
     this.#nameSet = new Set(matching.labels)
@@ -72,7 +63,10 @@ class Signatures {
     for (let i = 0; i < vector.length; i++) {
       const key = signature(vector.labels[i]!, this.#matching, this.#names, this.#nameSet)
       let number = this.#known.get(key)
-      if (number === undefined) this.#known.set(key, (number = this.#known.size))
+      if (number === undefined) {
+        this.#budget.reserve(keyBytes(key))
+        this.#known.set(key, (number = this.#known.size))
+      }
       out[i] = number
     }
     return out
@@ -149,7 +143,7 @@ export function setOperation(left: Vector, right: Vector, matching: VectorMatchi
   settleNames(left)
   settleNames(right)
   const { steps } = left
-  const signatures = new Signatures(matching)
+  const signatures = new Signatures(matching, budget)
   const leftOf = signatures.of(left)
   const rightOf = signatures.of(right)
   budget.tick((left.length + right.length) * 8)
@@ -283,7 +277,7 @@ class Join {
     this.#one = this.#swapped ? left : right
     this.#fillMany = this.#swapped ? matching.fillRight : matching.fillLeft
     this.#fillOne = this.#swapped ? matching.fillLeft : matching.fillRight
-    const signatures = new Signatures(matching)
+    const signatures = new Signatures(matching, context.budget)
     this.#manyOf = signatures.of(this.#many)
     this.#oneOf = signatures.of(this.#one)
     this.#signatureCount = signatures.count
@@ -448,7 +442,10 @@ class Join {
     if (!oneToOne) {
       const key = `${signatureNumber}\xff${labelsKey(labels)}`
       inserted = this.#inserted.get(key) ?? null
-      if (inserted === null) this.#inserted.set(key, (inserted = new Uint8Array(this.#steps)))
+      if (inserted === null) {
+        this.#inserted.set(key, (inserted = new Uint8Array(this.#steps)))
+        this.#context.budget.reserve(keyBytes(key) + copiedBytes(inserted))
+      }
     }
     this.#context.onMatch?.(labels)
     return { labels, createdUs, row: -1, matchedBase: signatureNumber * this.#steps, inserted }

@@ -1,5 +1,6 @@
 // topk, bottomk, limitk, limit_ratio, quantile and count_values: aggregations that need the single values or series of a group.
 // Source: prometheus promql/engine.go. Among equal values, the same series stay as in Prometheus, because this uses the same heap.
+import { keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
 import { appendAll } from '../base/append-all.ts'
 import { quantileOfAny } from '../kernels/over-time.ts'
 import { labelsKey, onlyLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
@@ -33,15 +34,20 @@ export type RankedAggregation = Readonly<{
   exprSpan: Span
 }>
 
+/** Memory of the empty list or Map for the rows of a group. */
+const groupRowsBytes = 250
+
 /** Rows of each group, in the order of the series. Groups are in the order in which they appear. */
-function groupRows(input: Vector, grouping: readonly string[], without: boolean): { labels: Labels[]; rows: Int32Array[] } {
+function groupRows(input: Vector, grouping: readonly string[], without: boolean, budget: Budget): { labels: Labels[]; rows: Int32Array[] } {
   if (groupsByMetadata(grouping, without)) settleNames(input)
-  const groups = new Grouping(grouping, without)
+  const groups = new Grouping(grouping, without, budget)
   const rows: number[][] = []
   for (let i = 0; i < input.length; i++) {
     const group = groups.groupOf(input.labels[i]!)
-    ;(rows[group] ??= []).push(i)
+    if (group < rows.length) rows[group]!.push(i)
+    else rows.push([i])
   }
+  budget.reserve(rows.length * groupRowsBytes + input.length * Int32Array.BYTES_PER_ELEMENT)
   return { labels: groups.labels, rows: rows.map((of) => Int32Array.from(of)) }
 }
 
@@ -123,7 +129,7 @@ export function keepExtremes(
   ks: Float64Array | null,
 ): Vector {
   const { steps, values, presence } = input
-  const groups = groupRows(input, grouping, without)
+  const groups = groupRows(input, grouping, without, budget)
   budget.reserve(input.length * steps)
   const kept = new Uint8Array(input.length * steps)
   const order: number[] = []
@@ -196,7 +202,7 @@ export function keepFirst(input: Vector, { grouping, without }: RankedAggregatio
   budget.reserve(input.length * steps)
   const kept = new Uint8Array(input.length * steps)
   const found = new Int32Array(steps)
-  for (const rows of groupRows(input, grouping, without).rows) {
+  for (const rows of groupRows(input, grouping, without, budget).rows) {
     found.fill(0)
     for (const row of rows) {
       budget.tick(steps)
@@ -256,7 +262,7 @@ export function groupQuantile(
   budget: Budget,
 ): Vector {
   const { steps, values, presence } = input
-  const groups = groupRows(input, grouping, without)
+  const groups = groupRows(input, grouping, without, budget)
   const out = startVector(steps, groups.rows.length, budget)
   groups.rows.forEach((rows, group) => {
     const members = rows.length
@@ -304,9 +310,6 @@ export function groupQuantile(
   return out
 }
 
-/** Memory of the Map with the rows of a group. */
-const groupRowsBytes = 250
-
 /** count_values: counts the series of a group that have the same value. Gives one series for each value, which is in the label `name`. */
 export function countValues(input: Vector, { grouping, without }: RankedAggregation, name: string, budget: Budget): Vector {
   settleNames(input)
@@ -323,6 +326,7 @@ export function countValues(input: Vector, { grouping, without }: RankedAggregat
   const rowOf = (labels: Labels): number => {
     const key = labelsKey(labels)
     if (!rows.has(key)) {
+      budget.reserve(labelSetBytes(labels) + keyBytes(key))
       const base = nextRow(out, budget)
       out.presence.fill(absent, base, base + steps)
       rows.set(key, out.length)

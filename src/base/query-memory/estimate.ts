@@ -24,3 +24,8 @@ export function listBytes<T>(list: readonly T[], bytesOf: (item: T) => number): 
 export function labelSetBytes(labels: readonly string[]): number {
   return 160 + labels.length * 8
 }
+
+/** The size of a text that was made as the key of a Map, and of its entry. */
+export function keyBytes(key: string): number {
+  return 80 + key.length
+}

@@ -1,5 +1,6 @@
 // histogram_quantile, histogram_quantiles and histogram_fraction, for vectors with classic buckets, native histograms, or both. The buckets
 // of each classic histogram are found once, and then only their counts are collected at each step. Source: prometheus promql/functions.go.
+import { keyBytes, labelSetBytes } from '../../base/query-memory/estimate.ts'
 import { labelsKey, labelValue, metricName, withLabel, withoutLabels, type Labels } from '../../model/labels.ts'
 import { openMetricsFloat, parseGoFloat } from '../../model/number-text.ts'
 import type { Annotations } from '../annotations.ts'
@@ -25,6 +26,8 @@ import type { Histogram } from '../../model/histogram.ts'
 type Classic = Readonly<{ labels: Labels; rows: readonly number[]; bounds: readonly number[] }>
 
 const bucketLabel: ReadonlySet<string> = new Set(['le'])
+/** Memory of the lists of rows and bounds of a classic histogram. */
+const classicBytes = 400
 
 /** Divides an argument into native and classic histograms, and finds those with the same labels. */
 class HistogramArgument {
@@ -34,7 +37,7 @@ class HistogramArgument {
   /** For rows with native histograms: the classic histogram with the same labels. */
   readonly twin = new Map<number, Classic>()
   readonly input: Vector
-  constructor(input: Vector, span: Span, annotations: Annotations, delayed: boolean) {
+  constructor(input: Vector, span: Span, annotations: Annotations, { delayed, budget }: FunctionContext) {
     this.input = settleNames(input)
     const groups = new Map<string, { labels: Labels; rows: number[]; bounds: number[] }>()
     const { steps } = input
@@ -53,7 +56,10 @@ class HistogramArgument {
       const rest = withoutLabels(labels, bucketLabel)
       const key = labelsKey(rest)
       let group = groups.get(key)
-      if (group === undefined) groups.set(key, (group = { labels: rest, rows: [], bounds: [] }))
+      if (group === undefined) {
+        budget.reserve(classicBytes + labelSetBytes(rest) + keyBytes(key))
+        groups.set(key, (group = { labels: rest, rows: [], bounds: [] }))
+      }
       group.rows.push(i)
       group.bounds.push(bound)
     }
@@ -103,6 +109,7 @@ class Output {
     const key = labelsKey(shown)
     const known = this.#rows.get(key)
     if (known !== undefined) return known
+    budget.reserve(labelSetBytes(shown) + key.length)
     const base = nextRow(this.vector, budget)
     this.vector.presence.fill(absent, base, base + this.vector.steps)
     const row = this.vector.length
@@ -217,7 +224,7 @@ export function histogramQuantile(
   context: FunctionContext,
 ): Vector {
   checkQuantiles(phis, spans[0], annotations)
-  const argument = new HistogramArgument(input, spans[1], annotations, context.delayed)
+  const argument = new HistogramArgument(input, spans[1], annotations, context)
   return evaluate(argument, spans[1], annotations, context, [
     quantileEvaluation(phis, spans[1], annotations, timeOf, (labels) => labels, false),
   ])
@@ -234,7 +241,7 @@ export function histogramQuantiles(
   context: FunctionContext,
 ): Vector {
   quantiles.forEach((phis, i) => checkQuantiles(phis, spans[i + 1]!, annotations))
-  const argument = new HistogramArgument(input, spans[0]!, annotations, context.delayed)
+  const argument = new HistogramArgument(input, spans[0]!, annotations, context)
   return evaluate(
     argument,
     spans[0]!,
@@ -257,7 +264,7 @@ export function histogramFraction(
   annotations: Annotations,
   context: FunctionContext,
 ): Vector {
-  const argument = new HistogramArgument(input, span, annotations, context.delayed)
+  const argument = new HistogramArgument(input, span, annotations, context)
   return evaluate(argument, span, annotations, context, [
     {
       labels: (labels) => labels,

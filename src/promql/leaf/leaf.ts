@@ -247,7 +247,7 @@ class LeafRows {
         : new Accumulator(
             aggregate.op as AccumulatedOp,
             grid.steps,
-            new Grouping(aggregate.grouping, aggregate.without, isShared),
+            new Grouping(aggregate.grouping, aggregate.without, budget, isShared),
             aggregate.exprSpan,
             annotations,
             budget,

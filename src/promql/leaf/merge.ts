@@ -42,7 +42,7 @@ export function mergeLeafResults(leaf: Leaf, results: readonly LeafResult[], bud
       merged.parts.push(null)
       return
     }
-    const grouping = new Grouping(aggregate.grouping, aggregate.without)
+    const grouping = new Grouping(aggregate.grouping, aggregate.without, budget)
     const accumulator = new Accumulator(aggregate.op, steps, grouping, aggregate.exprSpan, annotations, budget)
     const parts = results.map((result) => result.parts[i]!)
     const groups = mergedGroups(grouping, parts)

@@ -14,7 +14,7 @@ import type { Steps } from '../../base/steps.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { hashRange, labelEnd } from '../../model/label-bytes.ts'
 import type { JsonBytes } from '../../model/json-bytes.ts'
-import type { Labels } from '../../model/labels.ts'
+import { trimmed, type Labels } from '../../model/labels.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { highAt, isStale, isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
 import { chunkEncoding } from '../chunks/decode.ts'
@@ -179,7 +179,7 @@ export class Head {
       const pair = page[at]!
       if (wanted[this.pairs.nameId(pair)] === 1) out.push(this.pairs.name(pair), this.pairs.value(pair))
     }
-    return out
+    return trimmed(out)
   }
 
   /** Pair ids of a series, sorted by name, as a view. */
