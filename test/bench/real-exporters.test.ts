@@ -154,7 +154,10 @@ async function expectSameSeries(systems, selector) {
       console.log(`${system.name}: the same ${found.size} series of ${selector}`)
       return true
     }
-    expect.soft(await until(`${system.name}: ${selector}`, compare, 120_000, intervalMs).catch(String)).toBe(true)
+    const outcome = await until(`${system.name}: ${selector}`, compare, 120_000, intervalMs).catch(String)
+    // Printed at once, so that the servers can still be examined
+    if (outcome !== true) console.log(outcome)
+    expect.soft(outcome).toBe(true)
   }
 }
 
