@@ -215,7 +215,7 @@ export class StorageWorkers {
     this.#send(running, { kind: 'adopt', shard, modulus })
     if (inLog !== 1) {
       await opened
-      if (running.shards.get(shard) !== held) return
+      if (running.shards.get(shard) !== held || running.worker === null) return
       held.log = inLog
       held.applied = inLog - 1
       // the skip marks the records of earlier logs as missing, and must precede the snapshot that `replaced` writes

@@ -63,6 +63,7 @@ async function started(
     port.onMessage((given) => {
       const message = given as ToWorker
       told.push(message)
+      if (message.kind === 'adopt') throw new Error('the worker crashes when it opens another shard')
       if (message.kind === 'records') {
         onRecords(port)
         applied(message.records.flatMap(({ shard, offset }) => [shard, offset, 0]))
@@ -155,4 +156,12 @@ it('a damaged record at the end leaves nothing waiting', async () => {
   const { told } = await started(new FakeLog(5, 10, 5))
   await new Promise((resolve) => setTimeout(resolve))
   for (const shard of shards) expect(toldOf(shard, told)).toEqual([1, 2, 3, 4, 'skip', 'caughtUp'])
+})
+
+it('does not follow the log for a worker that has crashed while it opened an empty shard', async () => {
+  const log = new FakeLog(3, 10)
+  const { workers, told } = await started(log)
+  void workers.hold(2, 2)
+  await expect.poll(() => toldOf(2, told), { timeout: 10_000 }).toContain('caughtUp')
+  expect(log.followers.filter(({ shard }) => shard === 2)).toHaveLength(1)
 })
