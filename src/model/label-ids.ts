@@ -18,12 +18,13 @@ export function newSelectionId(): number {
 }
 
 /** Memory of a text besides its characters: its header, and entries in a Map and an array. */
-const textBytes = 64
+const textBytes = 80
 
 /** Assigns the ids 1, 2, 3 … to texts. */
 export class LabelIds {
   readonly #ids = new Map<string, number>()
   readonly #texts: string[] = ['']
+  sizeBytes = 0
 
   of(text: string): number {
     let id = this.#ids.get(text)
@@ -31,6 +32,7 @@ export class LabelIds {
       id = this.#texts.length
       this.#texts.push(text)
       this.#ids.set(text, id)
+      this.sizeBytes += textBytes + text.length
     }
     return id
   }
@@ -38,10 +40,6 @@ export class LabelIds {
   /** Number of ids, which are 1 … count. */
   get count(): number {
     return this.#texts.length - 1
-  }
-
-  get sizeBytes(): number {
-    return this.#texts.reduce((sum, text) => sum + textBytes + text.length, 0)
   }
 
   text(id: number): string {

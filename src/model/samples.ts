@@ -94,6 +94,8 @@ export type SelectQuery = SelectHints &
     endMs: number
     /** Called with the amount of work while labels are searched, which may take long. It throws if the result is not needed any more. */
     tick?: (work: number) => void
+    /** Called with the size of the copies of labels that the set keeps, also while it is read. It throws if there is no room for them. */
+    reserve?: (bytes: number) => void
   }>
 
 /** The start of the first window that ends at or after a time. */
@@ -119,6 +121,8 @@ export interface SeriesSet {
   readonly isInCreationOrder?: boolean
   /** Replaces the content of `into` by the samples of a series within the range of the query. */
   read(index: number, into: SampleColumns): void
+  /** Frees the set's memory before its query ends. It must not be read afterwards. */
+  close?(): void
 }
 
 /** Copies a sample, bit for bit, to an earlier index of the same columns. */

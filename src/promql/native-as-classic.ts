@@ -91,6 +91,11 @@ class BothKinds implements SeriesSet {
     this.#hasCreationTimes = hasClassicTimes && this.#natives.every(({ createdUs }) => createdUs !== null)
   }
 
+  close(): void {
+    this.#classic.close?.()
+    this.#set?.close?.()
+  }
+
   get hasBoth(): boolean {
     return this.#classic.length > 0 && this.#natives.length > 0
   }

@@ -8,7 +8,7 @@ import { Budget, plan, runQuery } from '../../src/promql/engine.ts'
 import { parseExpr, stableFeatures as features } from '../../src/promql/parse/parse.ts'
 import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
 import { Head } from '../../src/tsdb/head/head.ts'
-import { mergedSource } from '../../src/tsdb/query/merged-source.ts'
+import { headPart, mergedSource } from '../../src/tsdb/query/merged-source.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { seededRng } from '../../src/base/rng.ts'
 
@@ -65,7 +65,7 @@ class MeasuredBudget extends Budget {
   }
 }
 
-it.each([
+const queries = [
   'x',
   'count by (user) (x)',
   'sum by (instance, job, path, user) (x)',
@@ -78,7 +78,9 @@ it.each([
   'x * on (user) group_left () x',
   'histogram_quantile(0.5, x)',
   'label_replace(x, "id", "$1", "user", "user-(.*)")',
-])('%s', (query) => {
+]
+
+it.each([...queries.map((query) => [query, 1]), ['count by (user) (x)', 3]])('%s, from %i parts', (query, parts) => {
   const options = { startMs: 0, endMs: 0, stepMs: 0, lookbackMs: 300_000, defaultSubqueryStepMs: 60_000, features }
   const planned = plan(parseExpr(query, features).expr, options)
   const pool = new MemoryPool(newPoolSetup({ queryBytes: Infinity, headBytes: 0 }, 1))
@@ -88,7 +90,7 @@ it.each([
   expect(
     runQuery(
       planned,
-      mergedSource(head, () => []),
+      mergedSource(head, () => Array(parts - 1).fill(headPart(head))),
       budget,
     ).value.vector.length,
   ).toBe(series)

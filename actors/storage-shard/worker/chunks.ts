@@ -19,7 +19,7 @@ export function* chunksOf(
   const view = state.head.views.open()
   try {
     const source = storedSeries(state, { view, shards })
-    const set = source.select({ matchers, startMs, endMs })
+    const set = source.select({ matchers, startMs, endMs, reserve: (bytes) => context.memory.reserve(bytes) })
     const out: SeriesChunks[] = []
     const columns = new SampleColumns()
     let bytes = 0

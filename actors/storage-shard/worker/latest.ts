@@ -35,7 +35,7 @@ function* latest(
   const seen = new Set<string>()
   const columns = new SampleColumns()
   for (const selector of matchers) {
-    const set = source.select({ matchers: selector, startMs, endMs })
+    const set = source.select({ matchers: selector, startMs, endMs, reserve: (bytes) => memory.reserve(bytes) })
     for (let i = 0; i < set.length; i++) {
       if ((i & 255) === 255 && pause()) yield
       set.read(i, columns)

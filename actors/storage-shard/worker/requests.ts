@@ -178,7 +178,7 @@ function lastFloats(source: SeriesSource, { matchers, startMs, endMs }: RangeReq
 }
 
 function samples(source: SeriesSource, { matchers, startMs, endMs, samplesMax }: SamplesRequest, context: RequestContext): SeriesColumns[] {
-  const set = source.select({ matchers, startMs, endMs })
+  const set = source.select({ matchers, startMs, endMs, reserve: (bytes) => context.memory.reserve(bytes) })
   const out: SeriesColumns[] = []
   const columns = new SampleColumns()
   let total = 0

@@ -125,14 +125,24 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   const windows = isClassic || leaf.statsOnly ? null : separateWindows(leaf)
   const from = isClassic ? withNativeAsClassic(source, budget) : source
   const tick = (work: number): void => budget.tick(work)
-  const set = from.select({ matchers, startMs, endMs, newestOnly, countsOnly, windows, inAnyOrder, names, tick })
+  let setBytes = 0
+  const reserve = (bytes: number): void => {
+    budget.reserve(bytes)
+    setBytes += bytes
+  }
+  const set = from.select({ matchers, startMs, endMs, newestOnly, countsOnly, windows, inAnyOrder, names, tick, reserve })
+  const close = (): LeafResult => {
+    set.close?.()
+    budget.release(setBytes)
+    return result
+  }
   const columns = new Columns()
   const held = budget.current
   stats.series = set.length
   budget.checkSeries(set.length)
-  if (set.length > (leaf.countsAbove ?? Infinity)) return result
+  if (set.length > (leaf.countsAbove ?? Infinity)) return close()
   const read = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
-  budget.reserve(set.length * selectedSeriesBytes)
+  reserve(set.length * selectedSeriesBytes)
   const estimate = read === set.length && mayBeLarge(leaf, read) && !isSequential(set) ? yield* estimateOf(leaf, set, budget) : null
   if (estimate !== null) budget.expect(estimate.bytes)
   if (work.kind === 'raw') {
@@ -154,8 +164,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   if (read < set.length) for (let k = 0; k < steps; k++) result.stats.read[k]! *= set.length / read
   stats.peak = budget.peak
   budget.give(budget.current - held)
-  budget.release(set.length * selectedSeriesBytes)
-  return result
+  return close()
 }
 
 /** Memory of the lists that a selector makes of its series. */

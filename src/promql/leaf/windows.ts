@@ -37,7 +37,14 @@ export function notingCoverage(source: SeriesSource, leaf: Leaf, coverage: Uint8
         if (into.length > 0) noteCoverage(leaf, into, coverage)
       }
       const { length, isInCreationOrder = false } = set
-      return { length, isInCreationOrder, labels: (index) => set.labels(index), createdUs: (index) => set.createdUs?.(index) ?? null, read }
+      return {
+        length,
+        isInCreationOrder,
+        labels: (index) => set.labels(index),
+        createdUs: (index) => set.createdUs?.(index) ?? null,
+        read,
+        close: () => set.close?.(),
+      }
     },
   }
 }

@@ -6,6 +6,7 @@
 // rare, because a window is cut only when half its length has passed since. When data is removed or moved, the query selects its series
 // again, and keeps their numbers and labels.
 import { assert } from '../../base/assert.ts'
+import { peakReserver, type ReservePeak } from '../../base/query-memory/peak.ts'
 import { freeColumn } from '../../base/short-lived-columns.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { SampleColumns, SeriesSet } from '../../model/samples.ts'
@@ -94,8 +95,8 @@ export class ReadView {
   }
 
   /** Gives the set that the query reads from, which survives removals. Replaces the previous set. */
-  hold(select: () => PartSet): SeriesSet {
-    this.#set = new ViewSet(select)
+  hold(select: () => PartSet, reserve?: (bytes: number) => void): SeriesSet {
+    this.#set = new ViewSet(select, peakReserver(reserve))
     return this.#set
   }
 
@@ -116,18 +117,26 @@ export class ReadView {
   }
 }
 
+/** The series of a set by number, and when they were created. */
+type KeptSeries = Readonly<{ ids: LabelIds; sets: LabelSets; createdUs: readonly (number | null)[] }>
+/** Memory of a kept series besides its labels: its creation time and its place. */
+const keptSeriesBytes = 12
+
 /** Selects the series again when their data has been moved or removed. The series and their numbers stay the same. */
 class ViewSet implements SeriesSet {
   readonly length: number
   readonly isInCreationOrder: boolean
   readonly #select: () => PartSet
+  readonly #reservePeak: ReservePeak
   #inner: PartSet | null
-  /** Once data has been removed: the series of the set by number, and when they were created. */
-  #kept: { readonly ids: LabelIds; readonly sets: LabelSets; readonly createdUs: readonly (number | null)[] } | null = null
+  /** Null until data is removed. */
+  #kept: KeptSeries | null = null
+  #failure: Readonly<{ thrown: unknown }> | null = null
   /** For each series, its index + 1 in the set that was selected again; 0: it is not there. */
   #places: Uint32Array | null = null
 
-  constructor(select: () => PartSet) {
+  constructor(select: () => PartSet, reservePeak: ReservePeak) {
+    this.#reservePeak = reservePeak
     this.#select = select
     this.#inner = select()
     this.length = this.#inner.length
@@ -135,34 +144,51 @@ class ViewSet implements SeriesSet {
   }
 
   labels(index: number): Labels {
-    return this.#kept === null ? this.#inner!.labels(index) : this.#kept.sets.labels(index)
+    return this.#kept === null ? this.#original().labels(index) : this.#kept.sets.labels(index)
   }
 
   createdUs(index: number): number | null {
-    return this.#kept === null ? (this.#inner!.createdUs?.(index) ?? null) : this.#kept.createdUs[index]!
+    return this.#kept === null ? (this.#original().createdUs?.(index) ?? null) : this.#kept.createdUs[index]!
   }
 
   read(index: number, into: SampleColumns): void {
-    if (this.#kept === null) this.#inner!.read(index, into)
+    if (this.#kept === null) this.#original().read(index, into)
     else this.#readAnew(index, into)
   }
 
+  close(): void {
+    this.#inner = this.#kept = this.#places = null
+  }
+
+  /** Runs within the removal, which must go on even if this fails. The query gets the error at its next read. */
   keep(): void {
-    if (this.#kept === null) {
-      const ids = new LabelIds()
-      const sets = new LabelSets(ids)
-      const reader = this.#inner!.idReader(ids)
-      const list = new IdList()
-      for (let index = 0; index < this.length; index++) {
-        list.length = 0
-        reader(index, list)
-        sets.add(list)
-      }
-      assert(sets.count === this.length, `${this.length} series have ${sets.count} label sets`)
-      this.#kept = { ids, sets, createdUs: Array.from({ length: this.length }, (_, i) => this.createdUs(i)) }
+    try {
+      if (this.#inner !== null) this.#kept ??= this.#copy()
+    } catch (thrown) {
+      this.#failure = { thrown }
     }
     this.#inner = null
     this.#places = null
+  }
+
+  #original(): PartSet {
+    if (this.#failure !== null) throw this.#failure.thrown
+    return this.#inner!
+  }
+
+  #copy(): KeptSeries {
+    const ids = new LabelIds()
+    const sets = new LabelSets(ids)
+    const reader = this.#original().idReader(ids)
+    const list = new IdList()
+    for (let index = 0; index < this.length; index++) {
+      this.#reservePeak(ids.sizeBytes + sets.sizeBytes + this.length * keptSeriesBytes)
+      list.length = 0
+      reader(index, list)
+      sets.add(list)
+    }
+    assert(sets.count === this.length, `${this.length} series have ${sets.count} label sets`)
+    return { ids, sets, createdUs: Array.from({ length: this.length }, (_, i) => this.createdUs(i)) }
   }
 
   #readAnew(index: number, into: SampleColumns): void {

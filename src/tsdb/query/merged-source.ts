@@ -1,5 +1,6 @@
 // Combines the head and the blocks of a worker for queries.
 // Series with the same labels become one series, and samples with the same time one sample.
+import { peakReserver, type ReservePeak } from '../../base/query-memory/peak.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { compileMatchers } from '../../model/matching.ts'
@@ -127,7 +128,7 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
   const { view = null, fromMs = -Infinity } = scope
   const whole = [headPart(head, scope)]
   const [late, timely] = [headPart(head, scope, 'late'), headPart(head, scope, 'timely')]
-  const select = (query: SelectQuery, compiled: readonly CompiledMatcher[]): PartSet => {
+  const select = (query: SelectQuery, compiled: readonly CompiledMatcher[], reservePeak: ReservePeak): PartSet => {
     const { endMs, inAnyOrder } = query
     const startOf = ({ isElsewhere = false }: SeriesPart): number => (isElsewhere ? query.startMs : Math.max(query.startMs, fromMs))
     const sets: PartSet[] = []
@@ -149,15 +150,17 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
       if (set.length > 0) sets.push(set)
     }
     if (sets.length === 1) return sets[0]!
-    const merged = mergeSets(sets)
+    const merged = mergeSets(sets, reservePeak)
     return merged.createdUs === undefined || inAnyOrder === true ? merged : inCreationOrder(merged)
   }
   return {
     select: (query: SelectQuery): SeriesSet => {
-      const { tick } = query
+      const { tick, reserve } = query
       const ready = compileMatchers(query.matchers)
       const compiled = tick === undefined ? ready : ready.map((matcher) => counted(matcher, tick))
-      return view === null ? select(query, compiled) : view.hold(() => select(query, compiled))
+      const reservePeak = peakReserver(reserve)
+      const selectNow = (): PartSet => select(query, compiled, reservePeak)
+      return view === null ? selectNow() : view.hold(selectNow, reserve)
     },
   }
 }
@@ -176,8 +179,8 @@ function counted(matcher: CompiledMatcher, tick: (work: number) => void): Compil
 }
 
 /** Merges sets that are sorted by time as far as possible. Among samples with the same time, that of the later set counts. */
-function mergeSets(sets: readonly PartSet[]): PartSet {
-  const { ids, merged, starts, first, last, next } = seriesUnion(sets)
+function mergeSets(sets: readonly PartSet[], reservePeak: ReservePeak): PartSet {
+  const { ids, merged, starts, first, last, next } = seriesUnion(sets, reservePeak)
   const part = new SampleColumns()
   const read = (s: number, at: number, into: SampleColumns): void => sets[s]!.read(at - starts[s]!, into)
   return {

@@ -1,6 +1,7 @@
 // Finds the series that several parts of the data have in common, which takes a read of all their labels.
 // A rule over a day selects the same series from dozens of blocks at each evaluation, so the union of unchanged selections is cached.
 import { growTo } from '../../base/grow-column.ts'
+import type { ReservePeak } from '../../base/query-memory/peak.ts'
 import { threadCaches } from '../../base/thread-caches.ts'
 import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
 import { LabelSets } from '../../model/label-sets.ts'
@@ -20,19 +21,22 @@ export type SeriesUnion = Readonly<{
 const unions = new Map<string, SeriesUnion>()
 /** The memory of a union's objects, without their content. */
 const unionBytes = 2048
+const entriesPerReservation = 1024
 
-export function seriesUnion(sets: readonly PartSet[]): SeriesUnion {
-  if (sets.some(({ selectionId }) => selectionId === undefined)) return buildUnion(sets)
+export function seriesUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesUnion {
+  if (sets.some(({ selectionId }) => selectionId === undefined)) return buildUnion(sets, reservePeak)
   const key = sets.map(({ selectionId }) => selectionId).join()
   const known = unions.get(key)
   if (known !== undefined) return known
-  const union = buildUnion(sets)
-  const { ids, merged, starts, first, last, next } = union
-  const linkBytes = starts.byteLength + first.byteLength + last.byteLength + next.byteLength
-  return threadCaches.selections.keep(unions, key, union, unionBytes + ids.sizeBytes + merged.sizeBytes + linkBytes)
+  const union = buildUnion(sets, reservePeak)
+  return threadCaches.selections.keep(unions, key, union, sizeOf(union))
 }
 
-function buildUnion(sets: readonly PartSet[]): SeriesUnion {
+function sizeOf({ ids, merged, starts, first, last, next }: SeriesUnion): number {
+  return unionBytes + ids.sizeBytes + merged.sizeBytes + starts.byteLength + first.byteLength + last.byteLength + next.byteLength
+}
+
+function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesUnion {
   let total = 0
   for (const set of sets) total += set.length
   const ids = new LabelIds()
@@ -47,6 +51,7 @@ function buildUnion(sets: readonly PartSet[]): SeriesUnion {
     starts[s] = entry
     const reader = set.idReader(ids)
     for (let i = 0; i < set.length; i++, entry++) {
+      if (entry % entriesPerReservation === 0) reservePeak(sizeOf({ ids, merged, starts, first, last, next }))
       list.length = 0
       reader(i, list)
       const known = merged.count

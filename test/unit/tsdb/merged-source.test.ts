@@ -1,5 +1,5 @@
 // Series of several blocks and the head as one set, against a plain map.
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
 import { labelsFromObject, printLabels } from '../../../src/model/labels.ts'
@@ -152,4 +152,60 @@ it('makes the labels that are looked at, and no others', () => {
       .labels(0)
   expect(labelsOf(['c', 'a', 'unknown'])).toEqual(['a', '1', 'c', '3'])
   expect(labelsOf()).toEqual(['__name__', 'm', 'a', '1', 'b', '2', 'c', '3'])
+})
+
+describe('copies of labels', () => {
+  const series = 20_000
+  const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), { samplesPerChunk: 4, chunkRangeMs: windowMs })
+  for (let n = 0; n < series; n++) {
+    const bytes = labelBytes(['n', `${n}`])
+    appendFloat(head, head.series(bytes, 0, bytes.length, 0, n), 1, halves(n))
+  }
+  const select = (parts, bytesMax = Infinity) => {
+    const memory = { bytes: 0 }
+    const reserve = (bytes) => {
+      if ((memory.bytes += bytes) > bytesMax) throw new Error('no room')
+    }
+    const view = head.views.open()
+    const set = mergedSource(head, () => parts, { view }).select({ matchers: [], startMs: 0, endMs: 10, reserve })
+    return { set, view, memory }
+  }
+  const valueAt = (set, index) => {
+    const into = new SampleColumns()
+    set.read(index, into)
+    return into.values[0]
+  }
+
+  it('are reserved when parts are merged', () => {
+    expect(select([]).memory.bytes).toBe(0)
+    expect(select([headPart(head)]).memory.bytes).toBeGreaterThan(100 * series)
+    expect(() => select([headPart(head)], 100 * series)).toThrow('no room')
+  })
+
+  it('are reserved once, however often data is removed', () => {
+    const { set, view, memory } = select([headPart(head)])
+    const sizes = [memory.bytes]
+    for (let removal = 0; removal < 2; removal++) {
+      view.beforeRemoval()
+      expect(valueAt(set, 7)).toBe(7)
+      sizes.push(memory.bytes)
+    }
+    expect(sizes[1] - sizes[0]).toBeGreaterThan(100 * series)
+    expect(sizes[2]).toBe(sizes[1])
+  })
+
+  it('that do not fit fail the query, and not the removal', () => {
+    const { set, view } = select([], 100 * series)
+    view.beforeRemoval()
+    view.beforeRemoval()
+    expect(() => valueAt(set, 7)).toThrow('no room')
+    expect(() => set.labels(7)).toThrow('no room')
+  })
+
+  it('are not made for a closed set', () => {
+    const { set, view, memory } = select([])
+    set.close()
+    view.beforeRemoval()
+    expect(memory.bytes).toBe(0)
+  })
 })

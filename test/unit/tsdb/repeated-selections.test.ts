@@ -84,7 +84,7 @@ it.each([usualBytes, 64 << 10, 0])(
 
 it('selections and their unions are kept up to a size', () => {
   const block = blockOf(range(knownPostingsMax + 1).map((n) => ({ n, timeMs: 1 })))
-  const union = (value) => seriesUnion([block.select({ matchers: [{ name: 'n', kind: '!=', value }], startMs: 0, endMs: 1 })])
+  const union = (value) => seriesUnion([block.select({ matchers: [{ name: 'n', kind: '!=', value }], startMs: 0, endMs: 1 })], () => {})
   expect([union('0').merged.count, union('0') === union('0')]).toEqual([knownPostingsMax, true])
   expect([union('').merged.count, union('') === union('')]).toEqual([knownPostingsMax + 1, false])
 })
