@@ -35,7 +35,12 @@ function* latest(
   const seen = new Set<string>()
   const columns = new SampleColumns()
   for (const selector of matchers) {
-    const set = source.select({ matchers: selector, startMs, endMs, reserve: (bytes) => memory.reserve(bytes) })
+    let setBytes = 0
+    const reserve = (bytes: number): void => {
+      memory.reserve(bytes)
+      setBytes += bytes
+    }
+    const set = source.select({ matchers: selector, startMs, endMs, reserve })
     for (let i = 0; i < set.length; i++) {
       if ((i & 255) === 255 && pause()) yield
       set.read(i, columns)
@@ -53,6 +58,8 @@ function* latest(
       values.push(columns.values[last]!)
       histograms.push(histogram)
     }
+    set.close?.()
+    memory.release(setBytes)
   }
   return {
     labels,
