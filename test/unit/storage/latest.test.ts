@@ -28,7 +28,7 @@ it.each([
   }
   scrape()
   const none = { parts: () => [] }
-  const context = { shards: null, memory: { reserve: () => {} }, pause: (freeze) => (freeze(), scrape(), true) }
+  const context = { shards: null, memory: { reserve: () => {}, release: () => {} }, pause: (freeze) => (freeze(), scrape(), true) }
   const request = { matchers: [[{ name: '__name__', kind: '=', value: 'm' }]], startMs: 0, endMs: 1000 }
   const steps = latestOf({ head, blocks: none, hinted: none }, request, context)
   let step = steps.next()

@@ -132,7 +132,8 @@ it.each([1, 17, 256, 257, 4097, ...(isLong ? [4096, 16_384, 16_385, 70_000] : []
   '%i series come and go',
   { timeout: 600_000 },
   (count) => {
-    const twins = new Twins({ samplesPerChunk: 2 }, Math.max(4096, count * 16))
+    // Offsets in a segment reach only 1 MiB
+    const twins = new Twins({ samplesPerChunk: 2 }, Math.min(1 << 20, Math.max(4096, count * 16)))
     const { rng } = twins
     let time = 0
     const scrape = (first: number): void => {
