@@ -102,7 +102,9 @@ async function rollOut(launchers, order) {
     for (const count of after.targets) expect(count, `targets: ${after.targets}`).toBeLessThanOrEqual(Math.max(...before.targets) + 2)
     expect(after.targets.reduce((sum, count) => sum + count)).toBe(targets)
     expect(after.groups.flat().sort(compareText)).toEqual(groups)
-    expect((await shares('added')).targets.reduce((sum, count) => sum + count)).toBe(1)
+    // A node of release 0.1 scrapes a job that only it has in part, depending on the targets' hashes (docs/upgrades.md)
+    const isOnlyOlder = n === order[0] && launchers[n] !== own
+    expect(isOnlyOlder ? [0, 1] : [1]).toContain((await shares('added')).targets.reduce((sum, count) => sum + count))
   }
   const recorded = await nodes[0].samples(`version[${Date.now() - startMs + 5_000}ms]`)
   const changes = recorded.map(({ values }) =>
