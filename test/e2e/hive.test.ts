@@ -233,10 +233,11 @@ describe.skipIf(natsMissing)('hive', () => {
         async () => (await node.value('sum(count_over_time(old[1h]))').catch(() => null)) === series * 40,
         30_000,
       )
-    // a pod that has been scaled away gives all it has to others before it ends
-    await third.stop('SIGTERM', 45_000)
+    // a pod that has been scaled away gives all it has to others before it ends. The dead founder cannot verify its replicas, so that
+    // waits until it counts as lost, after a minute
+    await third.stop('SIGTERM', 120_000)
     await kubernetes.close()
     const left = (await second.api<{ nodes: { name: string; state: string; shards: number }[] }>('cluster')).nodes
     expect(left.find(({ name }) => name === 'p-1')).toMatchObject({ state: 'left', shards: 0 })
-  }, 120_000)
+  }, 240_000)
 })

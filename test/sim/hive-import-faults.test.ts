@@ -168,3 +168,29 @@ it.each(['the other nodes', 'an operator'])('a restore that does not fit waits f
   const stored = world.names.flatMap((name) => metasOn(world.disk(name))).reduce((sum, { stats }) => sum + stats.numSamples, 0)
   expect(stored).toBe(whom === 'an operator' ? 50_000 : 2 * (80_000 + hive.samples.size))
 })
+
+it.each([
+  ['is lost', 1],
+  ['is lost', 4],
+  ['is drained too', 4],
+])('a node with a foreign block can be drained while a dead node %s, with %i shards', async (fate, shards) => {
+  const hive = await hiveOf('abc', { shards })
+  const { world } = hive
+  await hive.write(2)
+  const { membership } = world.node('c')
+  const drain = (name) => world.run(membership.drain(membership.table.nodes.find((node) => node.name === name).number))
+  world.crash('a')
+  hive.backfill('b')
+  await world.run(world.restartNode('b', () => {}))
+  await hive.wait(10)
+  for (const name of fate === 'is lost' ? 'b' : 'ab') await drain(name)
+  await hive.wait(fate === 'is lost' ? 120 : 35)
+  expect(membership.table.nodes.find(({ name }) => name === 'b').state).toBe('left')
+  world.crash('b')
+  expect(await hive.read('c')).toMatchObject(equal[0])
+  if (fate !== 'is lost') return
+  world.startNode('a')
+  await hive.wait(60)
+  expect(membership.table.rows.map(({ ready }) => ready.length)).toEqual(Array(shards).fill(2))
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
