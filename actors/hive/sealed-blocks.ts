@@ -11,6 +11,7 @@ import type { Random } from '../../src/ports/random.ts'
 import { blockNames, deleteBlock, isDamaged, linkBlock, setAsideBlock } from '../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { broughtDirectory } from './brought-blocks.ts'
+import { finishSteps } from '../../src/base/steps.ts'
 import { makeForeign } from '../../src/tsdb/block/foreign.ts'
 
 export type SealDependencies = Readonly<{ disk: Disk; random: Random; dataDirectory: string }>
@@ -29,7 +30,7 @@ export async function seal({ disk, random, dataDirectory }: SealDependencies, wr
   disk.remove(unfinished)
   makeDurableDirectory(disk, blocks)
   await write(blocks)
-  makeForeign(disk, blocks, dataDirectory, () => random.bytes(8).join())
+  finishSteps(makeForeign(disk, blocks, dataDirectory, () => random.bytes(8).join()))
   // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in promhive/brought to be
   // distributed.
   for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])

@@ -1,4 +1,5 @@
 // Deletions, snapshots and backups: on this node, and on all nodes of a hive.
+import { takeSlices } from '../../base/slices.ts'
 import { makeForeign } from '../../tsdb/block/foreign.ts'
 import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
 import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
@@ -183,7 +184,8 @@ export class Admin implements AdminBackend {
       const losses = [...new Set(lacking.map(printLoss))]
       if (isBackup && losses.length > 0) throw new PromhiveError('UNAVAILABLE', `${losses[0]}. Run promhive cluster verify, and try again`)
       // The server that starts on a hive's snapshot has another number of shards, and so has a hive that imports a backup
-      if (isBackup || this.#deps.orderOthers !== null) makeForeign(disk, `${all}/${temporary}`, dataDirectory)
+      if (isBackup || this.#deps.orderOthers !== null)
+        await takeSlices(makeForeign(disk, `${all}/${temporary}`, dataDirectory), this.#deps.clock)
       if (isBackup && order.withState === true) copyState(this.#deps, `${all}/${temporary}`)
       disk.rename(`${all}/${temporary}`, `${all}/${name}`)
       disk.syncDirectory(all)

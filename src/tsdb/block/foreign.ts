@@ -1,5 +1,6 @@
 // Prepares blocks for a storage that may divide the series differently: a block without a shard is read by all shards. They are also
 // renamed, because all servers name their blocks after their windows, so that storage may have or get other blocks of the same names.
+import type { Steps } from '../../base/steps.ts'
 import { hashBytes } from '../../model/label-bytes.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { blockNames, deleteBlock, linkBlock } from './directory.ts'
@@ -8,11 +9,17 @@ import { derivedUlid } from './ulid.ts'
 
 const sampledBytes = 64 << 10
 
-/** Converts a snapshot of `dataDirectory`. Blocks that are foreign there keep their names, unlike one with the heads of several shards. */
-export function makeForeign(disk: Disk, snapshot: string, dataDirectory: string, salt?: () => string): void {
-  for (const name of blockNames(disk, snapshot))
-    if (readMeta(disk, `${snapshot}/${name}`).shard !== null || !disk.exists(`${dataDirectory}/${name}`))
-      makeBlockForeign(disk, snapshot, name, salt?.())
+/**
+ * Converts a snapshot of `dataDirectory`. Blocks that are foreign there keep their names, unlike one with the heads of several shards.
+ * Each block takes several syncs, and is a step of its own.
+ */
+export function* makeForeign(disk: Disk, snapshot: string, dataDirectory: string, salt?: () => string): Steps {
+  // Listed before the first pause, because an import may end and remove its block
+  const stored = new Set(blockNames(disk, dataDirectory))
+  for (const name of blockNames(disk, snapshot)) {
+    if (readMeta(disk, `${snapshot}/${name}`).shard !== null || !stored.has(name)) makeBlockForeign(disk, snapshot, name, salt?.())
+    yield
+  }
 }
 
 /**

@@ -11,6 +11,7 @@ import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { calm } from '../../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../../src/server/simulation/hive-world.ts'
+import { finishSteps } from '../../../src/base/steps.ts'
 import { makeForeign } from '../../../src/tsdb/block/foreign.ts'
 import { smallWorld, StorageWorld } from '../storage/world.ts'
 
@@ -18,7 +19,7 @@ import { smallWorld, StorageWorld } from '../storage/world.ts'
 async function snapshotOf(world, { disk, storage }, isOfHive) {
   makeDurableDirectory(disk, '/snapshot')
   await world.run(storage.workers.snapshotTo('/snapshot', false))
-  if (isOfHive) makeForeign(disk, '/snapshot', '/data')
+  if (isOfHive) finishSteps(makeForeign(disk, '/snapshot', '/data'))
   const below = (path) =>
     disk.stat(path).isDirectory
       ? disk.list(path).flatMap((name) => below(`${path}/${name}`))
