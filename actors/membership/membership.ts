@@ -106,6 +106,8 @@ export interface Membership {
   revisionOf(node: NodeId): number
   /** Sets the source of the disk space that this node's heartbeats report. */
   reportDiskBy(report: () => DiskReport | undefined): void
+  /** Sets the test of whether a draining node must stay a member although it has no replicas and no work. */
+  holdDrainsBy(isNeeded: (node: NodeId) => boolean): void
   /** A node's disk space at its last heartbeat; undefined if it is starting, or runs an older release. */
   diskOf(node: NodeId): DiskReport | undefined
   /** Reads the table from NATS. Throws UNAVAILABLE. */

@@ -73,6 +73,7 @@ export class NodeMembership implements Membership {
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
   readonly #unresponsive = new Set<number>()
+  #isNeeded: (node: NodeId) => boolean = () => false
   #diskReport: () => DiskReport | undefined = () => undefined
   readonly #assigner: WorkAssigner
   /** The result of `#describeLiveNodes` when the handlers were last called. */
@@ -118,6 +119,7 @@ export class NodeMembership implements Membership {
       localTable,
       weights: () => this.#assigner.weights,
       pinned: () => this.#assigner.pinnedSlots,
+      isNeeded: (node) => this.#isNeeded(node),
     })
     this.#endings = [
       this.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(body as Heartbeat)),
@@ -319,6 +321,10 @@ export class NodeMembership implements Membership {
 
   revisionOf(node: NodeId): number {
     return node === this.number ? this.table.revision : this.#liveness.revisionOf(node)
+  }
+
+  holdDrainsBy(isNeeded: (node: NodeId) => boolean): void {
+    this.#isNeeded = isNeeded
   }
 
   reportDiskBy(report: () => DiskReport | undefined): void {

@@ -21,6 +21,8 @@ export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger
     weights: () => readonly number[]
     /** The slots that must not move for the sake of balance. */
     pinned: () => ReadonlySet<number>
+    /** See `Membership.holdDrainsBy`. */
+    isNeeded: (node: NodeId) => boolean
   }>
 
 /** How often the balance of work and disk space is checked while neither the table nor the set of live nodes changes. */
@@ -43,12 +45,13 @@ export class Planner {
 
   /** To be called with every heartbeat. Never rejects. */
   async poll(): Promise<void> {
-    const { membership, localTable, pinned, clock, logger } = this.#deps
+    const { membership, localTable, pinned, isNeeded, clock, logger } = this.#deps
     if (this.#isPlanning || !this.#mayPlan || !isPlanner(membership)) return
     const { table } = membership
     const space = diskSpaceOf(membership)
     const liveness = table.nodes.map(({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)} ${space.isFull(number)}`)
-    const inputs = [table.revision, pinned().size, ...liveness].join()
+    const held = table.nodes.filter(({ number, state }) => state === 'draining' && isNeeded(number))
+    const inputs = [table.revision, pinned().size, held.length, ...liveness].join()
     if (this.#settled?.inputs === inputs && clock.monotonicMs() < this.#settled.untilMs) return
     if (this.#next(table) === null) return void (this.#settled = { inputs, untilMs: clock.monotonicMs() + levelEveryMs })
     this.#isPlanning = true
@@ -71,12 +74,13 @@ export class Planner {
 
   /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
   #next(table: ClusterTable): Partial<ClusterTable> | null {
-    const { membership, weights, pinned } = this.#deps
+    const { membership, weights, pinned, isNeeded } = this.#deps
     const isAlive = (node: NodeId): boolean => membership.isAlive(node)
     const rows = planPartial(table, planShards(table, this.#isThere, diskSpaceOf(membership, table)), isAlive, this.#isThere)
     assertPlan(table.rows, rows)
     const work = planWork(table, isAlive, weights(), { pinned: pinned() })
-    const isEmpty = ({ number, state }: ClusterNode): boolean => state === 'draining' && !isEstablished({ ...table, rows, work }, number)
+    const isEmpty = ({ number, state }: ClusterNode): boolean =>
+      state === 'draining' && !isEstablished({ ...table, rows, work }, number) && !isNeeded(number)
     if (rows === table.rows && work === table.work && !table.nodes.some(isEmpty)) return null
     return { rows, work, nodes: table.nodes.map((node) => (isEmpty(node) ? { ...node, state: 'left' } : node)) }
   }

@@ -1,14 +1,14 @@
 // Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node that has one announces
 // it, every replica notes it as a loss, and replica-repair.ts fetches the replica's series from it. The node then removes the block.
 import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
-import { allRead, nodeOf, recordFormats } from '../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../protocols/bus/cluster-table.ts'
 import type { ForeignBlock, ImportState } from '../../protocols/bus/repair-messages.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Peers } from '../hive/peers.ts'
 import type { Membership } from '../membership/membership.ts'
-import { lostMs, requestDeadlineMs } from '../membership/timers.ts'
+import { requestDeadlineMs } from '../membership/timers.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import { repairOperations } from '../storage-shard/shared/repair-operations.ts'
@@ -52,6 +52,7 @@ export class BlockImports {
 
   constructor(deps: BlockImportsDependencies) {
     this.#deps = deps
+    deps.membership.holdDrainsBy((node) => this.#isNeeded(node))
   }
 
   /** Replicas of older releases need the foreign blocks themselves. */
@@ -74,21 +75,10 @@ export class BlockImports {
     return this.#goneSinceMs.has(key)
   }
 
-  /**
-   * Whether a live node that is leaving must keep its replica of a shard, because it has a block that replicas still need. It does not
-   * wait for replicas of dead nodes that are removed together with its own: each would wait for the other.
-   */
-  holdsUpDrain(shard: ShardId): boolean {
-    const { membership } = this.#deps
-    const { table } = membership
-    const isDraining = (node: NodeId): boolean => nodeOf(table, node)?.state === 'draining'
-    const mayStay = (node: NodeId): boolean =>
-      membership.isAlive(node) || (!isDraining(node) && membership.sinceHeartbeatMs(node) <= lostMs)
-    const isNeeded = (holder: NodeId): boolean => {
-      const replicas = table.rows.map(({ ready }) => (ready.includes(holder) ? ready.filter(mayStay) : ready))
-      return this.#states.get(holder)?.blocks.some(({ key }) => !this.#isImported(key, replicas)) === true
-    }
-    return table.rows[shard]!.ready.some((node) => isDraining(node) && membership.isAlive(node) && isNeeded(node))
+  /** Whether a node is alive and has a block that replicas still need. */
+  #isNeeded(node: NodeId): boolean {
+    const blocks = this.#states.get(node)?.blocks ?? []
+    return this.isOn && this.#deps.membership.isAlive(node) && blocks.some(({ key }) => !this.#isImported(key))
   }
 
   /**
@@ -208,15 +198,13 @@ export class BlockImports {
     if (states.length < others.length) return
     const held = new Set([membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks.map(({ key }) => key)))
     await this.#forget([...keys].filter((key) => !held.has(key)))
-    const replicas = membership.table.rows.map(({ ready }) => ready)
-    await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key, replicas)))
+    await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
   }
 
-  /** @param replicas by shard, the nodes that need the block. */
-  #isImported(key: string, replicas: readonly (readonly NodeId[])[]): boolean {
+  #isImported(key: string): boolean {
     const has = (node: NodeId, shard: number): boolean =>
       this.#states.get(node)?.imported.some(([id, keys]) => id === shard && keys.includes(key)) === true
-    return replicas.every((nodes, shard) => nodes.length > 0 && nodes.every((node) => has(node, shard)))
+    return this.#deps.membership.table.rows.every(({ ready }, shard) => ready.length > 0 && ready.every((node) => has(node, shard)))
   }
 
   /** After this, the same block can be imported again, for example to undo a deletion. */

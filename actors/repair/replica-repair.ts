@@ -173,7 +173,7 @@ export class ReplicaRepair {
   async #isComplete(shard: ShardId): Promise<boolean> {
     const { imports } = this
     const awaitsRoom = await imports.awaitsRoom()
-    return !imports.holdsUpDrain(shard) && this.#lossesOf(shard).every(({ id }) => awaitsRoom && imports.holders(id).length > 0)
+    return this.#lossesOf(shard).every(({ id }) => awaitsRoom && imports.holders(id).length > 0)
   }
 
   /** Repairs one range after the other, so that the disk has the duplicates of only one at a time. */

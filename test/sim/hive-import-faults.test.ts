@@ -6,6 +6,7 @@ import { makeDurableDirectory, replaceFile } from '../../src/ports/disk.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { StorageVerification } from '../../src/server/storage/verification.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
+import { finishSteps } from '../../src/base/steps.ts'
 import { makeForeign } from '../../src/tsdb/block/foreign.ts'
 import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
@@ -110,7 +111,7 @@ it.each([{ shard: 0, generation: 1 }, null])('backups of two servers get differe
   const nameOf = (site, value) => {
     const disk = simulatedDisk(seededRng(1))
     writeBlock(disk, '/snapshot', [{ labels: { site }, samples: [[1, value]] }], { shard })
-    makeForeign(disk, '/snapshot', '/data')
+    finishSteps(makeForeign(disk, '/snapshot', '/data'))
     return blockNames(disk, '/snapshot')[0]
   }
   expect(new Set([nameOf('a', 1), nameOf('b', 1), nameOf('a', 2), nameOf('a', 1)]).size).toBe(3)
@@ -193,4 +194,52 @@ it.each([
   await hive.wait(60)
   expect(membership.table.rows.map(({ ready }) => ready.length)).toEqual(Array(shards).fill(2))
   expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it('two nodes with foreign blocks can be drained while a node that shares shards with each is lost', async () => {
+  const hive = await hiveOf('abcd', { shards: 8 })
+  const { world } = hive
+  await hive.write(2)
+  const { membership } = world.node('d')
+  const leaving = () => membership.table.nodes.filter(({ name }) => 'bc'.includes(name))
+  world.crash('a')
+  for (const name of 'bc') await world.run(world.restartNode(name, () => hive.backfill(name)))
+  await hive.wait(5)
+  for (const { number } of leaving()) await world.run(membership.drain(number))
+  await hive.wait(150)
+  expect(leaving().map(({ state }) => state)).toEqual(['left', 'left'])
+  for (const name of 'bc') world.crash(name)
+  expect(await hive.read('d')).toMatchObject(equal[0])
+  world.startNode('a')
+  await hive.wait(30)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it.each([
+  ['with', 'b'],
+  ['without', 'c'],
+])('a draining node %s a replica stays while the import of its blocks waits for room', async (_, name) => {
+  const hive = await hiveOf('abc', { storage: { blocks: { retentionBytes: 100_000 } } })
+  const { world } = hive
+  const rng = seededRng(1)
+  const samples = () => Array.from({ length: 50 }, (_, k) => [hive.startMs + k, rng.next()])
+  const rows = Array.from({ length: 300 }, (_, id) => ({ labels: { __name__: 'old', id: `${id}` }, samples: samples() }))
+  await world.run(world.restartNode(name, () => writeBlock(world.disk(name), '/data', rows, { minTime: hive.startMs })))
+  await hive.wait(10)
+  const { membership } = world.node(name)
+  const state = () => membership.table.nodes.find((node) => node.name === name).state
+  await world.run(membership.drain(membership.number))
+  await hive.wait(60)
+  expect([state(), metasOn(world.disk(name)).length]).toEqual(['draining', 1])
+  for (const { member } of world.nodes) await world.run(member.repair.imports.stopWaiting())
+  await hive.wait(60)
+  expect(state()).toBe('left')
+})
+
+it('the conversion of a snapshot pauses after each block', () => {
+  const disk = simulatedDisk(seededRng(1))
+  for (let minTime = 0; minTime < 3; minTime++)
+    writeBlock(disk, '/snapshot', [{ labels: { a: 'b' }, samples: [[minTime, 1]] }], { minTime, shard: { shard: 0, generation: 1 } })
+  const converted = () => blockNames(disk, '/snapshot').filter((name) => readMeta(disk, `/snapshot/${name}`).shard === null).length
+  expect(Array.from(makeForeign(disk, '/snapshot', '/data'), converted)).toEqual([1, 2, 3])
 })
