@@ -73,7 +73,8 @@ export class NodeMembership implements Membership {
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
   readonly #unresponsive = new Set<number>()
-  #isNeeded: (node: NodeId) => boolean = () => false
+  /** Until its storage is open, this node cannot know which nodes have foreign blocks. */
+  #isNeeded = (node: NodeId): boolean => this.isAlive(node)
   #diskReport: () => DiskReport | undefined = () => undefined
   readonly #assigner: WorkAssigner
   /** The result of `#describeLiveNodes` when the handlers were last called. */

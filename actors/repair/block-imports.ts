@@ -8,7 +8,7 @@ import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Peers } from '../hive/peers.ts'
 import type { Membership } from '../membership/membership.ts'
-import { requestDeadlineMs } from '../membership/timers.ts'
+import { lostMs, requestDeadlineMs } from '../membership/timers.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { operations } from '../storage-shard/shared/operations.ts'
 import { repairOperations } from '../storage-shard/shared/repair-operations.ts'
@@ -75,10 +75,13 @@ export class BlockImports {
     return this.#goneSinceMs.has(key)
   }
 
-  /** Whether a node is alive and has a block that replicas still need. */
+  /** Whether a node may have a block that replicas still need. One that is known to have such a block gets time to restart. */
   #isNeeded(node: NodeId): boolean {
-    const blocks = this.#states.get(node)?.blocks ?? []
-    return this.isOn && this.#deps.membership.isAlive(node) && blocks.some(({ key }) => !this.#isImported(key))
+    const { membership } = this.#deps
+    if (!this.isOn) return false
+    const blocks = this.#states.get(node)?.blocks
+    if (blocks === undefined) return membership.isAlive(node)
+    return membership.sinceHeartbeatMs(node) <= lostMs && blocks.some(({ key }) => !this.#isImported(key))
   }
 
   /**
@@ -186,6 +189,7 @@ export class BlockImports {
     if (nodes > this.#grown.nodes) this.#grown = { nodes, atMs: clock.monotonicMs() }
     const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
     const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
+    if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.#isNeeded(number))) this.#idleUntilMs = -Infinity
     if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
     const isDue = this.#idleUntilMs === -Infinity
     const state = await this.#update(nothing)

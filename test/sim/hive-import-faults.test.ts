@@ -227,9 +227,17 @@ it.each([
   await world.run(world.restartNode(name, () => writeBlock(world.disk(name), '/data', rows, { minTime: hive.startMs })))
   await hive.wait(10)
   const { membership } = world.node(name)
-  const state = () => membership.table.nodes.find((node) => node.name === name).state
+  const state = () => world.node('a').membership.table.nodes.find((node) => node.name === name).state
   await world.run(membership.drain(membership.number))
   await hive.wait(60)
+  // Neither a restart of the planner nor one of the node itself ends the wait
+  await world.run(world.restartNode('a', () => {}))
+  await hive.wait(10)
+  expect(state()).toBe('draining')
+  world.crash(name)
+  await hive.wait(10)
+  world.startNode(name)
+  await hive.wait(10)
   expect([state(), metasOn(world.disk(name)).length]).toEqual(['draining', 1])
   for (const { member } of world.nodes) await world.run(member.repair.imports.stopWaiting())
   await hive.wait(60)

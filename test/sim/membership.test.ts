@@ -54,6 +54,8 @@ function hive(seed) {
     for (let i = 0; i < 400 && node === null; i++) await clock.advance(500)
     if (node instanceof Error) throw node
     node.configure('one')
+    // There is no storage that could report foreign blocks
+    node.holdDrainsBy(() => false)
     // a replica takes a moment
     const look = () => {
       node.table.rows.forEach(({ learning }, shard) => {

@@ -32,6 +32,8 @@ it('shows the hive, and takes orders by name', async () => {
     return opening
   }
   const [a, b] = [await join('a'), await join('b')]
+  // There is no storage that could report foreign blocks
+  a.holdDrainsBy(() => false)
   const backend = clusterBackend('h', a, async () => [])
   await clock.advance(10_000)
   expect(backend.status()).toMatchObject({ hive: 'h', node: 'a', settled: false, cutOff: false, copies: 2 })
