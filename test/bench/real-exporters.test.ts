@@ -193,7 +193,6 @@ it.skipIf(BENCH !== '1')('real exporters and rules (skipped unless BENCH=1: it t
     peaks.push(await report(`${minute} minutes later`, systems, Math.min(reportMinutes, MINUTES - minute) * 60_000))
     await expectSameSeries(systems, `ALERTS{${comparable}}`)
   }
-  await expectSameSeries(systems, `{__name__=~".+",${comparable}}`)
 
   for (const system of systems.slice(peers.length)) {
     const memory = peaks.map((all) => all[systems.indexOf(system)])
@@ -213,4 +212,6 @@ it.skipIf(BENCH !== '1')('real exporters and rules (skipped unless BENCH=1: it t
         )
         .toBe(isAged)
   }
+  // Comes last, because it holds up this process, which also serves the targets
+  await expectSameSeries(systems, `{__name__=~".+",${comparable}}`)
 })
