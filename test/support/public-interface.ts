@@ -22,13 +22,13 @@ function packageItems(root) {
   ]
 }
 
-/** Also finds metrics that only a hive, a bucket or a mechanism of discovery has. Code that only queries metrics is left out. */
+/** Also finds metrics that only a hive, a bucket or a mechanism of discovery has. Code that defines no metrics is left out. */
 function metricsInSources(root) {
   const files = ['src', 'actors', 'cluster'].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true }).map((file) => `${folder}/${file}`),
   )
   return files
-    .filter((file) => file.endsWith('.ts') && !/^src\/(ui|dashboards|server\/simulation|cli\/(?!serve))/.test(file))
+    .filter((file) => file.endsWith('.ts') && !/^src\/(ui|config|dashboards|server\/simulation|cli\/(?!serve))/.test(file))
     .flatMap((file) => [
       ...readFileSync(join(root, file), 'utf8').matchAll(
         /'((?:prometheus|promhive|alertmanager|pushgateway|thanos|process|nodejs|go|net_conntrack)_\w+[a-z\d])'/g,
@@ -91,8 +91,9 @@ async function serverItems(root, command, has) {
 export async function publicInterface(root) {
   const has = (path) => existsSync(join(root, path))
   const servers = ['serve', 'alertmanager', 'pushgateway'].filter((command) => has(`src/cli/${command}`))
-  const commands = ['tool', 'amtool', 'sim', 'chaos'].filter((command) => has(`src/cli/${command}`))
+  const commands = ['tool', 'amtool', 'sim', 'chaos', 'init', 'add', 'completion'].filter((command) => has(`src/cli/${command}`))
   if (has('src/cli/tool/cluster.ts')) commands.push('cluster')
+  if (has('src/cli/add')) commands.push('remove')
   const found = await Promise.all([
     ...servers.map((command) => serverItems(root, command, has)),
     ...commands.map((command) => commandItems(root, command)),
