@@ -251,7 +251,10 @@ it(`${hours} hours of ${seriesCount} series`, { timeout: 3_600_000 }, async () =
       // retention counts from the end of the newest block, which may be one of late samples in the window of now
       const newest = Math.ceil(time / options.chunkRangeMs) * options.chunkRangeMs
       const since = Math.max(startMs - hourMs, newest - retentionMs)
-      const oldest = await check(world, storage, { late, sinceMs: since, endMs: time, matcher: hour % 8 === 0 ? '.+' : `.*${hour % 10}` })
+      // A tenth of the series at a time: a copy of all samples takes a gigabyte, which the allocator would keep
+      let oldest = Infinity
+      for (const digit of hour % 8 === 0 ? '0123456789' : [hour % 10])
+        oldest = Math.min(oldest, await check(world, storage, { late, sinceMs: since, endMs: time, matcher: `.*${digit}` }))
       if (hour % (long ? 4 : 6) === 0 || hour === hours - 1) await checkQueries(world, storage, { late, sinceMs: since, endMs: time })
       // a block goes when all of it is too old
       if (hour > 22) expect(oldest).toBeGreaterThan(time - retentionMs - 8 * hourMs)
