@@ -1,12 +1,13 @@
 // Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node that has one announces
 // it, every replica notes it as a loss, and replica-repair.ts fetches the replica's series from it. The node then removes the block.
 import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
-import { allRead, recordFormats } from '../../protocols/bus/cluster-table.ts'
+import { allRead, nodeOf, recordFormats } from '../../protocols/bus/cluster-table.ts'
 import type { ForeignBlock, ImportState } from '../../protocols/bus/repair-messages.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Peers } from '../hive/peers.ts'
+import { isEstablished } from '../membership/member-machine.ts'
 import type { Membership } from '../membership/membership.ts'
 import { lostMs, requestDeadlineMs } from '../membership/timers.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
@@ -75,13 +76,13 @@ export class BlockImports {
     return this.#goneSinceMs.has(key)
   }
 
-  /** Whether a node may have a block that replicas still need. One that is known to have such a block gets time to restart. */
+  /** Whether a node may still have a foreign block. One that is known to have such a block gets time to restart. */
   #isNeeded(node: NodeId): boolean {
     const { membership } = this.#deps
     if (!this.isOn) return false
     const blocks = this.#states.get(node)?.blocks
     if (blocks === undefined) return membership.isAlive(node)
-    return membership.sinceHeartbeatMs(node) <= lostMs && blocks.some(({ key }) => !this.#isImported(key))
+    return membership.sinceHeartbeatMs(node) <= lostMs && blocks.length > 0
   }
 
   /**
@@ -199,10 +200,18 @@ export class BlockImports {
     const others = this.#others
     const states = await this.#exchangeWith(others, state)
     // A member that is down may return with a replica that has not imported a block, or with the block itself.
-    if (states.length < others.length) return
-    const held = new Set([membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks.map(({ key }) => key)))
-    await this.#forget([...keys].filter((key) => !held.has(key)))
-    await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
+    const haveAllResponded = states.length === others.length
+    if (haveAllResponded) {
+      const held = new Set([membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks.map(({ key }) => key)))
+      await this.#forget([...keys].filter((key) => !held.has(key)))
+    }
+    // A block that left the hive with its node would miss deletions, and undo them when the node returns.
+    if (haveAllResponded || this.#isAboutToLeave) await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
+  }
+
+  get #isAboutToLeave(): boolean {
+    const { table, number } = this.#deps.membership
+    return nodeOf(table, number)?.state === 'draining' && !isEstablished(table, number)
   }
 
   #isImported(key: string): boolean {

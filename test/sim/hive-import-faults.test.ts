@@ -251,3 +251,24 @@ it('the conversion of a snapshot pauses after each block', () => {
   const converted = () => blockNames(disk, '/snapshot').filter((name) => readMeta(disk, `/snapshot/${name}`).shard === null).length
   expect(Array.from(makeForeign(disk, '/snapshot', '/data'), converted)).toEqual([1, 2, 3])
 })
+
+it('a node that was drained while another was down does not undo a deletion when it returns', async () => {
+  const hive = await hiveOf('abcd')
+  const { world } = hive
+  await hive.write(1)
+  const { membership } = world.node('a')
+  const holder = () => membership.table.nodes.find(({ name }) => name === 'c')
+  world.crash('d')
+  await world.run(world.restartNode('c', () => hive.backfill('c')))
+  await world.run(membership.drain(holder().number))
+  for (let i = 0; i < 300 && holder().state !== 'left'; i++) await hive.wait(0.1)
+  expect(holder().state).toBe('left')
+  world.crash('c')
+  world.startNode('d')
+  // The replicas forget the import
+  await hive.wait(45)
+  await hive.delete('3')
+  world.startNode('c')
+  await hive.wait(15)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
