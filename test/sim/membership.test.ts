@@ -64,13 +64,14 @@ function hive(seed) {
       })
     }
     node.onChange(look)
-    verifyOnRequest(node)
+    const stopVerifying = verifyOnRequest(node, clock)
     look()
-    nodes.set(name, { node, connection })
+    nodes.set(name, { node, connection, stopVerifying })
     return node
   }
   const kill = (name) => {
-    const { node, connection } = nodes.get(name)
+    const { node, connection, stopVerifying } = nodes.get(name)
+    stopVerifying()
     node.stop()
     connection.close()
     nodes.delete(name)

@@ -1,8 +1,10 @@
+import { every } from '../../../src/ports/clock.ts'
+
 /** For tests of nodes without a storage: lists a node's replicas as verified whenever the planner asks for that. */
-export function verifyOnRequest(node) {
+export function verifyOnRequest(node, clock) {
   const step = (row) => (row.verified?.includes(node.number) === false ? { ...row, verified: [...row.verified, node.number] } : null)
   let isBusy = false
-  node.onChange(async () => {
+  const verify = async () => {
     if (isBusy) return
     isBusy = true
     for (const shard of node.table.rows.keys()) {
@@ -10,5 +12,8 @@ export function verifyOnRequest(node) {
       if (row.ready.includes(node.number) && step(row) !== null) await node.changeLogs(shard, step).catch(() => {})
     }
     isBusy = false
-  })
+  }
+  node.onChange(verify)
+  // A real node polls too, so it repeats a request that has failed
+  return every(clock, 5_000, verify)
 }

@@ -68,7 +68,7 @@ it('shows the hive, and takes orders by name', async () => {
   nats.cut('b', false)
   await clock.advance(10_000)
   await expect(backend.drain('c')).rejects.toThrow('the hive has no node "c"; it has a, b')
-  verifyOnRequest(a)
+  verifyOnRequest(a, clock)
   void backend.drain('b')
   await clock.advance(10_000)
   expect(backend.status().nodes[1]).toMatchObject({ name: 'b', state: 'left', shards: 0, workPercent: 0 })
