@@ -84,6 +84,8 @@ export class Evaluation {
   readonly #leafResults = new Map<number, Readonly<{ leaf: Leaf; result: LeafResult }>>()
   readonly #pushed = new Map<Node, Pushed>()
   readonly #evaluated = new Map<Node, Evaluated>()
+  /** A failed node is not computed again: it may have removed the names of its operand, which then passes the check for duplicates. */
+  readonly #failures = new Map<Node, unknown>()
   readonly #uses = new Map<Node, number>()
   #seriesTouched = 0
   #samplesRead = 0
@@ -267,12 +269,22 @@ export class Evaluation {
     if (known !== undefined) return known
     this.#budget.tick(64)
     const stats: StepStats = { samples: this.#budget.stepColumn(node.grid.steps), read: this.#budget.stepColumn(node.grid.steps) }
-    const value = this.#compute(node, stats)
+    const value = this.#computeOnce(node, stats)
     const samples = value.kind === 'vector' ? vectorSamples(value.vector) : value.kind === 'scalar' ? value.values.length : 0
     this.#budget.take(samples)
     const evaluated = { value, samples, stats, uses: this.#uses.get(node)! }
     this.#evaluated.set(node, evaluated)
     return evaluated
+  }
+
+  #computeOnce(node: Node, stats: StepStats): Value {
+    if (this.#failures.has(node)) throw this.#failures.get(node)
+    try {
+      return this.#compute(node, stats)
+    } catch (thrown) {
+      this.#failures.set(node, thrown)
+      throw thrown
+    }
   }
 
   /** The value of a child. After its last use, its samples are no longer counted and its memory can be freed. */

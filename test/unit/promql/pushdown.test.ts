@@ -88,7 +88,7 @@ it('gives the same series in the same order, annotations, statistics and errors 
   ]
   const scalar = () => pick('0', '2', '-3', 'NaN', 'time()', 'scalar(info{pod="p1"})')
   const side = () =>
-    pick('info', 'info', 'max by (pod) (info)', 'increase(info[2m])', 'sum by (pod) (h)', 'sum(y)', 'vector(2)', 'info @ 60', 'none', 'label_join(info, "pod", "", "c")', '(info > on () group_left vector(1))') // prettier-ignore
+    pick('info', 'info', 'max by (pod) (info)', 'increase(info[2m])', 'sum by (pod) (h)', 'sum(y)', 'vector(2)', 'info @ 60', 'none', 'label_join(info, "pod", "", "c")', '(info > on () group_left vector(1))', 'increase({c="0"}[2m])', 'abs({c="0"})') // prettier-ignore
   const on = () => pick('on (pod)', 'on (pod)', 'on ()', 'on (pod, node)', 'ignoring (c, node)', 'on (__name__)')
   const operator = () => pick('*', '*', '+', '-', '>', '!=', '<= bool', '</')
   const include = () => pick('()', '()', '(node)', '(node)', '(c)', '(__name__)')
@@ -143,6 +143,13 @@ it('sends a small side to the shards, and gets only aggregates and fingerprints 
   const plain = run(join, shards, { pushdownFromMs: Infinity }).plan
   expect(placesOf(plain.root)).toEqual(['[sum by (node)]', '[* on (pod) group_left (node)]', 'rate[2m]', 'cpu', 'info'])
   expect(plan.bytesToCoordinator + plan.bytesToShards).toBeLessThan(plain.bytesToCoordinator / 2)
+})
+
+it.each(['rate({side="1"}[2m])', 'abs({side="1"})', '-{side="1"}', 'sum(rate({side="1"}[2m]))'])('reports equal labels in %s', (side) => {
+  for (const count of [96, 97]) {
+    const shards = shardsOf([...containers(count), 'a{pod="p0",side="1"} 0+1x15', 'b{pod="p0",side="1"} 0+1x15'], 3)
+    expect(run(`cpu unless on (pod) ${side}`, shards).outcome.error).toBe('vector cannot contain metrics with the same labelset')
+  }
 })
 
 it.each([
