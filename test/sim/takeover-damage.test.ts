@@ -104,8 +104,13 @@ describe('a damaged record of the takeover', () => {
       else file.write(Uint8Array.of(whole[at]! ^ (1 << rng.below(8))), at)
       file.syncNow()
       file.close()
-      const again = (await world.open())!
       const damaged = new TextDecoder().decode(world.disk.read(path))
+      // The checksum does not cover the version, so this looks like the file of a newer release
+      if (/^\{"version":[3-9],/.test(damaged)) {
+        await expect(async () => world.open()).rejects.toMatchObject({ code: 'STORAGE_NEWER', message: expect.stringContaining(path) })
+        continue
+      }
+      const again = (await world.open())!
       await take(again)
       expect((await world.run(readAll(again)))!, damaged).toEqual(left)
       expect(warnings.filter((line) => line.includes(path)).length, damaged).toBe(1)
