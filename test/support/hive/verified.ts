@@ -15,5 +15,5 @@ export function verifyOnRequest(node, clock) {
   }
   node.onChange(verify)
   // A real node polls too, so it repeats a request that has failed
-  return every(clock, 5_000, verify)
+  return every(clock, 5_000, () => void verify())
 }
