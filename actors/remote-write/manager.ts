@@ -14,7 +14,7 @@ import { sameValue } from '../../src/base/secret.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry } from '../../src/base/metrics.ts'
 import type { RemoteWriteOptions } from '../../src/config/remote-config.ts'
-import { redactUrl } from '../../src/schema/url.ts'
+import { redactUrl } from '../../src/model/net/url.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { Disk } from '../../src/ports/disk.ts'
@@ -155,7 +155,9 @@ export class RemoteWrite {
       const now = Float64Array.from({ length: this.#shards * 2 }, (_, i) => (i % 2 === 0 ? (beginNew ?? log.end(i / 2) + 1) : 0))
       // The key of an unnamed entry changes if it shares its URL with another one and has moved in the list.
       const former = ending.find((running) => sameValue(identity[0], running.identity[0]))
-      const positions = known.get(former?.key ?? key) ?? { done: [now], sending: [now] }
+      // Up to 0.3, the stored key kept the password if the user's name had an @.
+      const positions = known.get(former?.key ?? key) ??
+        [...known].find(([stored]) => redactUrl(stored) === key)?.[1] ?? { done: [now], sending: [now] }
       this.#running.push(this.#start(key, url, identity, positions, clients.get(key)!))
     }
     for (const key of known.keys()) if (!wanted.some((one) => one.key === key)) this.#file.forget(key)

@@ -11,7 +11,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   maxUnavailable: 1
   selector:
@@ -32,7 +32,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   maxUnavailable: 1
   selector:
@@ -53,7 +53,7 @@ metadata:
     app.kubernetes.io/component: nats
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   maxUnavailable: 1
   selector:
@@ -75,7 +75,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -89,7 +89,7 @@ metadata:
     app.kubernetes.io/component: kube-state-metrics
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -103,7 +103,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -118,7 +118,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -167,7 +167,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
   annotations:
     promhive.io/resource-files: restricted
     promhive.io/resource-rules: restricted
@@ -400,7 +400,7 @@ metadata:
     app.kubernetes.io/component: dashboards
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -433,7 +433,7 @@ metadata:
     app.kubernetes.io/component: nats
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 data:
   nats.conf: |
     listen: "0.0.0.0:4222"
@@ -463,7 +463,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3403,7 +3403,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3428,7 +3428,7 @@ metadata:
     app.kubernetes.io/component: kube-state-metrics
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3478,7 +3478,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3531,7 +3531,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3547,7 +3547,7 @@ metadata:
     app.kubernetes.io/component: kube-state-metrics
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3563,7 +3563,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 ---
@@ -3579,7 +3579,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [promhive], verbs: [get] }
 ---
@@ -3595,7 +3595,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3612,7 +3612,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   type: ClusterIP
   selector: 
@@ -3636,7 +3636,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3661,7 +3661,7 @@ metadata:
     app.kubernetes.io/component: nats
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3685,7 +3685,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   type: ClusterIP
   selector: 
@@ -3710,7 +3710,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3734,7 +3734,7 @@ metadata:
     app.kubernetes.io/component: node-exporter
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   selector:
     matchLabels: 
@@ -3751,7 +3751,7 @@ spec:
         app.kubernetes.io/component: node-exporter
         app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.3.0
+        helm.sh/chart: promhive-0.4.0
     spec:
       automountServiceAccountToken: false
       
@@ -3814,7 +3814,7 @@ metadata:
     app.kubernetes.io/component: kube-state-metrics
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   replicas: 1
   selector:
@@ -3830,7 +3830,7 @@ spec:
         app.kubernetes.io/component: kube-state-metrics
         app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.3.0
+        helm.sh/chart: promhive-0.4.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -3883,7 +3883,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   replicas: 2
   serviceName: promhive-alertmanager-peers
@@ -3901,7 +3901,7 @@ spec:
         app.kubernetes.io/component: alertmanager
         app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.3.0
+        helm.sh/chart: promhive-0.4.0
       annotations:
         # a change of the configuration starts the peers anew, one after the other
         checksum/config: 496f93a0549b0719c46a15117fcbef1738e6d24f1b9588c3c1158e740fac7c4a
@@ -3929,7 +3929,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.3.0
+          image: promhive:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -4002,7 +4002,7 @@ metadata:
     app.kubernetes.io/component: nats
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   replicas: 3
   serviceName: promhive-nats
@@ -4020,7 +4020,7 @@ spec:
         app.kubernetes.io/component: nats
         app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.3.0
+        helm.sh/chart: promhive-0.4.0
       annotations:
         # NATS reads its configuration only at the start, so a new limit must restart the pods
         promhive.io/max-file: "8589934592"
@@ -4107,7 +4107,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   replicas: 3
   serviceName: promhive-nodes
@@ -4125,7 +4125,7 @@ spec:
         app.kubernetes.io/component: server
         app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.3.0
+        helm.sh/chart: promhive-0.4.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 3600
@@ -4151,7 +4151,7 @@ spec:
                     app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.3.0
+          image: promhive:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false

@@ -11,7 +11,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -25,7 +25,7 @@ metadata:
     app.kubernetes.io/component: kube-state-metrics
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -39,7 +39,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -54,7 +54,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -103,7 +103,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
   annotations:
     promhive.io/resource-files: restricted
     promhive.io/resource-rules: restricted
@@ -335,7 +335,7 @@ metadata:
     app.kubernetes.io/component: dashboards
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -368,7 +368,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3308,7 +3308,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3333,7 +3333,7 @@ metadata:
     app.kubernetes.io/component: kube-state-metrics
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3383,7 +3383,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3436,7 +3436,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3452,7 +3452,7 @@ metadata:
     app.kubernetes.io/component: kube-state-metrics
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3468,7 +3468,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3485,7 +3485,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   type: ClusterIP
   selector: 
@@ -3509,7 +3509,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3534,7 +3534,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   type: ClusterIP
   selector: 
@@ -3559,7 +3559,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3583,7 +3583,7 @@ metadata:
     app.kubernetes.io/component: node-exporter
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   selector:
     matchLabels: 
@@ -3600,7 +3600,7 @@ spec:
         app.kubernetes.io/component: node-exporter
         app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.3.0
+        helm.sh/chart: promhive-0.4.0
     spec:
       automountServiceAccountToken: false
       
@@ -3663,7 +3663,7 @@ metadata:
     app.kubernetes.io/component: kube-state-metrics
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   replicas: 1
   selector:
@@ -3679,7 +3679,7 @@ spec:
         app.kubernetes.io/component: kube-state-metrics
         app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.3.0
+        helm.sh/chart: promhive-0.4.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -3732,7 +3732,7 @@ metadata:
     app.kubernetes.io/component: alertmanager
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   replicas: 1
   serviceName: promhive-alertmanager-peers
@@ -3750,7 +3750,7 @@ spec:
         app.kubernetes.io/component: alertmanager
         app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.3.0
+        helm.sh/chart: promhive-0.4.0
       annotations:
         # a change of the configuration starts the peers anew, one after the other
         checksum/config: 496f93a0549b0719c46a15117fcbef1738e6d24f1b9588c3c1158e740fac7c4a
@@ -3778,7 +3778,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.3.0
+          image: promhive:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -3848,7 +3848,7 @@ metadata:
     app.kubernetes.io/component: server
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.3.0
+    helm.sh/chart: promhive-0.4.0
 spec:
   replicas: 1
   serviceName: promhive-nodes
@@ -3866,7 +3866,7 @@ spec:
         app.kubernetes.io/component: server
         app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.3.0
+        helm.sh/chart: promhive-0.4.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 120
@@ -3892,7 +3892,7 @@ spec:
                     app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.3.0
+          image: promhive:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false

@@ -7,7 +7,7 @@ import { retryAfterMs } from '../base/retry-after.ts'
 import { parseJsonText } from '../base/text-file.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { HttpResponse, HttpClient, HttpRequest } from '../ports/http.ts'
-import { shownUrl } from '../ports/http-request.ts'
+import { redactUrl } from '../model/net/url.ts'
 import { pause } from '../ports/pause.ts'
 
 type More = Partial<Pick<HttpRequest, 'method' | 'headers' | 'body' | 'unixSocket' | 'timeoutMs'>>
@@ -42,7 +42,7 @@ export class Api {
       // a longer wait would last beyond the next refresh
       if (waitMs === null || waitMs > this.#timeoutMs) {
         const said = new TextDecoder().decode(response.body.subarray(0, 500)).trim()
-        throw new PromhiveError('DISCOVERY', `${shownUrl(url)} answered ${status}${said === '' ? '' : `: ${said}`}`, { status })
+        throw new PromhiveError('DISCOVERY', `${redactUrl(url)} answered ${status}${said === '' ? '' : `: ${said}`}`, { status })
       }
       await pause(this.#clock, waitMs, this.#signal)
     }
@@ -63,7 +63,7 @@ export class Api {
   /** Returns the response as JSON without checking that it is a T: the caller must handle missing fields. */
   async json<T>(url: string, more: More = {}): Promise<T> {
     const response = await this.request(url, { ...more, headers: { accept: 'application/json', ...more.headers } })
-    return parseJson<T>(response.body, shownUrl(url))
+    return parseJson<T>(response.body, redactUrl(url))
   }
 }
 

@@ -3,6 +3,7 @@
 import { printDuration } from '../model/duration.ts'
 import { quote } from '../model/labels.ts'
 import { regexProblem } from '../model/regex.ts'
+import { withoutCredentials } from '../model/net/url.ts'
 import { embeddedAlertmanagerFlagTable } from './alertmanager/embedded-flags.ts'
 import { readFeatures, type FeatureName } from './features.ts'
 import { parseFlags, printFlag, printFlagHelp, type FlagSpec, type FlagValues } from './flag-parser.ts'
@@ -359,7 +360,7 @@ export function flagsForApi(flags: ServeFlags, effective: Partial<ServeFlags> = 
 /** Hides the credentials in the value of a flag. */
 function redact(flag: string, value: string): string {
   // A NATS address may have a password, or a token in place of the user
-  if (flag === '--cluster.nats') return value.replace(/[^,/]*@/g, 'xxxxx@')
+  if (flag === '--cluster.nats') return value.replace(/[^,]+/g, (url) => withoutCredentials(url, 'xxxxx@'))
   return flag === '--objstore.config' && value !== '' ? '<secret>' : value
 }
 

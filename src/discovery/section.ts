@@ -2,7 +2,7 @@
 import { checkHttpClient, httpClientFields, toHttpClientOptions, type HttpClientValue } from '../schema/http-client.ts'
 import { always, list, struct, text, type Fields, type FieldsValue, type Report, type Schema } from '../schema/schema.ts'
 import { plainOptions, type PlainOptions } from '../schema/plain-options.ts'
-import { parseGoUrl } from '../schema/url.ts'
+import { parseGoUrl } from '../model/net/url.ts'
 import type { HttpClientOptions } from '../model/http-options.ts'
 
 /**

@@ -1,6 +1,7 @@
 // What all Http adapters have in common: request headers from the options of a client, and redirects as in Go's http.Client.
 import { PromhiveError } from '../base/errors.ts'
 import type { HttpClientOptions } from '../model/http-options.ts'
+import { redactUrl } from '../model/net/url.ts'
 import type { HttpRequest } from './http.ts'
 import { parseHttpUrl } from './http-url.ts'
 
@@ -22,14 +23,9 @@ const notAscii = /[^\0-\x7f]/
 /** A request in a chain of redirects. `foreign`: the chain has left the first host, so credentials are not sent. */
 export type Hop = Readonly<{ method: HttpRequest['method']; url: URL; body: Uint8Array | undefined; foreign: boolean }>
 
-/** A URL without its password, for messages and labels. Also works if `http://` is missing. */
-export function shownUrl(url: string): string {
-  return url.replace(/^((?:[a-z][a-z0-9+.-]*:)?(?:\/\/)?[^/?#@:]*):[^/?#]*@/i, '$1:xxxxx@')
-}
-
 /** An error like Go's url.Error, `Get "url": why`, without the password in the URL. */
 export function requestError(method: string, url: string, why: string, cause?: unknown): PromhiveError {
-  const shown = shownUrl(url)
+  const shown = redactUrl(url)
   const known = cause instanceof PromhiveError ? cause : null
   const message = `${method[0]}${method.slice(1).toLowerCase()} "${shown}": ${why}`
   return new PromhiveError(known?.code ?? 'UNAVAILABLE', message, { ...known?.detail, url: shown }, cause)
@@ -57,7 +53,7 @@ export async function follow<A extends Readonly<{ status: number; headers: Reado
 ): Promise<A> {
   const first = parsed ?? parseHttpUrl(request.url)
   if (first === null) {
-    const url = shownUrl(request.url)
+    const url = redactUrl(request.url)
     const why = /^https?:\/\//i.test(url) ? 'its host or port is not valid' : 'a URL begins with http:// or https://'
     throw new PromhiveError('BAD_REQUEST', `cannot request "${url}": ${why}`, { url })
   }

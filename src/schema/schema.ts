@@ -16,7 +16,7 @@ import { nearestName } from './problem.ts'
 import type { ConfigProblem } from './problem.ts'
 import { printGoDuration, readGoDuration } from '../model/go-duration.ts'
 import { printSize, readSize } from './quantity.ts'
-import { parseGoUrl, redactUrl } from './url.ts'
+import { parseGoUrl, redactUrl } from '../model/net/url.ts'
 
 /** A type of values. `T` is the type in the program. */
 export interface Schema<T> {

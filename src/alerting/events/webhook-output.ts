@@ -9,6 +9,7 @@ import { utf8Bytes, utf8Length } from '../../base/bytes.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Http, HttpClient } from '../../ports/http.ts'
+import { withoutCredentials } from '../../model/net/url.ts'
 import type { EventOutput, WebhookOutputOptions } from './output.ts'
 
 /** Most events that wait, unless one batch takes more. */
@@ -34,7 +35,7 @@ export class WebhookOutput implements EventOutput {
 
   constructor(options: WebhookOutputOptions, deps: Dependencies, onLost: (name: string, count: number, why: string) => void) {
     // without user names, passwords and parameters, which may be secret
-    this.name = `webhook:${options.name || options.url.replace(/^([a-z]+:\/\/)[^/@]*@/i, '$1').replace(/[?#].*$/s, '')}`
+    this.name = `webhook:${options.name || withoutCredentials(options.url).replace(/[?#].*$/s, '')}`
     this.#options = options
     this.#deps = deps
     this.#client = deps.http.client(options.http)

@@ -4,7 +4,7 @@ import { quote } from '../../model/labels.ts'
 import { httpClientConfig } from '../../schema/http-client.ts'
 import { always, bool, field, filePath, optional, secret, struct, text } from '../../schema/schema.ts'
 import type { Field, Report, Schema } from '../../schema/schema.ts'
-import { parseGoUrl, redactUrl } from '../../schema/url.ts'
+import { parseGoUrl, redactUrl } from '../../model/net/url.ts'
 
 /** The problem with the URL of a web server, or null. @see alertmanager config/common ParseURL */
 function webUrlProblem(address: string): string | null {

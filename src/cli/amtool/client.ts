@@ -7,6 +7,7 @@ import { decodeJsonText } from '../../base/text-file.ts'
 import type { Http } from '../../ports/http.ts'
 import { serverOf } from '../tool/api-client.ts'
 import type { CheckIo } from '../tool/check/io.ts'
+import { withoutCredentials } from '../../model/net/url.ts'
 
 export type Matcher = Readonly<{ name: string; value: string; isRegex: boolean; isEqual?: boolean }>
 export type SilenceToPost = Readonly<{
@@ -91,7 +92,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
     })
     if (server.isVerbose) {
       const took = `${Math.round(performance.now() - startedMs)} ms`
-      io.printError(`${method} ${withoutPassword(url)}: ${response.status}, ${response.body.length} bytes, ${took}`)
+      io.printError(`${method} ${withoutCredentials(url)}: ${response.status}, ${response.body.length} bytes, ${took}`)
     }
     const content = decodeJsonText(response.body)
     if (response.status >= 300) throw new Refusal(response.status, `[${method} ${path}][${response.status}] ${errorMessageOf(content)}`)
@@ -130,7 +131,6 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
 }
 
 const minorOf = (version: string): string => version.split('.').slice(0, 2).join('.')
-const withoutPassword = (url: string): string => url.replace(/^([a-z]+:\/\/)[^/@]*@/i, '$1')
 
 /** The text of an error response, which is plain text or an object with a text. */
 function errorMessageOf(text: string): string {

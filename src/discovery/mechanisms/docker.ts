@@ -1,7 +1,7 @@
 // Containers of a Docker engine: a target for each published or exposed TCP port in each network.
 // Source: prometheus discovery/moby/docker.go.
 import { address, always, bool, duration, int, list, text } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../schema/url.ts'
+import { parseGoUrl } from '../../model/net/url.ts'
 import type { Labels } from '../../model/labels.ts'
 import { httpSection, nameValues, type OptionsOf, withHttp } from '../section.ts'
 import { pollingApi } from '../polling-api.ts'

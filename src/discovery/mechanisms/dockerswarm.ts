@@ -1,6 +1,6 @@
 // Services, tasks and nodes of a Docker swarm. Source: prometheus discovery/moby.
 import { address, always, duration, int, list, text } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../schema/url.ts'
+import { parseGoUrl } from '../../model/net/url.ts'
 import type { Labels } from '../../model/labels.ts'
 import { checkHttpClient, discoverySection, nameValues, type OptionsOf, optionsWithHttp, withHttp } from '../section.ts'
 import type { Api } from '../../cloud/api.ts'

@@ -1,7 +1,7 @@
 // Instances of applications in Eureka. Source: prometheus discovery/eureka.
 import { metaOf } from '../aws/fields.ts'
 import { address, duration, field } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../schema/url.ts'
+import { parseGoUrl } from '../../model/net/url.ts'
 import { type Labels, labelsFrom } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import { pollingApi } from '../polling-api.ts'

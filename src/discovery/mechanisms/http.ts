@@ -4,7 +4,7 @@ import { limits } from '../../base/limits.ts'
 import { address, always, duration, field } from '../../schema/schema.ts'
 import { withLabel } from '../../model/labels.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
-import { shownUrl } from '../../ports/http-request.ts'
+import { redactUrl } from '../../model/net/url.ts'
 import { checkWebUrl, httpSection, type OptionsOf, withHttp } from '../section.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { refreshing } from '../refresh.ts'
@@ -22,7 +22,7 @@ export const httpDiscovery = { ...section, open }
 
 function open(options: HttpDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const client = ports.http.client(options.http)
-  const shown = shownUrl(options.url) // without secrets, because all users see labels and sources
+  const shown = redactUrl(options.url) // without secrets, because all users see labels and sources
   let before = 0
   const refresh = async (signal: AbortSignal): Promise<readonly TargetGroup[]> => {
     try {

@@ -3,7 +3,7 @@
 // Source: prometheus discovery/xds, envoyproxy.io "REST-JSON polling subscriptions".
 import { PromhiveError } from '../../base/errors.ts'
 import { address, duration, field, text } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../schema/url.ts'
+import { parseGoUrl } from '../../model/net/url.ts'
 import { printDuration } from '../../model/duration.ts'
 import { type Labels, labelsFrom } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'

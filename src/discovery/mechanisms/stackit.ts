@@ -2,7 +2,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeJsonText, decodeText } from '../../base/text-file.ts'
 import { address, always, duration, field, int, secret, text } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../schema/url.ts'
+import { parseGoUrl } from '../../model/net/url.ts'
 import type { HttpClientOptions } from '../../model/http-options.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'

@@ -1,7 +1,7 @@
 // Exporters on systems that Uyuni or SUSE Manager monitors, from its XML-RPC API. Source: prometheus discovery/uyuni.
 import { PromhiveError } from '../../base/errors.ts'
 import { address, always, duration, field, secret, text } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../schema/url.ts'
+import { parseGoUrl } from '../../model/net/url.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
 import type { Api } from '../../cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'

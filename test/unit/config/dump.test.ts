@@ -2,8 +2,8 @@ import { expect, it } from 'vitest'
 import { DumpMap, FlowList, printYaml } from '../../../src/schema/dump.ts'
 import { printSize, readSize } from '../../../src/schema/quantity.ts'
 import { printGoDuration, readGoDuration } from '../../../src/model/go-duration.ts'
-import { parseGoUrl, redactUrl } from '../../../src/schema/url.ts'
-import { follow, shownUrl } from '../../../src/ports/http-request.ts'
+import { parseGoUrl, redactUrl } from '../../../src/model/net/url.ts'
+import { follow } from '../../../src/ports/http-request.ts'
 
 // What go-yaml v2 writes for the same strings
 it.each([
@@ -107,6 +107,8 @@ it.each([
   ['http://a b', 'parse "http://a b": invalid character " " in host name'],
   ['http://a:b', 'parse "http://a:b": invalid port ":b" after host'],
   ['http://a/%zz', 'parse "http://a/%zz": invalid URL escape "%zz"'],
+  ['http://u:p/q@h', 'parse "http://u:xxxxx@h": net/url: invalid userinfo'],
+  ['http://u:p@h:b', 'parse "http://u:xxxxx@h:b": invalid port ":b" after host'],
   ['1a:b', 'parse "1a:b": first path segment in URL cannot contain colon'],
   ['http://[::1', 'parse "http://[::1": missing \']\' in host'],
 ])('URL %s', (text, problem) => {
@@ -119,8 +121,12 @@ it.each([
   ['//u:p@h/x', '//u:xxxxx@h/x'],
   ['u:p@h:9090/x', 'u:xxxxx@h:9090/x'],
   ['h:9090/x', 'h:9090/x'],
+  ['http://me@corp.example:p@h/x', 'http://me@corp.example:xxxxx@h/x'],
+  ['http://u:p@q@[::1]:1/x', 'http://u:xxxxx@[::1]:1/x'],
+  ['http://u:p/q#r@h/x', 'http://u:xxxxx@h/x'],
+  ['http://u:/p@h/x', 'http://u:xxxxx@h/x'],
 ])('hides passwords in URLs: %s', (url, shown) => {
-  expect([redactUrl(url), shownUrl(url)]).toEqual([shown, shown])
+  expect(redactUrl(url)).toBe(shown)
 })
 
 it('names what is wrong with a URL that cannot be asked, without its password', async () => {

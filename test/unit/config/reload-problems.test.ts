@@ -15,7 +15,8 @@ it.each([
 ])('shows the position of %s, but not the secret', (line) => {
   const text = `remote_write:\n  - url: http://127.0.0.1/\n    ${line}`
   const lines = parseConfig(text, 'p.yml', { env: () => '' }).problems.map(printProblem)
-  expect(lines.join()).toContain('hunter2')
+  // The password of a URL does not even reach the log
+  expect(lines.join().includes('hunter2')).toBe(!line.startsWith('proxy_url'))
   expect(reloadProblems(failureOf(lines))[0]).toMatch(/^p\.yml:3:\d+: (?!.*hunter2)\w/)
 })
 

@@ -1,6 +1,6 @@
 // Parses URLs like Go, which accepts more than the web's URL class (relative references, unusual schemes).
-// Accepted URLs are printed unchanged.
-import { quote } from '../model/labels.ts'
+// Every URL that is shown in a response, a metric or a log passes `redactUrl` or `withoutCredentials`.
+import { quote } from '../labels.ts'
 
 export type GoUrl = Readonly<{
   problem: string | null
@@ -12,9 +12,16 @@ export type GoUrl = Readonly<{
 
 const none = { scheme: '', host: '', path: '' }
 
-/** Returns problems in Go's words. @see Go net/url Parse */
+/** Returns problems in Go's words, but without the password. @see Go net/url Parse */
 export function parseGoUrl(text: string): GoUrl {
-  const fail = (why: string): GoUrl => ({ ...none, problem: `parse ${quote(text)}: ${why}` })
+  const url = parse(text)
+  if (url.problem === null) return url
+  const redacted = redactUrl(text)
+  return { ...none, problem: `parse ${quote(redacted)}: ${parse(redacted).problem ?? 'net/url: invalid userinfo'}` }
+}
+
+function parse(text: string): GoUrl {
+  const fail = (problem: string): GoUrl => ({ ...none, problem })
   // oxlint-disable-next-line no-control-regex
   if (/[\x00-\x1f\x7f]/.test(text)) return fail('net/url: invalid control character in URL')
   const hash = text.indexOf('#')
@@ -60,7 +67,24 @@ function badEscape(text: string): string | null {
   return null
 }
 
-/** Replaces the password in a URL by `xxxxx`. */
+/** Divides a URL around its `user:password@`. Null if it has none. The scheme may be missing. */
+function splitAtUserinfo(text: string): Readonly<{ before: string; userinfo: string; after: string }> | null {
+  const before = /^\s*(?:[a-z][a-z0-9+.-]*:)?\/\//i.exec(text)?.[0] ?? ''
+  const rest = text.slice(before.length)
+  const authority = rest.split(/[/?#]/, 1)[0]!
+  // An unescaped / ? or # in a password ends the authority early, and makes it invalid
+  const at = (parse(`//${authority}`).problem === null && !authority.endsWith(':') ? authority : rest).lastIndexOf('@')
+  return at < 0 ? null : { before, userinfo: rest.slice(0, at), after: rest.slice(at + 1) }
+}
+
+/** Replaces the password in a URL by `xxxxx`. @see Go net/url URL.Redacted */
 export function redactUrl(text: string): string {
-  return text.replace(/^((?:[a-zA-Z][a-zA-Z0-9+.-]*:)?(?:\/\/)?[^/?#@:]*):[^/?#]*@/, '$1:xxxxx@')
+  const url = splitAtUserinfo(text)
+  return url?.userinfo.includes(':') ? `${url.before}${url.userinfo.split(':', 1)[0]}:xxxxx@${url.after}` : text
+}
+
+/** Removes the user too, which may be a token. */
+export function withoutCredentials(text: string, replacement = ''): string {
+  const url = splitAtUserinfo(text)
+  return url === null ? text : url.before + replacement + url.after
 }
