@@ -284,7 +284,7 @@ export class NodeMembership implements Membership {
 
   /** Each node's fraction of the hive's work, by the slot weights that this node knows. */
   workShares(): ReadonlyMap<number, number> {
-    return workShares(this.table, this.#assigner.weights)
+    return workShares(this.table, this.#assigner.weights.targets)
   }
 
   promote(shard: ShardId): Promise<void> {

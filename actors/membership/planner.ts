@@ -3,7 +3,7 @@
 import { PromhiveError } from '../../src/base/errors.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
-import { planWork } from '../../cluster/placement/plan-work.ts'
+import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
 import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import type { MembershipDependencies } from './joining.ts'
@@ -17,8 +17,7 @@ export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger
   Readonly<{
     membership: Membership
     localTable: LocalTable
-    /** The number of targets in each slot. */
-    weights: () => readonly number[]
+    weights: () => SlotWeights
     /** The slots that must not move for the sake of balance. */
     pinned: () => ReadonlySet<number>
     /** See `Membership.holdDrainsBy`. */

@@ -2,6 +2,8 @@
 // of the work (work-share.ts) up to date with them.
 import type { Clock } from '../../src/ports/clock.ts'
 import type { NodeId } from '../../src/model/ids.ts'
+import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
+import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { Inventories } from './inventories.ts'
 import type { Heartbeat, Liveness } from './liveness.ts'
@@ -104,11 +106,13 @@ export class WorkAssigner {
     this.assign()
   }
 
-  /** The number of targets in each slot. */
-  get weights(): number[] {
-    const weights = this.#node.table.work.map(() => 0)
-    for (const { keyHash } of this.known.targets()) weights[keyHash % weights.length]!++
-    return weights
+  get weights(): SlotWeights {
+    const countsOf = (items: Iterable<WorkItem>): number[] => {
+      const counts = this.#node.table.work.map(() => 0)
+      for (const { keyHash } of items) counts[keyHash % counts.length]!++
+      return counts
+    }
+    return { groups: countsOf(this.known.groups()), targets: countsOf(this.known.targets()) }
   }
 
   /** The slots of rule groups that have just moved. Each move pauses a group, so one that kept moving would never be evaluated. */

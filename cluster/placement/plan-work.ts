@@ -37,73 +37,62 @@ function mixed(number: number): number {
   return (hash ^ (hash >>> 16)) >>> 0
 }
 
-/** A small weight added to every slot, so that empty slots are spread evenly, too. */
-const littleOf = ({ work }: ClusterTable, known: number): number => (known > 0 ? known / work.length / 100 : 1)
+/** The number of rule groups and of targets in each slot. */
+export type SlotWeights = Readonly<{ groups: readonly number[]; targets: readonly number[] }>
 
-/** Each node's fraction of the total work, from 0 to 1. */
-export function workShares(table: ClusterTable, weights: readonly number[]): ReadonlyMap<number, number> {
-  const known = weights.reduce((sum, weight) => sum + weight, 0)
-  const little = littleOf(table, known)
-  const total = known + little * table.work.length
+/** Each node's fraction of the total weight, from 0 to 1; of the slots if all are empty. */
+export function workShares({ work }: ClusterTable, weights: readonly number[]): ReadonlyMap<number, number> {
+  const total = weights.reduce((sum, weight) => sum + weight, 0)
   const shares = new Map<number, number>()
-  table.work.forEach((node, slot) => shares.set(node, (shares.get(node) ?? 0) + ((weights[slot] ?? 0) + little) / total))
+  work.forEach((node, slot) => shares.set(node, (shares.get(node) ?? 0) + (total > 0 ? (weights[slot] ?? 0) / total : 1 / work.length)))
   return shares
 }
 
 /**
- * Reassigns the slots of nodes that are down or draining, and balances the load. Slots move only if necessary.
+ * Reassigns the slots of nodes that are down or draining. Then balances the rule groups, the targets, and the number of slots, which
+ * decides where new work lands. Each step leaves the slots of the earlier ones alone, so targets that come and go never move a rule group.
  * @param isAlive false for nodes that have been unresponsive for some seconds.
- * @param weights how much work each slot has.
  * @param pinned slots that do not move for the sake of balance.
  * @returns the owner of each slot; the same array if there is nothing to do.
  */
 export function planWork(
   table: ClusterTable,
   isAlive: (node: number) => boolean,
-  weights: readonly number[],
+  { groups, targets }: SlotWeights,
   { uneven = unevenMax, pinned = new Set() }: Readonly<{ uneven?: number; pinned?: ReadonlySet<number> }> = {},
 ): readonly number[] {
   const nodes = table.nodes.filter(({ number, state }) => state === 'member' && isAlive(number)).map(({ number }) => number)
   if (nodes.length === 0) return table.work
-  const known = weights.reduce((sum, weight) => sum + weight, 0)
-  const little = littleOf(table, known)
-  const weightOf = (slot: number): number => (weights[slot] ?? 0) + little
-  const loads = new Map(nodes.map((node) => [node, 0]))
-  const work = table.work.slice()
-  /** By node: the slots that may move. */
-  const own = new Map<number, number[]>(nodes.map((node) => [node, []]))
-  const give = (slot: number, node: number): void => {
-    work[slot] = node
-    if (!pinned.has(slot)) own.get(node)!.push(slot)
-    loads.set(node, loads.get(node)! + weightOf(slot))
+  // The node that already stands in for an absent owner gets the slot, so that the work does not move twice.
+  const work = table.work.map((node, slot) => (nodes.includes(node) ? node : standIn(slot, nodes)))
+  let free = [...work.keys()].filter((slot) => !pinned.has(slot))
+  for (const weights of [groups, targets, work.map(() => 1)]) {
+    const movable = free.filter((slot) => weights[slot]! > 0)
+    balance(work, nodes, { weights, movable, uneven })
+    free = free.filter((slot) => weights[slot] === 0)
   }
-  let total = 0
-  let changed = false
-  work.forEach((node, slot) => {
-    total += weightOf(slot)
-    if (!loads.has(node)) changed = true
-    // The node that already stands in for an absent owner gets the slot, so that the work does not move twice.
-    give(slot, loads.has(node) ? node : standIn(slot, nodes))
-  })
-  const mean = total / nodes.length
-  for (let moves = 0; moves < work.length; moves++) {
-    const byLoad = nodes.toSorted((a, b) => loads.get(a)! - loads.get(b)! || a - b)
-    const [least, most] = [byLoad[0]!, byLoad.at(-1)!]
-    const gap = loads.get(most)! - loads.get(least)!
-    if (moves === 0 && loads.get(most)! - mean <= mean * uneven && mean - loads.get(least)! <= mean * uneven) break
-    // Picks the slot whose move brings the two loads closest together.
-    const slots = own.get(most)!
-    // if all slots have the same weight, any slot is suitable
-    let best = known === 0 && little < gap && slots.length > 0 ? 0 : -1
-    if (known > 0)
-      slots.forEach((slot, i) => {
-        if (weightOf(slot) < gap && (best < 0 || Math.abs(weightOf(slot) - gap / 2) < Math.abs(weightOf(slots[best]!) - gap / 2))) best = i
-      })
-    if (best < 0 || gap <= mean * 0.01) break
-    const [slot] = slots.splice(best, 1)
-    loads.set(most, loads.get(most)! - weightOf(slot!))
-    give(slot!, least)
-    changed = true
+  return work.every((node, slot) => node === table.work[slot]) ? table.work : work
+}
+
+/** Changes `work` by moving slots from the busiest nodes to the least busy one, as long as this narrows the gap between them. */
+function balance(
+  work: number[],
+  nodes: readonly number[],
+  { weights, movable, uneven }: Readonly<{ weights: readonly number[]; movable: readonly number[]; uneven: number }>,
+): void {
+  const loads = nodes.map((node) => ({ node, load: work.reduce((sum, owner, slot) => (owner === node ? sum + weights[slot]! : sum), 0) }))
+  const mean = loads.reduce((sum, { load }) => sum + load, 0) / nodes.length
+  if (loads.every(({ load }) => Math.abs(load - mean) <= mean * uneven)) return
+  for (;;) {
+    loads.sort((a, b) => a.load - b.load || a.node - b.node)
+    const least = loads[0]!
+    // Preferring heavy slots would leave the nodes with very different numbers of slots, and so of the other kind of work.
+    const slotOf = ({ node, load }: typeof least) => movable.find((slot) => work[slot] === node && weights[slot]! < load - least.load)
+    const most = loads.findLast((one) => one.load > mean && one.load - least.load > mean * 0.01 && slotOf(one) !== undefined)
+    if (most === undefined) return
+    const slot = slotOf(most)!
+    work[slot] = least.node
+    most.load -= weights[slot]!
+    least.load += weights[slot]!
   }
-  return changed ? work : table.work
 }

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { DiskSpace } from '../../../cluster/placement/disk-space.ts'
 import { planPartial } from '../../../cluster/placement/plan-partial.ts'
 import { planShards, shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
-import { planWork, standIn, workShares, workSlots } from '../../../cluster/placement/plan-work.ts'
+import { hashOf, planWork, standIn, workShares, workSlots } from '../../../cluster/placement/plan-work.ts'
 
 const table = (nodes, rows, extra = {}) => ({
   format: 1,
@@ -145,11 +145,12 @@ it('a shard whose replicas are all away goes on with what its log has, until one
 })
 
 it('work is level, moves little, and stays with who stands in', () => {
-  const weights = Array.from({ length: workSlots }, (_, slot) => (slot % 3 === 0 ? 1 : 0) + (slot === 5 ? 3 : 0))
-  const share = (work, node) => work.reduce((sum, owner, slot) => sum + (owner === node ? weights[slot] : 0), 0)
+  const targets = Array.from({ length: workSlots }, (_, slot) => (slot % 3 === 0 ? 1 : 0) + (slot === 5 ? 3 : 0))
+  const weights = { targets, groups: targets.map(() => 0) }
+  const share = (work, node) => work.reduce((sum, owner, slot) => sum + (owner === node ? targets[slot] : 0), 0)
   const one = table([{ number: 1 }, { number: 2 }, { number: 3 }], [[[1]]])
   const work = planWork(one, () => true, weights)
-  const mean = weights.reduce((a, b) => a + b) / 3
+  const mean = targets.reduce((a, b) => a + b) / 3
   for (const node of [1, 2, 3]) expect(Math.abs(share(work, node) - mean)).toBeLessThan(mean * 0.05)
   expect(planWork({ ...one, work }, () => true, weights)).toBe(work)
   const first = { ...one, work: work.map(() => 1) }
@@ -160,6 +161,36 @@ it('work is level, moves little, and stays with who stands in', () => {
   expect(after).not.toContain(2)
   expect(moved.length).toBeLessThan(workSlots / 3 + 80)
   expect(work.flatMap((owner, slot) => (owner === 2 && after[slot] === standIn(slot, [1, 3]) ? [slot] : [])).length).toBeGreaterThan(80)
+})
+
+it.each([
+  [2, 6, 1],
+  [3, 3, 0],
+  [3, 20, 4],
+  [3, 20, 5000],
+  [5, 3000, 5000],
+  [20, 100, 1000],
+])('%i nodes share %i rule groups and %i targets, and other targets move no group', (count, groupCount, targetCount) => {
+  const hashed = (name, length) => {
+    const counts = Array(workSlots).fill(0)
+    for (let i = 0; i < length; i++) counts[hashOf(`${name}-${i}`) % workSlots]++
+    return counts
+  }
+  const weights = { groups: hashed('group', groupCount), targets: hashed('target', targetCount) }
+  const nodes = Array.from({ length: count }, (_, i) => ({ number: i + 1 }))
+  const hive = table(nodes, [[[1]]])
+  for (const { number: joined } of nodes) hive.work = planWork(hive, (node) => node <= joined, weights)
+  for (const counts of Object.values(weights)) {
+    const mean = counts.reduce((a, b) => a + b) / count
+    for (const { number } of nodes) {
+      const load = counts.reduce((sum, weight, slot) => sum + (hive.work[slot] === number ? weight : 0), 0)
+      expect(Math.abs(load - mean)).toBeLessThan(Math.max(1, mean * 0.06))
+    }
+  }
+  expect(planWork(hive, () => true, weights)).toBe(hive.work)
+  const groupOwners = (work) => work.filter((_, slot) => weights.groups[slot] > 0)
+  for (const length of [0, 1, 7, 2000])
+    expect(groupOwners(planWork(hive, () => true, { ...weights, targets: hashed('other', length) }))).toEqual(groupOwners(hive.work))
 })
 
 it('says which part of the work a node has by what the slots weigh, not by how many they are', () => {
