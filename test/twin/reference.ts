@@ -21,7 +21,7 @@ export const commonFlags = [
   '--enable-feature=exemplar-storage,promql-experimental-functions,promql-binop-fill-modifiers',
 ]
 
-export async function startReference(files: Readonly<Record<string, string>>) {
+export async function startReference(files: Readonly<Record<string, string>>, flags: readonly string[] = []) {
   const directory = temporaryDirectory()
   const write = (all: Readonly<Record<string, string>>): void => {
     for (const [name, text] of Object.entries(all)) writeFileSync(join(directory.path, name), text)
@@ -35,6 +35,7 @@ export async function startReference(files: Readonly<Record<string, string>>) {
     '--storage.tsdb.min-block-duration=1y',
     '--storage.tsdb.max-block-duration=1y',
     ...commonFlags,
+    ...flags,
     ...(isVersion3 ? [] : ['--enable-feature=native-histograms']),
   ])
   const server = new Server(child, `http://${address}`)
