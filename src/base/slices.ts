@@ -18,7 +18,7 @@ export function takeSlice<T>(steps: Steps<T>, clock: SliceClock): Readonly<{ val
   }
 }
 
-/** Runs slices until the work is done. Returns null if `holds` returns false after a pause. */
+/** Runs slices until the work is done. If `holds` returns false after a pause, ends the steps and returns null. */
 export async function takeSlices<T>(
   steps: Steps<T>,
   clock: SliceClock,
@@ -28,6 +28,8 @@ export async function takeSlices<T>(
     const result = takeSlice(steps, clock)
     if (result !== null) return result
     await clock.sleep(0)
-    if (!holds()) return null
+    if (holds()) continue
+    steps.return(undefined as T)
+    return null
   }
 }

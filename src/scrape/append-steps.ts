@@ -18,23 +18,29 @@ export function* appendSteps(appender: Appender, builder: BatchBuilder, appends:
   }
   const { handles, values, times, timeMs, startTimes = null, exemplars, length } = whole
   const transaction = new Transaction()
-  for (let from = 0; from < length; from += partLength) {
-    const to = Math.min(from + partLength, length)
-    appends.push(
-      appender.append({
-        length: to - from,
-        handles: handles.subarray(from, to),
-        values: values.subarray(from, to),
-        times: times === null ? null : times.subarray(from, to),
-        timeMs,
-        transaction,
-        startTimes: startTimes === null ? null : startTimes.subarray(from, to),
-        ...(to === length && exemplars !== undefined && { exemplars }),
-      }),
-    )
-    if (to < length) yield
+  try {
+    for (let from = 0; from < length; from += partLength) {
+      const to = Math.min(from + partLength, length)
+      appends.push(
+        appender.append({
+          length: to - from,
+          handles: handles.subarray(from, to),
+          values: values.subarray(from, to),
+          times: times === null ? null : times.subarray(from, to),
+          timeMs,
+          transaction,
+          startTimes: startTimes === null ? null : startTimes.subarray(from, to),
+          ...(to === length && exemplars !== undefined && { exemplars }),
+        }),
+      )
+      // The caller handles a failure only after the last step, if at all
+      appends.at(-1)!.catch(() => {})
+      if (to < length) yield
+    }
+  } finally {
+    // Also if the target is removed between two steps
+    transaction.leave()
   }
-  transaction.leave()
 }
 
 /** Adds up the results of all parts. */

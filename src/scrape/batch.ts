@@ -3,6 +3,7 @@
 import { firstCapacity, growTo } from '../base/grow-column.ts'
 import type { ExemplarSample, HistogramSample, SampleBatch, SeriesHandle } from '../model/appender.ts'
 import { ReusedBuckets } from '../model/bucket-pool.ts'
+import type { Histogram } from '../model/histogram.ts'
 import { isStale, isStaleAt, staleHigh, staleLow } from '../model/staleness.ts'
 
 export class BatchBuilder {
@@ -20,6 +21,8 @@ export class BatchBuilder {
   /** Memory for the buckets of `histograms`. */
   readonly buckets = new ReusedBuckets()
   exemplars: ExemplarSample[] = []
+  /** Whether `pushStale` has added a marker. */
+  hasEnded = false
 
   begin(timeMs: number): void {
     this.timeMs = timeMs
@@ -34,6 +37,7 @@ export class BatchBuilder {
     this.histograms = []
     this.buckets.reset()
     this.exemplars = []
+    this.hasEnded = false
   }
 
   reserve(more: number): void {
@@ -74,8 +78,10 @@ export class BatchBuilder {
     this.#startTimes[this.length - 1] = startTimeMs
   }
 
-  /** Adds a staleness marker, as its exact bits. */
-  pushStale(handle: SeriesHandle): void {
+  /** Adds a staleness marker, as its exact bits. @param histogram the marker for a series of native histograms. */
+  pushStale(handle: SeriesHandle, histogram: Histogram | null = null): void {
+    this.hasEnded = true
+    if (histogram !== null) return void this.histograms.push({ handle, timeMs: this.timeMs, histogram })
     if (this.length === this.handles.length) this.reserve(1)
     const i = this.length++
     this.handles[i] = handle

@@ -54,17 +54,17 @@ export class ScrapeBuffers {
 }
 
 export class BufferPool {
-  readonly #hashSeed: number
+  readonly hashSeed: number
   readonly #free: ScrapeBuffers[] = []
   readonly #long = new Serial()
   #scrapes = 0
 
   constructor(hashSeed = 0) {
-    this.#hashSeed = hashSeed
+    this.hashSeed = hashSeed
   }
 
   take(): ScrapeBuffers {
-    return this.#free.pop() ?? new ScrapeBuffers(this.#hashSeed)
+    return this.#free.pop() ?? new ScrapeBuffers(this.hashSeed)
   }
 
   give(buffers: ScrapeBuffers): void {

@@ -18,7 +18,6 @@ import type { BatchBuilder } from './batch.ts'
 import type { ScrapeBuffers } from './buffers.ts'
 import type { DescribedSeries } from './described-series.ts'
 import { limitHistogram } from './histogram-limits.ts'
-import { labelsIdentity } from './identity.ts'
 import { KeyedSeries } from './keyed-series.ts'
 import { hasHash, mergeHashes } from './sorted-hashes.ts'
 import type { SampleLabels } from './sample-labels.ts'
@@ -163,15 +162,13 @@ export class KeyedScrape implements SeriesCache {
 
   /** Ends the series that the response lacks. @param known the number of rows before this scrape. */
   #endMissing(batch: BatchBuilder, known: number): void {
-    const { flags, identities, handles, length } = this.#series
+    const { flags, handles } = this.#series
     let first = 0
     while (first < known && (flags[first]! & flag.seen) !== 0) first++
     if (first === known) return
-    const written = new Set<number>()
-    for (let row = known; row < length; row++) if ((flags[row]! & flag.trackedNow) !== 0) written.add(identities[row]!)
     for (let row = first; row < known; row++) {
       if ((flags[row]! & (flag.seen | flag.dropped)) !== 0) continue
-      if (this.#live && (flags[row]! & flag.tracked) !== 0 && !written.has(identities[row]!)) this.#pushStale(batch, row)
+      if (this.#live && (flags[row]! & flag.tracked) !== 0) this.#pushStale(batch, row)
       this.#vanished.push(handles[row]!)
     }
     this.#series.retain((row) => (flags[row]! & flag.seen) !== 0)
@@ -287,9 +284,7 @@ export class KeyedScrape implements SeriesCache {
     const labels = described === undefined ? this.#labels.of(cursor.labels()) : (described?.labels ?? null)
     if (labels !== null && sampleLimit > 0 && this.#taken >= sampleLimit) return -1
     const row =
-      labels === null
-        ? series.add(cursor.fingerprint, 0, 0, flag.dropped)
-        : series.add(cursor.fingerprint, this.#appender.open(labels), labelsIdentity(labels), 0)
+      labels === null ? series.add(cursor.fingerprint, 0, flag.dropped) : series.add(cursor.fingerprint, this.#appender.open(labels), 0)
     if (this.#hasExtras) series.extras.push({ startTimeMs: 0, startTimeMsNow: 0, synthesis: null, metadata: described?.metadata })
     if (labels !== null && !hasHash(this.#counted, series.hashOf(row))) counts.added++
     return row
@@ -305,10 +300,13 @@ export class KeyedScrape implements SeriesCache {
     const own = rules.honorTimestamps && cursor.timeMs !== null
     if ((before & flag.seen) !== 0 && !own) return void counts.duplicates++
     const synthesis = rules.synthesizesStarts ? this.#synthesisOf(cursor, extras[row]!) : null
-    if (!own || rules.trackTimestampsStaleness || synthesis !== null) flags[row] |= flag.trackedNow
-    this.#taken++
+    // The first sample of a synthesis is only the base for later ones. It is not stored, so it needs no marker and counts for no limit
+    const isBase = synthesis?.startTimeMs === 0
+    if (!isBase) this.#taken++
     const timeMs = own ? cursor.timeMs : batch.timeMs
     if (timeMs > latestMs) return void counts.outOfBounds++
+    const isTracked = !own || rules.trackTimestampsStaleness || synthesis !== null
+    if (isTracked && (!isBase || (before & flag.tracked) !== 0)) flags[row] |= flag.trackedNow
     const handle = handles[row]!
     if (cursor.histogram === null) {
       flags[row] &= ~flag.histogram
@@ -319,7 +317,7 @@ export class KeyedScrape implements SeriesCache {
       if (rules.keepsStarts && (synthesis ?? cursor).startTimeMs > 0) batch.startedAt((synthesis ?? cursor).startTimeMs)
     } else this.#pushHistogram(batch, row, cursor, synthesis, timeMs)
     if (this.#starts !== null) pushStart(this.#starts, handle, extras[row]!, cursor, timeMs)
-    if (rules.exemplars) pushExemplars(batch, handle, cursor, timeMs)
+    if (rules.exemplars && !isBase) pushExemplars(batch, handle, cursor, timeMs)
   }
 
   #pushHistogram(batch: BatchBuilder, row: number, cursor: ExpositionCursor, synthesis: StartSynthesis | null, timeMs: number): void {
@@ -344,10 +342,8 @@ export class KeyedScrape implements SeriesCache {
   }
 
   #pushStale(batch: BatchBuilder, row: number): void {
-    const handle = this.#series.handles[row]!
-    if ((this.#series.flags[row]! & flag.histogram) !== 0)
-      batch.histograms.push({ handle, timeMs: batch.timeMs, histogram: staleHistogram })
-    else batch.pushStale(handle)
+    const { handles, flags } = this.#series
+    batch.pushStale(handles[row]!, (flags[row]! & flag.histogram) === 0 ? null : staleHistogram)
   }
 
   #describe({ family: name, type, help, unit }: ExpositionCursor['metadata']): void {

@@ -8,8 +8,6 @@ export class KeyedSeries<Extra> {
   length = 0
   handles = new Uint32Array(firstCapacity)
   flags = new Uint8Array(firstCapacity)
-  /** Identifies the stored labels, because the same series may have another fingerprint in a later scrape. */
-  identities = new Float64Array(firstCapacity)
   /** For what only some features need. Either empty, or with an entry for each row. */
   readonly extras: Extra[] = []
   #highs = new Int32Array(firstCapacity)
@@ -19,7 +17,7 @@ export class KeyedSeries<Extra> {
   #next = 0
 
   get bytes(): number {
-    return this.handles.length * 21 + this.#table.byteLength
+    return this.handles.length * 13 + this.#table.byteLength
   }
 
   /** Half of the row's fingerprint. */
@@ -36,13 +34,12 @@ export class KeyedSeries<Extra> {
   }
 
   /** Adds a series that has no row, after all others. */
-  add({ high, low }: Fingerprint, handle: SeriesHandle, identity: number, flags: number): number {
+  add({ high, low }: Fingerprint, handle: SeriesHandle, flags: number): number {
     if (this.length === this.handles.length) this.#resize(this.length * 2)
     const row = this.length++
     this.#highs[row] = high
     this.#lows[row] = low
     this.handles[row] = handle
-    this.identities[row] = identity
     this.flags[row] = flags
     this.#table[this.#slotOf(high, low)] = row + 1
     return row
@@ -50,14 +47,13 @@ export class KeyedSeries<Extra> {
 
   /** Removes the other rows, and renumbers these. */
   retain(isKept: (row: number) => boolean): void {
-    const { handles, flags, identities, extras } = this
+    const { handles, flags, extras } = this
     let length = 0
     for (let row = 0; row < this.length; row++) {
       if (!isKept(row)) continue
       this.#highs[length] = this.#highs[row]!
       this.#lows[length] = this.#lows[row]!
       handles[length] = handles[row]!
-      identities[length] = identities[row]!
       flags[length] = flags[row]!
       if (extras.length > 0) extras[length] = extras[row]!
       length++
@@ -87,7 +83,6 @@ export class KeyedSeries<Extra> {
     this.#highs = growTo(this.#highs.subarray(0, length), capacity)
     this.#lows = growTo(this.#lows.subarray(0, length), capacity)
     this.handles = growTo(this.handles.subarray(0, length), capacity)
-    this.identities = growTo(this.identities.subarray(0, length), capacity)
     this.flags = growTo(this.flags.subarray(0, length), capacity)
     this.#table = new Uint32Array(capacity * 2)
     this.#index()

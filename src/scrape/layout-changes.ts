@@ -7,7 +7,6 @@ import type { MetricType } from '../model/metadata.ts'
 import { readLabels } from '../../protocols/exposition/entries.ts'
 import { entry, type Dialect, type LineReader } from '../../protocols/exposition/line-reader.ts'
 import type { BatchBuilder } from './batch.ts'
-import { labelsIdentity, lineIdentity, storedIdentity } from './identity.ts'
 import { flag, prefixEquals, type FlatLayout, type Layout } from './layout.ts'
 import { typeOf } from './layout-metadata.ts'
 import type { SampleLabels } from './sample-labels.ts'
@@ -38,7 +37,7 @@ const lookAhead = 16
 /** Reads from `scan.at` to the end, and leaves the new layout in `scan.scratch.after`. */
 export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchBuilder): Steps {
   const { entry: first, line: start } = scan.at
-  const { scratch, at, bytes, view } = scan
+  const { scratch, at, view } = scan
   const { before, after } = scratch
   const old = known.layout
   yield* before.expand(old)
@@ -58,9 +57,6 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
   seen.fill(0, first, old.count)
   const reader = scratch.readers[scan.dialect]
   const { honorTimestamps, trackTimestampsStaleness } = scan.rules
-  /** Identities of series that are new, or that were written in another way before. */
-  const written = new Set<number>()
-  const { areChecked } = known.labels
   let typeScanned = 0
   let type: MetricType = 'unknown'
   let runStart = 0
@@ -168,9 +164,6 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
     }
     const handle = direct === null ? known.appender.open(labels!) : known.appender.openBytes(direct)
     scan.opened.push(handle)
-    if (old.count > 0 && trackedFlag !== 0) {
-      written.add(areChecked && labels !== null ? labelsIdentity(labels) : lineIdentity(bytes, from, to, scratch.hashSeed))
-    }
     if (known.counted.length === 0 || !hasHash(known.counted, hash)) scan.added++
     scan.take(batch, handle, reader, own)
     after.push(view, from, to, handle, flag.sample | trackedFlag)
@@ -181,19 +174,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
     const f = before.flags[m]!
     if (seen[m] === 1 || (f & (flag.sample | flag.duplicate)) !== flag.sample) continue
     const handle = before.handles[m]!
-    let isWritten = false
-    if (written.size > 0) {
-      const { bytes: lines, starts } = before
-      const [from, to] = [starts[m]!, starts[m + 1]!]
-      if (areChecked && --left <= 0) {
-        left = changedLines
-        yield
-      }
-      isWritten = written.has(
-        areChecked ? storedIdentity(lines, from, to, scan.dialect, known.labels) : lineIdentity(lines, from, to, scratch.hashSeed),
-      )
-    }
-    if (known.isLive && (f & flag.tracked) !== 0 && !isWritten) batch.pushStale(handle)
+    if (known.isLive && (f & flag.tracked) !== 0) batch.pushStale(handle)
     scan.vanished.push(handle)
   }
 }

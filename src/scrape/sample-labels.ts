@@ -60,11 +60,6 @@ export class SampleLabels {
     return this.#bytes === null ? null : this.#bytes.of(reader, view, type)
   }
 
-  /** Whether rules or limits have to see every series. */
-  get areChecked(): boolean {
-    return this.#bytes === null
-  }
-
   /**
    * @param exposed sorted labels. Empty values count as missing labels, but with honor_labels they also remove the target's label.
    * @returns null if relabelling drops the series, or if it is too large. Throws PromhiveError SCRAPE if the whole scrape must fail.

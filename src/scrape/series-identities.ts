@@ -1,49 +1,94 @@
-// Knows which handles of a target belong to the same series, for jobs with `track_timestamps_staleness`.
+// Knows which handles belong to the same series, so that only series that have really ended get a staleness marker.
 //
-// A handle can end while its series continues under another: after a reload, or if relabelling merges several lines. Usually the storage
-// rejects the staleness marker of such a handle, because the series has a sample at the time of the scrape. But a sample with its own
-// timestamp is older, so the marker would be stored. It would hide the series, and the next samples would be out of order.
+// A handle can end while its series continues under another: after a reload, if the target changes its format or the order of its labels,
+// or if relabelling merges several lines. A marker would then conflict with the sample of the same scrape. If that sample has an older
+// timestamp of its own, the marker would even hide it, and the next samples would be out of order.
+import { ByteWriter } from '../base/bytes.ts'
+import { growTo } from '../base/grow-column.ts'
+import type { Steps } from '../base/steps.ts'
 import type { Appender, SeriesHandle } from '../model/appender.ts'
-import { decodeLabels } from '../model/label-bytes.ts'
-import type { Labels } from '../model/labels.ts'
+import { encodeLabels, hashRange } from '../model/label-bytes.ts'
 import { isStale, isStaleAt } from '../model/staleness.ts'
 import type { BatchBuilder } from './batch.ts'
-import { labelsIdentity } from './identity.ts'
+
+/** Samples that are looked up in one step. */
+const stepLength = 1 << 15
+
+const byAppender = new WeakMap<Appender, SeriesIdentities>()
 
 export class SeriesIdentities {
   /** Records the series that are opened through it. */
   readonly appender: Appender
-  readonly #byHandle = new Map<SeriesHandle, number>()
+  /** Two hashes of the stored labels for each handle. */
+  #hashes = new Uint32Array(0)
 
-  constructor(appender: Appender) {
-    const record = (handle: SeriesHandle, labels: Labels): SeriesHandle => {
-      this.#byHandle.set(handle, labelsIdentity(labels))
+  /** All targets share one column, because their handles are interleaved. */
+  static of(appender: Appender, hashSeed: number): SeriesIdentities {
+    if (!byAppender.has(appender)) byAppender.set(appender, new SeriesIdentities(appender, hashSeed))
+    return byAppender.get(appender)!
+  }
+
+  private constructor(appender: Appender, hashSeed: number) {
+    const encoded = new ByteWriter(1024)
+    const record = (handle: SeriesHandle): SeriesHandle => {
+      if (handle * 2 + 2 > this.#hashes.length) this.#hashes = growTo(this.#hashes, handle * 3 + 1024)
+      this.#hashes[handle * 2] = hashRange(encoded.view, 0, encoded.length, hashSeed)
+      // The second hash starts a byte later, because some collisions of words do not depend on the seed
+      this.#hashes[handle * 2 + 1] = hashRange(encoded.view, 1, encoded.length, ~hashSeed)
       return handle
     }
     this.appender = {
-      open: (labels, isExempt) => record(appender.open(labels, isExempt), labels),
-      openBytes: (bytes) => record(appender.openBytes(bytes), decodeLabels(bytes)),
+      open: (labels, isExempt) => {
+        encoded.length = 0
+        encodeLabels(labels, encoded)
+        return record(appender.open(labels, isExempt))
+      },
+      openBytes: (bytes) => {
+        encoded.length = 0
+        encoded.raw(bytes)
+        return record(appender.openBytes(bytes))
+      },
       isRefused: (handle) => appender.isRefused(handle),
       append: (batch) => appender.append(batch),
-      release: (handle) => {
-        this.#byHandle.delete(handle)
-        appender.release(handle)
-      },
+      release: (handle) => appender.release(handle),
     }
   }
 
-  /** Removes the staleness markers of series that have a sample in `scraped`. Both may be the same batch. */
-  dropContinued(markers: BatchBuilder, scraped: BatchBuilder): void {
-    const ended = new Set<number | undefined>()
-    forEachHandle(markers, 'markers', (handle) => ended.add(this.#byHandle.get(handle)))
-    if (ended.size === 0) return
-    forEachHandle(scraped, 'samples', (handle) => ended.delete(this.#byHandle.get(handle)))
-    markers.dropMarkers((handle) => this.#byHandle.has(handle) && !ended.has(this.#byHandle.get(handle)))
+  /**
+   * Removes the staleness markers of series that have a sample in the batch.
+   * @param tracksTimestamps whether a sample with its own timestamp continues a series too.
+   */
+  *dropContinued(batch: BatchBuilder, tracksTimestamps: boolean): Steps {
+    if (!batch.hasEnded) return
+    const { length, handles, bits, times, histograms } = batch
+    const entries = length + histograms.length
+    const isMarker = (i: number): boolean => (i < length ? isStaleAt(bits, i) : isStale(histograms[i - length]!.histogram.sum))
+    let markers = 0
+    for (let i = 0; i < entries; i++) if (isMarker(i)) markers++
+    if (markers === entries) return
+    const ended = new Uint32Array(2 ** Math.ceil(Math.log2(markers * 2 + 256)))
+    const isContinued = new Uint8Array(ended.length)
+    for (const wantsMarkers of [true, false]) {
+      for (let i = 0; i < entries; i++) {
+        if (i % stepLength === stepLength - 1) yield
+        if (isMarker(i) !== wantsMarkers) continue
+        const sample = i < length ? null : histograms[i - length]!
+        const handle = sample?.handle ?? handles[i]!
+        const slot = this.#slotOf(ended, handle)
+        if (wantsMarkers) ended[slot] = handle + 1
+        else if (tracksTimestamps || (sample?.timeMs ?? times?.[i] ?? batch.timeMs) === batch.timeMs) isContinued[slot] = 1
+      }
+    }
+    batch.dropMarkers((handle) => isContinued[this.#slotOf(ended, handle)] === 1)
   }
-}
 
-function forEachHandle(batch: BatchBuilder, kind: 'markers' | 'samples', each: (handle: SeriesHandle) => void): void {
-  const wantsMarkers = kind === 'markers'
-  for (let i = 0; i < batch.length; i++) if (isStaleAt(batch.bits, i) === wantsMarkers) each(batch.handles[i]!)
-  for (const { handle, histogram } of batch.histograms) if (isStale(histogram.sum) === wantsMarkers) each(handle)
+  /** In a hash table of handles plus one: the slot of this series, or the empty one where it belongs. */
+  #slotOf(table: Uint32Array, handle: SeriesHandle): number {
+    const hashes = this.#hashes
+    const mask = table.length - 1
+    for (let slot = hashes[handle * 2]! & mask; ; slot = (slot + 1) & mask) {
+      const other = table[slot]! - 1
+      if (other < 0 || (hashes[other * 2] === hashes[handle * 2] && hashes[other * 2 + 1] === hashes[handle * 2 + 1])) return slot
+    }
+  }
 }

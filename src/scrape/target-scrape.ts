@@ -13,11 +13,11 @@ import { takeSlice, takeSlices } from '../base/slices.ts'
 import type { Steps } from '../base/steps.ts'
 import { noteWork } from '../base/work.ts'
 import type { AppendResult } from '../model/appender.ts'
+import { origin } from '../model/senders/sample-origin.ts'
 import type { BodyBuffer } from '../ports/body-buffer.ts'
 import type { HttpResponse } from '../ports/http.ts'
 import { formatOf, type ExpositionFormat } from '../../protocols/exposition/formats.ts'
 import { appendSteps, sumResults } from './append-steps.ts'
-import { BatchBuilder } from './batch.ts'
 import type { ScrapeBuffers } from './buffers.ts'
 import { cacheKindFor, cacheRulesText, newCache, type CacheKind } from './cache-choice.ts'
 import { ReportSeries } from './report-series.ts'
@@ -53,8 +53,7 @@ export class TargetScrape {
   #cacheRules: string
   /** Caches that were replaced. Their series end with the next scrape, unless that has them too. */
   #retiring: SeriesCache[] = []
-  /** Null until the job tracks the staleness of samples with their own timestamps. */
-  #identities: SeriesIdentities | null = null
+  readonly #identities: SeriesIdentities
   readonly #reports: ReportSeries
   readonly #limits: TargetLimits
   /** The format that the last response's Content-Type stood for. */
@@ -84,6 +83,7 @@ export class TargetScrape {
     this.#supplies = supplies
     this.#job = job
     this.#target = target
+    this.#identities = SeriesIdentities.of(supplies.appender, supplies.buffers.hashSeed)
     this.#reports = new ReportSeries(supplies.appender)
     this.#limits = new TargetLimits(supplies.memory ?? new ScrapeMemory())
     this.#headers = requestHeaders(job.options, target, supplies)
@@ -298,6 +298,8 @@ export class TargetScrape {
     const { batch } = buffers
     try {
       const error = yield* this.#ingest(fetched, buffers)
+      for (const cache of this.#retiring) cache.markStale(batch)
+      yield* this.#identities.dropContinued(batch, this.#job.options.trackTimestampsStaleness)
       const durationMs = this.#supplies.clock.monotonicMs() - startMs
       this.health = error === '' ? 'up' : 'down'
       this.lastError = error || this.#limits.refusal
@@ -309,6 +311,7 @@ export class TargetScrape {
       else this.#reports.markExtraStale(batch)
       yield* this.#append(buffers, error === '' && watch.isWatched ? bodyBytes : 0)
       if (!extraScrapeMetrics) this.#reports.releaseExtra()
+      for (const cache of this.#retiring.splice(0)) cache.release()
       return error
     } finally {
       this.#cache.releaseVanished()
@@ -334,7 +337,6 @@ export class TargetScrape {
       const kind = cacheKindFor(format, this.#target, this.#supplies.features)
       if (kind !== this.#cacheKind) this.#replaceCache(kind)
       yield* this.#cache.ingest(response.body, format, buffers, clock.nowMs(), counts, watch.keyedSeriesMax)
-      this.#identities?.dropContinued(batch, batch)
       return fetchError
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
@@ -350,13 +352,13 @@ export class TargetScrape {
   *#append({ batch, starts }: ScrapeBuffers, watchedBytes: number): Steps {
     const { appender } = this.#supplies
     const { logger } = this.#job
-    const quietly = (what: Promise<AppendResult>): void =>
-      void what.catch((thrown: unknown) => {
-        logger.debug({ target: this.#target.url, err: messageOf(thrown) }, 'Append of markers failed')
-      })
     // Samples at start times come first, because they are older.
     // The storage may refuse them although nothing is wrong, so refusals are not counted
-    if (starts.length > 0 || starts.histograms.length > 0) quietly(appender.append(starts.batch()))
+    if (starts.length > 0 || starts.histograms.length > 0) {
+      appender.append({ ...starts.batch(), origin: origin.startZero }).catch((thrown: unknown) => {
+        logger.debug({ target: this.#target.url, err: messageOf(thrown) }, 'Append of start zeros failed')
+      })
+    }
     const appends: Promise<AppendResult>[] = []
     yield* appendSteps(appender, batch, appends)
     // The append is not awaited, because the next scrape must not wait for a storage that is busy with a query.
@@ -377,15 +379,6 @@ export class TargetScrape {
         logger.error({ target: this.#target.url, err: messageOf(thrown) }, 'Scrape commit failed')
       },
     )
-    if (this.#retiring.length === 0) return
-    const markers = new BatchBuilder()
-    markers.begin(batch.timeMs)
-    for (const cache of this.#retiring) cache.markStale(markers)
-    this.#identities?.dropContinued(markers, batch)
-    // Other series that continue in the new cache have a sample at this time, so the storage refuses their markers
-    if (markers.length > 0 || markers.histograms.length > 0) quietly(appender.append(markers.batch()))
-    for (const cache of this.#retiring) cache.release()
-    this.#retiring = []
   }
 
   #count(result: AppendResult | null, counts: Pick<ScrapeCounts, 'duplicates' | 'outOfBounds'>): void {
@@ -432,11 +425,7 @@ export class TargetScrape {
   }
 
   #newCache(kind: CacheKind): SeriesCache {
-    const { options } = this.#job
-    let { appender } = this.#supplies
-    if (options.honorTimestamps && options.trackTimestampsStaleness)
-      appender = (this.#identities ??= new SeriesIdentities(appender)).appender
-    return newCache(kind, this.#target, this.#job, { ...this.#supplies, appender })
+    return newCache(kind, this.#target, this.#job, { ...this.#supplies, appender: this.#identities.appender })
   }
 }
 

@@ -9,7 +9,7 @@ export const origin = {
   elected: 2,
   /** From another server of an HA pair. Stored only where the elected one does not send the series. */
   standby: 3,
-  /** A zero at a series' start time, which is repeated with every request. It is no scrape, and no backlog. */
+  /** A zero at a series' start time, which is repeated with every request. It is no scrape, and is never stored out of order. */
   startZero: 4,
 } as const
 export type Origin = (typeof origin)[keyof typeof origin]

@@ -169,7 +169,7 @@ it('a target may begin to speak OpenMetrics 2.0', async () => {
   const wait =
     '# TYPE wait histogram\nwait {count:3,sum:4.5,schema:0,zero_threshold:0,zero_count:0,positive_spans:[0:1],positive_buckets:[3]}\n'
   expect(await rig.take('g 1\n')).toEqual({ error: '', samples: ['g 1'] })
-  expect(await rig.take(`g 2\n${wait}# EOF\n`, second)).toMatchObject({ error: '', samples: ['g 2', 'g stale', 'wait histogram 3'] })
+  expect(await rig.take(`g 2\n${wait}# EOF\n`, second)).toMatchObject({ error: '', samples: ['g 2', 'wait histogram 3'] })
   expect(await rig.take('g 3\n# EOF\n', second)).toEqual({ error: '', samples: ['g 3', 'wait stale'] })
   expect((await rig.take('g 3\n', second)).error).toContain('data does not end with # EOF')
   rig.scrape.release()
@@ -206,8 +206,7 @@ describe('native histograms', () => {
 it('a target that turns from protobuf to text keeps what both have', async () => {
   const rig = new Rig()
   await rig.take([native(3), gauge(1)])
-  // the old series get markers after the new samples: where both are, the storage refuses the marker
-  expect(await rig.take('g 2\n')).toEqual({ error: '', samples: ['g 2', 'g stale', 'h stale'] })
+  expect(await rig.take('g 2\n')).toEqual({ error: '', samples: ['g 2', 'h stale'] })
   expect(await rig.take('g 3\n')).toEqual({ error: '', samples: ['g 3'] })
   expect(rig.appender.open_.size).toBe(6)
 })
@@ -220,7 +219,7 @@ it('zero samples at start times, once for each start', async () => {
   expect((await rig.take(counter(1_002_500))).samples).toEqual(['c_total 0@1002500', 'c_total 5'])
   expect((await rig.take(counter(9_000_000))).samples).toEqual(['c_total 5'])
   const om = '# TYPE c counter\nc_total 5\nc_created 700\n# EOF\n'
-  expect((await rig.take(om, 'application/openmetrics-text')).samples).toEqual(['c_total 0@700000', 'c_total 5', 'c_total stale'])
+  expect((await rig.take(om, 'application/openmetrics-text')).samples).toEqual(['c_total 0@700000', 'c_total 5'])
 })
 
 it('start times go with the samples', async () => {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { compileRelabel } from '../../../src/relabel/relabel.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { ScrapeBuffers } from '../../../src/scrape/buffers.ts'
-import { labelsIdentity, lineIdentity } from '../../../src/scrape/identity.ts'
+import { SeriesIdentities } from '../../../src/scrape/series-identities.ts'
 import { KeyedScrape } from '../../../src/scrape/keyed-scrape.ts'
 import { LayoutScrape } from '../../../src/scrape/layout-scrape.ts'
 import { SampleLabels } from '../../../src/scrape/sample-labels.ts'
@@ -20,15 +20,24 @@ const buffers = new ScrapeBuffers()
 
 class Side {
   readonly appender = new MemoryAppender()
+  readonly identities = SeriesIdentities.of(this.appender, 0)
+  readonly tracksTimestamps: boolean
   readonly batch = buffers.batch
   readonly cache: SeriesCache
   constructor(kind: 'layout' | 'keyed', given: Partial<typeof rules> = {}, relabel = relabeling) {
     const labels = new SampleLabels(['instance', 'a:1', 'job', 'j'], defaultScrapeOptions, relabel, () => {})
     const all = { ...rules, ...given }
+    this.tracksTimestamps = all.trackTimestampsStaleness
     this.cache =
       kind === 'layout'
-        ? new LayoutScrape(labels, this.appender, all)
-        : new KeyedScrape(labels, this.appender, { ...all, schemaMax: 8, bucketLimit: 0, reading: plainReading, zeroAtStart: false })
+        ? new LayoutScrape(labels, this.identities.appender, all)
+        : new KeyedScrape(labels, this.identities.appender, {
+            ...all,
+            schemaMax: 8,
+            bucketLimit: 0,
+            reading: plainReading,
+            zeroAtStart: false,
+          })
   }
   scrape(
     body: string | Uint8Array,
@@ -44,6 +53,7 @@ class Side {
       error = (thrown as Error).message
       this.cache.markStale(this.batch)
     }
+    finishSteps(this.identities.dropContinued(this.batch, this.tracksTimestamps))
     void this.appender.append(this.batch.batch())
     this.cache.releaseVanished()
     return { counts, error, samples: this.appender.last() }
@@ -137,9 +147,13 @@ it.each(['layout', 'keyed'] as const)('ends no series of which rules leave out w
 })
 
 it('tells series apart by what they say, not by how', () => {
-  const of = (text: string): number => lineIdentity(new TextEncoder().encode(text), 0, new TextEncoder().encode(text).length, 7)
+  const markers = (before: string, after: string): number => {
+    const side = new Side('layout')
+    side.scrape(`${before} 1\n`, 1000)
+    return side.scrape(`${after} 1\n`, 2000).samples.filter((sample) => sample.includes('stale')).length
+  }
   const same = ['a{x="1",y="2"}', 'a{y="2",x="1"}', 'a { x = "1" , y="2", }']
-  expect(new Set(same.map(of)).size).toBe(1)
+  for (const other of same) expect(markers(same[0], other)).toBe(0)
   const others = [
     'a',
     'b',
@@ -151,11 +165,10 @@ it('tells series apart by what they say, not by how', () => {
     'a{x="1",y="2\\""}',
     'a{x="1",y="2\\n"}',
   ]
-  expect(new Set([...same, ...others].map(of)).size).toBe(1 + others.length)
-  const many = Array.from({ length: 50_000 }, (_, i) => of(`a{n="${i}",m="${i % 100}"}`))
-  expect(new Set(many).size).toBe(many.length)
-  expect(new Set(Array.from({ length: 50_000 }, (_, i) => labelsIdentity(['__name__', 'a', 'n', String(i)]))).size).toBe(50_000)
-  expect(labelsIdentity(['a', 'bc'])).not.toBe(labelsIdentity(['ab', 'c']))
+  for (const other of others) expect(markers(same[0], other)).toBe(1)
+  expect(markers('a{x="yz"}', 'a{xy="z"}')).toBe(1)
+  const many = (from: number) => Array.from({ length: 25_000 }, (_, i) => `a{n="${from + i}"}`).join(' 1\n')
+  expect(markers(many(0), many(25_000))).toBe(25_000)
 })
 
 describe.each(['layout', 'keyed'] as const)('%s', (kind) => {

@@ -257,8 +257,7 @@ describe('reload', () => {
     rig.appends()
     rig.manager.applyConfig([rig.job({ metricRelabelRules: [relabelRule({ sourceLabels: ['__name__'], regex: 'a', action: 'drop' })] })])
     await rig.clock.advance(intervalMs)
-    // the marker for b meets a sample of the same time and is refused by the storage
-    expect(rig.appends()).toEqual(['b 2', 'a stale', 'b stale'])
+    expect(rig.appends()).toEqual(['b 2', 'a stale'])
     await rig.clock.advance(intervalMs)
     expect(rig.appends()).toEqual(['b 2'])
     expect(rig.appender.open_.size).toBe(6)

@@ -122,3 +122,25 @@ it('with metadata-relabeling, a longer name does not get the metadata of the fam
   await rig.scrape('# TYPE jobs counter\njobs 1\njobs_waiting 1\n')
   expect(rig.state.metadata().map(({ family, type }) => `${family} ${type}`)).toEqual(['jobs counter', 'jobs_waiting unknown'])
 })
+
+describe.each([{}, { typeAndUnitLabels: true }])('with %j, a series that continues gets no marker beside its sample', (features) => {
+  it.each([
+    ['a limit changes', {}, { labelLimit: 10 }, 'a 1', 'a 2'],
+    ['honor_labels changes', {}, { honorLabels: true }, 'a 1', 'a 2'],
+    ['a relabelling rule is added', {}, dropId, 'a 1', 'a 2'],
+    ['one of two lines of a series disappears', dropId, {}, 'a{id="1"} 1\na{id="2"} 1', 'a{id="2"} 2'],
+    ['a bound is spelled differently', {}, {}, '# TYPE a summary\na{quantile="1"} 1', '# TYPE a summary\na{quantile="1.0"} 2'],
+  ])('%s', async (_, options, changes, first, second) => {
+    const rig = rigOf(options, features)
+    await rig.scrape(`${first}\nb 1\n`)
+    rig.reload(changes)
+    expect(await rig.scrape(second)).toEqual(['a 2@2000', 'b stale@2000'])
+  })
+})
+
+it('st-synthesis: a first sample is not stored, so it needs no marker and does not count for the limit', async () => {
+  const rig = rigOf({ sampleLimit: 1 }, { synthesizesStarts: true })
+  expect(await rig.scrape('# TYPE a counter\na 5\n# TYPE b counter\nb 5\n')).toEqual([])
+  expect(await rig.scrape('# TYPE a counter\na 7\n')).toEqual(['a 2@2000'])
+  expect(await rig.scrape('')).toEqual(['a stale@3000'])
+})

@@ -2,6 +2,7 @@
 // or rejected. Samples in order take the head's fast paths, many in one call.
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import type { Histogram } from '../../../../src/model/histogram.ts'
+import { origin } from '../../../../src/model/senders/sample-origin.ts'
 import { isStale, isStaleAt, staleNaN } from '../../../../src/model/staleness.ts'
 import { staleHistogram } from '../../../../src/tsdb/chunks/histogram.ts'
 import { chunkTimeMax } from '../../../../src/tsdb/chunks/xor-append.ts'
@@ -209,6 +210,8 @@ export class SampleIngester {
     if (isResumed) this.#shard.limiter.usage.resume(series, time, given)
     if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax)) return refused
     const { head } = this.#shard
+    // Between older samples, a start zero would look like a counter reset
+    if (batch.origins?.[entry] === origin.startZero && !isResumed) return refused
     const isMissing = isReturning || time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
     const isAccepted = time >= bounds.oldestMs || isResumed || (isMissing && mayBeBacklog(batch, entry, time, bounds))
     if (!isAccepted && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
