@@ -5,7 +5,7 @@
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { replaceFile, type Disk } from '../ports/disk.ts'
 import { interned, type HistoryBlock } from './blocks/description.ts'
-import { integer, list, object, text } from '../base/shape.ts'
+import { integer, list, object, text, withDefault } from '../base/shape.ts'
 import type { SourceExtent } from './sources.ts'
 
 export type KnownBlock = Readonly<{ block: HistoryBlock; metaBytes: number }>
@@ -36,9 +36,18 @@ export function readCatalog(disk: Disk, path: string): KnownBlock[] {
   }
 }
 
-const serversShape = object({ listedMs: integer, extents: list(object({ labels: list(text), startMs: integer, endMs: integer })) })
+const serversShape = object({
+  listedMs: integer,
+  bucket: withDefault(text, ''),
+  extents: list(object({ labels: list(text), startMs: integer, endMs: integer })),
+})
 /** The servers in the bucket. After a start at which it is down, they show which responses are incomplete. */
-export type KnownServers = Readonly<{ listedMs: number; extents: readonly SourceExtent[] }>
+export type KnownServers = Readonly<{
+  listedMs: number
+  /** The bucket's name, if it had blocks that were not marked for deletion; otherwise ''. */
+  bucket: string
+  extents: readonly SourceExtent[]
+}>
 
 export function writeServers(disk: Disk, path: string, servers: KnownServers): void {
   replaceFile(disk, path, utf8Bytes(JSON.stringify(servers) + '\n'))

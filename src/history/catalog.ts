@@ -176,7 +176,7 @@ export async function readDeletionMark(bucket: Bucket, ulid: string, signal?: Ca
     const seconds = (mark as { deletion_time?: unknown } | null)?.deletion_time
     return typeof seconds === 'number' ? seconds * 1000 : null
   } catch (thrown) {
-    if (!(thrown instanceof SyntaxError) && !isCode(thrown, 'NOT_FOUND')) throw thrown
+    if (!(thrown instanceof SyntaxError) && !isCode(thrown, 'NOT_FOUND') && !isCode(thrown, 'STORAGE_CORRUPT')) throw thrown
     return null
   }
 }

@@ -64,7 +64,13 @@ export async function compactHistory(job: CompactionJob, labels: Labels, deps: C
   disk.remove(directory)
   disk.makeDirectory(directory)
   try {
-    for (const { block } of parents) await downloadBlock(block.ulid, deps)
+    for (const { block } of parents)
+      try {
+        await downloadBlock(block.ulid, deps)
+      } catch (thrown) {
+        if (!(thrown instanceof PromhiveError && thrown.code === 'STORAGE_CORRUPT')) throw thrown
+        return { kind: 'failed', blamed: [block.ulid], why: thrown.message }
+      }
     let meta: BlockMeta | null
     try {
       meta = await merged(job, deps)

@@ -13,6 +13,7 @@ import { type Catalog, CatalogReader, emptyCatalog } from './catalog.ts'
 import { FetchedFiles } from './fetched-files.ts'
 import { Fetcher } from './fetcher.ts'
 import { GuardedBucket, type Traffic } from './buckets/guarded.ts'
+import { withMountCheck } from './buckets/mounted.ts'
 import { Maintenance, type HaltedBlocks, type MaintenanceOptions } from './maintenance.ts'
 import { groupsOf, overlaps } from './overview.ts'
 import { Uploader } from './uploader.ts'
@@ -117,7 +118,8 @@ export class History {
     const { clock, disk } = deps
     this.#options = options
     this.#deps = deps
-    this.#bucket = new GuardedBucket(withPatches(deps.bucket), clock)
+    const hadBlocks = (): boolean => this.#servers?.bucket === deps.bucket.name
+    this.#bucket = new GuardedBucket(withMountCheck(withPatches(deps.bucket), hadBlocks), clock)
     this.#catalogs = new CatalogReader(this.#bucket, clock, options.maintenance?.deleteDelayMs)
     this.#catalogs.remember(readCatalog(disk, this.#catalogFile))
     this.#servers = readServers(disk, this.#serversFile)
@@ -369,9 +371,11 @@ export class History {
   #saveCatalog(): void {
     const { disk, logger } = this.#deps
     const saved = this.#servers
-    this.#servers = { listedMs: Math.round(this.#listedMs!), extents: this.#reader.extents() }
+    const bucket = this.#catalog.entries.some(({ markedForDeletionMs }) => markedForDeletionMs === null) ? this.#bucket.name : ''
+    this.#servers = { listedMs: Math.round(this.#listedMs!), bucket, extents: this.#reader.extents() }
     try {
-      if (JSON.stringify(saved?.extents) !== JSON.stringify(this.#servers.extents)) writeServers(disk, this.#serversFile, this.#servers)
+      if (saved?.bucket !== bucket || JSON.stringify(saved.extents) !== JSON.stringify(this.#servers.extents))
+        writeServers(disk, this.#serversFile, this.#servers)
       if (this.#catalogs.fetched - this.#savedBlocks < newBlocksToSave) return
       writeCatalog(disk, this.#catalogFile, this.#catalogs.known)
       this.#savedBlocks = this.#catalogs.fetched

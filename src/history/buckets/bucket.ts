@@ -13,7 +13,8 @@ export type UploadSource = Readonly<{ sizeBytes: number; read: (offset: number, 
  * Objects by key; a key is a path without a leading slash.
  * Readers see only whole objects: one that is half uploaded does not exist for them.
  * Throws PromhiveError with a message that names bucket and key: NOT_FOUND (no such object), STORAGE_FULL (no room left), CONFIG_INVALID
- * (the credentials, or no such bucket), UNAVAILABLE (no answer, or none in time). test/conformance/bucket.ts is the contract.
+ * (the credentials, or no such bucket), UNAVAILABLE (no answer, or none in time), STORAGE_CORRUPT (this object cannot be read).
+ * test/conformance/bucket.ts is the contract.
  */
 export interface Bucket {
   /** For messages: `s3://name/prefix` or a directory. */

@@ -21,6 +21,8 @@ type Operation = Readonly<{
 const uploadBytesPerMs = 256
 /** S3 reports these problems with credentials with status 400. */
 const credentialCodes = /^(ExpiredToken|ExpiredTokenException|InvalidToken|TokenRefreshRequired)$/
+/** Of S3 (with status 403), Azure and Oracle, after a lifecycle rule has moved an object. */
+const archiveCodes = /^(InvalidObjectState|BlobArchived|BlobBeingRehydrated|NotRestored)$/
 const configurationCodes = /^(NoSuchBucket|ContainerNotFound|BucketNotFound|AuthorizationHeaderMalformed|PermanentRedirect)$/
 
 export class BucketClient {
@@ -147,7 +149,7 @@ function failureOfTransport(thrown: unknown): Failure {
 
 /** Whether a response says that the credentials are wrong or have expired. */
 export function refusesCredentials(status: number, code: string): boolean {
-  return status === 401 || status === 403 || credentialCodes.test(code)
+  return status === 401 || (status === 403 && !archiveCodes.test(code)) || credentialCodes.test(code)
 }
 
 function failureOfResponse(response: HttpResponse, verb: string): Failure {
@@ -161,6 +163,7 @@ function failureOfResponse(response: HttpResponse, verb: string): Failure {
   })
   const said = code || `status ${status}`
   if (status === 507 || /StorageFull|QuotaExceeded|InsufficientCapacity/.test(code)) return failure('STORAGE_FULL', said)
+  if (archiveCodes.test(code)) return failure('STORAGE_CORRUPT', `it is in an archive storage class, and must be restored first (${said})`)
   if (refusesCredentials(status, code)) return failure('CONFIG_INVALID', `the credentials are refused (${said})`)
   if (status === 404 && verb === 'list') return failure('CONFIG_INVALID', code || 'there is no such bucket')
   if (configurationCodes.test(code)) return failure('CONFIG_INVALID', said)

@@ -21,6 +21,8 @@ const unused = () => {
 export class HiveBucket {
   disk = simulatedDisk(seededRng(7))
   isAway = false
+  /** The external labels with which servers start. */
+  labels = { cluster: 'eu' }
   /** Called before a file is written, with the name of the node. */
   onWrite = () => {}
 
@@ -38,6 +40,11 @@ export class HiveBucket {
     return new DirectoryBucket(this.disk, place)
   }
 
+  /** The same bucket for another server. */
+  sharedWith(labels, flags = []) {
+    return Object.assign(new HiveBucket(flags, this.everyMs), { disk: this.disk, labels })
+  }
+
   /** For HiveWorldOptions. A single server has only the first three members. */
   open = async ({ machine, logger, storage, member, membership, bus }) => {
     const disk = this.#seenBy(machine, String(membership?.number))
@@ -46,7 +53,7 @@ export class HiveBucket {
     const inline = (port, setup) => startHistory(port, setup, ports)
     const history = await openHistory(
       this.settings,
-      labelsFromObject({ cluster: 'eu' }),
+      labelsFromObject(this.labels),
       storage,
       {
         compute: simulatedCompute(1, quickCopy),

@@ -277,3 +277,17 @@ it.each([
   await run(bucket.remove('index'))
   expect([...host.objects.keys()].filter((key) => !key.endsWith('00000003'))).toEqual(['blocks/empty'])
 })
+
+it.each([
+  [403, 'InvalidObjectState'],
+  [409, 'BlobArchived'],
+])('an archived object (%i %s) does not affect the others', async (status, code) => {
+  const { bucket, run, put } = world(s3(), (_, number) => (number === 2 ? error(status, code) : null))
+  await put()
+  await expect(run(bucket.get('old'))).rejects.toMatchObject({
+    code: 'STORAGE_CORRUPT',
+    message: expect.stringContaining('archive storage'),
+  })
+  expect(bucket.trouble).toBeNull()
+  expect(await run(bucket.get('x'))).toHaveLength(1)
+})

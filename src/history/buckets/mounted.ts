@@ -1,0 +1,36 @@
+// The mount point of a disk that is not mounted looks like an empty bucket. Queries would lack its samples without a warning, and new
+// blocks would be hidden by the next mount. So a directory that had blocks and is now empty counts as unavailable.
+import { PromhiveError } from '../../base/errors.ts'
+import type { Bucket } from './bucket.ts'
+
+/** @param hadBlocks whether the last list of this bucket had blocks that were not marked for deletion. */
+export function withMountCheck(bucket: Bucket, hadBlocks: () => boolean): Bucket {
+  let isUnmounted = false
+  const check = (): void => {
+    if (!isUnmounted) return
+    const advice = 'Mount its disk, or create any file in it if it was emptied on purpose'
+    throw new PromhiveError('UNAVAILABLE', `cannot use ${bucket.name}: the directory had blocks, and is empty now. ${advice}`)
+  }
+  return {
+    get name() {
+      return bucket.name
+    },
+    async *list(prefix, signal) {
+      let isEmpty = true
+      for await (const page of bucket.list(prefix, signal)) {
+        // A server may have written a deletion before it noticed
+        isEmpty &&= page.every(({ key }) => key.startsWith('promhive/'))
+        yield page
+      }
+      if (prefix === '') isUnmounted = isEmpty && !bucket.name.includes('://') && hadBlocks()
+      check()
+    },
+    get: (key, range, signal) => bucket.get(key, range, signal),
+    async put(key, source, signal) {
+      check()
+      await bucket.put(key, source, signal)
+    },
+    remove: (key) => bucket.remove(key),
+    close: () => bucket.close(),
+  }
+}
