@@ -8,8 +8,9 @@ import { largest, smallest } from '../../src/base/extremes.ts'
 import { reservationOf } from '../../src/base/query-memory/reservation.ts'
 import type { TimeRange } from '../../src/history/cover.ts'
 import { timesRead, type MissingPart, type ReadScope } from '../../src/history/reading.ts'
-import { kindOf, type SourceExtent } from '../../src/history/sources.ts'
+import { isReadByRule, kindOf, type SourceExtent } from '../../src/history/sources.ts'
 import type { Labels } from '../../src/model/labels.ts'
+import { compileMatchers } from '../../src/model/matching.ts'
 import { unpackLabels } from '../../src/model/packed-labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Leaf, PackedLeafResult } from '../../src/promql/engine.ts'
@@ -29,6 +30,8 @@ export type HistoryQueriesDependencies = Readonly<{
   scope: () => Promise<ReadScope>
   /** Whether the storage may still have samples that are deleted in the bucket. */
   lacksDeletions?: () => boolean
+  /** --history.rules-read-other-servers */
+  rulesReadOthers: boolean
   /** --query.timeout, for requests of series and labels. */
   timeoutMs: number
   /** Whether queries with large steps use downsampled points, unless the client chooses a resolution. */
@@ -79,14 +82,17 @@ export class HistoryQueries {
 
   async stage(leaves: readonly Leaf[], query: QueryRequest): Promise<HistoryStage> {
     const scope = await this.#scope(query.bucket)
+    const isRule = query.bucket?.isRule === true && !this.#deps.rulesReadOthers
     const { own, always, fillable } = this.#times(scope, query.form)
-    const isSkipped = leaves.map((leaf) => touches(own, leaf) && !stepsWithin(leaf, own).includes(0))
+    const readsBucket = (leaf: Leaf): boolean =>
+      touches(always, leaf) && (!isRule || touches(timesOfRule(leaf, this.#deps.client.status!, scope), leaf))
+    const isSkipped = leaves.map((leaf) => touches(own, leaf) && readsBucket(leaf) && !stepsWithin(leaf, own).includes(0))
     const localLeaves = leaves.map((leaf, i): Leaf => {
       if (isSkipped[i]) return { ...leaf, startMs: Infinity }
       return touches(fillable, leaf) ? { ...leaf, notesCoverage: true } : leaf
     })
     const isNeeded = ({ leaf, incomplete }: HistoryLeaf): boolean =>
-      touches(always, leaf) || (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
+      readsBucket(leaf) || (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
     return {
       localLeaves,
       read: async (local, storage, signal) => {
@@ -96,7 +102,7 @@ export class HistoryQueries {
           const incomplete = coverages.length === 0 ? null : incompleteSteps(coverages, leaf.grid.steps)
           return { leaf, isSkippedLocally: isSkipped[i]!, incomplete }
         })
-        return wanted.some(isNeeded) ? this.#read(wanted, scope, query, storage, signal) : null
+        return wanted.some(isNeeded) ? this.#read(wanted, { ...scope, isRule }, query, storage, signal) : null
       },
     }
   }
@@ -217,6 +223,12 @@ function timesOf({ identity, sources, unlisted }: HistoryStatus, scope: ReadScop
     always: read([...sources, ...unlisted]),
     fillable: sources.filter((source) => kind(source) === 'partner'),
   }
+}
+
+function timesOfRule(leaf: Leaf, status: HistoryStatus, scope: ReadScope): readonly TimeRange[] {
+  const matchers = compileMatchers(leaf.matchers)
+  const isRead = ({ labels }: SourceExtent): boolean => isReadByRule(labels, matchers, status.identity.externalLabels)
+  return timesOf({ ...status, sources: status.sources.filter(isRead), unlisted: status.unlisted.filter(isRead) }, scope).always
 }
 
 /** The time range of the query steps that depend on the given part of a leaf's samples. */

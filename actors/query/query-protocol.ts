@@ -50,8 +50,8 @@ export type QueryRequest = Readonly<{
   isolation?: Isolation
 }>
 
-/** A client's choices for reading the bucket. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest one in ms. */
-export type BucketOptions = Readonly<{ replicaLabels?: readonly string[]; resolution?: number | 'auto' }>
+/** How the bucket is read. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest one in ms. */
+export type BucketOptions = Readonly<{ replicaLabels?: readonly string[]; resolution?: number | 'auto'; isRule?: boolean }>
 
 /** What a query has read. `perStep` is set if it was requested and promql-per-step-stats is on. */
 export type SampleCounts = Readonly<{

@@ -228,7 +228,7 @@ export class QueryService {
   ): Promise<QueryVector> {
     const input = { query: expr, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
     const request = this.#request(
-      scope === undefined ? input : { ...input, scope },
+      { ...input, ...(scope !== undefined && { scope }), bucket: { isRule: !isOfClient(origin) } },
       { startMs: timeMs, endMs: timeMs, stepMs: 0 },
       'vector',
     )
@@ -480,7 +480,11 @@ function isLarge(response: FinalResponse): boolean {
 
 /** Queries of console templates have the form `vector`, like those of rules, but get the priority of the client that requested them. */
 function priorityOf({ form }: QueryRequest, origin: QueryOrigin | null): Priority {
-  return form === 'vector' && !(origin !== null && 'httpRequest' in origin) ? priorities.rule : priorities.client
+  return form === 'vector' && !isOfClient(origin) ? priorities.rule : priorities.client
+}
+
+function isOfClient(origin: QueryOrigin | null): boolean {
+  return origin !== null && 'httpRequest' in origin
 }
 
 function adviceFor({ stepMs }: QueryRequest): string {

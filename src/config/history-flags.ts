@@ -15,6 +15,9 @@ export const historyFlagTable = onlyIn('server', {
   'history.delete-other-servers': bool(
     'With --history.compact=on, apply deletions, --retention.resolution-* and --compact.enable-vertical-compaction to the blocks of other servers too.',
   ),
+  'history.rules-read-other-servers': bool(
+    'Rules read the blocks of all servers in the bucket. By default, a selector must ask for another server by an external label.',
+  ),
   'delete-delay': duration('48h', 'How long blocks that are marked for deletion stay in the bucket.'),
   'compact.enable-vertical-compaction': bool('Merge blocks in the bucket whose times overlap. This cannot be undone.'),
   'retention.resolution-raw': duration('0d', 'How long to keep samples in the bucket. 0d: forever.'),

@@ -4,13 +4,14 @@ import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import { labelPairs, labelsEqual, labelValue, withoutLabels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
-import { compileMatchers } from '../model/matching.ts'
+import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
 import { coverRange, overlap, type TimeRange } from './cover.ts'
 import { inParallel } from './in-parallel.ts'
 import { listPart, noteFailure, Selection, type SelectedPart } from './selection.ts'
 import {
+  isReadByRule,
   matchersFor,
   partsAround,
   sourcesOf,
@@ -36,6 +37,8 @@ export type ReadScope = Readonly<{
   localFromMs?: number
   /** Replaces the server's replica labels for this query; []: replicas are not merged. */
   replicaLabels?: readonly string[]
+  /** Whether other servers are read only for the selectors that ask for them. */
+  isRule?: boolean
 }>
 /** The times at which a server's blocks are read even if the storage shows no gap. */
 export function timesRead(kind: SourceKind, range: TimeRange, { ownUntilMs, covered = [] }: ReadScope): TimeRange[] {
@@ -209,7 +212,12 @@ export class Reading {
 
   #matching({ matchers }: HistorySelector, sources: readonly Source[]): Source[] {
     const compiled = compileMatchers(matchers)
-    return sources.filter((source) => matchersFor(source, compiled) !== null)
+    return sources.filter((source) => this.#matchersFor(source, compiled) !== null)
+  }
+
+  #matchersFor(source: Source, matchers: readonly CompiledMatcher[]): CompiledMatcher[] | null {
+    const isRead = this.scope.isRule !== true || isReadByRule(source.labels, matchers, this.#view.identity.externalLabels)
+    return isRead ? matchersFor(source, matchers) : null
   }
 
   /** A partner's blocks may fill gaps at any time. */
@@ -221,7 +229,7 @@ export class Reading {
     const { resolutionMaxMs, resolutionLimitMs, readsAround } = selector
     const compiled = compileMatchers(selector.matchers)
     const parts = sources.flatMap((source, rank) => {
-      const matchers = matchersFor(source, compiled)
+      const matchers = this.#matchersFor(source, compiled)
       if (matchers === null || overlap(selector, source) === null) return []
       const blocks = source.blocks.filter(({ resolutionMs }) => resolutionMs <= resolutionLimitMs)
       const found = this.#rangesOf(source, allTime).flatMap((bounds) => {

@@ -1,7 +1,7 @@
 // The servers that have blocks in a bucket, as a query sees them: which labels their series get, which of them are replicas of each other,
 // and which of their blocks a selector reads.
 import { largest, smallest } from '../base/extremes.ts'
-import { labelPairs, labelsFrom, labelsKey, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
+import { labelPairs, labelsEqual, labelsFrom, labelsKey, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
 import type { CompiledMatcher } from '../model/matching.ts'
 import { interned, type DamagedBlock, type HistoryBlock } from './blocks/description.ts'
 import { coverRange, overlap, type BlockPart, type TimeRange } from './cover.ts'
@@ -80,6 +80,18 @@ export function matchersFor({ kind, labels, group }: Source, matchers: readonly 
     else if (!matcher.matches(value)) return null
   }
   return left
+}
+
+/**
+ * Whether the selector of a rule reads a server's blocks. For another server, it must test an external label in which the two differ.
+ * A matcher that also accepts this server and a missing label, such as `env!="test"`, only filters this server's series.
+ */
+export function isReadByRule(labels: Labels, matchers: readonly CompiledMatcher[], own: Labels): boolean {
+  const asks = (matcher: CompiledMatcher): boolean => {
+    const [value, ownValue] = [labelValue(labels, matcher.name), labelValue(own, matcher.name)]
+    return value !== '' && value !== ownValue && matcher.matches(value) && !(matcher.matches('') && matcher.matches(ownValue))
+  }
+  return labelsEqual(labels, own) || matchers.some(asks)
 }
 
 /** Labels of the source win over those of the series, as in Thanos. */

@@ -118,6 +118,7 @@ export class ServerBacktests implements BacktestBackend {
       useStartTimestamps: null,
       cost: null,
       partialResponse: false,
+      bucket: { isRule: true },
       origin,
     } as const
     return async (query, grid, limit) => {

@@ -229,6 +229,7 @@ export async function openHistory(
       clock,
       scope: readScopes({ ...shared, storage, downtime }),
       lacksDeletions: () => deleting.missed().length > 0,
+      rulesReadOthers: flags['history.rules-read-other-servers'],
       rawSamplesMax: flags['query.raw-samples-max'],
       timeoutMs: flags['query.timeout'],
       downsampling: flags['query.auto-downsampling'],

@@ -61,7 +61,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'cluster.nats', 'cluster.hive', 'cluster.name', 'cluster.zone', 'cluster.address', 'cluster.stateful-set', 'cluster.replicas', 'cluster.shards',
   'cluster.auto-split',
   'cluster.nats-credentials', 'cluster.nats-ca', 'cluster.nats-cert', 'cluster.nats-key', 'cluster.nats-replicas', 'cluster.nats-log-size',
-  'objstore.config-file', 'objstore.config', 'history.cache-size', 'history.compact', 'history.delete-other-servers', 'delete-delay', 'compact.enable-vertical-compaction', 'retention.resolution-raw', 'retention.resolution-5m', 'retention.resolution-1h', 'query.auto-downsampling', 'query.raw-samples-max', 'query.external-labels', 'query.replica-label',
+  'objstore.config-file', 'objstore.config', 'history.cache-size', 'history.compact', 'history.delete-other-servers', 'history.rules-read-other-servers', 'delete-delay', 'compact.enable-vertical-compaction', 'retention.resolution-raw', 'retention.resolution-5m', 'retention.resolution-1h', 'query.auto-downsampling', 'query.raw-samples-max', 'query.external-labels', 'query.replica-label',
   'agent', 'storage.agent.path', 'storage.agent.wal-segment-size', 'storage.agent.wal-compression', 'storage.agent.wal-compression-type', 'storage.agent.retention.max-time', 'storage.agent.no-lockfile',
   'query.max-samples', 'query.convert-classic-histograms-from', 'scrape.discovery-reload-interval', 'enable-feature', 'log.level', 'log.format', ...embeddedAlertmanagerFlagNames,
   ...kubernetesFlagTable.map(({ name }) => name),
