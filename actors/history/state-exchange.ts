@@ -5,7 +5,9 @@ import type { Coverage } from '../../src/history/coverage.ts'
 import type { Deletion } from '../../src/history/deletions.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Membership } from '../membership/membership.ts'
-import { checkOf, type HistoryState } from './state.ts'
+import type { HistoryState } from './state.ts'
+import { utf8Bytes } from '../../src/base/bytes.ts'
+import { crc32c } from '../../src/base/crc32c.ts'
 
 export type StateExchangeDependencies = Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table'>; state: HistoryState }>
 
@@ -61,7 +63,7 @@ export class StateExchange {
   }
 
   #deletionsCheck(): number {
-    return checkOf(this.#deps.state.deletions.map(({ id }) => id).sort())
+    return crc32c(utf8Bytes(JSON.stringify(this.#deps.state.deletions.map(({ id }) => id).sort())))
   }
 
   /** Includes nodes that seem to be down, because a node that has just started has not yet heard from all. */

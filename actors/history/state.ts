@@ -1,14 +1,13 @@
 // What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), the deletions that it has applied, and
 // its uploaded blocks. All are statements about this storage's samples, so they are kept in its data directory, and not in a backup.
-import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
-import { crc32c } from '../../src/base/crc32c.ts'
-import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { noCoverage, type Coverage } from '../../src/history/coverage.ts'
 import type { Deletion } from '../../src/history/deletions.ts'
-import { replaceFile, type Disk } from '../../src/ports/disk.ts'
+import type { Disk } from '../../src/ports/disk.ts'
 import type { TimeRange } from '../../src/history/cover.ts'
 import type { BlockShard } from '../../src/tsdb/block/meta.ts'
+import { count, object, text } from '../../src/base/shape.ts'
+import { readState, writeState, type StateFormat } from '../../src/ports/state-file.ts'
 
 export type HistoryStateDependencies = Readonly<{
   disk: Disk
@@ -35,6 +34,11 @@ export type UploadedBlock = Readonly<{
   /** How many deletions the storage had applied. */
   deletions: number
 }>
+
+const format: StateFormat<Readonly<{ version: number; hive: string; value: unknown }>> = {
+  shape: object({ version: count, hive: text, value: (value) => value }),
+  checked: ({ value }) => JSON.stringify(value),
+}
 
 export class HistoryState {
   readonly #deps: HistoryStateDependencies
@@ -93,24 +97,15 @@ export class HistoryState {
 
   #write(name: string, value: unknown): void {
     const { disk, directory, hive } = this.#deps
-    replaceFile(disk, `${directory}/${name}`, utf8Bytes(JSON.stringify({ version: 1, hive, check: checkOf(value), value }) + '\n'))
+    writeState(disk, `${directory}/${name}`, format, { version: 1, hive, value })
   }
 
   #read<T>(name: string): T | null {
     const { disk, directory, logger } = this.#deps
     const path = `${directory}/${name}`
-    if (!disk.exists(path)) return null
-    try {
-      const { version, hive, check, value } = JSON.parse(utf8Text(disk.read(path))) as Readonly<Record<string, unknown>>
-      if (check !== checkOf(value)) throw new Error('checksum does not match')
-      return version === 1 && hive === this.#deps.hive ? (value as T) : null
-    } catch (thrown) {
-      logger.warn({ path, err: messageOf(thrown) }, 'the file is damaged: it is made again from the bucket')
-      return null
-    }
+    const file = readState(disk, path, format)
+    if (typeof file !== 'string') return file?.version === 1 && file.hive === this.#deps.hive ? (file.value as T) : null
+    logger.warn({ path, err: file }, 'the file is damaged: it is made again from the bucket')
+    return null
   }
-}
-
-export function checkOf(value: unknown): number {
-  return crc32c(utf8Bytes(JSON.stringify(value)))
 }

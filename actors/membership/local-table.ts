@@ -3,21 +3,21 @@
 //
 //   ‹data›/promhive/table.json   {check, table}
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
-import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import { count, object, text } from '../../src/base/shape.ts'
+import { object, text } from '../../src/base/shape.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { replaceFile, type Disk } from '../../src/ports/disk.ts'
+import type { Disk } from '../../src/ports/disk.ts'
 import { withShardsOf } from '../../cluster/placement/plan-splits.ts'
 import type { Table, TableValue } from '../../cluster/ports.ts'
 import { decodeTable, encodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { assertChange, assertTable } from '../../protocols/bus/table-invariants.ts'
 import { retryMs } from './timers.ts'
+import { readState, writeState, type StateFormat } from '../../src/ports/state-file.ts'
 
 export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock: Clock; logger: Logger; path: string }>
 
-const fileShape = object({ check: count, table: text })
+const format: StateFormat<Readonly<{ table: string }>> = { shape: object({ table: text }), checked: ({ table }) => table }
 /** Members read the table every few seconds (lost-table.ts), so a longer time without a response is a NATS outage. */
 const outageMs = 10_000
 /** Added to the revision of a restored table, so that members that still change the old table never catch up with it. */
@@ -218,12 +218,10 @@ export class LocalTable {
 }
 
 function readFile({ disk, path, logger }: LocalTableDependencies): ClusterTable | null {
-  if (!disk.exists(path)) return null
   try {
-    const { check, table } = fileShape(JSON.parse(utf8Text(disk.read(path))), '')
-    const bytes = utf8Bytes(table)
-    if (crc32c(bytes) !== check) throw new Error('checksum does not match')
-    return decodeTable(bytes)
+    const file = readState(disk, path, format)
+    if (typeof file === 'string') throw new Error(file)
+    return file && decodeTable(utf8Bytes(file.table))
   } catch (thrown) {
     logger.warn({ path, err: messageOf(thrown) }, 'The stored table of the hive is damaged: it will be read from NATS')
     return null
@@ -231,6 +229,5 @@ function readFile({ disk, path, logger }: LocalTableDependencies): ClusterTable 
 }
 
 function writeFile({ disk, path }: LocalTableDependencies, table: ClusterTable): void {
-  const bytes = encodeTable(table)
-  replaceFile(disk, path, utf8Bytes(JSON.stringify({ check: crc32c(bytes), table: utf8Text(bytes) })))
+  writeState(disk, path, format, { table: utf8Text(encodeTable(table)) })
 }

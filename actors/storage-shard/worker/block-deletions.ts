@@ -12,12 +12,10 @@
 // hint, so that it gets them after another crash too.
 //
 // A deletion is in the log of every shard. A node of a hive has only some shards, so each of them applies it to the foreign blocks too.
-import { utf8Bytes, utf8Text } from '../../../src/base/bytes.ts'
-import { crc32c } from '../../../src/base/crc32c.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
-import { count, integer, object } from '../../../src/base/shape.ts'
-import { replaceFile, type Disk } from '../../../src/ports/disk.ts'
+import { count, object } from '../../../src/base/shape.ts'
+import type { Disk } from '../../../src/ports/disk.ts'
 import type { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { shardDirectory } from '../shared/shard-files.ts'
@@ -26,6 +24,7 @@ import type { WorkerBlocks } from './blocks.ts'
 import type { Manifests } from './repair/manifests.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
 import { damagedFileOf } from '../../../src/tsdb/block/corrupt.ts'
+import { readState, writeState, type StateFormat } from '../../../src/ports/state-file.ts'
 
 export type BlockDeletionsDependencies = Readonly<{
   disk: Disk
@@ -43,7 +42,10 @@ type Waiting = Readonly<{ offset: number; deletions: readonly BatchDeletion[]; c
 
 const replayHint = 'replayed-until-'
 
-const progressShape = object({ offset: count, check: integer })
+const progressFormat: StateFormat<Readonly<{ offset: number }>> = {
+  shape: object({ offset: count }),
+  checked: ({ offset }) => `deletions until ${offset}`,
+}
 
 export class BlockDeletions {
   readonly #deps: BlockDeletionsDependencies
@@ -191,8 +193,7 @@ export class BlockDeletions {
 
   #save(shard: number, offset: number): void {
     const { disk, dataDirectory } = this.#deps
-    const path = progressPath(dataDirectory, shard)
-    replaceFile(disk, path, utf8Bytes(JSON.stringify({ offset, check: checkOf(offset) }) + '\n'))
+    writeState(disk, progressPath(dataDirectory, shard), progressFormat, { offset })
     this.#done.set(shard, offset)
   }
 }
@@ -210,18 +211,8 @@ function progressPath(dataDirectory: string, shard: number): string {
 /** The first offset whose deletions the blocks of a shard may lack. `onDamaged` is called for a damaged file. */
 export function readProgress(disk: Disk, dataDirectory: string, shard: number, onDamaged: (path: string, problem: string) => void): number {
   const path = progressPath(dataDirectory, shard)
-  if (!disk.exists(path)) return 0
-  let problem = 'checksum does not match'
-  try {
-    const { offset, check } = progressShape(JSON.parse(utf8Text(disk.read(path))), '')
-    if (check === checkOf(offset)) return offset
-  } catch (thrown) {
-    problem = messageOf(thrown)
-  }
-  onDamaged(path, problem)
+  const progress = readState(disk, path, progressFormat)
+  if (typeof progress !== 'string') return progress?.offset ?? 0
+  onDamaged(path, progress)
   return 0
-}
-
-function checkOf(offset: number): number {
-  return crc32c(utf8Bytes(`deletions until ${offset}`))
 }

@@ -1,11 +1,10 @@
 // ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run ended in order.
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { count, fail, flag, integer, object, text, withDefault } from '../../base/shape.ts'
-import { replaceFile, type Disk } from '../../ports/disk.ts'
+import type { Disk } from '../../ports/disk.ts'
 import { layoutVersion, neededVersion } from './newer-formats.ts'
+import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
 
 const layoutShape = object({
   version: (value, path): number =>
@@ -17,17 +16,20 @@ const layoutShape = object({
   needs: withDefault(text, ''),
   /** The hive whose identity all blocks of the shards have. A single server and older releases drop it when they write the file. */
   hive: withDefault<string | undefined>(text, undefined),
-  /** The CRC32C of the other fields. */
-  check: withDefault<number | undefined>(integer, undefined),
 })
-export type Layout = Omit<ReturnType<typeof layoutShape>, 'check'>
+export type Layout = ReturnType<typeof layoutShape>
+const format: StateFormat<Layout> = {
+  shape: layoutShape,
+  // Only these fields, even if others are added, so that older versions compute the same value
+  checked: ({ version, shards, generation, clean }) => JSON.stringify([version, shards, generation, clean]),
+  mayLackCheck: () => true,
+}
 const newLayout = { version: 1, generation: 1, needs: '', hive: undefined } as const
 
 /** The number of shards in a data directory; null if it is new or its layout is damaged. */
 export function shardsOf(disk: Disk, dataDirectory: string): number | null {
-  const path = `${dataDirectory}/promhive/layout.json`
-  const layout = disk.exists(path) ? readLayout(disk, path) : null
-  return layout === null || typeof layout === 'string' ? null : layout.shards
+  const layout = readLayout(disk, `${dataDirectory}/promhive/layout.json`)
+  return typeof layout === 'string' ? null : layout.shards
 }
 
 /**
@@ -43,7 +45,7 @@ export function openLayout(
   isInHive = false,
 ): Readonly<{ layout: Layout; damaged: boolean }> {
   const path = `${own}/layout.json`
-  const problem = disk.exists(path) ? readLayout(disk, path) : 'the file is missing'
+  const problem = readLayout(disk, path)
   if (typeof problem !== 'string') return { layout: problem, damaged: false }
   const found = disk.list(`${own}/shards`)
   const written = disk.list(`${own}/log`).length > 0
@@ -62,24 +64,11 @@ export function openLayout(
 
 /** Returns the layout, or the problem with the file. */
 function readLayout(disk: Disk, path: string): Layout | string {
-  let parsed: ReturnType<typeof layoutShape>
-  try {
-    parsed = layoutShape(JSON.parse(utf8Text(disk.read(path))), '')
-  } catch (thrown) {
-    return messageOf(thrown)
-  }
-  const { check, ...layout } = parsed
-  if (check !== undefined && check !== checkOf(layout)) return 'checksum does not match'
-  if ((layout.shards & (layout.shards - 1)) !== 0) return `${layout.shards} shards are not a power of two`
+  const layout = readState(disk, path, format) ?? 'the file is missing'
+  if (typeof layout !== 'string' && (layout.shards & (layout.shards - 1)) !== 0) return `${layout.shards} shards are not a power of two`
   return layout
 }
 
-/** The checksum covers only these fields, even if others are added, so that older versions compute the same value. */
-function checkOf({ version, shards, generation, clean }: Layout): number {
-  return crc32c(utf8Bytes(JSON.stringify([version, shards, generation, clean])))
-}
-
 export function writeLayout(disk: Disk, directory: string, layout: Layout): void {
-  const path = `${directory}/layout.json`
-  replaceFile(disk, path, utf8Bytes(JSON.stringify({ ...layout, needs: neededVersion, check: checkOf(layout) }) + '\n'))
+  writeState(disk, `${directory}/layout.json`, format, { ...layout, needs: neededVersion })
 }

@@ -6,15 +6,12 @@
 //
 //   takeover.json   {"version":2,"head":"‹names and sizes›","crc":‹CRC32C of that text›}      version 1 has no checksum
 import { timeText } from '../../api/prometheus/time-text.ts'
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { crc32c } from '../../base/crc32c.ts'
-import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Appender, ExemplarSample, HistogramSample, SeriesHandle } from '../../model/appender.ts'
 import type { Labels } from '../../model/labels.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import { isStaleAt } from '../../model/staleness.ts'
-import { replaceFile, type Disk } from '../../ports/disk.ts'
+import type { Disk } from '../../ports/disk.ts'
 import { openBlocks } from '../../tsdb/block/directory.ts'
 import { blockHints, type BlockMeta } from '../../tsdb/block/meta.ts'
 import { PageCache } from '../../tsdb/block/pages.ts'
@@ -22,6 +19,8 @@ import { hasHead, importHead, type HeadSink } from '../../tsdb/wal-import/import
 import { logSegments, segmentPaths, type Decompressors } from '../../tsdb/wal-import/log.ts'
 import { wholeBlocks } from '../../tsdb/wal-import/whole-blocks.ts'
 import { takeoverVersion } from './newer-formats.ts'
+import { fail, object, text } from '../../base/shape.ts'
+import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
 
 /** During the takeover, this module decides how late samples may be. */
 export type TakeoverAppender = Appender & { outOfOrderWindowMs: number }
@@ -243,20 +242,19 @@ function headState(disk: Disk, dataDirectory: string): string {
   return files.map((path) => `${path.slice(dataDirectory.length + 1)}:${disk.stat(path).sizeBytes}`).join(' ')
 }
 
+const recordFormat: StateFormat<Readonly<{ version: number; head: string }>> = {
+  shape: object({ version: (value, path) => (value === 1 || value === takeoverVersion ? value : fail(path, 'is unknown')), head: text }),
+  checked: ({ head }) => head,
+  checkKey: 'crc',
+  mayLackCheck: ({ version }) => version === 1,
+}
+
 /** Reads the record of a takeover. `head` is null if there was none; `why` is the problem of the record, or null. */
 function readRecord(disk: Disk, path: string): { head: string | null; why: string | null } {
-  if (!disk.exists(path)) return { head: null, why: null }
-  try {
-    const { version, head, crc } = JSON.parse(utf8Text(disk.read(path))) as { version?: unknown; head?: unknown; crc?: unknown }
-    if (typeof head !== 'string' || (version !== 1 && version !== takeoverVersion))
-      return { head: null, why: 'it is not a record of a takeover' }
-    if (version !== 1 && crc !== crc32c(utf8Bytes(head))) return { head: null, why: 'checksum does not match' }
-    return { head, why: null }
-  } catch (thrown) {
-    return { head: null, why: messageOf(thrown) }
-  }
+  const record = readState(disk, path, recordFormat)
+  return typeof record === 'string' ? { head: null, why: record } : { head: record?.head ?? null, why: null }
 }
 
 function writeRecord(disk: Disk, path: string, head: string): void {
-  replaceFile(disk, path, utf8Bytes(`${JSON.stringify({ version: takeoverVersion, head, crc: crc32c(utf8Bytes(head)) })}\n`))
+  writeState(disk, path, recordFormat, { version: takeoverVersion, head })
 }

@@ -1,0 +1,33 @@
+// Small JSON files that are replaced atomically, and have a CRC-32C.
+import { utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { crc32c } from '../base/crc32c.ts'
+import { messageOf } from '../base/errors.ts'
+import type { Shape } from '../base/shape.ts'
+import { replaceFile, type Disk } from './disk.ts'
+
+/** A new file needs only `shape`. The other fields describe released formats. */
+export type StateFormat<T> = Readonly<{
+  shape: Shape<T>
+  /** The text that the checksum covers; by default, all other fields as JSON. */
+  checked?: (state: T) => string
+  checkKey?: string
+  mayLackCheck?: (state: T) => boolean
+}>
+
+export function writeState<T extends object>(disk: Disk, path: string, format: StateFormat<T>, state: T): void {
+  const { checked = JSON.stringify, checkKey = 'check' } = format
+  replaceFile(disk, path, utf8Bytes(JSON.stringify({ ...state, [checkKey]: crc32c(utf8Bytes(checked(state))) }) + '\n'))
+}
+
+/** Returns null if the file is missing, and the problem if it is damaged. */
+export function readState<T extends object>(disk: Disk, path: string, format: StateFormat<T>): T | string | null {
+  if (!disk.exists(path)) return null
+  try {
+    const { [format.checkKey ?? 'check']: check, ...fields } = JSON.parse(utf8Text(disk.read(path))) as Record<string, unknown>
+    const state = format.shape(fields, '')
+    if (check === undefined && format.mayLackCheck?.(state) === true) return state
+    return check === crc32c(utf8Bytes(format.checked?.(state) ?? JSON.stringify(fields))) ? state : 'checksum does not match'
+  } catch (thrown) {
+    return messageOf(thrown)
+  }
+}
