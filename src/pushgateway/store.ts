@@ -108,13 +108,16 @@ export class PushStore {
     this.#set(groupKey(group.labels), group)
   }
 
-  /** The metrics of some groups, sorted by name. Help text and type of a family are those of its tenant's latest push. */
+  /**
+   * The metrics of some groups, sorted by name. The help text of a family is that of its tenant's latest push.
+   * A name with several types has a family for each, because a value can only be read as the type with which it was pushed.
+   */
   gather(groups = this.groups): PushedFamily[] {
     const label = this.#tenantLabel()
     const byTenant = new Map<string, { latest: TimedFamily; metrics: PushedMetric[] }>()
     const add = (timed: TimedFamily): void => {
       for (const [tenant, metrics] of Map.groupBy(timed.family.metrics, ({ labels }) => labelValue(labels, label))) {
-        const key = labelsKey([timed.family.name, tenant])
+        const key = labelsKey([timed.family.name, timed.family.type, tenant])
         const known = byTenant.get(key) ?? { latest: timed, metrics: [] }
         if (timed.timeMs >= known.latest.timeMs) known.latest = timed
         appendAll(known.metrics, metrics)

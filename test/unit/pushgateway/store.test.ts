@@ -96,6 +96,14 @@ it.each([
   push(newStore(false), 'job/k', body)
 })
 
+it('without the consistency check, a name that groups push with different types keeps all values', () => {
+  const store = newStore(false)
+  push(store, 'job/a', '# TYPE x gauge\nx 5\n')
+  push(store, 'job/b', '# TYPE x counter\nx 7\n')
+  push(store, 'job/c', 'x 9\n')
+  expect(shown(store).sort()).toEqual(['x{instance="",job="a"} 5', 'x{instance="",job="b"} 7', 'x{instance="",job="c"} 9'])
+})
+
 it('series of other groups that turn out to be the same are refused, their own group may push them again', () => {
   const store = newStore()
   push(store, 'job/j', 'a{x="1"} 1\n')
