@@ -7,7 +7,15 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
-import type { AdminOrder, CopiedFile, ExtractResponse, FileTransfer, PeerRequest, WindowRequest } from '../../protocols/bus/peer-message.ts'
+import type {
+  AdminOrder,
+  CopiedFile,
+  ExtractResponse,
+  FileTransfer,
+  PeerRequest,
+  PushgatewayRequest,
+  WindowRequest,
+} from '../../protocols/bus/peer-message.ts'
 import { randomHex } from '../membership/joining.ts'
 import type { Base } from '../remote-write/announced.ts'
 import { operations, type Operation } from '../storage-shard/shared/operations.ts'
@@ -40,6 +48,7 @@ export type PeerResponderDependencies = Readonly<{
   dataDirectory: string
   /** Runs a hive-wide admin command on this node. */
   obey: (order: AdminOrder) => Promise<unknown>
+  pushgateway: (request: PushgatewayRequest) => Promise<unknown>
   /** For remote write on another node: this node's newest base (the announcements up to an offset) below `before`; null if it has none. */
   baseOf: (shard: ShardId, before: Offset) => Base | null
   /** For remote write on another node: the encoded positions up to which a shard was sent; null if they are unknown here. */
@@ -105,6 +114,8 @@ export class PeerResponder {
       case 'readBackup':
       case 'endBackup':
         return this.#deps.obey(request)
+      case 'pushgateway':
+        return this.#deps.pushgateway(request)
       case 'copy':
         return this.#transferShard(request.shard, request.withManifest === true)
       case 'extract':

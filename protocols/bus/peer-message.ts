@@ -42,6 +42,7 @@ export type PeerRequest =
     }>
   | HintRequest
   | RepairRequest
+  | PushgatewayRequest
   /** An admin command for the whole hive, which each node runs on its own data. */
   | AdminOrder
   /** Starts the transfer of a shard's files. They stay unchanged for `read` requests until `release`. */
@@ -105,6 +106,15 @@ export type HintRequest = Readonly<{
 
 /** Makes a node write the samples of some shards in [startMs, endMs) as blocks, which the caller fetches and uploads to the bucket. */
 export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly ShardId[]; total?: number; startMs: number; endMs: number }>
+
+/** Between embedded Pushgateways (src/pushgateway/replication.ts). `keys` identify groups. Release 0.3 responds with nothing. */
+export type PushgatewayRequest =
+  /** Requests the digest of each group, unless their sum is `total`. */
+  | Readonly<{ kind: 'pushgateway'; step: 'digests'; from: NodeId; total: number }>
+  /** Requests groups and their versions, in the format of the persistence file. */
+  | Readonly<{ kind: 'pushgateway'; step: 'read'; keys: readonly string[] }>
+  /** Makes the node read these groups from node `from`, and store them. */
+  | Readonly<{ kind: 'pushgateway'; step: 'pull'; from: NodeId; keys: readonly string[] }>
 
 export type AdminOrder =
   | Readonly<{ kind: 'cleanTombstones' }>

@@ -1,4 +1,4 @@
-// Reads the part of Go's encoding/gob that files of Go programs use: a stream describes its types, then contains one value.
+// Reads the part of Go's encoding/gob that files of Go programs use: a stream describes its types, then contains values.
 // Source: pkg.go.dev/encoding/gob.
 //
 //   stream   (length, type id < 0, wire type)… (length, type id, value)
@@ -27,11 +27,13 @@ const builtIn: readonly (readonly [number, Type])[] = [
   [6, { kind: 'string' }],
 ]
 
-/** Reads the first value of a stream. Throws PromhiveError DECODE if it is invalid or of an unsupported kind. */
-export function readGob(bytes: Uint8Array): GobValue {
+/** Reads the values of a stream, at least one. Throws PromhiveError DECODE if it is invalid or of an unsupported kind. */
+export function readGob(bytes: Uint8Array): GobValue[] {
   const reader = new GobReader(bytes)
   try {
-    return reader.stream()
+    const values = [reader.stream()]
+    while (reader.at < bytes.length) values.push(reader.stream())
+    return values
   } catch (thrown) {
     if (thrown instanceof RangeError)
       throw new PromhiveError('DECODE', `cannot read gob: ${thrown.message} (offset ${reader.at})`, {}, thrown)

@@ -5,6 +5,9 @@
 //   ‹file›           gob: map[group key]{Labels, Metrics: map[name]{Timestamp, GobbableMetricFamily}}
 //   ‹file›.journal   CRC32C of the file to which it belongs, (length, CRC32C, change)… where a change is the gob of a group, or only its
 //                    labels if the group was deleted
+//
+// In a hive, each gob has a second value: a string with the versions of its groups and tombstones (versions.ts), as a JSON array.
+// The original Pushgateway and release 0.3 read only the first value.
 import { Serial } from '../base/serial.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
@@ -13,14 +16,17 @@ import { directoryOf, makeDurableDirectory, replaceFile, type Disk, type DiskFil
 import { readPushedFamily, valuesOf, writePushedFamily, type PushedFamily } from '../../protocols/exposition/families.ts'
 import { readGob, type GobStruct, type GobValue } from '../../protocols/gob/gob-read.ts'
 import { defineType, gobString, GobWriter } from '../../protocols/gob/gob-write.ts'
-import type { GroupLabels } from './grouping.ts'
+import { groupKey, type GroupLabels } from './grouping.ts'
 import { pushFailureName, pushTimeName, timesOf, type Group, type PushStore, type TimedFamily } from './store.ts'
+import type { GroupVersions } from './versions.ts'
 
-export type PersistenceDependencies = Readonly<{ disk: Disk; path: string; logger: Logger }>
+export type PersistenceDependencies = Readonly<{ disk: Disk; path: string; logger: Logger; isReplicated?: boolean }>
 
 const utf8 = new TextEncoder()
 
 export class Persistence {
+  /** By group key. Loaded and stored with the groups, and changed by replication.ts. Empty outside a hive. */
+  readonly versions = new Map<string, GroupVersions>()
   readonly #deps: PersistenceDependencies
   readonly #store: PushStore
   #journal: DiskFile | null = null
@@ -48,7 +54,7 @@ export class Persistence {
     const contentOf = (file: string): Uint8Array => (disk.exists(file) ? disk.read(file) : new Uint8Array(0))
     const [stored, changes] = [contentOf(path), contentOf(`${path}.journal`)]
     try {
-      if (stored.length > 0) for (const group of readGroups(stored)) this.#store.restore(group)
+      if (stored.length > 0) this.#load(stored)
     } catch (thrown) {
       this.#damaged = stored
       logger.error({ file: path, err: messageOf(thrown) }, 'The persistence file is damaged: starting without its metrics')
@@ -85,6 +91,17 @@ export class Persistence {
     this.#journalBytes = headBytes
   }
 
+  #load(bytes: Uint8Array): void {
+    const { groups, versions } = readGroups(bytes)
+    for (const group of groups) {
+      if (isDeletion(group)) this.#store.delete(group.labels)
+      else this.#store.restore(group)
+      // a change that was made outside a hive has no versions, and outdates the stored ones
+      this.versions.delete(groupKey(group.labels))
+    }
+    if (this.#deps.isReplicated === true) for (const [key, one] of versions) this.versions.set(key, one)
+  }
+
   /** Applies the changes in a journal. @returns the size of the complete changes; a crash may have cut off the last one. */
   #replay(bytes: Uint8Array): number {
     let at = headBytes
@@ -92,10 +109,7 @@ export class Persistence {
       const length = uint32(bytes, at)
       const end = at + 8 + length
       if (length === 0 || end > bytes.length || crc32c(bytes, at + 8, end) !== uint32(bytes, at + 4)) break
-      for (const group of readGroups(bytes.subarray(at + 8, end))) {
-        if (group.families.size === 0 && group.pushedMs === 0 && group.failedMs === 0) this.#store.delete(group.labels)
-        else this.#store.restore(group)
-      }
+      this.#load(bytes.subarray(at + 8, end))
       at = end
     }
     if (at < bytes.length)
@@ -105,7 +119,8 @@ export class Persistence {
 
   /** Resolves when the change of a group is durable. Simultaneous changes share a sync. @param group null if it was deleted. */
   async changed(labels: GroupLabels, group: Group | null): Promise<void> {
-    const change = writeGroups([group ?? { labels, families: new Map(), pushedMs: 0, failedMs: 0 }], group === null)
+    const versions = this.versions.get(groupKey(labels))
+    const change = writeGroups([group ?? { labels, families: new Map(), pushedMs: 0, failedMs: 0 }], versions ? [versions] : [])
     this.#queue.push(uint32Bytes(change.length), uint32Bytes(crc32c(change)), change)
     this.#writing ??= this.#changes.run(() => this.#write())
     await this.#writing
@@ -138,7 +153,7 @@ export class Persistence {
     makeDurableDirectory(disk, directoryOf(path))
     this.#setAsideDamaged()
     const draft = `${path}.in_progress`
-    const bytes = writeGroups(this.#store.groups, false)
+    const bytes = writeGroups(this.#store.groups, [...this.versions.values()])
     const file = disk.open(draft, 'create')
     try {
       await file.writeSynced([bytes], 0)
@@ -193,7 +208,9 @@ function uint32Bytes(value: number): Uint8Array {
 
 const types = { groups: 65, group: 66, labels: 67, families: 68, timed: 69, time: 70, family: 71 } as const
 
-function writeGroups(groups: readonly Group[], isGone: boolean): Uint8Array {
+const isDeletion = ({ families, pushedMs, failedMs }: Group): boolean => families.size === 0 && pushedMs === 0 && failedMs === 0
+
+export function writeGroups(groups: readonly Group[], versions: readonly GroupVersions[]): Uint8Array {
   const out = new GobWriter()
   defineType(out, types.groups, { kind: 'map', name: 'GroupingKeyToMetricGroup', key: gobString, elem: types.group })
   const fields = [['Labels', types.labels], ['Metrics', types.families]] as const // prettier-ignore
@@ -210,7 +227,7 @@ function writeGroups(groups: readonly Group[], isGone: boolean): Uint8Array {
       into.bytes(keyBytes(group.labels)).uint(1).uint(group.labels.size)
       for (const [name, value] of group.labels) into.text(name).text(value)
       const all: [string, PushedFamily, number][] = Array.from(group.families, ([name, { family, timeMs }]) => [name, family, timeMs])
-      if (!isGone)
+      if (!isDeletion(group))
         for (const family of timesOf(group)) all.push([family.name, family, family.name === pushTimeName ? group.pushedMs : group.failedMs])
       if (all.length > 0) into.uint(1).uint(all.length)
       for (const [name, family, timeMs] of all)
@@ -218,6 +235,7 @@ function writeGroups(groups: readonly Group[], isGone: boolean): Uint8Array {
       into.uint(0)
     }
   })
+  if (versions.length > 0) out.message((into) => void into.int(gobString).uint(0).text(JSON.stringify(versions)))
   return out.written()
 }
 
@@ -250,21 +268,24 @@ function readTime(bytes: Uint8Array): number {
   return (Number(view.getBigInt64(1)) - yearOneSeconds) * 1000 + view.getInt32(9) / 1e6
 }
 
-function readGroups(bytes: Uint8Array): Group[] {
-  const groups = readGob(bytes)
+export function readGroups(bytes: Uint8Array): Readonly<{ groups: Group[]; versions: Map<string, GroupVersions> }> {
+  const [groups, json = '[]'] = readGob(bytes)
   if (!(groups instanceof Map)) throw new PromhiveError('DECODE', 'it contains no groups of metrics')
-  return Array.from(groups.values(), (value) => {
-    const { Labels: labels, Metrics: metrics } = value as GobStruct
-    const families = new Map<string, TimedFamily>()
-    const times = { [pushTimeName]: 0, [pushFailureName]: 0 }
-    for (const [name, timed] of (metrics ?? new Map<GobValue, GobValue>()) as Map<string, GobStruct>) {
-      const family = readPushedFamily(timed['GobbableMetricFamily'] as Uint8Array)
-      const first = family.metrics[0]
-      if (Object.hasOwn(times, name))
-        times[name as keyof typeof times] = first === undefined ? 0 : Math.round(valuesOf(first).values.gauge * 1e6) / 1e3
-      else families.set(name, { family, timeMs: readTime(timed['Timestamp'] as Uint8Array) })
-    }
-    const sorted = new Map([...(labels as Map<string, string>)].sort(([a], [b]) => (a < b ? -1 : 1)))
-    return { labels: sorted, families, pushedMs: times[pushTimeName], failedMs: times[pushFailureName] }
-  })
+  const versions = (JSON.parse(json as string) as GroupVersions[]).map((one) => [groupKey(new Map(one.labels)), one] as const)
+  return { groups: Array.from(groups.values(), readGroup), versions: new Map(versions) }
+}
+
+function readGroup(value: GobValue): Group {
+  const { Labels: labels, Metrics: metrics } = value as GobStruct
+  const families = new Map<string, TimedFamily>()
+  const times = { [pushTimeName]: 0, [pushFailureName]: 0 }
+  for (const [name, timed] of (metrics ?? new Map<GobValue, GobValue>()) as Map<string, GobStruct>) {
+    const family = readPushedFamily(timed['GobbableMetricFamily'] as Uint8Array)
+    const first = family.metrics[0]
+    if (Object.hasOwn(times, name))
+      times[name as keyof typeof times] = first === undefined ? 0 : Math.round(valuesOf(first).values.gauge * 1e6) / 1e3
+    else families.set(name, { family, timeMs: readTime(timed['Timestamp'] as Uint8Array) })
+  }
+  const sorted = new Map([...(labels as Map<string, string>)].sort(([a], [b]) => (a < b ? -1 : 1)))
+  return { labels: sorted, families, pushedMs: times[pushTimeName], failedMs: times[pushFailureName] }
 }

@@ -38,6 +38,7 @@ export const faultTests = [
   'test/e2e/{non-interference,team-routes}.test.ts',
   'test/sim/{bucket-model,isolation}.test.ts',
   'test/e2e/many-senders.test.ts',
+  'test/e2e/hive-pushgateway.test.ts',
   'test/e2e/{saved-rules,mimirtool-requests}.test.ts',
   'test/fuzz/*.test.ts',
   'test/twin/{twin,pair}.test.ts',

@@ -38,7 +38,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/alerting/receivers': ['src/base', 'src/model', 'src/yaml', 'src/ports', 'src/template', 'src/schema', 'src/cloud', 'src/alerting'],
   'src/dashboards': ['src/base', 'src/ports', 'src/documents', 'src/yaml', 'protocols/http'],
   'src/tracing': ['src/base', 'src/model', 'src/ports', 'src/config', 'protocols/otlp'],
-  'src/pushgateway': ['src/base', 'src/model', 'src/ports', 'protocols/exposition', 'protocols/gob'],
+  'src/pushgateway': ['src/base', 'src/model', 'src/ports', 'protocols/bus', 'protocols/exposition', 'protocols/gob'],
   'src/config': [
     'src/base',
     'src/model',

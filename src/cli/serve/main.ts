@@ -148,7 +148,12 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   let pushgateway: PushgatewayServer | null = null
   if (settings.flags['pushgateway.web.listen-address'].some((address) => address !== '')) {
     const { embeddedPushgateway } = await import('../../server/pushgateway/embedded.ts')
-    pushgateway = embeddedPushgateway(settings.flags, settings.dataDirectory, access, logger.child({ component: 'pushgateway' }))
+    pushgateway = embeddedPushgateway(
+      settings.flags,
+      settings.dataDirectory,
+      { access, member },
+      logger.child({ component: 'pushgateway' }),
+    )
   }
   process.off('SIGHUP', early).on('SIGHUP', reload)
   if (changed) reload()

@@ -144,6 +144,9 @@ export class MemberStorage implements HivePart {
   readonly whenSplit = this.#split.promise
   /** Executes this node's part of an order. */
   obey: (order: AdminOrder) => Promise<unknown> = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
+  /** Responds to the Pushgateway of another node. The default is for a node that runs none. */
+  pushgateway: PeerResponderDependencies['pushgateway'] = async () => ({ groups: null })
+  readonly requestPeer: Peers['request'] = (...request) => this.#peers.request(...request)
 
   constructor(deps: MemberStorageDependencies) {
     this.#deps = deps
@@ -156,7 +159,7 @@ export class MemberStorage implements HivePart {
     this.#peers = new Peers(deps.http, membership, deps.clock)
     this.#changes = new LogChanges({
       ...deps,
-      request: (...request) => this.#peers.request(...request),
+      request: this.requestPeer,
       renew: (shard) => this.#renew(shard),
       save: (shard) => this.#workers?.requestOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
       begins: (...log) => this.#begins(...log),
@@ -421,6 +424,7 @@ export class MemberStorage implements HivePart {
       replicas,
       own,
       obey,
+      pushgateway: (request) => this.pushgateway(request),
       recordsSpooled,
       baseOf,
       sentOf,

@@ -1,15 +1,16 @@
-// The Pushgateway inside `promhive serve`. It has its own address, file and metrics.
+// The Pushgateway inside `promhive serve`. It has its own address, file and metrics. In a hive, its groups are replicated.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { parsePushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import type { AccessFile } from '../access/access-file.ts'
+import type { HiveNode } from '../hive/open.ts'
 import { PushgatewayServer } from './server.ts'
 
 export function embeddedPushgateway(
   flags: ServeFlags,
   dataDirectory: string,
-  access: AccessFile | null,
+  { access, member }: Readonly<{ access: AccessFile | null; member: HiveNode | null }>,
   logger: Logger,
 ): PushgatewayServer {
   const file = flags['pushgateway.persistence.file'] || `${dataDirectory}/pushgateway/metrics`
@@ -23,5 +24,13 @@ export function embeddedPushgateway(
   ]
   const parsed = parsePushgatewayFlags(own, '')
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
-  return new PushgatewayServer(parsed.flags, logger, () => {}, access)
+  if (member === null) return new PushgatewayServer(parsed.flags, logger, () => {}, access)
+  const { membership } = member.hive
+  const server = new PushgatewayServer(parsed.flags, logger, () => {}, access, {
+    number: membership.number,
+    others: () => membership.table.nodes.filter(({ number, state }) => number !== membership.number && state !== 'left'),
+    request: member.storage.requestPeer,
+  })
+  member.storage.pushgateway = (request) => server.replication!.respond(request)
+  return server
 }

@@ -2,6 +2,7 @@
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { MetricsRegistry, type MetricKind } from '../../base/metrics.ts'
+import type { Route, Surface } from '../../api/edge/routes.ts'
 import { startEdge, type Api } from '../../api/edge/server.ts'
 import { pushgatewaySurface, type PushgatewayBackend } from '../../api/pushgateway/pushgateway-api.ts'
 import { pushgatewayFlagTexts, type PushgatewayFlags } from '../../config/pushgateway-flags.ts'
@@ -16,7 +17,9 @@ import { labelsFrom } from '../../model/labels.ts'
 import type { Scope } from '../../model/scope.ts'
 import { groupInScope, readGroupPath, type GroupLabels } from '../../pushgateway/grouping.ts'
 import { Persistence } from '../../pushgateway/persistence.ts'
-import { PushStore, timesOf } from '../../pushgateway/store.ts'
+import { PushReplication, type PushgatewayPeers } from '../../pushgateway/replication.ts'
+import { pushFailureName, PushStore, timesOf } from '../../pushgateway/store.ts'
+import type { GroupChange } from '../../pushgateway/versions.ts'
 import type { FamilyType } from '../../../protocols/exposition/families.ts'
 import { listenAddresses } from '../listen-addresses.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
@@ -24,6 +27,8 @@ import { processMetrics } from '../prometheus/process-metrics.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 
 export class PushgatewayServer {
+  /** Null outside a hive. */
+  readonly replication: PushReplication | null
   readonly #flags: PushgatewayFlags
   readonly #logger: Logger
   readonly #onQuit: () => void
@@ -38,7 +43,13 @@ export class PushgatewayServer {
   #timer: Timer | null = null
 
   /** @param hostAccess the access file of the server that contains this Pushgateway */
-  constructor(flags: PushgatewayFlags, logger: Logger, onQuit: () => void, hostAccess: AccessFile | null = null) {
+  constructor(
+    flags: PushgatewayFlags,
+    logger: Logger,
+    onQuit: () => void,
+    hostAccess: AccessFile | null = null,
+    peers: PushgatewayPeers | null = null,
+  ) {
     this.#access = hostAccess
     this.#flags = flags
     this.#logger = logger
@@ -49,7 +60,9 @@ export class PushgatewayServer {
       () => this.#access?.current().scopeLabel ?? '',
     )
     const path = flags['persistence.file']
-    this.#persistence = path === '' ? null : new Persistence(this.#store, { disk: nodeDisk(), path, logger })
+    const persistence = path === '' ? null : new Persistence(this.#store, { disk: nodeDisk(), path, logger, isReplicated: peers !== null })
+    this.#persistence = persistence
+    this.replication = peers && persistence && new PushReplication({ store: this.#store, persistence, peers, clock: this.#clock, logger })
     this.#metrics.collect(processMetrics(this.#startMs, buildInfo, 'pushgateway'))
   }
 
@@ -70,6 +83,7 @@ export class PushgatewayServer {
     this.#metrics.collect(() => access?.metrics() ?? [])
     await this.#persistence?.open()
     for (const err of this.#store.problems) this.#logger.warn({ err }, 'A stored metric is malformed and is not exposed')
+    const caughtUp = this.replication?.start()
     const edgeTools = { clock: this.#clock, logger: this.#logger.child({ component: 'web' }) }
     this.#api = await startEdge(
       {
@@ -80,23 +94,26 @@ export class PushgatewayServer {
         responseBytesMax: 0,
       },
       () =>
-        pushgatewaySurface(
-          {
-            externalUrl,
-            routePrefix: `/${prefix.replace(/^\/+|\/+$/g, '')}`,
-            telemetryPath: flags['web.telemetry-path'],
-            corsOrigin: flags['web.cors.origin'],
-            enableAdminApi: flags['web.enable-admin-api'],
-            enableLifecycle: flags['web.enable-lifecycle'],
-            utf8Names: flags['push.enable-utf8-names'],
-          },
-          this.#backend(),
-          {
-            logger: this.#logger,
-            metrics: this.#metrics,
-            monotonicMs: () => this.#clock.monotonicMs(),
-            gather: () => this.#metrics.gather(),
-          },
+        waitingFor(
+          caughtUp,
+          pushgatewaySurface(
+            {
+              externalUrl,
+              routePrefix: `/${prefix.replace(/^\/+|\/+$/g, '')}`,
+              telemetryPath: flags['web.telemetry-path'],
+              corsOrigin: flags['web.cors.origin'],
+              enableAdminApi: flags['web.enable-admin-api'],
+              enableLifecycle: flags['web.enable-lifecycle'],
+              utf8Names: flags['push.enable-utf8-names'],
+            },
+            this.#backend(),
+            {
+              logger: this.#logger,
+              metrics: this.#metrics,
+              monotonicMs: () => this.#clock.monotonicMs(),
+              gather: () => this.#metrics.gather(),
+            },
+          ),
         ),
       { ...edgeTools, access },
     )
@@ -114,6 +131,13 @@ export class PushgatewayServer {
     })
   }
 
+  /** Resolves when a change of the store is on the disk, and on all reachable nodes of a hive. */
+  async #commit(groups: readonly GroupLabels[], change: GroupChange): Promise<void> {
+    const replicated = this.replication?.changed(groups, change)
+    await Promise.all(groups.map(async (labels) => this.#persistence?.changed(labels, this.#store.find(labels))))
+    await replicated
+  }
+
   #backend(): PushgatewayBackend {
     const store = this.#store
     const flags = this.#flags
@@ -128,28 +152,28 @@ export class PushgatewayServer {
       push: async (path, families, isReplacing, scope) => {
         const labels = labelsOf(path, scope)
         if (labels === null) return null
-        const persist = async (): Promise<void> => this.#persistence?.changed(labels, store.find(labels))
         try {
           store.push(labels, families, isReplacing, this.#clock.nowMs())
         } catch (thrown) {
           // Alerts depend on the time of the failure. A disk error must not hide the refusal; the next save retries and reports it
-          await persist().catch(() => {})
+          await this.#commit([labels], { kind: 'refused' }).catch(() => {})
           throw thrown
         }
-        await persist()
+        const names = families.map(({ name }) => name).filter((name) => name !== pushFailureName)
+        await this.#commit([labels], { kind: isReplacing ? 'replaced' : 'added', names })
         return 'pushed'
       },
       delete: async (path, scope) => {
         const labels = labelsOf(path, scope)
         if (labels === null) return null
         store.delete(labels)
-        await this.#persistence?.changed(labels, null)
+        await this.#commit([labels], { kind: 'deleted' })
         return 'deleted'
       },
       wipe: async () => {
-        const gone = store.groups
+        const gone = store.groups.map(({ labels }) => labels)
         store.wipe()
-        await Promise.all(gone.map(async ({ labels }) => this.#persistence?.changed(labels, null)))
+        await this.#commit(gone, { kind: 'deleted' })
       },
       gather: (scope) => store.gather(store.groups.filter(({ labels }) => scope?.includes(labelsFrom([...labels])) ?? true)),
       groups: () =>
@@ -183,8 +207,16 @@ export class PushgatewayServer {
   async stop(): Promise<void> {
     this.#timer?.cancel()
     await this.#api?.close()
+    this.replication?.stop()
     await this.#persistence?.close()
   }
+}
+
+/** Holds requests back until a node that has just started has caught up, so that it serves no outdated or deleted groups. */
+function waitingFor(caughtUp: Promise<void> | undefined, surface: Surface): Surface {
+  if (caughtUp === undefined) return surface
+  const routes = surface.routes.map((route): Route => ({ ...route, handler: (request) => caughtUp.then(() => route.handler(request)) }))
+  return { ...surface, routes }
 }
 
 function externalUrlOf(flags: PushgatewayFlags): string {

@@ -50,6 +50,7 @@ export async function realHive(hiveFlags: readonly string[], common: Partial<Ser
   })
   const endMs = Date.now()
   const hive = {
+    nats,
     homes,
     servers,
     async prepare(name: string, { flags: own = [], ...options }: Partial<ServerOptions> = {}) {

@@ -1,0 +1,66 @@
+// Merges the states that two nodes of a hive have of a group, so that the last change wins, in whatever order they learn of changes.
+// Each family has its own version, because jobs that POST different names to one group must not overwrite each other.
+import type { GroupLabels } from './grouping.ts'
+import { pushFailureName, pushTimeName, type Group } from './store.ts'
+
+/** Stored and sent as JSON. */
+export type GroupVersions = Readonly<{
+  labels: readonly (readonly [name: string, value: string])[]
+  /** Of each family and of the two push times, sorted by name. Empty if the group is deleted: then this is its tombstone. */
+  names: readonly (readonly [name: string, version: number])[]
+  /** Of the last PUT or deletion, which ends all older families; 0 if there was none. */
+  replaced: number
+  /** Of the last deletion, which also ends the time of the last failure. */
+  deleted: number
+}>
+export type VersionedGroup = Readonly<{ group: Group | null; versions: GroupVersions }>
+export type GroupChange = Readonly<{ kind: 'added' | 'replaced'; names: readonly string[] }> | Readonly<{ kind: 'refused' | 'deleted' }>
+
+/** A version is a time in milliseconds, with the number of the node in its low bits to break ties. */
+const nodeFactor = 1024
+const versionAt = (timeMs: number, node: number): number => Math.floor(timeMs) * nodeFactor + (node % nodeFactor)
+export const timeOfVersion = (version: number): number => Math.floor(version / nodeFactor)
+
+/** Derives versions from the push times of a group that was not replicated so far. */
+export function initialVersions({ labels, families, pushedMs, failedMs }: Group, node: number): GroupVersions {
+  const times = new Map(Array.from(families, ([name, { timeMs }]) => [name, Math.max(0, timeMs)]))
+  if (pushedMs > 0) times.set(pushTimeName, pushedMs)
+  if (failedMs > 0) times.set(pushFailureName, failedMs)
+  const names = Array.from(times, ([name, timeMs]) => [name, versionAt(timeMs, node)] as const)
+  return mergeVersions(noVersions(labels), { names, replaced: 0, deleted: 0 })
+}
+
+export const noVersions = (labels: GroupLabels): GroupVersions => ({ labels: [...labels], names: [], replaced: 0, deleted: 0 })
+
+/** The change wins over all earlier ones that this node knows, even if they came from a node whose clock is ahead. */
+export function versionsAfter(before: GroupVersions, change: GroupChange, nowMs: number, node: number): GroupVersions {
+  const latest = before.names.reduce((most, [, version]) => Math.max(most, version), before.replaced)
+  const version = versionAt(Math.max(nowMs, timeOfVersion(latest) + 1), node)
+  const names = 'names' in change ? [...change.names, pushTimeName] : change.kind === 'refused' ? [pushFailureName] : []
+  return mergeVersions(before, {
+    names: names.map((name) => [name, version]),
+    replaced: change.kind === 'replaced' || change.kind === 'deleted' ? version : 0,
+    deleted: change.kind === 'deleted' ? version : 0,
+  })
+}
+
+function mergeVersions(own: GroupVersions, other: Omit<GroupVersions, 'labels'>): GroupVersions {
+  const [replaced, deleted] = [Math.max(own.replaced, other.replaced), Math.max(own.deleted, other.deleted)]
+  const newest = new Map(own.names)
+  for (const [name, version] of other.names) newest.set(name, Math.max(version, newest.get(name) ?? 0))
+  const names = [...newest].filter(([name, version]) => version >= (name === pushFailureName ? deleted : replaced))
+  return { labels: own.labels, names: names.sort(([a], [b]) => (a < b ? -1 : 1)), replaced, deleted }
+}
+
+export function mergeGroups(own: VersionedGroup, other: VersionedGroup): VersionedGroup {
+  const versions = mergeVersions(own.versions, other.versions)
+  if (versions.names.length === 0) return { group: null, versions }
+  const ownVersions = new Map(own.versions.names)
+  const winners = new Map(versions.names.map(([name, version]) => [name, ownVersions.get(name) === version ? own.group : other.group]))
+  const families = [...winners].flatMap(([name, winner]) => {
+    const family = winner?.families.get(name)
+    return family === undefined ? [] : [[name, family] as const]
+  })
+  const times = { pushedMs: winners.get(pushTimeName)?.pushedMs ?? 0, failedMs: winners.get(pushFailureName)?.failedMs ?? 0 }
+  return { group: { labels: new Map(versions.labels), families: new Map(families), ...times }, versions }
+}

@@ -1,0 +1,107 @@
+// The embedded Pushgateways of a real hive serve the same groups.
+import { expect, it, onTestFinished } from 'vitest'
+import { launcher, realHive } from '../support/hive/real-hive.ts'
+import { isLong } from '../support/long-tests.ts'
+import { natsMissing } from '../support/nats/server.ts'
+import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
+import { launcherOf } from '../support/releases.ts'
+
+const options = { timeout: 300_000 }
+
+async function gateways() {
+  const hive = await realHive(['--cluster.shards=2', '--pushgateway.web.enable-admin-api'])
+  const addresses = {}
+  const addressOf = async (name) => (addresses[name] ??= `127.0.0.1:${await freePort()}`)
+  const send = async (name, method, path, body?) => fetch(`http://${await addressOf(name)}${path}`, { method, body })
+  const ready = (name) => until('the Pushgateway is ready', async () => (await send(name, 'GET', '/-/ready')).ok, 60_000)
+  const lines = async (name) => (await (await send(name, 'GET', '/metrics')).text()).match(/^.*job=.*$/gm) ?? []
+  return {
+    hive,
+    addressOf,
+    ready,
+    send,
+    async start(name, more = {}) {
+      await hive.start(name, { flags: [`--pushgateway.web.listen-address=${await addressOf(name)}`], ...more })
+      await ready(name)
+    },
+    push: async (name, method, job, body?) => expect((await send(name, method, `/metrics/job/${job}`, body)).ok).toBe(true),
+    /** Push times must be equal too. It waits, because a node that a busy machine holds up is skipped until the next poll. */
+    async expectOn(names, expected) {
+      const served = async () => {
+        const distinct = new Set(await Promise.all(Array.from(names, async (name) => JSON.stringify(await lines(name)))))
+        return [...distinct].map((all) =>
+          JSON.parse(all).flatMap((line) => (line.startsWith('push_') ? [] : line.replace(/\{.*job="(.*)"\}/, '@$1'))),
+        )
+      }
+      await expect.poll(served, { timeout: 30_000 }).toEqual([expected])
+    },
+  }
+}
+
+const missing = natsMissing + missingPrograms('prometheus-pushgateway')
+
+it.skipIf(missing !== '')('the last change wins through a join, crashes and an outage of NATS', options, async () => {
+  const { hive, addressOf, ready, send, start, push, expectOn } = await gateways()
+  for (const name of 'ab') await start(name)
+  await push('a', 'PUT', 'backup', 'x 1\nold 1\n')
+  await push('b', 'PUT', 'backup', 'x 2\n')
+  await Promise.all([push('a', 'POST', 'etl', 'y 1\n'), push('b', 'POST', 'etl', 'z 1\n')])
+  await start('c')
+  await expectOn('abc', ['x@backup 2', 'y@etl 1', 'z@etl 1'])
+  expect((await send('c', 'POST', '/metrics/job/etl', '# TYPE x counter\nx 1\n')).status).toBe(400)
+  await expectOn('abc', ['x@backup 2', 'y@etl 1', 'z@etl 1'])
+
+  await hive.settled()
+  await hive.nats.kill(0)
+  await hive.servers.c.stop('SIGKILL')
+  await push('a', 'DELETE', 'etl')
+  await push('a', 'PUT', 'backup', 'x 3\n')
+  await expectOn('ab', ['x@backup 3'])
+  await hive.nats.restart(0)
+  await hive.servers.a.stop('SIGKILL')
+  await start('c')
+  await expectOn('bc', ['x@backup 3'])
+
+  // The original Pushgateway reads a file with versions and tombstones
+  expect(await hive.servers.b.stop('SIGTERM', 60_000)).toBe(0)
+  const file = `${hive.homes.b.dataDirectory}/pushgateway/metrics`
+  const stock = new Process('prometheus-pushgateway', [`--web.listen-address=${await addressOf('stock')}`, `--persistence.file=${file}`])
+  onTestFinished(async () => void (await stock.stop('SIGKILL')))
+  await ready('stock')
+  await expectOn(['stock'], ['x@backup 3'])
+
+  await send('c', 'PUT', '/api/v1/admin/wipe')
+  await start('a')
+  await expectOn('ac', [])
+})
+
+it.skipIf(!isLong || natsMissing !== '')('an upgrade from release 0.3.0 merges the groups, and can be undone', options, async (context) => {
+  const directory = temporaryDirectory()
+  onTestFinished(directory.remove)
+  const released = launcherOf('1d5db78', directory.path)
+  if (released === '') context.skip()
+  const { hive, addressOf, ready, start, push, expectOn } = await gateways()
+  const upgrade = async (name, signal) => {
+    await hive.servers[name].stop(signal, 60_000)
+    hive.homes[name].launcher = launcher
+    await start(name)
+  }
+  for (const name of 'ab') {
+    await start(name, { launcher: released })
+    await push(name, 'PUT', name, 'y 1\n')
+    await push(name, 'PUT', 'deleted', 'y 1\n')
+  }
+  await upgrade('a', 'SIGTERM')
+  await push('a', 'DELETE', 'deleted')
+  await push('a', 'PUT', 'backup', 'x 1\n')
+  await push('b', 'PUT', 'backup', 'x 2\n')
+  await upgrade('b', 'SIGKILL')
+  await expectOn('ab', ['x@backup 2', 'y@a 1', 'y@b 1'])
+
+  await hive.servers.b.stop('SIGKILL')
+  const flags = [`--web.listen-address=${await addressOf('old')}`, `--persistence.file=${hive.homes.b.dataDirectory}/pushgateway/metrics`]
+  const old = new Process(process.execPath, [released, 'pushgateway', ...flags])
+  onTestFinished(async () => void (await old.stop('SIGKILL')))
+  await ready('old')
+  await expectOn(['a', 'old'], ['x@backup 2', 'y@a 1', 'y@b 1'])
+})
