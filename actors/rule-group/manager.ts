@@ -9,6 +9,7 @@ import { compareText } from '../../src/model/labels.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
 import type { OutgoingAlert } from '../../src/notifier/alert.ts'
+import { AlertMemory } from '../../src/rules/alert-memory.ts'
 import type { RuleEnvironment } from '../../src/rules/group.ts'
 import { readExpression, type Expression } from '../../src/rules/expression.ts'
 import { EvaluationPlaces, GroupState, groupKey, ruleSettings } from '../../src/rules/group.ts'
@@ -33,6 +34,8 @@ export type RuleManagerDependencies = Readonly<{
   query: QueryFunction
   selectLast: SelectLastFunction
   appender: Appender
+  /** The memory for all alerts; default: no limit. */
+  alertBytes?: number
   /** Passes alerts to the notifier. */
   send: (alerts: readonly OutgoingAlert[]) => void
   clock: Clock
@@ -106,6 +109,8 @@ export class RuleManager {
       ...(tracer !== undefined && { tracer }),
       settings: ruleSettings([], 0),
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
+      alertMemory: new AlertMemory(deps.alertBytes),
+      slices: () => this.#pauses(),
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       onAlertsSent: (group, rule, alerts) => deps.firing?.publish(this.#ruleKey(group, rule), alerts),
@@ -345,8 +350,9 @@ export class RuleManager {
     if (isTakenOver) state.inherit((rule) => this.#deps.firing?.of(this.#ruleKey(state.options, rule)) ?? [])
   }
 
-  async #end({ actor }: Running): Promise<void> {
-    await actor?.stop(Infinity)
+  async #end(group: Running): Promise<void> {
+    await group.actor?.stop(Infinity)
+    group.state.close()
   }
 
   /** Writes staleness markers for a removed group, but only after two intervals, because a renamed group may continue its series. */

@@ -57,6 +57,21 @@ export const limits = {
   seriesLimitsBytesMax: 64 << 10,
 } as const
 
+/** Limits of one alerting rule, besides its share of the memory. */
+export const alertLimits = {
+  /** Memory that it gets whatever other rules have: about ten alerts. */
+  ruleBytesMin: 32 << 10,
+  /** Length below which annotations are not shortened. */
+  annotationCharactersMin: 256,
+  /** Steps of one template for all alerts together; then what each alert gets anyway. */
+  stepsMax: 50_000_000,
+  stepsMin: 10_000,
+  /** Series in the results of templates' queries that are kept for the next alert. */
+  cachedRowsMax: 10_000,
+  /** New series in an hour that no series limit refuses. An alert has up to three. */
+  exemptSeries: { ofTenant: 30, other: 10_000 },
+} as const
+
 /** Limits of the Alertmanager configuration that one tenant saves. */
 export const savedRoutesLimits = {
   /** Size of the document, with its templates. */

@@ -42,6 +42,12 @@ export function workersWithin({ limitBytes }: MemoryBudget): number {
   return Math.max(1, Math.round(limitBytes / (512 << 20)))
 }
 
+/**
+ * The memory for the alerts of rules. They have no share of their own, because there are usually few. Instead, queries give up to half of
+ * theirs when the measured memory is short.
+ */
+export const alertBytes = ({ queryBytes }: MemoryBudget): number => queryBytes / 2
+
 /** The parts of `MemoryBudget.cacheBytes`. */
 const cacheShares = { headChunks: 0.25, labelValues: 0.1, patterns: 0.05, blockPages: 0.2, queries: 0.2, history: 0.2 } as const
 

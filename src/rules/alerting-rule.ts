@@ -1,14 +1,13 @@
 import { PromhiveError } from '../base/errors.ts'
+import { alertLimits } from '../base/limits.ts'
 import type { Labels } from '../model/labels.ts'
-import { labelsKey, labelValue, metricNameLabel } from '../model/labels.ts'
+import { labelPairs, labelsKey, labelValue, metricNameLabel } from '../model/labels.ts'
 import { metadataLabels } from '../model/metadata.ts'
-import { alertTemplateData, isPlain, parseAlertTemplate, templateSamples, templateValue } from '../template/alert-template.ts'
-import type { ExpandLimits, Expansion, ParsedTemplate } from '../template/expand.ts'
-import { defaultExpandLimits, expand, expandNow } from '../template/expand.ts'
-import type { TemplateEnv } from '../template/functions.ts'
-import type { MapValue } from '../template/value.ts'
+import { valueLabelWarning } from '../model/value-label.ts'
+import { AlertMemory, annotationBytesOf, bytesPerCharacter, labelBytesOf, type AlertAccount } from './alert-memory.ts'
+import { AlertTexts, compileTexts, type TextEvaluation, type Texts } from './alert-texts.ts'
 import type { AlertingRuleOptions, RulePairs } from './options.ts'
-import type { QueryFunction, QueryVector } from './querying.ts'
+import type { QueryVector } from './querying.ts'
 import type { RuleSamples } from './samples.ts'
 import { mergePairs, overrideLabels } from '../model/label-changes.ts'
 
@@ -20,6 +19,8 @@ import { mergePairs, overrideLabels } from '../model/label-changes.ts'
  *                                │                             │  ▲───┘
  *                 not in the result: forgotten   not in the result ▼
  *                                                           inactive: kept and sent as resolved for 15 minutes
+ *
+ * If the rule lacks memory, it forgets resolved alerts that were sent, then shortens annotations, and only then drops new alerts.
  *
  * Source: prometheus rules/alerting.go.
  */
@@ -60,30 +61,20 @@ export type SentAlert = Readonly<Pick<Alert, 'labels' | 'annotations' | 'value' 
 export const resolvedRetentionMs = 15 * 60_000
 
 /** The surroundings of a rule that its evaluation needs. */
-export type AlertEvaluation = Readonly<{
-  /** The evaluation's slot. */
-  timeMs: number
-  queryOffsetMs: number
-  /** Whether each element of an incomplete result would also be in the complete one (partial-data.ts). */
-  isSureWhereSeen: boolean
-  /** Whether the rule may move to another node of a hive. */
-  isShared?: boolean
-  /** 0 = none. */
-  limit: number
-  externalLabels: MapValue
-  externalUrl: string
-  pathPrefix: string
-  query: QueryFunction
-  signal: AbortSignal
-  monotonicMs: () => number
-  /** Default: the usual limits. */
-  templateLimits?: ExpandLimits
-  /** Called for every expansion of a template; `failure` is null if it worked. */
-  expanded: (failure: string | null) => void
-}>
+export type AlertEvaluation = TextEvaluation &
+  Readonly<{
+    queryOffsetMs: number
+    /** Whether each element of an incomplete result would also be in the complete one (partial-data.ts). */
+    isSureWhereSeen: boolean
+    /** Whether the rule may move to another node of a hive. */
+    isShared?: boolean
+    /** 0 = none. */
+    limit: number
+  }>
 
-/** A label or annotation value: a fixed text or a template. */
-type Text = string | ParsedTemplate<TemplateEnv>
+/** What an evaluation has left out for lack of memory. `shortenedTo` is a number of characters, or 0. */
+type Omissions = Readonly<{ dropped: number; shortenedTo: number }>
+const noOmissions: Omissions = { dropped: 0, shortenedTo: 0 }
 
 export class AlertingRule {
   readonly options: AlertingRuleOptions
@@ -93,24 +84,29 @@ export class AlertingRule {
   restored: boolean
   /** Alerts by the labelsKey of their labels. */
   readonly active = new Map<string, Alert>()
-  readonly #labelTexts: readonly (readonly [name: string, text: Text])[]
-  readonly #annotationTexts: readonly (readonly [name: string, text: Text])[]
+  readonly memory: AlertAccount
+  /** Names a label that changes with the value; '' if there is none. */
+  readonly labelWarning: string
+  /** Of the last evaluation. */
+  omissions = noOmissions
+  readonly #labelTexts: Texts
+  readonly #annotationTexts: Texts
 
-  constructor(options: AlertingRuleOptions, groupLabels: RulePairs, restored: boolean, owner: Labels = []) {
+  constructor(
+    options: AlertingRuleOptions,
+    groupLabels: RulePairs,
+    restored: boolean,
+    owner: Labels = [],
+    memory = new AlertMemory().open(),
+  ) {
     this.options = options
     this.labels = mergePairs(groupLabels, options.labels, owner)
     this.restored = restored
-    const compile = (pairs: RulePairs): (readonly [string, Text])[] => {
-      const out: (readonly [string, Text])[] = []
-      for (let i = 0; i < pairs.length; i += 2) {
-        const text = pairs[i + 1]!
-        out.push([pairs[i]!, isPlain(text) ? text : parseAlertTemplate(options.name, text)])
-      }
-      return out
-    }
+    this.memory = memory
+    this.labelWarning = valueLabelWarning(labelPairs(this.labels))
     // The name of a tenant is never a template
-    this.#labelTexts = compile(this.labels).map(([name, text]) => [name, labelValue(owner, name) || text])
-    this.#annotationTexts = compile(options.annotations)
+    this.#labelTexts = compileTexts(options.name, this.labels).map(([name, text]) => [name, labelValue(owner, name) || text])
+    this.#annotationTexts = compileTexts(options.name, options.annotations)
   }
 
   /**
@@ -123,7 +119,8 @@ export class AlertingRule {
   async evaluate(vector: QueryVector, evaluation: AlertEvaluation): Promise<RuleSamples> {
     const { timeMs, limit, isSureWhereSeen } = evaluation
     const isPartial = vector.lacks !== undefined
-    const found = isPartial && !isSureWhereSeen ? new Map<string, Alert>() : await this.#alertsOf(vector, evaluation)
+    const { found, omissions } = await this.#alertsOf(isPartial && !isSureWhereSeen ? { ...vector, labels: [] } : vector, evaluation)
+    this.omissions = omissions
     for (const [key, alert] of found) {
       const known = this.active.get(key)
       if (known !== undefined && known.state !== 'inactive') {
@@ -163,9 +160,10 @@ export class AlertingRule {
       this.#age(alert, timeMs)
       live.push(alert)
     }
-    if (limit > 0 && live.length > limit) {
+    const count = live.length + omissions.dropped
+    if (limit > 0 && count > limit) {
       this.active.clear()
-      throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${live.length} alerts`, { alert: this.options.name })
+      throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${count} alerts`, { alert: this.options.name })
     }
     if (this.restored) return this.#samples(live)
     // if the rule moves again before it is restored, the next node must know which alerts were sent, to send their ends
@@ -184,7 +182,7 @@ export class AlertingRule {
 
   /** Takes over alerts that fired in the given slot and have ended since. @param ended when each alert ended, by key. */
   async addEnded(vector: QueryVector, evaluation: AlertEvaluation, ended: ReadonlyMap<string, number>): Promise<void> {
-    for (const [key, alert] of await this.#alertsOf(vector, evaluation)) {
+    for (const [key, alert] of (await this.#alertsOf(vector, evaluation)).found) {
       const resolvedAtMs = ended.get(key)
       if (resolvedAtMs !== undefined && !this.active.has(key)) this.active.set(key, { ...alert, state: 'inactive', resolvedAtMs })
     }
@@ -204,7 +202,7 @@ export class AlertingRule {
   async continueFiring(labels: Labels, firedMs: number, evaluation: AlertEvaluation): Promise<void> {
     const vector = { labels: [labels], values: Float64Array.of(NaN), warnings: [] }
     const activeAtMs = firedMs - this.options.forMs
-    for (const alert of (await this.#alertsOf(vector, evaluation)).values())
+    for (const alert of (await this.#alertsOf(vector, evaluation)).found.values())
       this.active.set(labelsKey(labels), { ...alert, labels, state: 'firing', activeAtMs, firedAtMs: firedMs, isAssumed: true })
   }
 
@@ -245,40 +243,37 @@ export class AlertingRule {
     return timeMs - alert.keepFiringSinceMs < keepFiringForMs
   }
 
-  async #alertsOf(vector: QueryVector, evaluation: AlertEvaluation): Promise<Map<string, Alert>> {
-    const { timeMs, externalLabels, externalUrl, pathPrefix } = evaluation
+  async #alertsOf(vector: QueryVector, evaluation: AlertEvaluation): Promise<{ found: Map<string, Alert>; omissions: Omissions }> {
+    const { memory } = this
+    const texts = new AlertTexts(this.options.name, vector, evaluation, memory.totalBytes)
+    const elements = await this.#elementsOf(vector, texts)
+    const staysUnseen = ({ state }: Alert): boolean =>
+      vector.lacks !== undefined || (state === 'firing' && this.options.keepFiringForMs > 0)
+    const known = [...this.active].filter(([key, alert]) => this.#isLive(key) && (elements.has(key) || staysUnseen(alert)))
+    let leastBytes = known.reduce((bytes, [key]) => bytes + this.#leastBytes(key), 0)
+    let count = known.length
+    for (const key of elements.keys()) {
+      if (this.#isLive(key)) continue
+      if (leastBytes + this.#leastBytes(key) > memory.roomBytes()) elements.delete(key)
+      else {
+        leastBytes += this.#leastBytes(key)
+        count++
+      }
+    }
+    // Rules that are evaluated at the same time must not all take the same free memory
+    memory.use(Math.max(memory.usedBytes(), leastBytes))
     const found = new Map<string, Alert>()
-    const env: TemplateEnv = { nowMs: timeMs, externalUrl, pathPrefix }
-    for (let i = 0; i < vector.labels.length; i++) {
-      const histogram = vector.histograms?.[i] ?? null
-      const value = histogram === null ? vector.values[i]! : 0
-      const data = alertTemplateData(vector.labels[i]!, externalLabels, externalUrl, templateValue(value, histogram))
-      const changes: string[] = []
-      for (const [name, text] of this.#labelTexts) {
-        const value = this.#expand(text, data, env, evaluation)
-        changes.push(name, typeof value === 'string' ? value : await value)
-      }
-      // type and unit describe the metric, not the alert, even if the rule itself sets these labels
-      for (const name of metadataLabels) changes.push(name, '')
-      changes.push('alertname', this.options.name)
-      const labels = overrideLabels(vector.labels[i]!, mergePairs(changes))
-      const annotations: string[] = []
-      for (const [name, text] of this.#annotationTexts) {
-        const value = this.#expand(text, data, env, evaluation)
-        annotations.push(name, typeof value === 'string' ? value : await value)
-      }
-      const key = labelsKey(labels)
-      if (found.has(key)) {
-        throw new PromhiveError('PROMQL_EXECUTION', 'vector contains metrics with the same labelset after applying alert labels', {
-          alert: this.options.name,
-        })
-      }
+    let bytes = 0
+    for (const [key, { labels, index }] of elements) {
+      const annotations = await texts.expand(this.#annotationTexts, index, this.#charactersMax(count, leastBytes))
+      bytes += labelBytesOf(key) + annotationBytesOf(annotations)
+      memory.use(Math.max(memory.usedBytes(), bytes))
       found.set(key, {
         state: 'pending',
         labels,
         annotations,
-        value,
-        activeAtMs: timeMs,
+        value: (vector.histograms?.[index] ?? null) === null ? vector.values[index]! : 0,
+        activeAtMs: evaluation.timeMs,
         firedAtMs: null,
         resolvedAtMs: null,
         lastSentAtMs: null,
@@ -286,39 +281,62 @@ export class AlertingRule {
         keepFiringSinceMs: null,
       })
     }
-    return found
+    const charactersMax = this.#charactersMax(count, leastBytes)
+    for (const [key, alert] of known)
+      if (!found.has(key)) alert.annotations = alert.annotations.map((text, i) => (i % 2 === 0 ? text : texts.shorten(text, charactersMax)))
+    return { found, omissions: { dropped: vector.labels.length - found.size, shortenedTo: texts.hasShortened ? charactersMax : 0 } }
   }
 
-  /** Returns a promise only if the template runs a query. */
-  #expand(text: Text, data: unknown, env: TemplateEnv, evaluation: AlertEvaluation): string | Promise<string> {
-    const { expanded, monotonicMs, templateLimits: limits = defaultExpandLimits } = evaluation
-    if (typeof text === 'string') {
-      expanded(null)
-      return text
+  /** The labels of the alerts in a result and their positions in it, by key. Leaves out new alerts that cannot fit. */
+  async #elementsOf(vector: QueryVector, texts: AlertTexts): Promise<Map<string, { labels: Labels; index: number }>> {
+    const elements = new Map<string, { labels: Labels; index: number }>()
+    let bytes = 0
+    for (const [index, seriesLabels] of vector.labels.entries()) {
+      const changes = await texts.expand(this.#labelTexts, index)
+      // type and unit describe the metric, not the alert, even if the rule itself sets these labels
+      for (const name of metadataLabels) changes.push(name, '')
+      changes.push('alertname', this.options.name)
+      const labels = overrideLabels(seriesLabels, mergePairs(changes))
+      const key = labelsKey(labels)
+      if (elements.has(key)) {
+        throw new PromhiveError('PROMQL_EXECUTION', 'vector contains metrics with the same labelset after applying alert labels', {
+          alert: this.options.name,
+        })
+      }
+      if (bytes + this.#leastBytes(key) > this.memory.roomBytes() && !this.#isLive(key)) continue
+      bytes += this.#leastBytes(key)
+      elements.set(key, { labels, index })
     }
-    if (text.kind === 'failed')
-      return this.#finish({ kind: 'failed', message: `error parsing template __alert_${this.options.name}: ${text.message}` }, evaluation)
-    const { template } = text
-    const now = expandNow(template, { env, data, monotonicMs, limits })
-    if (now !== null) return this.#finish(inTemplate(template.name, now), evaluation)
-    const respond = async (expr: string): Promise<unknown> => {
-      const { labels, values, histograms, lacks } = await evaluation.query(expr, evaluation.timeMs, evaluation.signal)
-      // a text has no place for a warning, so an incomplete result is an error
-      if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
-      return templateSamples(labels, values, histograms)
-    }
-    return expand(template, { env, data, monotonicMs, limits, answer: respond }).then((result) =>
-      this.#finish(inTemplate(template.name, result), evaluation),
-    )
+    return elements
   }
 
-  #finish(result: Expansion, { expanded }: AlertEvaluation): string {
-    if (result.kind === 'ok') {
-      expanded(null)
-      return result.text
+  #isLive(key: string): boolean {
+    return (this.active.get(key)?.state ?? 'inactive') !== 'inactive'
+  }
+
+  /** The memory of an alert whose annotations are shortened as far as possible. */
+  #leastBytes(key: string): number {
+    return labelBytesOf(key) + this.#annotationTexts.length * alertLimits.annotationCharactersMin * bytesPerCharacter
+  }
+
+  /** The length that fits for each annotation. A power of two, so that texts do not change with every alert of another rule. */
+  #charactersMax(alerts: number, leastBytes: number): number {
+    const spare = Math.max(0, this.memory.roomBytes() - leastBytes) / bytesPerCharacter / Math.max(1, alerts * this.#annotationTexts.length)
+    return 2 ** Math.floor(Math.log2(alertLimits.annotationCharactersMin + spare))
+  }
+
+  /** Counts the memory of the alerts. If it is short, forgets resolved alerts whose end has been sent, the oldest first. */
+  settleMemory(): void {
+    const bytesOf = (key: string, alert: Alert | undefined): number =>
+      alert === undefined ? 0 : labelBytesOf(key) + annotationBytesOf(alert.annotations) + bytesOf(key, alert.replaced)
+    let bytes = this.active.entries().reduce((sum, [key, alert]) => sum + bytesOf(key, alert), 0)
+    for (const [key, alert] of this.active) {
+      if (bytes <= this.memory.roomBytes()) break
+      if (alert.resolvedAtMs === null || alert.resolvedAtMs > (alert.lastSentAtMs ?? -Infinity)) continue
+      bytes -= bytesOf(key, alert)
+      this.active.delete(key)
     }
-    expanded(result.message)
-    return `<error expanding template: ${result.message}>`
+    this.memory.use(bytes)
   }
 
   #samples(live: readonly Alert[]): RuleSamples {
@@ -387,10 +405,6 @@ export class AlertingRule {
     }
     return state
   }
-}
-
-function inTemplate(name: string, result: Expansion): Expansion {
-  return result.kind === 'ok' ? result : { kind: 'failed', message: `error executing template ${name}: ${result.message}` }
 }
 
 function firingSamples(alerts: readonly Alert[]): RuleSamples {

@@ -7,6 +7,7 @@ import type { Appender } from '../model/appender.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
 import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
+import type { AlertMemory } from './alert-memory.ts'
 import type { Alert, AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import type { Expression } from './expression.ts'
 import { endLeftSeries } from './left-series.ts'
@@ -15,7 +16,7 @@ import type { QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from
 import { recordSamples } from './recording-rule.ts'
 import { alertMatchers, lastWrittenMs, recordedMatchers, restoreEnded, restoreRule } from './restore.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
-import { openRules, ruleIdentity, statusOf, type Rule } from './rule-state.ts'
+import { limitProblems, openRules, ruleIdentity, statusOf, type Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { writeStale, type WrittenSeries } from './written-series.ts'
@@ -51,6 +52,10 @@ export type RuleEnvironment = Readonly<{
   pausedUntilMs?: (group: RuleGroup) => number
   /** Limits how many rules run at the same time as others. */
   places: EvaluationPlaces
+  /** Default: no limit. */
+  alertMemory?: AlertMemory
+  /** Makes the `pause` of one evaluation. Default: evaluations do not pause. */
+  slices?: () => AlertEvaluation['pause']
 }>
 export type RuleSettings = { externalLabels: MapValue; queryOffsetMs: number }
 
@@ -290,6 +295,7 @@ export class GroupState {
       const logFields = { name: rule.options.name, time: slotMs / 1000, err: messageOf(thrown) }
       if (!isCanceled) this.#logger.warn(logFields, 'Evaluating rule failed')
     }
+    rule.alerting?.settleMemory()
     span?.end(rule.health === 'err' ? rule.lastError : null)
     rule.evaluationMs = monotonicMs() - started
     rule.lastEvaluationMs = startMs
@@ -316,6 +322,7 @@ export class GroupState {
       query: this.#query,
       signal: this.#abort.signal,
       monotonicMs,
+      pause: this.#environment.slices?.(),
       expanded: (failure) => {
         metrics.templateExpansions.inc()
         if (failure === null) return
@@ -336,8 +343,6 @@ export class GroupState {
       rule.metadata = recorded.metadata ?? rule.metadata
       samples = recorded
     } else samples = await rule.alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
-    rule.health = 'ok'
-    rule.lastError = ''
     if (rule.alerting !== null) {
       const unsent = rule.alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, isMoving === undefined ? slotMs : nowMs())
       this.#send(rule, unsent)
@@ -345,10 +350,11 @@ export class GroupState {
     // another node may already have written samples of newer slots, so the samples of a slot that is evaluated late may be older than those
     const isLate = isMoving !== undefined && nowMs() - slotMs >= this.intervalMs
     const { refused } = await rule.written.write(samples, sampleMs, appender, isLate ? lateMsMax : 0)
-    if (refused !== '' && this.#environment.isMoving?.(this.options) !== true) {
-      this.#failed(rule, refused)
-      this.#logger.warn({ name: rule.options.name, err: refused }, 'Rule evaluation result discarded')
-    }
+    const { message, isFailure } = limitProblems(rule, isMoving?.(this.options) === true ? '' : refused)
+    rule.health = isFailure ? 'err' : 'ok'
+    rule.lastError = message
+    if (isFailure) this.#logger.warn({ name: rule.options.name, err: message }, 'Rule evaluation result discarded')
+    if ((rule.alerting?.omissions.dropped ?? 0) > 0) this.#environment.metrics.evaluationFailures.labels(this.key).inc()
     // only samples that are missing in this slot make the rule fail, not those that were missing shortly before
     if (rule.lackedMs === slotMs) throw new PromhiveError('UNAVAILABLE', `alerts stay as they are: ${vector.lacks!.join('; ')}`)
     return samples.labels.length
@@ -450,6 +456,11 @@ export class GroupState {
     this.#stopped = true
   }
 
+  /** Returns the memory of the alerts, when the group has ended. */
+  close(): void {
+    for (const { alerting } of this.#rules) alerting?.memory.close()
+  }
+
   /** Like `stop`, and also cancels running queries. */
   cancel(): void {
     this.#stopped = true
@@ -462,6 +473,7 @@ export class GroupState {
    * Series of removed rules get staleness markers at the next evaluation.
    */
   copyState(from: GroupState, withAlerts = true): void {
+    from.close()
     this.#evaluationMs = from.#evaluationMs
     this.#lastEvaluationMs = from.#lastEvaluationMs
     this.#clockLeadMs = from.#clockLeadMs
@@ -481,6 +493,7 @@ export class GroupState {
       rule.lacksAlerts = old.lacksAlerts && rule.alerting !== null
       if (withAlerts && rule.alerting !== null && old.alerting !== null)
         for (const [key, alert] of old.alerting.active) rule.alerting.active.set(key, alert)
+      rule.alerting?.settleMemory()
     }
     this.#stale = [...from.#stale, ...[...before.values()].flat().flatMap((rule) => rule.written.takeAll())]
     from.#stale = []

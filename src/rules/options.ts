@@ -60,7 +60,7 @@ export type RuleGroup = Readonly<{
   rules: readonly RuleOptions[]
   /** The group reads only series with these labels, and all its series and alerts get them (owner.ts). Absent: it is unrestricted. */
   owner?: Labels
-  /** Series limits apply to the results of its recording rules, which a tenant could otherwise use to exceed them. */
+  /** Series limits apply to the results of its rules, which a tenant could otherwise use to exceed them. */
   isLimited?: boolean
   /** Only for a group of a PrometheusRule: its namespace in Kubernetes, and when the resource was created. */
   namespace?: string

@@ -1,9 +1,11 @@
 // The state of one rule in a running group.
+import { alertLimits } from '../base/limits.ts'
 import { labelsKey } from '../model/labels.ts'
 import type { AlertStatus, RuleHealth, RuleStatus } from '../../protocols/bus/status.ts'
 import { mergePairs } from '../model/label-changes.ts'
 import type { Metadata } from '../model/metadata.ts'
 import type { Expr, PromqlFeatures } from '../promql/ast.ts'
+import type { AlertMemory } from './alert-memory.ts'
 import { AlertingRule } from './alerting-rule.ts'
 import { ruleBatches } from './dependencies.ts'
 import { readExpression, type Expression } from './expression.ts'
@@ -47,12 +49,14 @@ export type Rule = {
 export function openRules(
   options: RuleGroup,
   shouldRestore: boolean,
-  { features, flags }: Readonly<{ features: PromqlFeatures; flags: RuleFlags }>,
+  { features, flags, alertMemory }: Readonly<{ features: PromqlFeatures; flags: RuleFlags; alertMemory?: AlertMemory }>,
   expressions?: readonly Expression[],
 ): { rules: readonly Rule[]; batches: readonly (readonly number[])[] | null } {
+  const tenant = labelsKey(options.owner ?? [])
   const trees: Expr[] = []
   const rules = options.rules.map((rule, i): Rule => {
-    const alerting = rule.kind === 'alert' ? new AlertingRule(rule, options.labels, !shouldRestore, options.owner) : null
+    const alerting =
+      rule.kind === 'alert' ? new AlertingRule(rule, options.labels, !shouldRestore, options.owner, alertMemory?.open(tenant)) : null
     const { expr, text } = expressions?.[i] ?? readExpression(rule.expr, features)
     trees.push(expr)
     const labels = alerting?.labels ?? mergePairs(options.labels, rule.labels, options.owner ?? [])
@@ -73,7 +77,7 @@ export function openRules(
       lacksAlerts: false,
       hasLeftSeries: false,
       isBroken: false,
-      written: new WrittenSeriesSet(options.isLimited === true && alerting === null),
+      written: seriesSetOf(options, alerting),
       health: 'unknown',
       lastError: '',
       evaluationMs: 0,
@@ -82,6 +86,29 @@ export function openRules(
   })
   const dependent = options.rules.map(({ kind, name }, i) => ({ kind, name, expr: trees[i]! }))
   return { rules, batches: flags.concurrentEvals ? ruleBatches(dependent) : null }
+}
+
+/** Of the memory for all alerts, what a rule with a label that changes with the value needs for each new series in an hour. */
+const bytesPerHourlySeries = 2_048
+
+function seriesSetOf({ isLimited = false }: RuleGroup, alerting: AlertingRule | null): WrittenSeriesSet {
+  if (alerting === null) return new WrittenSeriesSet(isLimited ? 0 : Infinity)
+  // Without a limit for its tenant, such a rule would fill the head. Other rules reopen known series, as often as their alerts flap
+  const openedMax = alerting.labelWarning === '' ? Infinity : alerting.memory.totalBytes / bytesPerHourlySeries
+  return new WrittenSeriesSet(alertLimits.exemptSeries[isLimited ? 'ofTenant' : 'other'], openedMax)
+}
+
+/** Describes what the last evaluation has left out. Shortened texts alone are no failure. @param refused why samples were refused. */
+export function limitProblems({ alerting }: Rule, refused: string): Readonly<{ message: string; isFailure: boolean }> {
+  const { dropped = 0, shortenedTo = 0 } = alerting?.omissions ?? {}
+  const isFailure = dropped > 0 || refused !== ''
+  const problems = [
+    dropped > 0 && `${dropped} new alerts are dropped, because the rule has used up its share of the memory limit`,
+    shortenedTo > 0 && `annotations are shortened to ${shortenedTo} characters to fit the memory limit`,
+    refused,
+    isFailure && alerting?.labelWarning,
+  ]
+  return { message: problems.filter(Boolean).join('; '), isFailure }
 }
 
 export function ruleIdentity(rule: Rule): string {

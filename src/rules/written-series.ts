@@ -17,17 +17,27 @@ export type WriteOutcome = Readonly<{
   refused: string
 }>
 
+const hourMs = 3_600_000
+
 export class WrittenSeriesSet {
   #series = new Map<string, WrittenSeries>()
-  readonly #isLimited: boolean
+  /** How many series were opened in the hour that began at `startMs`. */
+  #hour = { startMs: -Infinity, opened: 0 }
+  readonly #exemptMax: number
+  readonly #openedMax: number
 
-  /** @param isLimited series limits may refuse new series. Each write tries these again. */
-  constructor(isLimited = false) {
-    this.#isLimited = isLimited
+  /**
+   * @param exemptMax how many new series in an hour are exempt from series limits. Each write tries refused ones again.
+   * @param openedMax how many new series in an hour are written at all.
+   */
+  constructor(exemptMax = Infinity, openedMax = Infinity) {
+    this.#exemptMax = exemptMax
+    this.#openedMax = openedMax
   }
 
   /** Takes over all series of another set, which is empty afterwards. */
   adopt(from: WrittenSeriesSet): void {
+    this.#hour = from.#hour
     this.#series = from.#series
     from.#series = new Map()
   }
@@ -62,6 +72,7 @@ export class WrittenSeriesSet {
     const histograms: HistogramSample[] = []
     let length = 0
     let refused = ''
+    if (Math.abs(timeMs - this.#hour.startMs) >= hourMs) this.#hour = { startMs: timeMs, opened: 0 }
     for (let i = 0; i < count; i++) {
       const histogram = samples.histograms?.[i] ?? null
       const problem = histogram === null ? null : checkHistogram(histogram)
@@ -72,13 +83,17 @@ export class WrittenSeriesSet {
       const labels = samples.labels[i]!
       const key = labelsKey(labels)
       let series = this.#series.get(key)
-      if (this.#isLimited && series !== undefined && appender.isRefused(series.handle)) {
+      if (this.#exemptMax < Infinity && series !== undefined && appender.isRefused(series.handle)) {
         appender.release(series.handle)
         this.#series.delete(key)
         series = undefined
       }
       if (series === undefined) {
-        series = { labels, handle: appender.open(labels, !this.#isLimited) }
+        if (this.#hour.opened >= this.#openedMax) {
+          refused ||= `new series are not written, because the rule has made ${this.#hour.opened} within an hour`
+          continue
+        }
+        series = { labels, handle: appender.open(labels, this.#hour.opened++ < this.#exemptMax) }
         opened.push(series.handle)
       }
       next.set(key, series)

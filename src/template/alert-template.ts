@@ -3,9 +3,9 @@ import { printHistogram } from '../model/histogram-text.ts'
 import { labelPairs } from '../model/labels.ts'
 import type { ParsedTemplate } from './expand.ts'
 import { parseTemplate } from './expand.ts'
-import type { TemplateEnv, TemplateSample } from './functions.ts'
-import { prometheusFunctions } from './functions.ts'
-import { MapValue, PrintedValue, StructValue } from './value.ts'
+import type { TemplateEnv } from './functions.ts'
+import { prometheusFunctions, queryResult } from './functions.ts'
+import { MapValue, PrintedValue, StructValue, type ListValue } from './value.ts'
 
 /**
  * Templates in labels and annotations of alerting rules.
@@ -56,9 +56,10 @@ export function templateSamples(
   labels: readonly (readonly string[])[],
   values: Float64Array,
   histograms: readonly (Histogram | null)[] | undefined,
-): TemplateSample[] {
-  return labels.map((pairs, i) => ({
+): ListValue {
+  const rows = labels.map((pairs, i) => ({
     labels: new Map(labelPairs(pairs)),
     value: templateValue(values[i]!, histograms?.[i] ?? null),
   }))
+  return queryResult(rows)
 }

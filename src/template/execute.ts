@@ -45,9 +45,13 @@ export class Unanswered extends Error {
   }
 }
 
+class EnoughOutput extends Error {}
+
 export type ExecutionLimits = Readonly<{
   /** Limit of the output in UTF-16 units. */
   outputMax: number
+  /** The execution ends without an error as soon as the output is longer than this. */
+  outputWanted?: number
   /** Limit of executed statements, commands and list elements, over all executions of one expansion. */
   stepsMax: number
   /** Limit of templates within templates, and of nesting within them. */
@@ -80,7 +84,8 @@ export class Execution<E> {
   #names: string[] = []
   #values: unknown[] = []
   #depth = 0
-  #out = ''
+  /** Joined at the end, because a string that grew piece by piece takes several times the memory of its text. */
+  #out = { parts: [] as string[], length: 0 }
 
   constructor(
     bodies: ReadonlyMap<string, TemplateBody>,
@@ -111,8 +116,12 @@ export class Execution<E> {
   }
 
   run(data: unknown): string {
-    this.#enter(this.#body, data)
-    return this.#out
+    try {
+      this.#enter(this.#body, data)
+    } catch (thrown) {
+      if (!(thrown instanceof EnoughOutput)) throw thrown
+    }
+    return this.#out.parts.join('')
   }
 
   /** If a function runs a body by its name, errors name this body, and then become errors of the function. */
@@ -121,10 +130,10 @@ export class Execution<E> {
     if (body === undefined) throw new FunctionError(`html/template: ${quote(name)} is undefined`)
     const saved = { body: this.#body, node: this.#node, names: this.#names, values: this.#values, depth: this.#depth, out: this.#out }
     this.#body = body
-    this.#out = ''
+    this.#out = { parts: [], length: 0 }
     try {
       this.#enter(body, data)
-      return this.#out
+      return this.#out.parts.join('')
     } catch (thrown) {
       if (thrown instanceof ExecutionError) throw new FunctionError(thrown.message)
       throw thrown
@@ -162,7 +171,9 @@ export class Execution<E> {
 
   #write(text: string): void {
     if (this.#out.length + text.length > this.#limits.outputMax) this.#fail(`output exceeds ${this.#limits.outputMax} characters`)
-    this.#out += text
+    this.#out.parts.push(text)
+    this.#out.length += text.length
+    if (this.#out.length > (this.#limits.outputWanted ?? Infinity)) throw new EnoughOutput()
   }
 
   // Statements

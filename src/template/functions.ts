@@ -23,7 +23,7 @@ const sampleType = '*template.sample'
 const resultType = 'template.queryResult'
 
 /** A row in the result of a query. `value` is a number or a PrintedValue. */
-export type TemplateSample = Readonly<{ labels: ReadonlyMap<string, string>; value: unknown }>
+type TemplateSample = Readonly<{ labels: ReadonlyMap<string, string>; value: unknown }>
 
 type Call = (args: readonly unknown[], context: FunctionContext<TemplateEnv>) => unknown
 const row = (params: readonly GoType[], call: Call): TemplateFunction<TemplateEnv> => ({ params, call })
@@ -31,9 +31,9 @@ const onText = (change: (text: string) => unknown): TemplateFunction<TemplateEnv
 const onNumber = (change: (value: number) => unknown): TemplateFunction<TemplateEnv> =>
   row(['interface {}'], ([value]) => change(toFloat(value)))
 
-/** The question of `query` is the expression, and the answer is a list of TemplateSample. */
+/** The question of `query` is the expression, and the answer comes from `queryResult`. */
 export const prometheusFunctions: FunctionTable<TemplateEnv> = new Map<string, TemplateFunction<TemplateEnv>>([
-  ['query', row(['string'], ([expr], { ask }) => toResult(ask(expr as string) as readonly TemplateSample[]))],
+  ['query', row(['string'], ([expr], { ask }) => ask(expr as string))],
   ['first', row([resultType], ([result]) => first(result))],
   ['label', row(['string', sampleType], ([name, sample]) => labelsOf(sample).get(name as string) ?? '')],
   ['value', row([sampleType], ([sample]) => fieldsOf(sample).get('Value'))],
@@ -72,7 +72,7 @@ export const consoleFunctions: FunctionTable<TemplateEnv> = new Map<string, Temp
 
 const sampleInterfaces = new Set(['Value'])
 
-function toResult(rows: readonly TemplateSample[]): ListValue {
+export function queryResult(rows: readonly TemplateSample[]): ListValue {
   const items = rows.map(({ labels, value }) => {
     const fields = new Map<string, unknown>([
       ['Labels', new MapValue(labels)],

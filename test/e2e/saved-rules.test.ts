@@ -187,7 +187,7 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     expect(await listed('admin')).toEqual(['d@shop,both,', 'shared,admin,'])
   })
 
-  it("refuses a tenant's recorded series at its limit, and writes them when there is room", async () => {
+  it("refuses a tenant's recorded and alert series at its limit, but no alert, and writes them when there is room", async () => {
     const limitBank = async (seriesMax) => {
       for (const node of guarded.nodes) {
         node.write('limits.yml', limits.replace('1000', `1000, except: { bank: ${seriesMax} }`))
@@ -209,10 +209,12 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
         ],
       }),
     )
-    await expect.poll(errors, { timeout: 60_000 }).toEqual([expect.stringContaining('a series limit has refused'), ''])
-    await expect.poll(() => query('ALERTS{alertname="Flood"}'), { timeout: 60_000 }).toHaveLength(60)
+    await expect.poll(errors, { timeout: 60_000 }).toEqual(Array(2).fill(expect.stringContaining('a series limit has refused')))
+    expect((await data('bank', '/api/v1/rules?rule_name[]=Flood')).groups[0].rules[0].alerts).toHaveLength(60)
+    expect((await query('ALERTS{alertname="Flood"}')).length).toBeLessThan(60)
     expect((await query('flood')).length).toBeLessThan(60)
     await limitBank(1000)
+    await expect.poll(() => query('ALERTS{alertname="Flood"}'), { timeout: 60_000 }).toHaveLength(60)
     await expect.poll(() => query('flood'), { timeout: 60_000 }).toHaveLength(60)
     await expect.poll(errors, { timeout: 60_000 }).toEqual(['', ''])
   })

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { alertTemplateData, labelsMap, parseAlertTemplate } from '../../src/template/alert-template.ts'
 import { defaultExpandLimits, expand } from '../../src/template/expand.ts'
+import { queryResult } from '../../src/template/functions.ts'
 import { roundsOf } from '../support/fuzz.ts'
 
 // Any text parses or is refused, and expands within its limits; nothing throws.
@@ -36,7 +37,7 @@ it('never throws', async () => {
       const result = await expand(parsed.template, {
         env: { nowMs: 1, externalUrl: 'http://x/y', pathPrefix: '/y' },
         data: alertTemplateData(['a', 'b'], labelsMap([]), 'http://x', NaN),
-        answer: () => Promise.resolve([{ labels: new Map([['a', 'b']]), value: 1 }]),
+        answer: () => Promise.resolve(queryResult([{ labels: new Map([['a', 'b']]), value: 1 }])),
         monotonicMs: () => 0,
         limits,
       })

@@ -148,6 +148,7 @@ async function live(server, storage, random) {
     appender: {
       open: (labels) => handles.push(labels) - 1,
       release: () => {},
+      isRefused: () => false,
       async append({ length, handles: used, values, timeMs }) {
         for (let i = 0; i < length; i++) storage.append(handles[used[i]], timeMs, values[i])
         return { appended: length }

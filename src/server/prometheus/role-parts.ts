@@ -1,4 +1,5 @@
 // Creates the parts that roles.ts runs, from flags and ports.
+import { alertBytes } from '../../base/memory-budget.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
@@ -176,7 +177,7 @@ function workOf({ hive }: RolePorts, pauses: Pauses): Readonly<{ pauses: Pauses;
 }
 
 export function createRules(
-  { settings: { flags, features, promql, externalUrl }, storage, ports, runtime }: RoleContext,
+  { settings: { flags, features, promql, externalUrl, memory }, storage, ports, runtime }: RoleContext,
   {
     queries,
     notifier,
@@ -195,6 +196,7 @@ export function createRules(
     query: flags['web.enable-remote-write-receiver'] ? withDuplicateRetries(query, clock) : query,
     selectLast: (matchers, startMs, endMs, signal) => queries.selectLast(matchers, startMs, endMs, signal),
     appender: storage.appender,
+    alertBytes: alertBytes(memory),
     send: (alerts) => notifier.send(alerts),
     logger: logger.child({ component: 'rule manager' }),
     ...(ports.tracer !== undefined && { tracer: ports.tracer }),

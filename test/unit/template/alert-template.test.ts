@@ -3,6 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
 import { alertTemplateData, labelsMap, parseAlertTemplate, templateValue } from '../../../src/template/alert-template.ts'
 import { defaultExpandLimits, expand, expandNow } from '../../../src/template/expand.ts'
+import { queryResult } from '../../../src/template/functions.ts'
 import type { Expansion } from '../../../src/template/expand.ts'
 
 // The expected texts were written by Prometheus' own template package (Go text/template) for these templates and this data.
@@ -25,7 +26,7 @@ const answers = [
 async function run(text: string, limits = defaultExpandLimits): Promise<Expansion> {
   const parsed = parseAlertTemplate('X', text)
   if (parsed.kind === 'failed') return parsed
-  return expand(parsed.template, { env, data, answer: () => Promise.resolve(answers), monotonicMs: () => 0, limits })
+  return expand(parsed.template, { env, data, answer: () => Promise.resolve(queryResult(answers)), monotonicMs: () => 0, limits })
 }
 
 it('has rows', () => expect(rows.length).toBeGreaterThan(150))
@@ -49,7 +50,7 @@ it('asks each question once and gives its failure to the template', async () => 
   if (parsed.kind === 'failed') throw new Error(parsed.message)
   const answer = (question: string): Promise<unknown> => {
     asked.push(question)
-    return question === 'a' ? Promise.resolve(answers) : Promise.reject(new Error('storage is gone'))
+    return question === 'a' ? Promise.resolve(queryResult(answers)) : Promise.reject(new Error('storage is gone'))
   }
   const result = await expand(parsed.template, { env, data, answer, monotonicMs: () => 0 })
   expect(asked).toEqual(['a', 'b'])

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest'
 import { alertTemplateData, labelsMap } from '../../../src/template/alert-template.ts'
 import { consoleData, parseConsole, parseHtml } from '../../../src/template/console-template.ts'
 import { expand } from '../../../src/template/expand.ts'
+import { queryResult } from '../../../src/template/functions.ts'
 import type { Expansion } from '../../../src/template/expand.ts'
 
 // The expected pages were written by Prometheus' own template package (Go html/template) for these templates and this data.
@@ -24,7 +25,7 @@ const data = alertTemplateData(
 
 async function run(parsed: ReturnType<typeof parseHtml>, given: unknown = data): Promise<Expansion> {
   if (parsed.kind === 'failed') return parsed
-  return expand(parsed.template, { env, data: given, answer: () => Promise.resolve(answers), monotonicMs: () => 0 })
+  return expand(parsed.template, { env, data: given, answer: () => Promise.resolve(queryResult(answers)), monotonicMs: () => 0 })
 }
 
 it('has rows', () => expect(rows.length).toBeGreaterThan(25))

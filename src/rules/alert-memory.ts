@@ -1,0 +1,62 @@
+// Divides the memory for alerts among the rules of one node. A tenant may take half of what the others leave, and a rule half of what is
+// left of that, so there is always room for the next rule. Equal shares would be tiny, because most rules have no alerts.
+import { alertLimits } from '../base/limits.ts'
+import type { Labels } from '../model/labels.ts'
+
+/** An annotation exists twice while it is expanded again or waits to be sent. */
+export const bytesPerCharacter = 2
+
+/** An estimate for an alert without annotations. Its labels are also in its key, and in the keys of its two series. */
+export const labelBytesOf = (key: string): number => 1_536 + 4 * key.length
+
+export const annotationBytesOf = (annotations: Labels): number =>
+  annotations.reduce((bytes, text) => bytes + bytesPerCharacter * text.length, 0)
+
+/** The memory of one rule's alerts. */
+export interface AlertAccount {
+  /** The memory for the alerts of all rules. */
+  readonly totalBytes: number
+  usedBytes(): number
+  /** How much the rule may have now, including what it has. */
+  roomBytes(): number
+  use(bytes: number): void
+  /** Returns the memory for good, even if an evaluation is still running. */
+  close(): void
+}
+
+export class AlertMemory {
+  readonly #totalBytes: number
+  readonly #byTenant = new Map<string, number>()
+  #usedBytes = 0
+
+  constructor(totalBytes = Infinity) {
+    this.#totalBytes = totalBytes
+  }
+
+  /** @param tenant '' for none. */
+  open(tenant = ''): AlertAccount {
+    let own = 0
+    let isClosed = false
+    const ofTenant = (): number => this.#byTenant.get(tenant) ?? 0
+    const use = (bytes: number): void => {
+      if (isClosed) return
+      this.#byTenant.set(tenant, ofTenant() + bytes - own)
+      if (ofTenant() === 0) this.#byTenant.delete(tenant)
+      this.#usedBytes += bytes - own
+      own = bytes
+    }
+    return {
+      totalBytes: this.#totalBytes,
+      usedBytes: () => own,
+      roomBytes: () => {
+        const tenantRoom = (this.#totalBytes - this.#usedBytes + ofTenant()) / (tenant === '' ? 1 : 2)
+        return Math.max(alertLimits.ruleBytesMin, (tenantRoom - ofTenant() + own) / 2)
+      },
+      use,
+      close: () => {
+        use(0)
+        isClosed = true
+      },
+    }
+  }
+}

@@ -1,0 +1,128 @@
+// Expands the labels and annotations of one rule's alerts, for one evaluation.
+import { PromhiveError } from '../base/errors.ts'
+import { alertLimits } from '../base/limits.ts'
+import { alertTemplateData, isPlain, parseAlertTemplate, templateSamples, templateValue } from '../template/alert-template.ts'
+import { defaultExpandLimits, expand, expandNow, type ExpandLimits, type Expansion, type ParsedTemplate } from '../template/expand.ts'
+import type { TemplateEnv } from '../template/functions.ts'
+import type { ListValue, MapValue } from '../template/value.ts'
+import type { RulePairs } from './options.ts'
+import type { QueryFunction, QueryVector } from './querying.ts'
+
+export type TextEvaluation = Readonly<{
+  /** The evaluation's slot. */
+  timeMs: number
+  externalLabels: MapValue
+  externalUrl: string
+  pathPrefix: string
+  query: QueryFunction
+  signal: AbortSignal
+  monotonicMs: () => number
+  /** Lets other work run, if this evaluation has had the thread for long. */
+  pause?: (() => Promise<void> | undefined) | undefined
+  /** Default: the usual limits. */
+  templateLimits?: ExpandLimits
+  /** Called for every expansion of a template; `failure` is null if it worked. */
+  expanded: (failure: string | null) => void
+}>
+
+/** Labels or annotations, each with a fixed text or a template. */
+export type Texts = readonly (readonly [name: string, text: string | ParsedTemplate<TemplateEnv>])[]
+
+export function compileTexts(alertName: string, pairs: RulePairs): Texts {
+  return Array.from({ length: pairs.length / 2 }, (_, i) => {
+    const text = pairs[2 * i + 1]!
+    return [pairs[2 * i]!, isPlain(text) ? text : parseAlertTemplate(alertName, text)]
+  })
+}
+
+const shortenedMark = '... [shortened to fit the memory limit]'
+/** What a series in the result of a template's query takes. */
+const rowBytes = 1_024
+
+export class AlertTexts {
+  /** Whether `shorten` has changed a text. */
+  hasShortened = false
+  readonly #templateName: string
+  readonly #vector: QueryVector
+  readonly #evaluation: TextEvaluation
+  readonly #limits: ExpandLimits
+  readonly #rowsMax: number
+  /** By query, because most templates send the same ones for every alert. */
+  readonly #results = new Map<string, Promise<ListValue>>()
+  #rows = 0
+
+  /** @param queryBytesMax the memory for the results of the templates' queries. */
+  constructor(alertName: string, vector: QueryVector, evaluation: TextEvaluation, queryBytesMax: number) {
+    const { templateLimits: limits = defaultExpandLimits } = evaluation
+    const steps = Math.max(alertLimits.stepsMin, alertLimits.stepsMax / vector.labels.length)
+    this.#templateName = `__alert_${alertName}`
+    this.#vector = vector
+    this.#evaluation = evaluation
+    this.#limits = { ...limits, stepsMax: Math.min(limits.stepsMax, Math.floor(steps)) }
+    this.#rowsMax = Math.floor(queryBytesMax / rowBytes)
+  }
+
+  /** Returns names and values for one element of the vector. */
+  async expand(texts: Texts, index: number, charactersMax = Infinity): Promise<string[]> {
+    const { timeMs: nowMs, externalLabels, externalUrl, pathPrefix, monotonicMs, pause, expanded } = this.#evaluation
+    const { labels, values, histograms } = this.#vector
+    const pairs: string[] = []
+    let data: unknown
+    if (index > 0) await pause?.()
+    for (const [name, text] of texts) {
+      let result: Expansion
+      if (typeof text === 'string') result = { kind: 'ok', text }
+      else if (text.kind === 'failed') result = { kind: 'failed', message: `error parsing template ${this.#templateName}: ${text.message}` }
+      else {
+        data ??= alertTemplateData(labels[index]!, externalLabels, externalUrl, templateValue(values[index]!, histograms?.[index] ?? null))
+        const limits = { ...this.#limits, outputWanted: charactersMax }
+        const options = { env: { nowMs, externalUrl, pathPrefix }, data, monotonicMs, limits }
+        result = expandNow(text.template, options) ?? (await expand(text.template, { ...options, answer: this.#answers() }))
+        if (result.kind === 'failed') result = { ...result, message: `error executing template ${this.#templateName}: ${result.message}` }
+      }
+      expanded(result.kind === 'ok' ? null : result.message)
+      pairs.push(name, this.shorten(result.kind === 'ok' ? result.text : `<error expanding template: ${result.message}>`, charactersMax))
+    }
+    return pairs
+  }
+
+  shorten(text: string, charactersMax: number): string {
+    if (text.length <= charactersMax) return text
+    this.hasShortened = true
+    const start = text.slice(0, charactersMax - shortenedMark.length).replace(/[\ud800-\udbff]$/, '')
+    // Joining copies the characters. A slice alone would keep the whole text in memory
+    return [start, shortenedMark].join('')
+  }
+
+  /** Answers the queries of one expansion, which keeps all their results until it ends. */
+  #answers(): (expr: string) => Promise<ListValue> {
+    let rows = 0
+    return async (expr) => {
+      await this.#evaluation.pause?.()
+      const result = this.#results.get(expr) ?? this.#query(expr)
+      this.#results.set(expr, result)
+      rows += (await result).items.length
+      this.#checkRows(rows)
+      return result
+    }
+  }
+
+  async #query(expr: string): Promise<ListValue> {
+    const { query, timeMs, signal } = this.#evaluation
+    if (++this.#rows > Math.min(this.#rowsMax, alertLimits.cachedRowsMax)) {
+      this.#results.clear()
+      this.#rows = 0
+    }
+    const { labels, values, histograms, lacks } = await query(expr, timeMs, signal)
+    // A text has no place for a warning, so an incomplete result is an error
+    if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
+    this.#checkRows(labels.length)
+    this.#rows += labels.length
+    return templateSamples(labels, values, histograms)
+  }
+
+  #checkRows(rows: number): void {
+    if (rows > this.#rowsMax)
+      throw new PromhiveError('QUERY_LIMIT', `the template reads ${rows} series, and the memory limit allows ${this.#rowsMax}`)
+  }
+}
