@@ -20,7 +20,7 @@ import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' | 'shards' | 'value' | 'file' | 'remoteWrite'> &
   Readonly<{
-    remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'positions' | 'bounds'>
+    remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'decisions' | 'positions' | 'bounds'>
     /** Metadata of the targets of all nodes. */
     allMetadata: () => Promise<readonly SentMetadata[]>
   }>
@@ -48,8 +48,15 @@ export class HiveRemoteWrite {
     this.#allMetadata = sharedRequest(clock, metadataGapMs, deps.allMetadata)
     this.#metrics = metrics instanceof RemoteWriteMetrics ? metrics : new RemoteWriteMetrics(metrics)
     this.#file = new PositionsFile(disk, dataDirectory, logger)
-    const announced = (): Promise<Base> => Promise.reject(new Error('BUG: there is no shard'))
-    this.#own = new RemoteWrite({ ...deps.remoteWrite, metrics: this.#metrics, log: noLog, positions: noPositions, announced })
+    const noShard = (): Promise<never> => Promise.reject(new Error('BUG: there is no shard'))
+    this.#own = new RemoteWrite({
+      ...deps.remoteWrite,
+      metrics: this.#metrics,
+      log: noLog,
+      positions: noPositions,
+      announced: noShard,
+      decisions: noShard,
+    })
   }
 
   /** Applies the `remote_write` configuration. Without endpoints, it stops the senders and stops retaining the logs for them. */

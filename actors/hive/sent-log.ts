@@ -54,6 +54,8 @@ export class SentLog implements RetainedLog {
   #recentBytes = 0
   /** Counts the calls of `storedRecords`, each of which needs a publisher id of its own. */
   #made = 0
+  /** The end of the log when records were last rebuilt. */
+  #rebuiltAt = 0
   /** Count and size of all records received here. */
   #seen = { records: 0, bytes: 0 }
   readonly close: () => void
@@ -92,7 +94,7 @@ export class SentLog implements RetainedLog {
    */
   get repeatedUntil(): number {
     const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
-    return begin === 1 ? 0 : begin + repeatedRecords
+    return begin === 1 ? 0 : Math.max(begin + repeatedRecords, this.#rebuiltAt)
   }
 
   isRebuilt(offset: Offset): boolean {
@@ -125,7 +127,10 @@ export class SentLog implements RetainedLog {
     }
     const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
     if (next < begin) {
-      if (next - 1 !== before.at(-1)?.offset) yield* storedRecords(this.#deps.stored, next, begin, ++this.#made)
+      if (next - 1 !== before.at(-1)?.offset) {
+        yield* storedRecords(this.#deps.stored, next, begin, ++this.#made)
+        this.#rebuiltAt = this.end()
+      }
       next = begin
     }
     if (next > this.end()) return

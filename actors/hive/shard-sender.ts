@@ -41,7 +41,7 @@ export type ShardSenderDependencies = Readonly<{
   /** Stores the bases on this node's disk, and a copy of the progress at shutdown. */
   file: PositionsFile
   request: (node: NodeId, request: PeerRequest, timeoutMs: number) => Promise<unknown>
-  remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'positions' | 'bounds'>
+  remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'decisions' | 'positions' | 'bounds'>
 }>
 
 export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; externalLabels: Labels }>
@@ -255,6 +255,7 @@ export class ShardSender {
       log: own,
       positions,
       announced: () => this.#announced(),
+      decisions: (_, from) => workers.requestOwner(shard, operations.decisions, { shard, from }),
       bounds: { ...defaultBounds, bytesMax: defaultBounds.bytesMax / shards, newBaseBytes, newBaseAgeMs },
     })
     this.#state = { kind: 'sending', remoteWrite: sender, positions, log: own }

@@ -67,8 +67,7 @@ export async function* storedRecords(
   const record = (timeMs: number, offset = offsets + secondOf(timeMs)): SendableRecord => ({
     offset,
     publisher,
-    // Only even numbers are used, because the reader takes an odd one for the spooled duplicate of a record (hive-log.ts).
-    sequence: (sequence += 2),
+    sequence: ++sequence,
     bytes: builder.encode(timeMs),
     isRebuilt: true,
   })

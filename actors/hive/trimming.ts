@@ -5,7 +5,7 @@
 // While the trimming node is down, no other takes over: its own replica will need the log to catch up, unless the planner replaces it.
 import { smallest } from '../../src/base/extremes.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
-import type { Bus, Log } from '../../cluster/ports.ts'
+import type { Bus, SharedLog } from '../../cluster/ports.ts'
 import type { Membership } from '../membership/membership.ts'
 import { abandonedMs, housekeepingEveryMs } from '../membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
@@ -19,7 +19,7 @@ export type TrimmingDependencies = Readonly<{
   bus: Bus
   clock: Clock
   membership: Membership
-  log: Pick<Log, 'trim' | 'first'>
+  log: Pick<SharedLog, 'trim' | 'first' | 'refresh'>
   /** The first offset that this node needs for its replica or for remote write; undefined if it has no replica, or does not know yet. */
   needed: (shard: ShardId) => Offset | undefined
 }>
@@ -40,7 +40,10 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
       // A node that is down stays listed while the other replicas cannot be verified. That must not fill the NATS servers.
       const ready = listed.filter((node) => verified === undefined || node === number || membership.sinceHeartbeatMs(node) < abandonedMs)
       const before = smallest([...ready, ...learning].map((node) => byNode.get(node)?.get(shard) ?? 0))
-      if (ready[0] === number && before > log.first(shard)) void log.trim(shard, before)
+      if (before <= log.first(shard)) continue
+      if (ready[0] === number) void log.trim(shard, before)
+      // The other replicas keep their decisions on records until they learn that the log no longer has these.
+      else if (ready.includes(number)) log.refresh(shard).catch(() => {})
     }
   })
   return () => {

@@ -4,13 +4,12 @@
 import { growTo } from '../../src/base/grow-column.ts'
 import { taggedReplica, untagged } from '../../src/model/senders/replica-tag.ts'
 import { hashOfLabelBytes } from '../../protocols/bus/shard-numbers.ts'
-import { verdict, type HaReplicas } from '../../src/tsdb/head/ha-replicas.ts'
 import { readAnnouncements } from '../../protocols/bus/announcements.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import { modulusOfRecord, wasSpooled } from '../../protocols/bus/write-batch.ts'
+import { modulusOfRecord } from '../../protocols/bus/write-batch.ts'
 import { publisherEpochs } from '../storage-shard/shared/publishers.ts'
-import { judgeRecord, setReplica, type PublisherRefs } from '../storage-shard/shared/replica-verdicts.ts'
-import { mixedOrder } from './entry-order.ts'
+import { setReplica, type PublisherRefs } from '../storage-shard/shared/replica-verdicts.ts'
+import { decision } from '../storage-shard/shared/decisions.ts'
 
 /**
  * The valid refs of one publisher. `records` announce its series and hold at most one sample for each, with the series' newest timestamp.
@@ -27,22 +26,14 @@ export interface SeriesKeeper {
 }
 
 /** `hashes`: in a hive, the lowest bits of the placement hash of each ref. */
-type Publisher = PublisherRefs & { hashes: Uint8Array; sequence: number; refused: Set<number> | null }
-
-const nothing: ReadonlySet<number> = new Set()
+type Publisher = PublisherRefs & { hashes: Uint8Array; sequence: number }
 
 export class AnnouncedSeries {
   readonly #keeper: SeriesKeeper
   readonly #publishers = new Map<number, Publisher>()
   /** The publisher of the last accepted record. */
-  #current: Publisher = { refs: new Uint32Array(0), hashes: new Uint8Array(0), sequence: 0, refused: null }
+  #current: Publisher = { refs: new Uint32Array(0), hashes: new Uint8Array(0), sequence: 0 }
   readonly #isShared: boolean
-  /**
-   * A node of a hive resends an unacknowledged record with the odd sequence number that follows the original's. If the last accepted record
-   * is a resend of one that was read before, this set has the entries that were rejected as too late then; the others have been handled
-   * already. Null for any other record.
-   */
-  again: ReadonlySet<number> | null = null
   readonly #shard: number
   /** The largest modulus in the log so far. As in the storage, series of other shards are ignored from that record on. */
   #modulus: number
@@ -61,6 +52,10 @@ export class AnnouncedSeries {
     return this.#current.refs
   }
 
+  get replicas(): Uint32Array | undefined {
+    return this.#current.replicas
+  }
+
   /** Must be called for each record of the log, including duplicates, before it is handled. */
   followSplit(record: Uint8Array): void {
     const modulus = modulusOfRecord(record)
@@ -75,16 +70,9 @@ export class AnnouncedSeries {
   accepts(publisher: number, sequence: number): boolean {
     const known = this.#publishers.get(publisher) ?? this.#begin(publisher)
     if (known === null || sequence <= known.sequence) return false
-    this.again = this.#isShared && sequence % 2 === 1 && sequence === known.sequence + 1 ? (known.refused ?? nothing) : null
-    known.refused = null
     known.sequence = sequence
     this.#current = known
     return true
-  }
-
-  /** Marks an entry of the last accepted record as too late. */
-  refuse(entry: number): void {
-    if (this.#isShared) (this.#current.refused ??= new Set()).add(entry)
   }
 
   /**
@@ -101,7 +89,7 @@ export class AnnouncedSeries {
       this.#clear(publisher)
       this.#publishers.delete(other)
     }
-    const made = { refs: new Uint32Array(1024), hashes: new Uint8Array(0), sequence: 0, refused: null }
+    const made = { refs: new Uint32Array(1024), hashes: new Uint8Array(0), sequence: 0 }
     this.#publishers.set(id, made)
     return made
   }
@@ -123,28 +111,12 @@ export class AnnouncedSeries {
     })
   }
 
-  /** Returns which entries of the last accepted record are duplicates from HA pairs. Must be called once for each record of the log. */
-  judge(record: Uint8Array, batch: WriteBatch, replicas: HaReplicas): Uint8Array | null {
-    const verdicts = judgeRecord(batch, this.#current, replicas)
-    if (verdicts === null) return null
-    // While NATS is down, nodes elect on their own, so a spooled record may have a second elected server
-    const ofEarlierTerm = wasSpooled(record) ? verdict.duplicate : verdict.late
-    return verdicts.map((one) =>
-      one === verdict.lateOfPartner ? verdict.duplicate : one === verdict.lateOfEarlierTerm ? ofEarlierTerm : one,
-    )
-  }
-
-  /** Replays the timestamps of a record that was sent earlier, so that later duplicate and out-of-order samples are recognized. */
-  noteTimes(batch: WriteBatch, verdicts: Uint8Array | null, newest: Float64Array): void {
-    const { length, refs, times, histograms, outOfOrderWindowMs } = batch
-    const order = mixedOrder(batch)
-    for (let i = 0; i < length + histograms.length; i++) {
-      const entry = order === null ? i : order[i]!
-      const ref = entry < length ? refs[entry]! : histograms[entry - length]!.ref
+  /** Updates the newest time of each series from a record that was sent earlier. */
+  noteTimes({ length, refs, times, histograms }: WriteBatch, decisions: Uint8Array | null, newest: Float64Array): void {
+    for (let entry = 0; entry < length + histograms.length; entry++) {
+      const one = (this.refs[entry < length ? refs[entry]! : histograms[entry - length]!.ref] ?? 0) - 1
       const timeMs = entry < length ? times[entry]! : histograms[entry - length]!.timeMs
-      const one = verdicts?.[entry] === verdict.duplicate ? -1 : (this.refs[ref] ?? 0) - 1
-      if (one >= 0 && timeMs < newest[one]! - outOfOrderWindowMs) this.refuse(entry)
-      else if (one >= 0 && timeMs > newest[one]!) newest[one] = timeMs
+      if (one >= 0 && decisions?.[entry] !== decision.dropped && timeMs > newest[one]!) newest[one] = timeMs
     }
   }
 

@@ -5,6 +5,7 @@ import type { Labels } from '../../src/model/labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { HttpClient } from '../../src/ports/http.ts'
 import type { Base } from './announced.ts'
+import type { ReadDecisions } from './decision-reader.ts'
 import type { SendableLog } from './log-merge.ts'
 import type { EndpointMetrics } from './metrics.ts'
 import type { EndpointPositions } from './positions.ts'
@@ -15,6 +16,7 @@ export type EndpointDependencies = Readonly<{
   /** Adds external labels, then applies `write_relabel_configs`. Null if the series must not be sent. */
   relabel: (labels: Labels) => Labels | null
   log: SendableLog
+  decisions: ReadDecisions
   shards: number
   /** For each log shard, a checkpoint of its series refs (announced.ts) that precedes all of `positions`. */
   bases: readonly Base[]

@@ -9,18 +9,19 @@ import type { Numbers } from '../../src/base/metrics.ts'
 import { decodeLabels, hashBytes } from '../../src/model/label-bytes.ts'
 import { taggedState, untagged } from '../../src/model/senders/replica-tag.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import { BatchColumns, decodeWriteBatch } from '../../protocols/bus/write-batch.ts'
+import { BatchColumns, decodeWriteBatch, wasSpooled } from '../../protocols/bus/write-batch.ts'
 import { WriteRequestV1, WriteRequestV2, type WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
 import { AnnouncedSeries } from './announced.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { WriteShard } from './write-shard.ts'
 import { later, type EndpointPositions, type Positions } from './positions.ts'
 import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
-import { LogMerge, type SendableRecord } from './log-merge.ts'
+import { LogMerge, type DecidedRecord } from './log-merge.ts'
 import { begun, readTo, repeated, type Reading } from './reading.ts'
-import { SampleRouter } from './sample-router.ts'
+import { SampleRouter, type RoutedRecord } from './sample-router.ts'
 import { SentSeries } from './sent-series.ts'
 import { StatelessSeries } from './stateless.ts'
+import { assumedDecisions } from './unknown-decisions.ts'
 import { Wake } from './wake.ts'
 
 /** The poll interval at the end of the log, unless the log sets its own. */
@@ -83,7 +84,7 @@ export class Endpoint {
 
   /** Starts reading after the bases. Records before the position of the slowest write shard only update the series, and are not sent. */
   #open(done: readonly Positions[]): LogMerge {
-    const { shards, bases, log, logger } = this.#deps
+    const { shards, bases, log } = this.#deps
     const at = this.#at
     for (let shard = 0; shard < shards; shard++) {
       at[shard * 2] = smallest(done.map((row) => row[shard * 2]!))
@@ -103,7 +104,7 @@ export class Endpoint {
     this.#announced = Array.from({ length: shards }, () => new AnnouncedSeries(keeper, log.isShared, own))
     const from = bases.map(({ offset }) => offset + 1)
     // As in the storage, refs survive the loss of one record. After a longer gap, a ref may have been reused for another series.
-    return new LogMerge(log, from, logger, (shard, records) => records > 1 && this.#announced[shard]!.clear())
+    return new LogMerge(this.#deps, from, (shard, records) => records > 1 && this.#announced[shard]!.clear())
   }
 
   /** The positions from which to continue after a restart. The receiver has not acknowledged the samples after them. */
@@ -167,7 +168,7 @@ export class Endpoint {
       { length: this.#wantedWriteShards },
       (_, writeShard) =>
         new WriteShard(
-          { options, builder: this.#builder(), client, clock, logger, metrics, userAgent, at: this.#at, onRoom, onSend, log },
+          { options, newBuilder: () => this.#builder(), client, clock, logger, metrics, userAgent, at: this.#at, onRoom, onSend, log },
           (positions[writeShard] ?? positions[0]!).slice(),
           this.#reading.state === 'repeating',
         ),
@@ -196,11 +197,11 @@ export class Endpoint {
       const next = await this.#next()
       if (next === null) {
         // In a hive, the remaining records may arrive once NATS is available again.
-        if (log.isShared !== true || this.#merge.hasAll) break
+        if (log.isShared === true ? this.#merge.hasAll : !this.#merge.isWaiting) break
         await this.#wake.wait(log.pollMs ?? pollMs)
         continue
       }
-      await this.#take(next.shard, next.record)
+      await this.#take(next)
       if (this.#sinceTurn < samplesPerTurn) continue
       this.#sinceTurn = 0
       await clock.sleep(0)
@@ -270,7 +271,7 @@ export class Endpoint {
           await this.#wake.wait(this.#deps.log.pollMs ?? pollMs)
           continue
         }
-        await this.#take(next.shard, next.record)
+        await this.#take(next)
         if (this.#sinceTurn < samplesPerTurn) continue
         this.#sinceTurn = 0
         await clock.sleep(0)
@@ -281,7 +282,8 @@ export class Endpoint {
     }
   }
 
-  async #take(shard: number, { offset, publisher, sequence, bytes, isRebuilt }: SendableRecord): Promise<void> {
+  async #take({ shard, record, decisions: known }: DecidedRecord): Promise<void> {
+    const { offset, publisher, sequence, bytes, isRebuilt } = record
     const announced = this.#announced[shard]!
     this.#sinceTurn += 50
     const isNew = offset >= this.#at[shard * 2]!
@@ -308,10 +310,10 @@ export class Endpoint {
         // Other readers may have used the columns meanwhile.
         batch = decodeWriteBatch(bytes, columns)
       }
-      const verdicts = announced.judge(bytes, batch, this.#series.replicas)
-      if (isNew) this.#route(shard, offset, batch, verdicts)
-      // A record rebuilt from the storage may hold unsent samples. Noting their times would drop them as duplicates when the log has them.
-      else if (isRebuilt !== true) announced.noteTimes(batch, verdicts, this.#series.newest)
+      const decisions = known === 'unknown' ? assumedDecisions(batch, wasSpooled(bytes), announced, this.#series.replicas) : known
+      if (isNew) this.#route({ shard, offset, batch, decisions, isUnchecked: known === 'unknown' || isRebuilt === true })
+      // A record rebuilt from the storage may hold unsent samples. Noting their times would make them late when the log has them.
+      else if (isRebuilt !== true) announced.noteTimes(batch, decisions, this.#series.newest)
       announced.release(batch)
     }
     if (isNew) this.#passed(shard, offset)
@@ -336,9 +338,10 @@ export class Endpoint {
     if (this.#reading.state === 'skipping') this.#reading = readTo(this.#reading, at)
   }
 
-  #route(shard: number, offset: number, batch: WriteBatch, verdicts: Uint8Array | null): void {
+  #route(record: RoutedRecord): void {
+    const { shard, batch } = record
     const reader = { series: this.#series, announced: this.#announced[shard]!, reading: this.#reading, writeShards: this.#writeShards }
-    this.#router.route(shard, offset, batch, verdicts, reader)
+    this.#router.route(record, reader)
     this.#sinceTurn += batch.length
   }
 

@@ -1,11 +1,7 @@
 // The order in which an endpoint handles the entries of a record. Entries are numbered with the floats first and then the histograms, and
-// that is the usual order. With n entries in the record, the index in a position (positions.ts) is:
-//
-//                  samples               late samples
-//   usual order    entry                 n + entry
-//   mixed order    2n + rank in order    3n + entry
-//
-// Earlier releases used the usual order for all records. The ranges do not overlap, so that their positions skip nothing in mixed order.
+// that is the usual order. With n entries in the record, the index in a position (positions.ts) is the entry's number in the usual order,
+// and 2n + its rank in mixed order. Earlier releases used the indexes below 2n for all records, so their positions skip nothing in mixed
+// order.
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { HistogramOrder } from '../storage-shard/shared/histogram-order.ts'
 

@@ -4,6 +4,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Log, LogReadFailure, LogRecord } from '../../cluster/ports.ts'
 import { appendedMsOf } from '../../protocols/bus/write-batch.ts'
+import { DecisionReader, type Decisions, type ReadDecisions } from './decision-reader.ts'
 
 /** `isRebuilt`: the record stands in for those of a lost log. It has what the storage holds now, which may differ each time it is read. */
 export type SendableRecord = LogRecord & Readonly<{ isRebuilt?: boolean }>
@@ -26,7 +27,12 @@ export type SendableLog = Pick<Log, 'end'> &
     repeatedUntil?: number
   }>
 
+export type DecidedRecord = Readonly<{ shard: number; record: SendableRecord; decisions: Decisions }>
+
+type LogMergeDependencies = Readonly<{ log: SendableLog; decisions: ReadDecisions; logger: Logger }>
+
 type Source = {
+  readonly decisions: DecisionReader
   readonly shard: number
   readonly lacksRefs: boolean
   next: number
@@ -48,12 +54,13 @@ export class LogMerge {
   until: readonly number[] | null = null
 
   /** @param onLost is called for damaged or missing records; reading continues after them. */
-  constructor(log: SendableLog, from: readonly number[], logger: Logger, onLost: (shard: number, records: number) => void) {
+  constructor({ log, decisions, logger }: LogMergeDependencies, from: readonly number[], onLost: (shard: number, records: number) => void) {
     this.#log = log
     this.#logger = logger
     this.#onLost = onLost
     this.#sources = from.map((next, shard) => ({
       shard,
+      decisions: new DecisionReader(decisions, shard),
       lacksRefs: log.isRebuilt?.(next) === true,
       next,
       records: null,
@@ -71,8 +78,13 @@ export class LogMerge {
     return this.#sources.every(({ shard, next, head }) => head === null && next > (this.until?.[shard] ?? -1))
   }
 
-  /** Returns null at the end of the log. */
-  async next(): Promise<Readonly<{ shard: number; record: SendableRecord }> | null> {
+  /** Whether the storage has yet to decide on the next record. */
+  get isWaiting(): boolean {
+    return this.#sources.some(({ head }) => head !== null)
+  }
+
+  /** Returns null at the end of the log, and while `isWaiting`. */
+  async next(): Promise<DecidedRecord | null> {
     let first: Source | null = null
     for (const source of this.#sources) {
       if (source.head === null) await this.#fill(source)
@@ -80,8 +92,10 @@ export class LogMerge {
     }
     if (first === null) return null
     const record = first.head!
+    const decisions = record.isRebuilt === true ? null : await first.decisions.of(record.offset)
+    if (decisions === 'pending') return null
     first.head = null
-    return { shard: first.shard, record }
+    return { shard: first.shard, record, decisions }
   }
 
   async #fill(source: Source): Promise<void> {

@@ -23,6 +23,7 @@ import type { LoginPorts } from '../../src/cloud/login-ports.ts'
 import { compileRelabel } from '../../src/relabel/relabel.ts'
 import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { Base } from './announced.ts'
+import type { ReadDecisions } from './decision-reader.ts'
 import { Endpoint } from './endpoint.ts'
 import type { SendableLog } from './log-merge.ts'
 import { MetadataSender } from './metadata.ts'
@@ -52,6 +53,7 @@ export type RemoteWriteDependencies = Readonly<{
   log: RetainedLog
   /** Returns a new base of a shard: the refs that are valid after its last applied record. */
   announced: (shard: number) => Promise<Base>
+  decisions: ReadDecisions
   /** The metadata of all scraped metrics, with one entry for each. */
   metadata: () => Promise<readonly SentMetadata[]>
   dataDirectory: string
@@ -247,7 +249,7 @@ export class RemoteWrite {
   }
 
   #start(key: string, url: string, identity: Identity, positions: EndpointPositions, client: HttpClient): Running {
-    const { log, clock, logger, userAgent } = this.#deps
+    const { log, decisions, clock, logger, userAgent } = this.#deps
     const [options, externalLabels] = identity
     const name = options.name || crc32c(utf8Bytes(key)).toString(16).padStart(8, '0').slice(0, 6)
     const metrics = new EndpointMetrics(this.#metrics, name, url, options.protobufMessage !== 'prometheus.WriteRequest')
@@ -255,13 +257,7 @@ export class RemoteWrite {
     const relabel = (labels: Labels): Labels | null => rules.apply(withExternalLabels(labels, externalLabels))
     const child = logger.child({ remote_name: name, url })
     let running: Running | null = null
-    const onSend = (): void | Promise<boolean> => {
-      try {
-        if (running !== null) return this.#file.note(key, running.endpoint.positions())
-      } catch {
-        // The disk may be full, which the next save logs. The only harm is that more requests are resent after a crash.
-      }
-    }
+    const onSend = (): void | Promise<boolean> => (running === null ? undefined : this.#file.note(key, running.endpoint.positions()))
     const isMetadataInline = options.protobufMessage !== 'prometheus.WriteRequest'
     const everyMs = options.metadata.sendIntervalMs
     // The stateless modes cannot work without metadata, so they override `metadata_config.send`.
@@ -269,7 +265,7 @@ export class RemoteWrite {
     const beside = isMetadataInline && wantsMetadata ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
     const start = (wanted: EndpointPositions): Endpoint => {
       const { bases, from } = this.#basesFor(wanted, child)
-      return new Endpoint({ options, relabel, log, shards: this.#shards, bases, positions: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, onSend }) // prettier-ignore
+      return new Endpoint({ options, relabel, log, decisions, shards: this.#shards, bases, positions: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, onSend }) // prettier-ignore
     }
     const metadata =
       options.metadata.send && !isMetadataInline

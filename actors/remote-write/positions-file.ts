@@ -1,9 +1,8 @@
 // Stores the files from which remote write resumes after a restart or a crash. They are in ‹data›/promhive/remote-write:
 //
 //   places.json             the progress of all endpoints, written every few seconds
-//   now-‹endpoint›.json     a note with the progress of one endpoint, written before each request. It is not synced, so it survives
-//                           a crash of the program but not of the machine. It allows a request that was in flight to be resent
-//                           unchanged: a receiver that already has some of a request's samples would reject the others too
+//   now-‹endpoint›.json,    notes with the progress of one endpoint, written before each request. They allow a request that was in flight
+//   now-‹endpoint›-2.json   to be resent unchanged: a receiver that already has some of a request's samples would reject the others too
 //   base-‹shard›-‹offset›   a base: the series refs of a shard that are valid after this record of its log (announced.ts).
 //                           A reader can start there
 //   sent-‹shard›.json       in a hive, the progress of a shard when this node shut down
@@ -16,9 +15,10 @@ import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { count, integer, list, object, text } from '../../src/base/shape.ts'
-import { makeDurableDirectory, type Disk, type DiskFile } from '../../src/ports/disk.ts'
+import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import type { AnnouncedBefore, Base } from './announced.ts'
 import type { EndpointPositions } from './positions.ts'
+import { ProgressNote } from './progress-note.ts'
 
 export const baseMagic = 0x31425250
 const headBytes = 32
@@ -58,7 +58,7 @@ export class PositionsFile implements PositionStore {
   /** A sequence number for stored progress: of two entries for an endpoint, the one with the higher number is newer. */
   #turn = 0
   /** Open files by endpoint. */
-  readonly #notes = new Map<string, { readonly file: DiskFile; length: number }>()
+  readonly #notes = new Map<string, ProgressNote>()
 
   constructor(disk: Disk, dataDirectory: string, logger: Logger) {
     this.#disk = disk
@@ -81,7 +81,7 @@ export class PositionsFile implements PositionStore {
         if (name === 'places.json') fileShape(parsed(name), '').endpoints.forEach(take)
         else if (/^now-.*\.json$/.test(name)) take(entryShape(parsed(name), ''))
       } catch (thrown) {
-        // The other files are not synced, so they may be incomplete after a crash of the machine.
+        // A note is incomplete if the machine crashed while it was written. Its request was not sent then.
         if (name === 'places.json')
           this.#logger.error({ path: `${this.#directory}/${name}`, err: messageOf(thrown) }, 'the progress of remote write is lost')
       }
@@ -103,37 +103,28 @@ export class PositionsFile implements PositionStore {
     return endpoints
   }
 
-  /** Writes a note that survives a crash of the program, but not of the machine. */
-  note(key: string, positions: EndpointPositions): void {
-    let note = this.#notes.get(key)
-    if (note === undefined) {
-      if (this.#written === '') makeDurableDirectory(this.#disk, this.#directory)
-      note = { file: this.#disk.open(this.#noteOf(key), 'create'), length: 0 }
-      this.#notes.set(key, note)
-    }
-    // The file is overwritten in place and padded with spaces. Replacing it would make the file system flush it to disk, which takes a
-    // hundred times as long.
-    const text = JSON.stringify(this.#entry(key, positions)).padEnd(note.length)
-    note.length = text.length
-    note.file.write(utf8Bytes(text), 0)
+  async note(key: string, positions: EndpointPositions): Promise<boolean> {
+    if (!this.#notes.has(key)) this.#notes.set(key, new ProgressNote(this.#disk, this.#notesOf(key)))
+    await this.#notes.get(key)!.write(JSON.stringify(this.#entry(key, positions)))
+    return true
   }
 
   /** Deletes the note of a removed endpoint. The next `write` drops its entry from places.json. */
   forget(key: string): void {
     this.close([key])
-    this.#disk.remove(this.#noteOf(key))
+    for (const path of this.#notesOf(key)) this.#disk.remove(path)
   }
 
   /** Closes files; the next note opens them again. */
   close(keys: Iterable<string> = [...this.#notes.keys()]): void {
     for (const key of keys) {
-      this.#notes.get(key)?.file.close()
+      this.#notes.get(key)?.close()
       this.#notes.delete(key)
     }
   }
 
-  #noteOf(key: string): string {
-    return `${this.#directory}/now-${crc32c(utf8Bytes(key)).toString(16)}.json`
+  #notesOf(key: string): string[] {
+    return ['', '-2'].map((suffix) => `${this.#directory}/now-${crc32c(utf8Bytes(key)).toString(16)}${suffix}.json`)
   }
 
   async #replace(name: string, bytes: Uint8Array): Promise<void> {

@@ -10,7 +10,9 @@ export type PostDependencies = Readonly<{ options: RemoteWriteOptions; client: H
 
 /** `afterMs` is the wait that the receiver asks for; 0 for none. */
 export type Outcome =
-  Readonly<{ kind: 'taken' }> | Readonly<{ kind: 'refused'; why: string }> | Readonly<{ kind: 'retry'; why: string; afterMs: number }>
+  | Readonly<{ kind: 'taken' }>
+  | Readonly<{ kind: 'refused'; status: number; why: string }>
+  | Readonly<{ kind: 'retry'; why: string; afterMs: number }>
 
 /** Receivers send only short responses. */
 const responseBytesMax = 1 << 20
@@ -61,10 +63,11 @@ export async function post(
     // A 2.0 receiver must say how much it has written. Source: remote write 2.0, "Required Written Response Headers".
     return {
       kind: 'refused',
+      status,
       why: `server returned HTTP status ${status}, but does not confirm that it has written anything: it may only support version 1`,
     }
   }
   const why = `server returned HTTP status ${status}: ${text}`
-  if (status < 500 && !(status === 429 && options.queue.retryOnRateLimit)) return { kind: 'refused', why }
+  if (status < 500 && !(status === 429 && options.queue.retryOnRateLimit)) return { kind: 'refused', status, why }
   return { kind: 'retry', why, afterMs: retryAfterMs(retryAfter, clock.nowMs()) }
 }

@@ -1,7 +1,6 @@
-// Passes the samples of a decoded record to the write shards of an endpoint (endpoint.ts), by the hash of their labels. It drops duplicates
-// and unwanted samples, keeps late ones apart, and converts histograms to classic series if the receiver needs that.
+// Passes the stored samples of a decoded record to the write shards of an endpoint (endpoint.ts), by the hash of their labels. It drops
+// those that the endpoint's settings exclude, keeps late ones apart, and converts histograms to classic series if the receiver needs that.
 import { isStaleAt } from '../../src/model/staleness.ts'
-import { verdict } from '../../src/tsdb/head/ha-replicas.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import type { SentExemplar, WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
 import type { AnnouncedSeries } from './announced.ts'
@@ -10,8 +9,7 @@ import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { mixedOrder } from './entry-order.ts'
 import type { WriteShard } from './write-shard.ts'
 import { exemplarsByRef } from './exemplars.ts'
-import { setBackMsMax, setBackTo } from '../storage-shard/shared/record-bounds.ts'
-import { mayFillGap } from '../storage-shard/shared/replica-verdicts.ts'
+import { decision, receiverBoundMs } from '../storage-shard/shared/decisions.ts'
 import type { Positions } from './positions.ts'
 import type { DropReason, SampleKind } from './metrics.ts'
 import type { WriteShardRates } from './write-shard-count.ts'
@@ -34,17 +32,19 @@ type SampleRouterDependencies = Pick<EndpointDependencies, 'options' | 'log' | '
 /** What the endpoint may replace between two records. `announced` is that of the record's log shard. */
 type ReaderState = Readonly<{ series: SentSeries; announced: AnnouncedSeries; reading: Reading; writeShards: readonly WriteShard[] }>
 
-/** A record that is being sent. `verdicts` marks duplicates from HA pairs, and `late` collects the entries for `#sendLate`. */
-type Taking = Readonly<{
+export type RoutedRecord = Readonly<{
   shard: number
   offset: number
   batch: WriteBatch
-  verdicts: Uint8Array | null
-  reader: ReaderState
-  filter: SampleFilter
-  late: number[]
-  exemplars: Map<number, SentExemplar[]> | null
+  /** Null if all entries were stored in order. */
+  decisions: Uint8Array | null
+  /** The record may have rejected or repeated samples, because its decisions are unknown, or it was rebuilt after a log was lost. */
+  isUnchecked: boolean
 }>
+
+/** A record that is being sent. A receiver may refuse its samples from before `doubtfulMs`, although they are in order. */
+type Taking = RoutedRecord &
+  Readonly<{ reader: ReaderState; filter: SampleFilter; doubtfulMs: number; exemplars: Map<number, SentExemplar[]> | null }>
 
 export class SampleRouter {
   readonly #deps: SampleRouterDependencies
@@ -71,13 +71,14 @@ export class SampleRouter {
     this.#classic?.forget(series)
   }
 
-  /** @param verdicts marks the duplicates from HA pairs. */
-  route(shard: number, offset: number, batch: WriteBatch, verdicts: Uint8Array | null, reader: ReaderState): void {
+  route({ shard, offset, batch, decisions, isUnchecked }: RoutedRecord, reader: ReaderState): void {
     const { options, clock, metrics } = this.#deps
     const { length, histograms } = batch
-    const exemplars = this.#exemplarsOf(batch)
+    const exemplars = this.#exemplarsOf(batch, decisions)
     const filter = new SampleFilter(options, reader.series, this.#stateless, clock.nowMs())
-    const taking: Taking = { shard, offset, batch, verdicts, reader, filter, late: [], exemplars }
+    // A shard without newer samples accepts old ones, but the receiver has the samples of all shards.
+    const doubtfulMs = isUnchecked ? Infinity : batch.appendedMs - receiverBoundMs
+    const taking: Taking = { shard, offset, batch, decisions, isUnchecked, reader, filter, doubtfulMs, exemplars }
     const takesHistograms = histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null)
     const unknownBefore = this.#unknown
     // The order does not depend on the options, because positions outlast a change of them.
@@ -90,7 +91,6 @@ export class SampleRouter {
       if (entry < length) newestMs = Math.max(newestMs, this.#floats(taking, entry, entry + 1, first + i))
       else if (takesHistograms) newestMs = Math.max(newestMs, this.#histogram(taking, entry, first + i))
     }
-    this.#sendLate(taking, first + count)
     this.#rates.in += takesHistograms ? count : length
     metrics.read('samples', length)
     if (takesHistograms) metrics.read('histograms', histograms.length)
@@ -117,7 +117,7 @@ export class SampleRouter {
 
   /** Sends the floats [from, to), the first of which has `position`. Returns the time of the newest one. */
   #floats(taking: Taking, from: number, to: number, position: number): number {
-    const { shard, offset, batch, verdicts, reader, filter, exemplars } = taking
+    const { shard, offset, batch, reader, filter, doubtfulMs, exemplars } = taking
     const { refs, times, startTimes, bits } = batch
     const { refs: known, isWide } = reader.announced
     const { series } = reader
@@ -131,11 +131,9 @@ export class SampleRouter {
         if (!isWide) unknown++
         continue
       }
-      if (verdicts !== null && verdicts[i] === verdict.duplicate) continue
       const time = times[i]!
-      const newest = series.newest[one]!
-      if (time > newest) series.newest[one] = time
-      else if (!this.#takesLate(taking, i, time, newest)) continue
+      const decided = this.#decisionOn(taking, i, one, time)
+      if (decided === decision.dropped) continue
       if (time > newestMs) newestMs = time
       if (time < oldestMs) {
         tooOld++
@@ -152,22 +150,23 @@ export class SampleRouter {
       }
       const writeShard = this.#writeShardOf(taking, one, position)
       if (writeShard === null) continue
-      if (writeShard.isLate) writeShard.separate(false)
+      const isLate = decided === decision.late
+      const builder = writeShard.select(isLate, time < doubtfulMs)
       at[shard * 2] = offset
       at[shard * 2 + 1] = position + 1
       // A float ends the classic series of a converted histogram: it is a staleness marker, or the series has changed its type.
-      if (this.#classic !== null && this.#classic.has(one)) {
-        this.#classic.end(one, writeShard.builder.labelsOf(series.form(one)), floatSender(this.#former, writeShard.builder, time))
+      if (this.#classic !== null && this.#classic.has(one) && (!isLate || isStaleAt(bits, i))) {
+        this.#classic.end(one, builder.labelsOf(series.form(one)), floatSender(this.#former, builder, time), isLate)
         if (isStaleAt(bits, i)) {
           writeShard.added('samples', time, shard)
           continue
         }
       }
-      if (startTimes !== null) writeShard.builder.startTimeMs = startTimes[i]!
+      if (startTimes !== null) builder.startTimeMs = startTimes[i]!
       const own = exemplars?.get(refs[i]!)
-      if (own === undefined) writeShard.builder.sample(series.form(one), time, bits[i * 2]!, bits[i * 2 + 1]!)
+      if (own === undefined) builder.sample(series.form(one), time, bits[i * 2]!, bits[i * 2 + 1]!)
       else {
-        writeShard.builder.sampleWith(series.form(one), time, [bits[i * 2]!, bits[i * 2 + 1]!], own)
+        builder.sampleWith(series.form(one), time, [bits[i * 2]!, bits[i * 2 + 1]!], own)
         exemplars!.delete(refs[i]!)
       }
       writeShard.added('samples', time, shard, own?.length)
@@ -180,105 +179,64 @@ export class SampleRouter {
   }
 
   /**
-   * Whether a sample that is not newer than the last one of its series is sent with the others. Duplicates and samples outside the
-   * out-of-order window are dropped, as in the storage, because a receiver would reject the whole request. Valid samples may be late after
-   * a clock was set back, or in a hive after a NATS outage; they are added to `late` and sent in separate requests.
+   * The storage's decision on a sample. One that is in order there is still late for the receiver if newer ones were sent before: from a
+   * clock that was far ahead, or from the rebuilt records of a lost log.
    */
-  #takesLate({ batch, verdicts, reader, late }: Taking, entry: number, timeMs: number, newestMs: number): boolean {
-    if (timeMs === newestMs) return false
-    const { announced } = reader
-    const isInWindow = newestMs - timeMs <= batch.outOfOrderWindowMs
-    // The storage also accepts a record that newer ones have overtaken, because its writer was suspended, or a clock is or was wrong.
-    const isOvertaken = newestMs > Math.min(setBackTo(batch, Math.max(newestMs, this.#rates.newestMs)), batch.appendedMs + setBackMsMax - 1)
-    if (!isInWindow && !isOvertaken && !mayFillGap(batch, verdicts, entry)) {
-      announced.refuse(entry)
-      return false
-    }
-    if (isInWindow && this.#deps.log.isShared !== true) return true
-    if (announced.again === null || announced.again.has(entry)) late.push(entry)
-    return false
-  }
-
-  /** Sends late samples. Their positions begin at `first`, after those of all other entries of the record. */
-  #sendLate(taking: Taking, first: number): void {
-    const { shard, offset, batch, reader, filter, late } = taking
-    const { refs, times, startTimes, bits, length, histograms } = batch
-    for (const entry of late.sort((a, b) => a - b)) {
-      const sample = histograms[entry - length]
-      const one = reader.announced.refs[sample?.ref ?? refs[entry]!]! - 1
-      const timeMs = sample?.timeMs ?? times[entry]!
-      const startTimeMs = sample?.startTimeMs ?? startTimes?.[entry] ?? 0
-      const isMarker = sample === undefined && isStaleAt(bits, entry)
-      const why =
-        sample !== undefined ? filter.dropsHistogram(one, sample) : filter.drops(one, isMarker ? 'end' : 'float', timeMs, startTimeMs)
-      if (why !== null) {
-        if (why !== 'unwanted') this.#drop(sample === undefined ? 'samples' : 'histograms', 1, why)
-        continue
-      }
-      const position = first + entry
-      const writeShard = this.#writeShardOf(taking, one, position)
-      if (writeShard === null) continue
-      writeShard.separate(true)
-      this.#at[shard * 2] = offset
-      this.#at[shard * 2 + 1] = position + 1
-      const { builder } = writeShard
-      const form = reader.series.form(one)
-      if (sample !== undefined && filter.converts(sample))
-        sendAsClassic(builder.labelsOf(form), sample.histogram, floatSender(this.#former, builder, timeMs, startTimeMs))
-      else if (isMarker && this.#classic?.has(one) === true)
-        this.#classic.end(one, builder.labelsOf(form), floatSender(this.#former, builder, timeMs), true)
-      else {
-        builder.startTimeMs = startTimeMs
-        if (sample === undefined) builder.sample(form, timeMs, bits[entry * 2]!, bits[entry * 2 + 1]!)
-        else builder.sampleWith(form, timeMs, sample.histogram, [])
-      }
-      writeShard.added(sample === undefined ? 'samples' : 'histograms', timeMs, shard)
-    }
+  #decisionOn({ decisions, isUnchecked, reader }: Taking, entry: number, series: number, timeMs: number): number {
+    const decided = decisions === null ? decision.stored : decisions[entry]!
+    if (decided === decision.dropped) return decided
+    const { newest } = reader.series
+    if (timeMs <= newest[series]!) return isUnchecked && timeMs === newest[series] ? decision.dropped : decision.late
+    newest[series] = timeMs
+    return decided
   }
 
   #drop(kind: SampleKind, count: number, reason: DropReason): void {
     if (count > 0) this.#deps.metrics.drop({ samples: 0, exemplars: 0, histograms: 0, [kind]: count }, reason)
   }
 
-  /** Sends a histogram. Returns its time, or −Infinity if it is a duplicate, late or of an unknown series. */
+  /** Sends a histogram. Returns its time, or −Infinity if it was not stored, or is of an unknown series. */
   #histogram(taking: Taking, entry: number, position: number): number {
-    const { shard, offset, batch, verdicts, reader, filter, exemplars } = taking
+    const { shard, offset, batch, reader, filter, doubtfulMs, exemplars } = taking
     const sample = batch.histograms[entry - batch.length]!
     const { ref, timeMs, startTimeMs, histogram } = sample
     const { series } = reader
     const one = (reader.announced.refs[ref] ?? 0) - 1
     if (one < 0 && !reader.announced.isWide) this.#drop('histograms', 1, 'unintentionally_dropped_series')
-    if (one < 0 || verdicts?.[entry] === verdict.duplicate) return -Infinity
-    if (timeMs > series.newest[one]!) series.newest[one] = timeMs
-    else if (!this.#takesLate(taking, entry, timeMs, series.newest[one]!)) return -Infinity
+    const decided = one < 0 ? decision.dropped : this.#decisionOn(taking, entry, one, timeMs)
+    if (decided === decision.dropped) return -Infinity
     const why = filter.dropsHistogram(one, sample)
     if (why !== null && why !== 'unwanted') this.#drop('histograms', 1, why)
     // A histogram that is not wanted still ends the classic series of its predecessors.
-    const onlyEnds = why === 'unwanted' && this.#classic?.has(one) === true
+    const onlyEnds = why === 'unwanted' && decided !== decision.late && this.#classic?.has(one) === true
     const writeShard = why === null || onlyEnds ? this.#writeShardOf(taking, one, position) : null
     if (writeShard === null) return timeMs
-    if (writeShard.isLate) writeShard.separate(false)
+    const isLate = decided === decision.late
+    const builder = writeShard.select(isLate, timeMs < doubtfulMs)
     this.#at[shard * 2] = offset
     this.#at[shard * 2 + 1] = position + 1
     const isConverted = filter.converts(sample)
-    if (this.#classic !== null && (isConverted || this.#classic.has(one))) {
-      const labels = writeShard.builder.labelsOf(series.form(one))
-      if (isConverted) this.#classic.send(one, labels, histogram, floatSender(this.#former, writeShard.builder, timeMs, startTimeMs))
-      else this.#classic.end(one, labels, floatSender(this.#former, writeShard.builder, timeMs))
+    if (this.#classic !== null && (isConverted || (!isLate && this.#classic.has(one)))) {
+      const labels = builder.labelsOf(series.form(one))
+      const send = floatSender(this.#former, builder, timeMs, isConverted ? startTimeMs : 0)
+      if (!isConverted) this.#classic.end(one, labels, send)
+      else if (isLate) sendAsClassic(labels, histogram, send)
+      else this.#classic.send(one, labels, histogram, send)
     }
     const own = exemplars?.get(ref) ?? []
     if (!onlyEnds) exemplars?.delete(ref)
     const isNative = !isConverted && !onlyEnds
-    writeShard.builder.startTimeMs = isNative ? startTimeMs : 0
-    if (isNative) writeShard.builder.sampleWith(series.form(one), timeMs, histogram, own)
+    builder.startTimeMs = isNative ? startTimeMs : 0
+    if (isNative) builder.sampleWith(series.form(one), timeMs, histogram, own)
     writeShard.added(onlyEnds ? 'samples' : 'histograms', timeMs, shard, isNative ? own.length : 0)
     return timeMs
   }
 
   /** The exemplars of a record by ref; null if there are none to send. */
-  #exemplarsOf({ exemplars, appendedMs }: WriteBatch): Map<number, SentExemplar[]> | null {
+  #exemplarsOf(batch: WriteBatch, decisions: Uint8Array | null): Map<number, SentExemplar[]> | null {
+    const { exemplars } = batch
     if (exemplars.length === 0 || !this.#deps.options.sendExemplars) return null
     this.#deps.metrics.read('exemplars', exemplars.length)
-    return exemplarsByRef(exemplars, appendedMs)
+    return exemplarsByRef(batch, decisions)
   }
 }

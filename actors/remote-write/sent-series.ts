@@ -27,6 +27,7 @@ export class SentSeries {
   hashes = new Uint32Array(1024)
   /** The time of each series' newest sample that was read. */
   newest = new Float64Array(1024)
+  /** Only for unknown-decisions.ts. */
   readonly replicas = new HaReplicas()
   readonly #free: number[] = []
   #count = 0
@@ -34,8 +35,8 @@ export class SentSeries {
   readonly #isShared: boolean
 
   /**
-   * @param isShared several nodes may announce the same series, simultaneously or in turn. It is then stored once, so that samples that two
-   * of them write for the same timestamp are sent only once.
+   * @param isShared several nodes may announce the same series, simultaneously or in turn. It is then stored once, so that one of them can
+   * continue or end what another has sent.
    */
   constructor(isShared = false) {
     this.#isShared = isShared

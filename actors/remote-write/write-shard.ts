@@ -5,6 +5,9 @@
 //   sample ─▶ request being built ──full, or old enough──▶ queue ─▶ POST ──2xx──▶ positions
 //                                                                      │ ▲
 //                                5xx, no response, 429 if configured ──┘ │ the same request after a wait, which doubles each time
+//
+// A receiver may refuse a whole request for one sample. So the late samples of a batch follow the others in a request of their own, and a
+// refused request with doubtful samples is sent again in halves.
 import { base64 } from '../../src/base/bytes.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -26,13 +29,28 @@ type Request = Readonly<{
   counts: Readonly<Record<SampleKind, number>>
   /** The time of the newest sample. */
   newestMs: number
-  /** The write shard's positions in the log after this request. */
-  after: Positions
+  isLate: boolean
+  /** Whether there is a known reason why the receiver might refuse only some of the samples. */
+  isDoubtful: boolean
 }>
+
+/** One or two requests, and the write shard's positions in the log after them. */
+type Batch = Readonly<{ requests: readonly Request[]; after: Positions }>
+
+/** A request that is being built. */
+type Draft = { readonly builder: WriteRequestBuilder; counts: Record<SampleKind, number>; newestMs: number; isDoubtful: boolean }
+
+/**
+ * A receiver may refuse a whole backlog, which must not take a request for each sample. So splits are limited: the allowance grows by
+ * `splitsPerBatch`, and by each sample that is accepted, up to `splitsMax`.
+ */
+const [splitsMax, splitsPerBatch] = [8_192, 8]
+/** The statuses with which receivers refuse samples. Thanos uses the second. */
+const sampleRefusals = [400, 409]
 
 export type WriteShardDependencies = Readonly<{
   options: RemoteWriteOptions
-  builder: WriteRequestBuilder
+  newBuilder: () => WriteRequestBuilder
   client: HttpClient
   clock: Clock
   logger: Logger
@@ -53,12 +71,16 @@ export class WriteShard {
    * They never move back, although after a restart the reader begins at the positions of the slowest write shard.
    */
   positions: Positions
-  readonly builder: WriteRequestBuilder
   readonly #deps: WriteShardDependencies
-  #queue: Request[] = []
-  #building: Record<SampleKind, number> = { samples: 0, exemplars: 0, histograms: 0 }
+  #queue: Batch[] = []
+  readonly #inOrder: Draft
+  #late: Draft | null = null
+  /** The draft that gets the next entry. */
+  #selected: Draft
+  /** The number of samples and exemplars in both drafts. */
+  #built = 0
   #builtSinceMs = 0
-  #newestMs = -Infinity
+  #splitsLeft = splitsMax
   /** The number of samples and exemplars in the queue and in the request that is being built. */
   pending = 0
   readonly #wake: Wake
@@ -70,8 +92,6 @@ export class WriteShard {
   sendingTo: Positions | null = null
   /** If true, all added entries become one request, which is sent after `release`. */
   #isHeld: boolean
-  /** Whether the request that is being built is one for late samples (see `separate`). */
-  isLate = false
   /** Whether the last attempt failed. */
   isFailing = false
   readonly ended: Promise<void>
@@ -80,7 +100,7 @@ export class WriteShard {
   constructor(deps: WriteShardDependencies, positions: Positions, isHeld = false) {
     this.#isHeld = isHeld
     this.#deps = deps
-    this.builder = deps.builder
+    this.#selected = this.#inOrder = emptyDraft(deps.newBuilder())
     this.positions = positions
     this.#wake = new Wake(deps.clock)
     this.#hurry = new Wake(deps.clock)
@@ -92,6 +112,13 @@ export class WriteShard {
     return this.pending >= Math.max(1, capacity, maxSamplesPerSend)
   }
 
+  /** Returns the builder for the next entry. */
+  select(isLate: boolean, isDoubtful: boolean): WriteRequestBuilder {
+    this.#selected = isLate ? (this.#late ??= emptyDraft(this.#deps.newBuilder())) : this.#inOrder
+    if (isDoubtful) this.#selected.isDoubtful = true
+    return this.#selected.builder
+  }
+
   /** Must be called after adding an entry of a log shard to the builder, when the reader's positions are after this entry. */
   added(kind: SampleKind, timeMs: number, shard: number, exemplars = 0): void {
     if (this.pending === 0) {
@@ -99,30 +126,19 @@ export class WriteShard {
       before[shard * 2 + 1]!--
       this.positions = later(before, this.positions)
     }
-    const building = this.#building
-    if (building.samples + building.exemplars + building.histograms === 0) {
+    const draft = this.#selected
+    if (this.#built === 0) {
       this.#builtSinceMs = this.#deps.clock.monotonicMs()
       this.#wake.now()
     }
-    building[kind]++
-    building.exemplars += exemplars
+    draft.counts[kind]++
+    draft.counts.exemplars += exemplars
+    this.#built += 1 + exemplars
     this.pending += 1 + exemplars
     this.#deps.metrics.pending[kind].inc()
     if (exemplars > 0) this.#deps.metrics.pending.exemplars.inc(exemplars)
-    if (timeMs > this.#newestMs) this.#newestMs = timeMs
-    if (this.#isHeld || building.samples + building.exemplars + building.histograms < this.#deps.options.queue.maxSamplesPerSend) return
-    this.#seal()
-    this.#wake.now()
-  }
-
-  /**
-   * Begins a separate request for late samples, because a receiver that does not accept them rejects the whole request. Must be called
-   * before `at` changes.
-   */
-  separate(isLate: boolean): void {
-    if (this.isLate === isLate) return
-    this.isLate = isLate
-    if (this.#isHeld || sum(this.#building) + this.#building.exemplars === 0) return
+    if (timeMs > draft.newestMs) draft.newestMs = timeMs
+    if (this.#isHeld || this.#built < this.#deps.options.queue.maxSamplesPerSend) return
     this.#seal()
     this.#wake.now()
   }
@@ -133,11 +149,16 @@ export class WriteShard {
   }
 
   #seal(): void {
-    const counts = this.#building
-    const { body, bytes, described } = this.builder.finish()
-    this.#queue.push({ body, bytes, described, counts, newestMs: this.#newestMs, after: later(this.#deps.at, this.positions) })
-    this.#building = { samples: 0, exemplars: 0, histograms: 0 }
-    this.#newestMs = -Infinity
+    const requests: Request[] = []
+    for (const draft of [this.#inOrder, this.#late]) {
+      if (draft === null || sum(draft.counts) === 0) continue
+      const { builder, counts, newestMs, isDoubtful } = draft
+      const { body, bytes, described } = builder.finish()
+      requests.push({ body, bytes, described, counts, newestMs, isDoubtful, isLate: draft === this.#late })
+      Object.assign(draft, emptyDraft(builder))
+    }
+    this.#queue.push({ requests, after: later(this.#deps.at, this.positions) })
+    this.#built = 0
   }
 
   async #run(): Promise<void> {
@@ -156,15 +177,18 @@ export class WriteShard {
         }
         this.#seal()
       }
-      const request = this.#queue[0]!
-      this.sendingTo = request.after
-      if (!(await this.#mayBegin()) || !(await this.#send(request))) return
+      const { requests, after } = this.#queue[0]!
+      this.sendingTo = after
+      if (!(await this.#mayBegin())) return
+      this.#splitsLeft = Math.min(splitsMax, this.#splitsLeft + splitsPerBatch)
+      const mayRepeat = this.positions[0]! <= (this.#deps.log.repeatedUntil ?? 0)
+      for (const request of requests) if (!(await this.#send(request, mayRepeat))) return
       this.#queue.shift()
       this.sendingTo = null
-      this.positions = request.after
-      for (const kind of kinds) {
-        this.pending -= request.counts[kind]
-        this.#deps.metrics.pending[kind].inc(-request.counts[kind])
+      this.positions = after
+      for (const { counts } of requests) {
+        this.pending -= sum(counts) + counts.exemplars
+        this.#uncount(counts)
       }
       this.#deps.onRoom()
     }
@@ -179,10 +203,14 @@ export class WriteShard {
     }
   }
 
-  /** Retries the request until it is accepted, rejected permanently or too old. Returns false if the write shard stops first. */
-  async #send(request: Request): Promise<boolean> {
+  /**
+   * Retries the request until it is accepted, rejected permanently or too old. Returns false if the write shard stops first.
+   * @param mayRepeat the receiver may have any of the samples, because a log was lost.
+   */
+  async #send(request: Request, mayRepeat: boolean): Promise<boolean> {
+    const { builder } = this.#inOrder
     const { body, bytes, described, counts, newestMs } = request
-    const { clock, options, metrics, logger, builder } = this.#deps
+    const { clock, options, metrics, logger } = this.#deps
     const { minBackoffMs, maxBackoffMs, sampleAgeLimitMs } = options.queue
     let backOffMs = Math.max(1, minBackoffMs)
     for (let attempt = 0; !this.#cancel.aborted; attempt++) {
@@ -201,17 +229,14 @@ export class WriteShard {
         logger.debug({ err: outcome.why, request: base64(body) }, 'Failed to send remote write request')
       }
       if (outcome.kind === 'taken') {
+        this.#splitsLeft += sum(counts)
         metrics.succeeded(counts, newestMs, tookMs)
         return true
       }
-      // After a lost log, a refusal does not show that a repeated request had arrived: the receiver may have only some of its samples.
-      if (outcome.kind === 'refused' && request.after[0]! <= (this.#deps.log.repeatedUntil ?? 0)) {
-        const parts = splitRequest(body, builder.version)
-        if (parts === null) return true
-        // The metadata has already been counted.
-        const rest = { ...request, described: new Uint32Array(described.length) }
-        for (const [i, part] of parts.entries()) if (!(await this.#send({ ...rest, body: part, counts: halfOf(counts, i) }))) return false
-        return true
+      if (outcome.kind === 'refused' && sampleRefusals.includes(outcome.status)) {
+        const halves = this.#split(request, mayRepeat)
+        for (const half of halves) if (!(await this.#send(half, mayRepeat))) return false
+        if (halves.length > 0 || mayRepeat) return true
       }
       if (outcome.kind === 'refused' && this.#isHeld) {
         logger.info({ count: sum(counts), answer: outcome.why }, 'a request that was repeated after a restart had already arrived')
@@ -233,6 +258,17 @@ export class WriteShard {
     return false
   }
 
+  /** The halves of a refused request; none if it is given up. */
+  #split(request: Request, mayRepeat: boolean): Request[] {
+    if (request.isLate || !(mayRepeat || (request.isDoubtful && this.#splitsLeft > 0))) return []
+    const bodies = splitRequest(request.body, this.#inOrder.builder.version)
+    if (bodies === null) return []
+    if (!mayRepeat) this.#splitsLeft--
+    // The metadata has already been counted.
+    const described = new Uint32Array(request.described.length)
+    return bodies.map((body, i) => ({ ...request, body, bytes: request.bytes >> 1, described, counts: halfOf(request.counts, i) }))
+  }
+
   /** Sends the remaining requests, and ends. If one fails, the rest remains in the log. */
   stop(): void {
     this.#stopping = true
@@ -248,10 +284,17 @@ export class WriteShard {
 
   /** Must be called after the write shard has ended: its unsent entries are no longer counted as pending. */
   forget(): void {
-    const { metrics } = this.#deps
-    for (const { counts } of this.#queue) for (const kind of kinds) metrics.pending[kind].inc(-counts[kind])
-    for (const kind of kinds) metrics.pending[kind].inc(-this.#building[kind])
+    for (const unsent of [...this.#queue.flatMap(({ requests }) => requests), this.#inOrder, this.#late])
+      if (unsent !== null) this.#uncount(unsent.counts)
   }
+
+  #uncount(counts: Request['counts']): void {
+    for (const kind of kinds) this.#deps.metrics.pending[kind].inc(-counts[kind])
+  }
+}
+
+function emptyDraft(builder: WriteRequestBuilder): Draft {
+  return { builder, counts: { samples: 0, exemplars: 0, histograms: 0 }, newestMs: -Infinity, isDoubtful: false }
 }
 
 /** The counts for one of the two halves of a request. */

@@ -45,6 +45,7 @@ it.each(['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'])('sending 
     options: config!.remoteWrite[0]!,
     relabel: (labels) => labels,
     log,
+    decisions: async () => ({ until: Infinity, records: [] }),
     shards: 1,
     bases: [{ offset: 0, publishers: [] }],
     positions: { done: [position], sending: [position] },

@@ -73,6 +73,7 @@ class Life {
       log: this.#storage.log,
       metadata: async () => [{ family: 'load', type: 'gauge', help: 'How much.' }],
       announced: (shard) => this.#storage.workers.requestOwner(shard, operations.announced, { shard }),
+      decisions: (shard, from) => this.#storage.workers.requestOwner(shard, operations.decisions, { shard, from }),
       dataDirectory: '/data', disk, clock, http: this.#network.http('sender'), metrics: this.metrics, logger, userAgent: 'test', flushDeadlineMs: 60_000,
       ...(this.bounds !== undefined && { bounds: this.bounds }),
     }) // prettier-ignore

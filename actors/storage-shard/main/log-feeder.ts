@@ -52,9 +52,11 @@ export class LogFeeder {
     this.#log = log
   }
 
-  /** Removes the records that a shard's snapshots cover. */
-  trim(shard: number, before: number): void {
-    void trimLog(this.#log!, shard, before, this.#options)
+  /** Removes the records that a shard's snapshots cover, unless remote write needs them. Never rejects. */
+  async trim(owner: FedWorker, shard: number, before: number): Promise<void> {
+    await trimLog(this.#log!, shard, before, this.#options)
+    const log = await this.#log!
+    if (owner.shards.has(shard) && !this.#isStopping()) send(owner, { kind: 'trimmed', shard, first: log.first(shard) })
   }
 
   /** Resolves when a shard has applied all records that its log contained when it was opened. */

@@ -287,7 +287,7 @@ export class StorageWorkers {
       }
       case 'snapshot':
         this.#options.others?.saved(message.shard, message.applied)
-        this.#feeder.trim(message.shard, message.trimBefore)
+        void this.#feeder.trim(running, message.shard, message.trimBefore)
         return
       case 'foreignDeletions':
         // Outside a hive, that worker has shard 0, and finds the deletions in its log.

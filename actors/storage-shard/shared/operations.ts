@@ -23,6 +23,7 @@ import type {
   StageResponse,
 } from '../../query/query-protocol.ts'
 import type { Base } from '../../remote-write/announced.ts'
+import type { DecisionRange } from './decisions.ts'
 import type { Gaps } from './gaps.ts'
 import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
 
@@ -149,6 +150,8 @@ export const operations = {
   sealRecords: operation<Readonly<{ shard: number; records: readonly HintedRecord[]; directory: string }>, null>('sealRecords'),
   /** Which series the refs of a shard's publishers stand for. */
   announced: operation<Readonly<{ shard: number }>, Base>('announced'),
+  /** What a shard did with the entries of its records from an offset on; null if it has not applied that record yet. */
+  decisions: operation<Readonly<{ shard: number; from: number }>, DecisionRange | null>('decisions'),
   /** The time range of the samples that a shard received after the given offset. */
   since: operation<Readonly<{ shard: number; offset: number }>, Readonly<{ fromMs: number; toMs: number }>>('since'),
   /** Writes a snapshot of the shard's current state, unless there is one; false if this fails. */

@@ -41,7 +41,7 @@ export function mayBeBacklog({ origins, appendedMs }: WriteBatch, entry: number,
 }
 
 /** See `Bounds.setBackToMs`. */
-export function setBackTo({ appendedMs }: WriteBatch, maxTime: number): number {
+function setBackTo({ appendedMs }: WriteBatch, maxTime: number): number {
   const aheadMs = maxTime - appendedMs
   return aheadMs > clocksApartMsMax && aheadMs < setBackMsMax ? appendedMs : Infinity
 }

@@ -1,5 +1,4 @@
-// Applies the choice between the servers of an HA pair (src/tsdb/head/ha-elected.ts) to a record. The log has the samples of both servers,
-// so the shard and remote write each call this for every record, and get the same verdicts.
+// Applies the choice between the servers of an HA pair (src/tsdb/head/ha-elected.ts) to a record. The log has the samples of both servers.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { growTo } from '../../../src/base/grow-column.ts'
 import { origin } from '../../../src/model/senders/sample-origin.ts'
@@ -53,9 +52,4 @@ export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: Publis
   }
   order?.rest(judgeHistogram)
   return verdicts
-}
-
-/** Whether a late entry fills a gap, as far as a reader of the log can tell without the stored samples. */
-export function mayFillGap({ origins }: WriteBatch, verdicts: Uint8Array | null, entry: number): boolean {
-  return verdicts?.[entry] === verdict.inGap || (verdicts?.[entry] === verdict.late && origins?.[entry] === origin.elected)
 }

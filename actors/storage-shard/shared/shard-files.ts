@@ -1,5 +1,5 @@
-// Reads, writes and links the files in `‹data›/promhive/shards/‹shard›/`: head snapshots (`snapshot-‹applied offset›`), `chunks/` and
-// `deletions`. Two snapshots are kept, so that a start can fall back to the older one if the newer one is damaged.
+// Reads, writes and links the files in `‹data›/promhive/shards/‹shard›/`: head snapshots (`snapshot-‹applied offset›`), `chunks/`,
+// `deletions` and `decisions-…`. Two snapshots are kept, so that a start can use the older one if the newer one is damaged.
 import { crc32 } from '../../../src/base/crc32.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import { freeColumn } from '../../../src/base/short-lived-columns.ts'
@@ -27,6 +27,15 @@ function snapshotNames(disk: Disk, directory: string): string[] {
     .filter((name) => name.startsWith(prefix) && !name.endsWith('.tmp'))
     .sort()
     .reverse()
+}
+
+/** The files of ../worker/ingest/decision-journal.ts with the offsets of their first and last records, oldest first. */
+export function decisionFiles(disk: Disk, directory: string): Readonly<{ name: string; from: number; until: number }>[] {
+  const files = disk.list(directory).flatMap((name) => {
+    const match = /^decisions-(\d+)-(\d+)$/.exec(name)
+    return match === null ? [] : [{ name, from: Number(match[1]), until: Number(match[2]) }]
+  })
+  return files.sort((a, b) => a.from - b.from)
 }
 
 /** Offset of the last record in the newest snapshot; 0 if there is none. */
@@ -169,14 +178,15 @@ export function removeSnapshotsAfter(disk: Disk, dataDirectory: string, shard: n
 }
 
 /**
- * Hard-links the newest snapshot, `deletions` and the chunks into `directory`/shard, and returns them with their sizes. Links are safe
- * because these files are replaced, never modified.
+ * Hard-links the newest snapshot, `deletions`, the decisions and the chunks into `directory`/shard, and returns them with their sizes.
+ * Links are safe because these files are replaced, never modified.
  */
 export function linkShardFiles(disk: Disk, dataDirectory: string, shard: number, directory: string): CopiedFile[] {
   const from = shardDirectory(dataDirectory, shard)
   disk.makeDirectory(`${directory}/shard/chunks`)
   const chunks = disk.list(`${from}/chunks`).filter((name) => !name.endsWith('.tmp'))
-  const names = [...snapshotNames(disk, from).slice(0, 1), 'deletions', ...chunks.map((name) => `chunks/${name}`)]
+  const decisions = decisionFiles(disk, from).map(({ name }) => name)
+  const names = [...snapshotNames(disk, from).slice(0, 1), 'deletions', ...decisions, ...chunks.map((name) => `chunks/${name}`)]
   return names.flatMap((name) => {
     if (!disk.exists(`${from}/${name}`)) return []
     disk.link(`${from}/${name}`, `${directory}/shard/${name}`)

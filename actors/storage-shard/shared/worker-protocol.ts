@@ -101,6 +101,8 @@ export type ToWorker =
   | Readonly<{ kind: 'regressed'; shard: number; last: number }>
   /** A new log has replaced the one before: it begins at offset `first`, after all records that the shard has now. */
   | Readonly<{ kind: 'replaced'; shard: number; first: number }>
+  /** The log no longer has the records before `first`. */
+  | Readonly<{ kind: 'trimmed'; shard: number; first: number }>
   /** The replay is over: all records that the log had at startup have been sent. */
   | Readonly<{ kind: 'caughtUp'; shard: number }>
   /** `shards` limits the request to the series of these shards; null means all. `reservation` is a slot of the query pool, or 0. */

@@ -280,6 +280,10 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       return { body: isSaved }
     },
     announced: ({ shard }) => ({ body: announcedSeries(shards.get(shard)!) }),
+    decisions({ shard: id, from }) {
+      const shard = shards.get(id)
+      return { body: shard === undefined || from > shard.applied ? null : shard.decisions!.read(from, shard.applied) }
+    },
     maintain: () => {
       state.pages.trim()
       state.head.trim()

@@ -6,8 +6,9 @@ import type { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
 import { headBytes } from '../../../src/tsdb/head/series-usage.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
+import { DecisionJournal } from './ingest/decision-journal.ts'
 import { Shard } from './shard.ts'
-import { FileBuffer, loadSnapshot } from '../shared/shard-files.ts'
+import { FileBuffer, loadSnapshot, shardDirectory } from '../shared/shard-files.ts'
 import type { SnapshotSchedule } from './snapshot-schedule.ts'
 import type { FromWorker, WorkerSetup } from '../shared/worker-protocol.ts'
 import type { Manifests } from './repair/manifests.ts'
@@ -55,6 +56,7 @@ export class ShardLoader {
     const { disk, setup, log, head, exemplars, shards, manifests, schedule, send } = this.#deps
     manifests.open(id)
     const shard = new Shard(id, head, exemplars, log)
+    shard.decisions = new DecisionJournal(disk, shardDirectory(setup.dataDirectory, id), log)
     const onDamaged = (): void => void this.snapshotsDamaged++
     const found = loadSnapshot(disk, setup.dataDirectory, { shard: id, head, log, buffer: this.#buffer, onDamaged })
     if (found !== null) shard.restore(found.state)

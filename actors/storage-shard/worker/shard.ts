@@ -22,6 +22,8 @@ import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
 import { boundsOf, setBackMsMax } from '../shared/record-bounds.ts'
 import type { RecentSamples } from './recent-samples.ts'
+import { decision } from '../shared/decisions.ts'
+import type { DecisionJournal } from './ingest/decision-journal.ts'
 import { SampleIngester } from './ingest/sample-ingester.ts'
 import { judgeRecord, setReplica, type PublisherRefs } from '../shared/replica-verdicts.ts'
 import { counted, countsLength } from '../shared/counts.ts'
@@ -70,6 +72,8 @@ export class Shard {
   /** Called before the shard rewinds: cuts in progress must be cancelled. */
   beforeRewind: (() => void) | null = null
   blocks: () => readonly SeriesPart[] = () => []
+  /** Null for a temporary shard, which remote write does not read. */
+  decisions: DecisionJournal | null = null
   /** Null until queries read the shard. */
   recent: RecentSamples | null = null
   /** Stale series that are being written to blocks. They are then dropped from the head, unless they are announced again meanwhile. */
@@ -102,6 +106,12 @@ export class Shard {
    * appended to `refusals`, see readRefusals; histograms are indexed after the floats. A record that is not a batch is counted and skipped.
    */
   apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): void {
+    this.#apply(offset, publisherId, sequence, bytes, counts, refusals)
+    const decisions = this.ingester.takeDecisions()
+    this.decisions?.add(offset, decisions)
+  }
+
+  #apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): void {
     this.applied = offset
     this.#lastRecord = offset
     const newer = successorOf(publisherId, this.publishers)
@@ -128,12 +138,7 @@ export class Shard {
     const overLimit = new OverLimitList(refusals, (cause) => this.limiter.cause(cause))
     const isWide = this.modulus > 1 && modulusOfRecord(bytes) < this.modulus
     const oldestMs = this.ingester.ingest({ publisherId, isWide, overLimit, publisher, batch, bounds, verdicts, counts, refusals })
-    for (const exemplar of batch.exemplars) {
-      const series = (publisher.refs[exemplar.ref] ?? 0) - 1
-      const replica = publisher.replicas?.[exemplar.ref] ?? 0
-      const isTaken = series >= 0 && (replica === 0 || replica === this.head.replicas.active(series))
-      if (isTaken && !this.#exemplars.add(series, exemplar, batch.appendedMs)) counts[counted.exemplarsOutOfOrder]!++
-    }
+    this.#addExemplars(batch, publisher, counts)
     for (const deletion of batch.deletions) this.deleteSamples(deletion)
     if (batch.deletions.length > 0) {
       this.deletions += batch.deletions.length
@@ -155,6 +160,20 @@ export class Shard {
         : 'BUG: samples of a ref that was not announced were dropped'
       this.#log.error({ shard: this.id, offset, samples: unknown }, why)
     }
+  }
+
+  #addExemplars(batch: WriteBatch, publisher: Publisher, counts: Float64Array): void {
+    const ring = this.#exemplars
+    batch.exemplars.forEach((exemplar, i) => {
+      const series = (publisher.refs[exemplar.ref] ?? 0) - 1
+      const replica = publisher.replicas?.[exemplar.ref] ?? 0
+      const isTaken = series >= 0 && (replica === 0 || replica === this.head.replicas.active(series))
+      const { appended } = ring
+      if (isTaken && !ring.add(series, exemplar, batch.appendedMs)) counts[counted.exemplarsOutOfOrder]!++
+      // An agent stores no exemplars, but sends them
+      if (!isTaken || (ring.capacity > 0 && ring.appended === appended))
+        this.ingester.decide(batch, batch.length + batch.histograms.length + i, decision.dropped)
+    })
   }
 
   /**
@@ -214,6 +233,7 @@ export class Shard {
 
   /** Called when the log has lost applied records after `last`. New records will reuse their offsets. */
   regress(last: number): void {
+    this.decisions?.regress(last)
     this.applied = last
     this.#lastRecord = last
     // the publishers known here are from before this start, and the log has lost some of their records

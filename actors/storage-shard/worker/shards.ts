@@ -110,6 +110,8 @@ export class WorkerShards {
         this.#machines.get(given.shard)!.send({ type: 'snapshotEnded' })
         send({ kind: 'applied', offsets: Float64Array.of(given.shard, given.first - 1, 0), refusals: null })
         return
+      case 'trimmed':
+        return this.#of(given.shard).decisions?.trim(given.first)
       case 'caughtUp':
         this.#startBehindBlocks(this.#of(given.shard))
         this.#caughtUp.add(given.shard)

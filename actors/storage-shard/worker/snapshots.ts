@@ -137,6 +137,8 @@ export class WorkerSnapshots {
     // Compression saves four fifths of the file, but is not worth its time if the file is soon replaced
     const packs = !schedule.isShortLived(shard.id)
     schedule.began(shard.id)
+    // A restart does not apply the records before the snapshot again
+    shard.decisions?.save()
     return writeSnapshot(disk, dataDirectory, { ...shard.state(), packs })
   }
 }

@@ -292,6 +292,7 @@ export function createRemoteWrite(
         ...remoteWrite,
         log: storage.log,
         announced: (shard) => storage.workers.requestOwner(shard, operations.announced, { shard }),
+        decisions: (shard, from) => storage.workers.requestOwner(shard, operations.decisions, { shard, from }),
       })
 }
 

@@ -10,9 +10,9 @@ export const verdict = {
   duplicate: 1,
   /** The sample is from the active replica, but it is repeated or out of order. It is stored if it fills a gap. */
   late: 2,
-  /** The same for a sample of another replica. Remote write, which cannot see these gaps, takes it for a duplicate. */
+  /** The same for a sample of another replica. */
   lateOfPartner: 3,
-  /** The sample is late, and lies in the series' last gap, which the row has. Remote write passes it on. */
+  /** The sample is late, and lies in the series' last gap, which the row has. */
   inGap: 4,
   /** Like `lateOfPartner`, but the replica was elected at that time, and the row knows of no sample nearby. */
   lateOfEarlierTerm: 5,

@@ -1,6 +1,9 @@
-// Remote write from a log in memory to a receiver that records what it accepts, in virtual time.
+// Remote write from a log in memory, which a shard applies, to a receiver that records what it accepts, in virtual time.
 import { RemoteWrite } from '../../../actors/remote-write/manager.ts'
-import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
+import { DecisionJournal } from '../../../actors/storage-shard/worker/ingest/decision-journal.ts'
+import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
+import { markClockCheck, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
@@ -10,6 +13,9 @@ import { labelBytes } from '../../../src/model/label-bytes.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
+import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
+import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
+import { Head } from '../../../src/tsdb/head/head.ts'
 import { memoryFiles } from '../config-files.ts'
 import { RecordingAppender } from '../remote-write.ts'
 
@@ -28,9 +34,14 @@ export function sending(more = {}) {
     endsAtOpen: [0], bytes: 0, segment: 0, first: () => 1, end: () => records.length, keepFrom: async () => {},
     async *read(_, from) { yield* records.slice(from - 1) },
   } // prettier-ignore
+  const disk = simulatedDisk(seededRng(1))
+  const head = new Head(new ChunkStore(disk, () => '', Infinity), { samplesPerChunk: 120, chunkRangeMs: 7_200_000 })
+  const shard = new Shard(0, head, new ExemplarRing(10), logger)
+  shard.decisions = new DecisionJournal(disk, '/shard', logger)
   const remote = new RemoteWrite({
     log, announced: async () => ({ offset: 0, publishers: [] }), metadata: async () => [{ family: 'm', type: 'gauge' }], clock, logger,
-    dataDirectory: '/data', disk: simulatedDisk(seededRng(1)), http: network.http('sender'), metrics, userAgent: 'test', flushDeadlineMs: 1000,
+    dataDirectory: '/data', disk, http: network.http('sender'), metrics, userAgent: 'test', flushDeadlineMs: 1000,
+    decisions: async (_, from) => shard.decisions.read(from, shard.applied),
     ...more,
   }) // prettier-ignore
   const builder = new WriteBatchBuilder()
@@ -51,7 +62,10 @@ export function sending(more = {}) {
     /** Logs a sample that was taken and written at `timeMs`, and leaves time to send it. */
     async append(value: number, timeMs = clock.nowMs()) {
       builder.add(0, timeMs, value)
-      records.push({ offset: records.length + 1, publisher: 1, sequence: 2 * records.length + 2, bytes: builder.encode(timeMs) })
+      const [offset, bytes] = [records.length + 1, builder.encode(timeMs)]
+      markClockCheck(bytes)
+      records.push({ offset, publisher: 1, sequence: 2 * offset, bytes })
+      shard.apply(offset, 1, 2 * offset, bytes, new Float64Array(countsLength), [])
       await clock.advance(10_000)
     },
     /** The values that the receiver has accepted for the series whose labels contain `text`. */

@@ -34,6 +34,7 @@ async function sentLate(entry: string, current, late = current): Promise<string[
     async *read(_, from) { yield* records.slice(from - 1) },
   } // prettier-ignore
   const remote = new RemoteWrite({
+    decisions: async () => ({ until: Infinity, records: [] }),
     log, announced: async () => ({ offset: 0, publishers: [] }), metadata: async () => [], dataDirectory: '/data', clock, logger,
     disk: simulatedDisk(seededRng(1)), http: network.http('sender'), metrics: new MetricsRegistry(), userAgent: 'test', flushDeadlineMs: 1,
   }) // prettier-ignore

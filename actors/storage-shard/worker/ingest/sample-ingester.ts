@@ -1,5 +1,5 @@
 // Appends the floats and histograms of a shard's records to the head. It decides for each sample whether it is in order, late, a duplicate
-// or rejected. Samples in order take the head's fast paths, many in one call.
+// or rejected. Samples in order take the head's fast paths, many in one call. Remote write follows these decisions.
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import type { Histogram } from '../../../../src/model/histogram.ts'
 import { origin } from '../../../../src/model/senders/sample-origin.ts'
@@ -14,6 +14,7 @@ import { mayBeBacklog, mayHaveLate, type Bounds } from '../../shared/record-boun
 import { isCovered } from './replica-gaps.ts'
 import type { PublisherRefs } from '../../shared/replica-verdicts.ts'
 import { counted } from '../../shared/counts.ts'
+import { decision, receiverBoundMs, type Decision } from '../../shared/decisions.ts'
 import { HistogramOrder } from '../../shared/histogram-order.ts'
 import { type OverLimitList, refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, unannounced } from '../../shared/refusals.ts'
 
@@ -61,6 +62,7 @@ export class SampleIngester {
   readonly #shard: IngestingShard
   /** Time of the oldest sample that was accepted from the record being applied. */
   #oldestMs = Infinity
+  #decisions: Uint8Array | null = null
 
   constructor(shard: IngestingShard) {
     this.#shard = shard
@@ -74,6 +76,19 @@ export class SampleIngester {
     this.#floats(applying, order)
     order?.rest((index) => this.#histogram(applying, index))
     return this.#oldestMs
+  }
+
+  /** Notes an entry of the record being applied that is not stored in order. */
+  decide({ length, histograms, exemplars }: WriteBatch, entry: number, made: Decision): void {
+    this.#decisions ??= new Uint8Array(length + histograms.length + exemplars.length)
+    this.#decisions[entry] = made
+  }
+
+  /** Must be called after each record. Null if all its entries were stored in order. */
+  takeDecisions(): Uint8Array | null {
+    const decisions = this.#decisions
+    this.#decisions = null
+    return decisions
   }
 
   #floats(applying: Applying, order: HistogramOrder | null): void {
@@ -135,12 +150,13 @@ export class SampleIngester {
       return true
     }
     if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
-    if (mayHaveLate(batch, bounds) || this.#shard.limiter.usage.mayBeRemoved(series)) {
+    if (this.#mayBeLate(applying, series)) {
       const given = { high: bits[i * 2 + 1]!, low: bits[i * 2]!, histogram: null }
       result = this.#late(result, { entry: i, series, time, given }, applying)
       if (hasStarts && result === outcome.appended) head.starts.insert(series, time, startTimes?.[i] ?? 0)
     }
     counts[result]!++
+    if (result !== outcome.appended) this.decide(batch, i, decision.dropped)
     if (result === outcome.unchanged || result === outcome.appended) return false
     if (result !== outcome.duplicate) refusals.push(i, result)
     else if (head.isHistogram(series)) refuseDuplicate(refusals, i, refusedBesideHistogram, time, batch, 0, 0)
@@ -167,7 +183,7 @@ export class SampleIngester {
       return
     }
     if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
-    if (mayHaveLate(batch, bounds) || this.#shard.limiter.usage.mayBeRemoved(series)) {
+    if (this.#mayBeLate(applying, series)) {
       result = this.#late(result, { entry: batch.length + index, series, time, given: { high: 0, low: 0, histogram } }, applying)
       if (result === outcome.appended) {
         this.histogramsAppended++
@@ -175,12 +191,14 @@ export class SampleIngester {
       }
     }
     counts[result]!++
+    if (result !== outcome.appended) this.decide(batch, batch.length + index, decision.dropped)
     if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + index, result)
   }
 
   /** Whether an entry of the record is dropped in favour of the other server of its HA pair. This is counted, but is no error. */
   #isDuplicate(applying: Applying, entry: number, series: number, time: number, isMarker: boolean): boolean {
     if (!isCovered(this.#shard, applying, entry, series, time, isMarker)) return false
+    this.decide(applying.batch, entry, decision.dropped)
     this.replicaDuplicates++
     return true
   }
@@ -189,13 +207,20 @@ export class SampleIngester {
    * Rejects a sample whose ref stands for no series. Either a limit has refused the series, or this replica never received the record that
    * announced it. The writer then announces its series again. In a wide record, the series is another shard's, which gets the record too.
    */
-  #lack({ publisherId, isWide, overLimit, counts, refusals }: Applying, index: number, ref: number, time: number): void {
+  #lack({ publisherId, isWide, overLimit, batch, counts, refusals }: Applying, index: number, ref: number, time: number): void {
     const cause = this.#shard.limiter.refusalOf(publisherId, ref)
+    // Other replicas may know a ref that this one lacks, and have stored the sample
+    if (cause !== 0) this.decide(batch, index, decision.dropped)
     if (cause !== 0) return overLimit.add(index, ref, cause)
     if (isWide) return
     counts[counted.unknownRef]!++
     refusals.push(index, unannounced)
     this.#shard.lacksUntilMs = Math.max(this.#shard.lacksUntilMs, time + 1)
+  }
+
+  #mayBeLate({ batch, bounds }: Applying, series: number): boolean {
+    const { head, limiter } = this.#shard
+    return mayHaveLate(batch, bounds) || limiter.usage.mayBeRemoved(series) || head.options.forgetsChunks === true
   }
 
   #noteLate(time: number): void {
@@ -213,9 +238,14 @@ export class SampleIngester {
     // Between older samples, a start zero would look like a counter reset
     if (batch.origins?.[entry] === origin.startZero && !isResumed) return refused
     const isMissing = isReturning || time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
-    const isAccepted = time >= bounds.oldestMs || isResumed || (isMissing && mayBeBacklog(batch, entry, time, bounds))
+    const newestMs = head.xor.times[series]!
+    const isAgent = head.options.forgetsChunks === true
+    // An agent compares a sample only with its own series. Source: prometheus tsdb/agent/db.go (minValidTime)
+    const isInWindow = isAgent ? time > newestMs - batch.outOfOrderWindowMs : time >= bounds.oldestMs
+    const isAccepted = isInWindow || isResumed || (isMissing && mayBeBacklog(batch, entry, time, bounds))
     if (!isAccepted && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
-    if (!head.outOfOrder.insert(this.#shard.id, series, time, given)) return outcome.unchanged
+    if (!isAgent && !head.outOfOrder.insert(this.#shard.id, series, time, given)) return outcome.unchanged
+    if (time <= newestMs || time < this.#shard.maxTime - receiverBoundMs) this.decide(batch, entry, decision.late)
     counts[counted.appendedOutOfOrder]!++
     this.#oldestMs = Math.min(this.#oldestMs, time)
     if (time < head.minTime) head.minTime = time
