@@ -8,6 +8,7 @@ import { decodeText } from '../base/text-file.ts'
 import type { SigV4Options } from '../model/http-options.ts'
 import { withRetries, type Api } from './api.ts'
 import type { LoginPorts } from './login-ports.ts'
+import { Renewal } from './renewal.ts'
 import { readXml, type Xml } from './xml.ts'
 
 type Optional = 'useFipsStsEndpoint' | 'sessionName' | 'tags'
@@ -41,13 +42,12 @@ export class AwsAccount {
   #region = ''
   /** A profile whose region comes before that of the default profile. */
   #regionProfile = ''
-  #session: Session | null = null
-  /** The login in progress, which concurrent requests share. */
-  #login: Promise<Session> | null = null
+  readonly #session: Renewal<Session>
 
   constructor(access: Access, ports: AwsPorts) {
     this.#access = access
     this.#ports = ports
+    this.#session = new Renewal(ports.clock, earlyMs)
   }
 
   /** The account of a `sigv4` section. As in Prometheus, its profile also gives the region, which that of a discovery section does not. */
@@ -61,7 +61,7 @@ export class AwsAccount {
     const { region } = this.#access
     this.#region ||= region || this.#env('AWS_REGION') || this.#env('AWS_DEFAULT_REGION')
     for (const profile of [this.#regionProfile, '']) this.#region ||= this.#profile(profile).get('region') ?? ''
-    if (this.#region === '') this.#region = await this.#instance(api, 'meta-data/placement/region')
+    if (this.#region === '') this.#region = await (await this.#metadata(api))('placement/region')
     return this.#region
   }
 
@@ -78,7 +78,7 @@ export class AwsAccount {
     try {
       return await withRetries(this.#ports.clock, () => this.#send(api, call, credentials))
     } catch (thrown) {
-      if (thrown instanceof PromhiveError && [401, 403].includes(Number(thrown.detail['status']))) this.#session = null
+      if (thrown instanceof PromhiveError && [401, 403].includes(Number(thrown.detail['status']))) this.forget()
       throw thrown
     }
   }
@@ -91,7 +91,7 @@ export class AwsAccount {
 
   /** Must be called when the service has rejected a signature: the next request looks for new credentials. */
   forget(): void {
-    this.#session = null
+    this.#session.forget()
   }
 
   async #send(api: Api, { service, endpoint, headers, path = '/', body }: Call, credentials: AwsCredentials): Promise<Uint8Array> {
@@ -112,16 +112,7 @@ export class AwsAccount {
 
   /** The current credentials. Logs in if there are none, or if they expire soon. */
   async credentials(api: Api): Promise<AwsCredentials> {
-    if (this.#session !== null && this.#ports.clock.nowMs() < this.#session.untilMs - earlyMs) return this.#session.credentials
-    this.#login ??= this.#logIn(api).finally(() => (this.#login = null))
-    try {
-      this.#session = await this.#login
-    } catch (thrown) {
-      // renewal begins early, so the old credentials may outlast a short outage
-      const isValid = this.#ports.clock.nowMs() < (this.#session?.untilMs ?? 0)
-      if (this.#session === null || !isValid) throw thrown
-    }
-    return this.#session.credentials
+    return (await this.#session.current(() => this.#logIn(api))).credentials
   }
 
   async #logIn(api: Api): Promise<Session> {
@@ -226,19 +217,28 @@ export class AwsAccount {
   }
 
   async #ofInstance(api: Api): Promise<Session> {
-    const role = (await this.#instance(api, 'meta-data/iam/security-credentials/')).split('\n')[0]!.trim()
-    return given(JSON.parse(await this.#instance(api, `meta-data/iam/security-credentials/${role}`)) as Given)
+    const read = await this.#metadata(api)
+    const role = (await read('iam/security-credentials/')).split('\n')[0]!.trim()
+    return given(JSON.parse(await read(`iam/security-credentials/${role}`)) as Given)
   }
 
-  /** Reads instance metadata, version 2. */
-  async #instance(api: Api, path: string): Promise<string> {
+  /**
+   * Returns a reader of instance metadata. Like AWS' SDK, it falls back to version 1 if no token arrives,
+   * as in a container that is one hop too far from the instance.
+   */
+  async #metadata(api: Api): Promise<(path: string) => Promise<string>> {
     if (this.#env('AWS_EC2_METADATA_DISABLED').toLowerCase() === 'true')
       throw new PromhiveError('DISCOVERY', 'no AWS credentials or region found')
-    const timeoutMs = metadataTimeoutMs
-    const headers = { 'x-aws-ec2-metadata-token-ttl-seconds': '300' }
-    const token = new TextDecoder().decode((await api.request(`${instanceMetadata}/api/token`, { method: 'PUT', headers, timeoutMs })).body)
-    const response = await api.request(`${instanceMetadata}/${path}`, { headers: { 'x-aws-ec2-metadata-token': token }, timeoutMs })
-    return new TextDecoder().decode(response.body)
+    const request = async (method: 'GET' | 'PUT', path: string, headers: Record<string, string>): Promise<string> =>
+      new TextDecoder().decode((await api.request(`${instanceMetadata}/${path}`, { method, headers, timeoutMs: metadataTimeoutMs })).body)
+    const headers: Record<string, string> = {}
+    try {
+      headers['x-aws-ec2-metadata-token'] = await request('PUT', 'api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '300' })
+    } catch (thrown) {
+      const disabled = this.#env('AWS_EC2_METADATA_V1_DISABLED') || this.#profile(this.#access.profile).get('ec2_metadata_v1_disabled')
+      if (disabled?.toLowerCase() === 'true') throw thrown
+    }
+    return (path) => request('GET', `meta-data/${path}`, headers)
   }
 
   /** The keys of a profile in both files; '' for the profile that the environment names, or `default`. */

@@ -4,6 +4,7 @@ import { decodeText } from '../base/text-file.ts'
 import type { Secret } from '../base/secret.ts'
 import type { Api } from './api.ts'
 import type { LoginPorts } from './login-ports.ts'
+import { Renewal } from './renewal.ts'
 
 type Cloud = Readonly<{ manager: string; authority: string }>
 const publicCloud: Cloud = { manager: 'https://management.azure.com', authority: 'https://login.microsoftonline.com' }
@@ -21,7 +22,7 @@ const clouds: Readonly<Record<string, Cloud>> = {
 /** Most services give the remaining seconds; the App Service gives the time of expiry, in seconds since 1970 or as a date. */
 type Token = Readonly<{ access_token?: string; expires_in?: number | string; expires_on?: number | string }>
 /** How long before its expiry a token is renewed. */
-const earlySeconds = 120
+const earlyMs = 120_000
 /** The lifetime of signed assertions. */
 const assertionSeconds = 600
 const metadataTimeoutMs = 5_000
@@ -159,14 +160,14 @@ export function azureTokens(
     }
   }
 
-  let token = { header: '', untilMs: 0 }
+  const token = new Renewal<{ header: string; untilMs: number }>(clock, earlyMs)
   return async (api) => {
-    if (clock.nowMs() >= token.untilMs) {
+    const { header } = await token.current(async () => {
       const given = await ask(api)
       if (!given.access_token) throw new PromhiveError('DISCOVERY', 'Azure gave no access token')
-      token = { header: `Bearer ${given.access_token}`, untilMs: endOf(given, clock.nowMs()) - earlySeconds * 1000 }
-    }
-    return { authorization: token.header }
+      return { header: `Bearer ${given.access_token}`, untilMs: endOf(given, clock.nowMs()) }
+    })
+    return { authorization: header }
   }
 }
 

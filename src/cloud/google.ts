@@ -5,6 +5,7 @@ import { decodeJsonText } from '../base/text-file.ts'
 import { cloudHttpClientOptions, type HttpClientOptions } from '../model/http-options.ts'
 import type { Api } from './api.ts'
 import type { LoginPorts } from './login-ports.ts'
+import { Renewal } from './renewal.ts'
 
 /** The format of files that `gcloud auth application-default login` writes, and of downloaded keys. */
 type KeyFile = Readonly<{
@@ -20,6 +21,8 @@ type KeyFile = Readonly<{
 type Token = Readonly<{ access_token?: string; expires_in?: number }>
 
 const tokenUrl = 'https://oauth2.googleapis.com/token'
+/** How long before its expiry a token is renewed. */
+const earlyMs = 60_000
 
 type Login = Readonly<{ http: HttpClientOptions; authorize: (api: Api) => Promise<Record<string, string>> }>
 
@@ -58,14 +61,14 @@ export function googleLogin({ clock, disk, environment }: LoginPorts, scope: str
   }
   if (key !== null && key.type !== 'authorized_user')
     throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}: credentials of type "${key.type}" are not supported`)
-  let token = { header: '', untilMs: 0 }
+  const token = new Renewal<{ header: string; untilMs: number }>(clock, earlyMs)
   const authorize = async (api: Api): Promise<Record<string, string>> => {
-    if (clock.nowMs() >= token.untilMs) {
+    const { header } = await token.current(async () => {
       const { access_token = '', expires_in = 0 } = await (key === null ? ofMachine(api, environment, scope) : ofUser(api, key))
       if (access_token === '') throw new PromhiveError('DISCOVERY', 'Google gave no access token')
-      token = { header: `Bearer ${access_token}`, untilMs: clock.nowMs() + Math.max(0, expires_in - 60) * 1000 }
-    }
-    return { authorization: token.header }
+      return { header: `Bearer ${access_token}`, untilMs: clock.nowMs() + expires_in * 1000 }
+    })
+    return { authorization: header }
   }
   return { http: cloudHttpClientOptions, authorize }
 }

@@ -9,6 +9,7 @@ import { withRetries, type Api } from './api.ts'
 import type { Secret } from '../base/secret.ts'
 import type { LoginPorts } from './login-ports.ts'
 import { ociUrl } from './oci-regions.ts'
+import { Renewal } from './renewal.ts'
 
 export type OciIdentity = Readonly<{
   auth: 'api_key' | 'instance_principal'
@@ -32,13 +33,14 @@ const earlyMs = 300_000
 export class OciLogin {
   readonly #options: OciIdentity
   readonly #ports: LoginPorts
-  #machine: Who | null = null
+  readonly #machine: Renewal<Who>
   /** The difference between Oracle's clock and this machine's. */
   aheadMs = 0
 
   constructor(options: OciIdentity, ports: LoginPorts) {
     this.#options = options
     this.#ports = ports
+    this.#machine = new Renewal(ports.clock, earlyMs)
   }
 
   async tenancy(api: Api): Promise<string> {
@@ -59,7 +61,7 @@ export class OciLogin {
 
   /** Must be called after a rejected request, because the machine's token may have been revoked. */
   forget(): void {
-    this.#machine = null
+    this.#machine.forget()
   }
 
   /** Sends a signed GET. `next` is the token of the next page, '' on the last one. */
@@ -98,8 +100,7 @@ export class OciLogin {
       const privateKey = key?.reveal() ?? read(keyFile)
       return { region: '', tenancy, keyId: `${tenancy}/${user}/${fingerprint}`, privateKey, passphrase, untilMs: Infinity }
     }
-    if (this.#machine === null || this.#ports.clock.nowMs() >= this.#machine.untilMs) this.#machine = await this.#ofMachine(api)
-    return this.#machine
+    return this.#machine.current(() => this.#ofMachine(api))
   }
 
   async #ofMachine(api: Api): Promise<Who> {
@@ -139,7 +140,7 @@ export class OciLogin {
     const url = `${environment['OCI_SDK_AUTH_CLIENT_REGION_URL'] || ociUrl('auth', region, environment)}/v1/x509`
     const signed = this.#signed('post', url, ['date', '(request-target)', ...Object.keys(headers)], own, headers)
     const { token = '' } = await api.json<Readonly<{ token?: string }>>(url, { method: 'POST', headers: signed, body })
-    const untilMs = endOf(token, clock.nowMs()) - earlyMs
+    const untilMs = endOf(token, clock.nowMs())
     return { region, tenancy, keyId: `ST$${token}`, privateKey: pair.privateKey, passphrase: '', untilMs }
   }
 }

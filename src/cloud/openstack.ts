@@ -4,6 +4,7 @@ import { PromhiveError } from '../base/errors.ts'
 import type { Secret } from '../base/secret.ts'
 import { listIn, listOf, type Api } from './api.ts'
 import type { LoginPorts } from './login-ports.ts'
+import { Renewal } from './renewal.ts'
 
 export type OpenstackIdentity = Readonly<{
   identityEndpoint: string
@@ -55,9 +56,10 @@ export function openstackLogin(
   { clock, environment }: Pick<LoginPorts, 'clock' | 'environment'>,
 ): OpenstackLogin {
   const { endpoint, body } = identity(options, environment)
-  let session: Session | null = null
+  const session = new Renewal<Session>(clock, earlyMs)
   return async (api, isRefused = false) => {
-    if (isRefused || session === null || clock.nowMs() >= session.untilMs) {
+    if (isRefused) session.forget()
+    const { token, catalog } = await session.current(async () => {
       const headers = { 'content-type': 'application/json', accept: 'application/json' }
       const response = await api.request(`${endpoint}/auth/tokens`, {
         method: 'POST',
@@ -65,14 +67,13 @@ export function openstackLogin(
         body: new TextEncoder().encode(JSON.stringify(body)),
       })
       const { token } = JSON.parse(new TextDecoder().decode(response.body)) as Access
-      const untilMs = Date.parse(token?.expires_at ?? '') - earlyMs
-      session = {
+      const untilMs = Date.parse(token?.expires_at ?? '')
+      return {
         token: response.headers['x-subject-token'] ?? '',
         catalog: listOf(token?.catalog),
         untilMs: Number.isNaN(untilMs) ? 0 : untilMs,
       }
-    }
-    const { token, catalog } = session
+    })
     return {
       token,
       endpoint: (service) => endpointOf(catalog, service, options),
@@ -86,7 +87,7 @@ export function openstackLogin(
           const page: Readonly<Record<string, unknown>> = await api
             .json<Record<string, unknown>>(url, { headers: { 'x-auth-token': token } })
             .catch((thrown) => {
-              session = null // the token may have been revoked
+              session.forget() // the token may have been revoked
               throw thrown
             })
           appendAll(found, listIn<T>(page, name))

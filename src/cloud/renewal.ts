@@ -1,0 +1,38 @@
+// Keeps the token of a login. Renewal begins early, so that the old token outlasts a short outage of the service that issues them.
+import type { Clock } from '../ports/clock.ts'
+
+/** After a failed renewal, requests use the old token for this long, so that not each of them waits for a timeout. */
+const retryMs = 30_000
+
+/** `untilMs` is the time of expiry. */
+export class Renewal<T extends Readonly<{ untilMs: number }>> {
+  readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #earlyMs: number
+  #token: T | null = null
+  #renewAtMs = 0
+  /** The login in progress, which concurrent requests share. */
+  #login: Promise<T> | null = null
+
+  constructor(clock: Pick<Clock, 'nowMs'>, earlyMs: number) {
+    this.#clock = clock
+    this.#earlyMs = earlyMs
+  }
+
+  async current(logIn: () => Promise<T>): Promise<T> {
+    if (this.#token !== null && this.#clock.nowMs() < this.#renewAtMs) return this.#token
+    try {
+      this.#token = await (this.#login ??= logIn().finally(() => (this.#login = null)))
+      this.#renewAtMs = this.#token.untilMs - this.#earlyMs
+    } catch (thrown) {
+      const nowMs = this.#clock.nowMs()
+      if (this.#token === null || !(nowMs < this.#token.untilMs)) throw thrown
+      this.#renewAtMs = Math.min(nowMs + retryMs, this.#token.untilMs)
+    }
+    return this.#token
+  }
+
+  /** For a token that a service has rejected. */
+  forget(): void {
+    this.#token = null
+  }
+}
