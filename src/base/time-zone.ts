@@ -30,10 +30,22 @@ export function timeZone(name: string): TimeZone | null {
   return zone
 }
 
+let machineZone: TimeZone | null = null
+
+/** Replaces the runtime's local zone for this thread. */
+export function setLocalZone(zone: TimeZone): void {
+  machineZone = zone
+}
+
+/** Like `localZone`, but never loads the runtime's tables. */
+export function localOffsetMinutes(ms: number): number {
+  return machineZone === null ? -new Date(ms).getTimezoneOffset() : machineZone(ms).seconds / 60
+}
+
 /** The time zone of the machine. It is looked up when it is first used, because the runtime's tables of zones take 7 MB. */
 export function localZone(): TimeZone {
   let zone: TimeZone | null = null
-  return (ms) => (zone ??= timeZone(new Intl.DateTimeFormat().resolvedOptions().timeZone) ?? utc)(ms)
+  return (ms) => (zone ??= machineZone ?? timeZone(new Intl.DateTimeFormat().resolvedOptions().timeZone) ?? utc)(ms)
 }
 
 function openZone(name: string): TimeZone | null {

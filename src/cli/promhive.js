@@ -3,6 +3,9 @@
 // `promhive.ts` is a link to this file.
 import { isNewEnough } from './node-version.js'
 
+// Go programs ignore these signals, which scripts send to rotate logs. Node would open its debugger for SIGUSR1, and end for the others
+for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM']) process.on(signal, () => {})
+
 const isLaunched = process.env['PROMHIVE_LAUNCHED'] !== undefined
 if (isLaunched) {
   // Set by newer-node.js, whose process the user knows. If that process is killed, this one must end as well

@@ -1,10 +1,11 @@
 // Writes log lines like Prometheus 3 (Go's slog handlers):
 //   logfmt  time=2026-01-01T00:00:00.000Z level=INFO source=serve.ts:42 msg="Server is ready" component=web
 //   json    {"time":"2026-01-01T00:00:00Z","level":"INFO","source":"serve.ts:42","msg":"Server is ready","component":"web"}
-// Lines of one turn of the event loop are written together, synchronously.
+// Lines of one turn of the event loop are written together.
 // Errors are written at once, and remaining lines at the end of the process.
-import { writeSync } from 'node:fs'
 import type { Logger } from '../../base/logger.ts'
+import { localOffsetMinutes } from '../../base/time-zone.ts'
+import { StandardError } from './standard-error.ts'
 
 const logLevels = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof logLevels)[number]
@@ -22,8 +23,9 @@ const pendingCharsMax = 32 << 10
 /** The logger of a program. Its level can be changed while it runs, which also affects its children. */
 export type RootLogger = Logger & Readonly<{ setLevel: (level: LogLevel) => void }>
 
-/** @param destination default: standard error. It is written synchronously, and waits while the pipe is full. */
+/** @param destination default: standard error. */
 export function nodeLogger(options: Readonly<{ level: LogLevel; format: LogFormat; destination?: LogDestination }>): RootLogger {
+  const standardError = new StandardError((lines) => logger.error({ lines }, 'Dropped log lines, because standard error was not read'))
   const destination = options.destination ?? standardError
   let pending = ''
   const flush = (): void => {
@@ -32,34 +34,18 @@ export function nodeLogger(options: Readonly<{ level: LogLevel; format: LogForma
     if (lines !== '') destination.write(lines)
   }
   if (flushes.length === 0) process.on('exit', () => flushes.forEach((each) => each()))
-  flushes.push(flush)
+  flushes.push(flush, () => standardError.finish())
   const write = (line: string, level: LogLevel): void => {
     if (pending === '') setImmediate(flush)
     pending += line
     if (level === 'error' || pending.length > pendingCharsMax) flush()
   }
   const print = options.format === 'json' ? printJson : printLogfmt
-  return new LineLogger({ level: logLevels.indexOf(options.level) }, [], (level, source, message, fields) =>
+  const logger: RootLogger = new LineLogger({ level: logLevels.indexOf(options.level) }, [], (level, source, message, fields) =>
     write(print(new Date(), level.toUpperCase(), source, message, fields), level),
   )
+  return logger
 }
-
-/** Waits while the pipe is full. Lines that cannot be written are dropped, because there is nowhere to report this. */
-const standardError: LogDestination = {
-  write(lines) {
-    let bytes: Uint8Array = Buffer.from(lines)
-    while (bytes.length > 0) {
-      try {
-        bytes = bytes.subarray(writeSync(2, bytes))
-      } catch (thrown) {
-        if ((thrown as NodeJS.ErrnoException).code !== 'EAGAIN') return
-        Atomics.wait(pause, 0, 0, fullPipeWaitMs)
-      }
-    }
-  },
-}
-const pause = new Int32Array(new SharedArrayBuffer(4))
-const fullPipeWaitMs = 5
 
 type Field = readonly [name: string, value: unknown]
 type Emit = (level: LogLevel, source: string, message: string, fields: readonly Field[]) => void
@@ -137,7 +123,7 @@ function printJson(at: Date, level: string, source: string, message: string, fie
 
 /** A time in RFC 3339 in the local time zone, as Go prints it. */
 function localTime(at: Date, milliseconds: 'always' | 'where not zero'): string {
-  const offsetMinutes = -at.getTimezoneOffset()
+  const offsetMinutes = localOffsetMinutes(at.getTime())
   const local = new Date(at.getTime() + offsetMinutes * 60_000).toISOString()
   const time = milliseconds === 'always' ? local.slice(0, 23) : local.slice(0, 23).replace(/\.?0+$/, '')
   if (offsetMinutes === 0) return time + 'Z'

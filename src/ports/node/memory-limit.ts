@@ -13,10 +13,11 @@ export function memoryLimit(share: number | null): number {
   const set = /^(\d+)([KMGT]iB|B|)$/.exec(process.env['GOMEMLIMIT'] ?? '')
   if (set !== null) return Number(set[1]) * units[set[2]!]!
   if (share === null || process.env['GOMEMLIMIT'] === 'off') return Infinity
-  return Math.floor(Math.min(totalmem(), process.constrainedMemory() || Infinity, cgroupLimit(textOrEmpty)) * share)
+  // process.constrainedMemory() is not used, because it takes a reservation (memory.soft_limit_in_bytes) for a limit
+  return Math.floor(Math.min(totalmem(), cgroupLimit(textOrEmpty)) * share)
 }
 
-/** The lowest limit of the process's control group and its ancestors, such as a systemd slice. Node knows only that of the group itself. */
+/** The lowest limit of the process's control group and its ancestors, such as a systemd slice. */
 export function cgroupLimit(read: (path: string) => string): number {
   let lowest = Infinity
   for (const [, controllers, group] of read('/proc/self/cgroup').matchAll(/^\d+:([^:\n]*):(\/.*)$/gm)) {

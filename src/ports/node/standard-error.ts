@@ -1,0 +1,74 @@
+// Writes to standard error without ever waiting for its reader, so that a stalled log driver does not stop scrapes and alerts.
+// Lines are written at once while the reader keeps up, so a crash loses none.
+import { writeSync } from 'node:fs'
+
+/** Limit of bytes that wait for the reader. Further lines are dropped. */
+const waitingBytesMax = 4 << 20
+const retryMs = 10
+/** How long the end of the process waits for a reader that takes nothing. */
+const exitWaitMs = 2_000
+
+type WithHandle = Readonly<{ isTTY?: boolean; _handle?: Readonly<{ setBlocking?: (isBlocking: boolean) => void }> }>
+
+export class StandardError {
+  readonly #onDropped: (lines: number) => void
+  readonly #waiting: Buffer[] = []
+  #waitingBytes = 0
+  #dropped = 0
+  #timer: NodeJS.Timeout | undefined
+
+  /** @param onDropped is called when the reader has caught up. */
+  constructor(onDropped: (lines: number) => void) {
+    this.#onDropped = onDropped
+  }
+
+  write(lines: string): void {
+    if (this.#waitingBytes > waitingBytesMax) this.#dropped += lines.split('\n').length - 1
+    else {
+      // A slice of Node's shared pool would keep much more memory than is counted
+      const bytes = Buffer.alloc(Buffer.byteLength(lines), lines)
+      this.#waiting.push(bytes)
+      this.#waitingBytes += bytes.length
+    }
+    this.#drain()
+  }
+
+  /** For the end of the process, when timers no longer run. */
+  finish(): void {
+    const pause = new Int32Array(new SharedArrayBuffer(4))
+    for (let idleMs = 0; this.#waitingBytes > 0 && idleMs < exitWaitMs;) {
+      const before = this.#waitingBytes
+      Atomics.wait(pause, 0, 0, retryMs)
+      this.#drain()
+      idleMs = this.#waitingBytes < before ? 0 : idleMs + retryMs
+    }
+  }
+
+  #drain(): void {
+    clearTimeout(this.#timer)
+    for (let bytes = this.#waiting[0]; bytes !== undefined; bytes = this.#waiting[0]) {
+      const written = writeSome(bytes)
+      if (written === 0) return void (this.#timer = setTimeout(() => this.#drain(), retryMs).unref())
+      this.#waitingBytes -= written
+      if (written === bytes.length) this.#waiting.shift()
+      else this.#waiting[0] = bytes.subarray(written)
+    }
+    const dropped = this.#dropped
+    this.#dropped = 0
+    if (dropped > 0) this.#onDropped(dropped)
+  }
+}
+
+/** 0 if the reader has no room. After other errors the bytes count as written, because there is nowhere to report this. */
+function writeSome(bytes: Buffer): number {
+  const { isTTY, _handle: handle } = process.stderr as WithHandle
+  // Set each time, because other processes that share a pipe can change its mode. Node itself needs terminals to block
+  handle?.setBlocking?.(false)
+  try {
+    return writeSync(2, bytes)
+  } catch (thrown) {
+    return (thrown as NodeJS.ErrnoException).code === 'EAGAIN' ? 0 : bytes.length
+  } finally {
+    if (isTTY === true) handle?.setBlocking?.(true)
+  }
+}
