@@ -27,6 +27,9 @@ export function parseNatsAddresses(text: string): NatsAddresses {
     const scheme = full.slice(0, full.indexOf(':')).toLowerCase()
     if (scheme !== 'nats' && scheme !== 'tls') throw bad('only nats:// and tls:// are supported')
     if ((url.pathname !== '/' && url.pathname !== '') || url.search !== '') throw bad('nothing may follow the port')
+    // NATS' client parses the host like a browser, and would send the credentials for 010.0.0.1 to 8.0.0.1.
+    if (URL.parse(`http://${url.hostname}`)?.hostname !== url.hostname)
+      throw bad('the host must be a name, or an IP address without leading zeros or a zone')
     tls ||= scheme === 'tls'
     // Parsing as http drops an explicit port 80, which must not turn into the default 4222.
     servers.push(`${url.hostname}:${url.port !== '' ? url.port : /:80\/?$/.test(full) ? '80' : '4222'}`)

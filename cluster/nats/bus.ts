@@ -7,7 +7,7 @@
 //
 // Responders that reply later are cancelled. If the requester cancels before any response has arrived, the order goes to all nodes.
 // A response may take several messages (response-parts.ts); flow control counts each of them.
-import type { Msg, NatsConnection } from '@nats-io/transport-node'
+import type { Msg } from '@nats-io/transport-node'
 import { msgpackCodec } from '../../protocols/msgpack.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { requestMany, requestOne, noReply, windowMessages, type ReplyTarget } from '../embedded/replies.ts'
@@ -99,11 +99,8 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     }
   }
 
-  link.whenConnected((connection) => {
-    connection.subscribe(`${replies}.>`, { callback: (error, message) => void (error === null && heard(message)) })
-    for (const to of [node, 'all'])
-      connection.subscribe(`${orders}.${to}`, { callback: (error, message) => void (error === null && responding.ordered(message)) })
-  })
+  link.subscribe(`${replies}.>`, heard)
+  for (const to of [node, 'all']) link.subscribe(`${orders}.${to}`, responding.ordered)
   link.onConnectionChange((connected) => {
     if (connected) return
     // Responses that were in transit are lost, so no pending request can complete.
@@ -117,22 +114,8 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       checkSubject(subject)
       publish(`${names.bus}.${subject}`, message.body)
     },
-    subscribe(subject, handler, queue) {
-      let cancel: (() => void) | null = null
-      let cancelled = false
-      link.whenConnected((connection: NatsConnection) => {
-        if (cancelled) return
-        const subscription = connection.subscribe(`${names.bus}.${subject}`, {
-          ...(queue === undefined ? {} : { queue }),
-          callback: (error, message) => void (error === null && !cancelled && responding.respond(message, handler)),
-        })
-        cancel = () => subscription.unsubscribe()
-      })
-      return () => {
-        cancelled = true
-        cancel?.()
-      }
-    },
+    subscribe: (subject, handler, queue) =>
+      link.subscribe(`${names.bus}.${subject}`, (message) => responding.respond(message, handler), queue),
     request: (subject, message, deadlineMs) =>
       requestOne(link.options.clock, subject, deadlineMs, (target) => sendRequest(subject, message, target, true)),
     stream: (subject, message, deadlineMs) =>

@@ -5,6 +5,7 @@ import { credsAuthenticator, nkeyAuthenticator, tokenAuthenticator, usernamePass
 import type { Authenticator } from '@nats-io/transport-node'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Secret } from '../../src/base/secret.ts'
+import { decodeText } from '../../src/base/text-file.ts'
 
 export type NatsCredentials = Readonly<
   | { kind: 'none' }
@@ -16,6 +17,9 @@ export type NatsCredentials = Readonly<
   | { kind: 'jwt'; file: string }
 >
 
+/** The file may have other lines, such as the public key. */
+const seedLine = /^[ \t]*(SU[A-Z2-7]{40,})[ \t]*$/m
+
 /** @throws PromhiveError CONFIG_INVALID if a file can't be read or has the wrong content. */
 export function authenticator(credentials: NatsCredentials): Authenticator | null {
   switch (credentials.kind) {
@@ -26,8 +30,8 @@ export function authenticator(credentials: NatsCredentials): Authenticator | nul
     case 'token':
       return tokenAuthenticator(credentials.token.reveal())
     case 'nkey': {
-      const seed = rereadable(credentials.file, 'an NKey seed', /^SU[A-Z2-7]{40,}$/m)
-      return nkeyAuthenticator(() => Buffer.from(seed().trim()))
+      const seed = rereadable(credentials.file, 'an NKey seed', seedLine)
+      return nkeyAuthenticator(() => Buffer.from(seedLine.exec(seed())![1]!))
     }
     case 'jwt': {
       const file = rereadable(credentials.file, 'NATS credentials', /BEGIN NATS USER JWT[\s\S]*BEGIN USER NKEY SEED/)
@@ -39,7 +43,7 @@ export function authenticator(credentials: NatsCredentials): Authenticator | nul
 /** Determines the kind of credentials in a file. @throws PromhiveError CONFIG_INVALID if it can't be read. */
 export function credentialsOfFile(path: string): NatsCredentials {
   try {
-    return { kind: readFileSync(path, 'utf8').includes('BEGIN NATS USER JWT') ? 'jwt' : 'nkey', file: path }
+    return { kind: decodeText(readFileSync(path)).includes('BEGIN NATS USER JWT') ? 'jwt' : 'nkey', file: path }
   } catch (thrown) {
     throw new PromhiveError('CONFIG_INVALID', `cannot read NATS credentials from ${path}: ${messageOf(thrown)}`, { path }, thrown)
   }
@@ -47,7 +51,7 @@ export function credentialsOfFile(path: string): NatsCredentials {
 
 function rereadable(path: string, what: string, pattern: RegExp): () => string {
   const read = (): string => {
-    const text = readFileSync(path, 'utf8')
+    const text = decodeText(readFileSync(path))
     if (!pattern.test(text)) throw new Error(`it holds no ${what.replace(/^an? /, '')}`)
     return text
   }

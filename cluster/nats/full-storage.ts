@@ -1,6 +1,6 @@
 // Tracks whether JetStream is out of storage. Only a node that writes finds out, so it notifies the others with a core NATS message, which
 // needs no storage.
-import type { NatsConnection } from '@nats-io/transport-node'
+import type { Msg, NatsConnection } from '@nats-io/transport-node'
 import type { Clock } from '../../src/ports/clock.ts'
 import { isFull } from './problem.ts'
 
@@ -27,9 +27,9 @@ export class FullStorage {
     return this.#clock.monotonicMs() - this.#rejectedAtMs < expiryMs ? this.#reason : null
   }
 
-  attach(connection: NatsConnection): void {
+  attach(connection: NatsConnection, subscribe: (subject: string, receive: (message: Msg) => void) => void): void {
     this.#connection = connection
-    connection.subscribe(this.#subject, { callback: (error, message) => void (error === null && this.#record(message.string())) })
+    subscribe(this.#subject, (message) => this.#record(message.string()))
   }
 
   /** Call this with JetStream's description of any rejected request. Reasons other than lack of storage are ignored. */

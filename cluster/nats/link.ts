@@ -1,15 +1,20 @@
 // A node's connection to NATS, shared by the bus, the log and the table. It checks that the server is suitable, reconnects automatically,
 // and retries JetStream requests during leader elections. `connected` is the current state, and `onConnectionChange` reports changes.
 import { Semaphore } from '../../src/base/semaphore.ts'
+import { defaultTlsOptions } from '../../src/model/http-options.ts'
+import { CredentialFiles } from '../../src/ports/node/net/files.ts'
+import { TlsSource } from '../../src/ports/node/net/tls.ts'
 import type { NatsOptions } from './options.ts'
 import {
   AuthorizationError,
   NoRespondersError,
+  PermissionViolationError,
   RequestError,
   TimeoutError,
-  type ConnectionOptions,
+  type Msg,
   type MsgHdrs,
   type NatsConnection,
+  type Subscription,
 } from '@nats-io/transport-node'
 import { JetStreamApiError, jetstreamManager, type JetStreamManager } from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -30,6 +35,9 @@ const silenceMsMax = 4000
 const firstTryMs = 5000
 const retryMs = 1000
 const reconnectFailuresMax = 20
+const resubscribeMs = 3000
+/** How long a repeated refusal is left out of the log. */
+const refusalQuietMs = 60_000
 
 /** JetStream's response to a published message: its offset, or why it was rejected. */
 export type StoreResponse = Readonly<{ seq?: number; error?: Readonly<{ err_code?: number; description?: string }> }>
@@ -52,6 +60,7 @@ export class NatsLink {
   readonly #reconnectFailures = new Set<string>()
   #responses: StoreResponses | null = null
   readonly #turns = new Set<(connected: boolean) => void>()
+  readonly #subscriptions = new Set<Readonly<{ subject: string; renew: () => void }>>()
   #payloadBytesMax = 1 << 20
 
   private constructor(options: NatsOptions) {
@@ -133,13 +142,33 @@ export class NatsLink {
     return null
   }
 
-  /** Calls back once the first connection exists, at once if it already does. Subscriptions on it survive reconnections. */
+  /** Calls back once the first connection exists, at once if it already does. */
   whenConnected(task: (connection: NatsConnection) => void): void {
     if (this.connection !== null) return task(this.connection)
     const unsubscribe = this.onConnectionChange(() => {
       unsubscribe()
       task(this.connection!)
     })
+  }
+
+  /** Subscribes once there is a connection, and again whenever NATS refuses or revokes it. Returns a function that unsubscribes. */
+  subscribe(subject: string, receive: (message: Msg) => void, queue?: string): () => void {
+    let current: Subscription | undefined
+    const renew = (): void => {
+      if (this.#closed || !this.#subscriptions.has(entry)) return
+      current?.unsubscribe()
+      current = this.connection!.subscribe(subject, {
+        ...(queue !== undefined && { queue }),
+        callback: (error, message) => void (error === null && this.#subscriptions.has(entry) && receive(message)),
+      })
+    }
+    const entry = { subject, renew }
+    this.#subscriptions.add(entry)
+    this.whenConnected(renew)
+    return () => {
+      this.#subscriptions.delete(entry)
+      current?.unsubscribe()
+    }
   }
 
   async close(): Promise<void> {
@@ -152,6 +181,8 @@ export class NatsLink {
   async #connect(): Promise<void> {
     const { options } = this
     const auth = authenticator(options.credentials)
+    const { ca: caFile = '', cert: certFile = '', key: keyFile = '' } = options.tls ?? {}
+    const tls = new TlsSource({ ...defaultTlsOptions, caFile, certFile, keyFile }, new CredentialFiles())
     const given = {
       servers: [...options.servers],
       name: options.name,
@@ -165,7 +196,8 @@ export class NatsLink {
       ignoreAuthErrorAbort: true,
       noAsyncTraces: true,
       ...(auth === null ? {} : { authenticator: auth }),
-      ...(options.tls === null ? {} : { tls: tlsFiles(options.tls) }),
+      ...(options.tls === null ? {} : { tls: {} }),
+      tlsSettings: () => tls.current().options,
     }
     let connection: NatsConnection
     try {
@@ -182,8 +214,8 @@ export class NatsLink {
     }
     if (this.#closed) return connection.close()
     this.connection = connection
-    this.fullStorage.attach(connection)
-    this.#responses = new StoreResponses(connection, hiveNames(options.hive).inbox, options.clock)
+    this.fullStorage.attach(connection, this.subscribe.bind(this))
+    this.#responses = new StoreResponses(connection, this.subscribe.bind(this), hiveNames(options.hive).inbox, options.clock)
     this.#turn(true)
     void this.#watch(connection)
   }
@@ -227,10 +259,24 @@ export class NatsLink {
 
   /** Logs errors that the server reports. Without this, a user who lacks permission to receive responses would only see timeouts. */
   async #watchRefusals(connection: NatsConnection): Promise<void> {
+    const { clock, logger } = this.options
+    const logged = new Set<string>()
+    const refused = new Set<string>()
     for await (const status of connection.status()) {
       // Rejected credentials end the connection, and are logged as the reason why reconnecting fails.
-      if (status.type === 'error' && !(status.error instanceof AuthorizationError))
-        this.options.logger.error({ why: messageOf(status.error) }, 'NATS rejects a request of this node')
+      if (status.type !== 'error' || status.error instanceof AuthorizationError) continue
+      const { error } = status
+      if (error instanceof PermissionViolationError && error.operation === 'subscription' && !refused.has(error.subject)) {
+        refused.add(error.subject)
+        clock.after(resubscribeMs, () => {
+          refused.delete(error.subject)
+          for (const { subject, renew } of this.#subscriptions) if (subject === error.subject) renew()
+        })
+      }
+      if (logged.has(error.message)) continue
+      logged.add(error.message)
+      clock.after(refusalQuietMs, () => logged.delete(error.message))
+      logger.error({ why: error.message }, 'NATS rejects a request of this node')
     }
   }
 
@@ -248,16 +294,6 @@ export function isNoResponse(thrown: unknown): boolean {
   if (thrown instanceof JetStreamApiError) return thrown.status === 503
   const cause = thrown instanceof Error ? (thrown.cause ?? thrown) : thrown
   return cause instanceof NoRespondersError || (cause instanceof RequestError && cause.isNoResponders())
-}
-
-function tlsFiles({ ca, cert, key }: NonNullable<NatsOptions['tls']>): NonNullable<ConnectionOptions['tls']> {
-  // The client's type lacks this option, but passes it to Node's TLS. It trusts every certificate in the file, as Go does.
-  const trust: object = { allowPartialTrustChain: true }
-  return {
-    ...(ca === undefined ? {} : { caFile: ca, ...trust }),
-    ...(cert === undefined ? {} : { certFile: cert }),
-    ...(key === undefined ? {} : { keyFile: key }),
-  }
 }
 
 /** Throws if the server is too old, or does not offer JetStream to this account. */

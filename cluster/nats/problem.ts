@@ -1,4 +1,5 @@
 // Translates errors of the NATS client and of JetStream into messages that tell an operator what to do.
+import { certificateRemedy } from '../../src/ports/node/net/errors.ts'
 import type { NatsOptions } from './options.ts'
 import { AuthorizationError, TimeoutError, UserAuthenticationExpiredError } from '@nats-io/transport-node'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -28,7 +29,7 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls }
     )
   if (code === 'ECONNREFUSED' || message === 'connection refused')
     return problem('UNAVAILABLE', 'nothing listens there; start one with `nats-server -js`, or correct the address')
-  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return problem('UNAVAILABLE', 'the name cannot be resolved')
+  if ((thrown as NodeJS.ErrnoException | undefined)?.syscall === 'getaddrinfo') return problem('UNAVAILABLE', 'the name cannot be resolved')
   if (thrown instanceof TimeoutError || code === 'ETIMEDOUT') {
     // The alert of a server that wants a client certificate can be lost when it resets the connection.
     const certificate = tls !== null && tls.cert === undefined ? 'the server may want a client certificate, or ' : ''
@@ -37,13 +38,18 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls }
       `no response in time; ${certificate}a firewall may block the connection, or another program uses this port`,
     )
   }
+  if (/provided an undefined error/.test(message))
+    return problem(
+      'UNAVAILABLE',
+      `the server closed the connection without a greeting${tls === null ? '; if it has handshake_first, use a tls:// address' : ''}`,
+    )
   if (/does not support 'tls'/.test(message)) return problem('CONFIG_INVALID', 'the server has no TLS, but TLS is asked for')
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return problem('CONFIG_INVALID', `the server's certificate is not good (${message.trim()}); use an address that is in the certificate`)
-  if (/^(CERT_|ERR_TLS_CERT|UNABLE_TO_|SELF_SIGNED|DEPTH_ZERO)/.test(code))
+  if (/^(CERT_|ERR_TLS_CERT|UNABLE_TO_|SELF_SIGNED|DEPTH_ZERO|INVALID_PURPOSE)/.test(code))
     return problem(
       'CONFIG_INVALID',
-      `the server's certificate is not good (${message})${tls?.ca === undefined ? '; name the CA that signed it' : ''}`,
+      `the server's certificate is not good (${message})${tls?.ca === undefined ? '; name the CA that signed it' : certificateRemedy(message)}`,
     )
   if (/certificate required|bad certificate|ERR_SSL|EPROTO/i.test(`${message} ${code}`))
     return problem('CONFIG_INVALID', `TLS fails (${message}); the server may want a client certificate`)

@@ -18,17 +18,20 @@ export class StoreResponses {
   #requests = 0
   #isPolling = false
 
-  constructor(connection: NatsConnection, inbox: string, clock: Clock) {
+  constructor(
+    connection: NatsConnection,
+    subscribe: (subject: string, receive: (message: Msg) => void) => void,
+    inbox: string,
+    clock: Clock,
+  ) {
     this.#connection = connection
     this.#clock = clock
     this.#inbox = createInbox(inbox)
-    connection.subscribe(`${this.#inbox}.*`, {
-      callback: (_, message) => {
-        const number = message.subject.slice(this.#inbox.length + 1)
-        const waiting = this.#waiting.get(number)
-        this.#waiting.delete(number)
-        waiting?.resolve(message.data.length === 0 && message.headers?.code === noResponders ? null : message)
-      },
+    subscribe(`${this.#inbox}.*`, (message) => {
+      const number = message.subject.slice(this.#inbox.length + 1)
+      const waiting = this.#waiting.get(number)
+      this.#waiting.delete(number)
+      waiting?.resolve(message.data.length === 0 && message.headers?.code === noResponders ? null : message)
     })
   }
 

@@ -1,5 +1,5 @@
 // Requests of other programs, on promhive.<hive>.api.<name>. Unlike the Bus, they are plain NATS requests with one reply each.
-import type { Msg, Subscription } from '@nats-io/transport-node'
+import type { Msg } from '@nats-io/transport-node'
 import { messageOf } from '../../src/base/errors.ts'
 import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'
@@ -19,17 +19,5 @@ export function serveRequests(link: NatsLink, { root }: HiveNames, handler: Serv
     if (link.connected) message.respond(text)
   }
   const report = (thrown: unknown): void => link.options.logger.warn({ err: messageOf(thrown) }, 'Cannot respond to a request on NATS')
-  let subscription: Subscription | null = null
-  let isEnded = false
-  link.whenConnected((connection) => {
-    if (isEnded) return
-    subscription = connection.subscribe(`${prefix}>`, {
-      queue: 'nodes',
-      callback: (error, message) => void (error === null && respond(message).catch(report)),
-    })
-  })
-  return () => {
-    isEnded = true
-    subscription?.unsubscribe()
-  }
+  return link.subscribe(`${prefix}>`, (message) => void respond(message).catch(report), 'nodes')
 }

@@ -69,7 +69,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
       watchers.add(watcher)
       if (unsubscribe === null) {
         unsubscribe = link.onConnectionChange(poll)
-        link.whenConnected((connection) => connection.subscribe(changeSubject, { callback: poll }))
+        link.subscribe(changeSubject, poll)
       }
       poll()
       return () => void watchers.delete(watcher)

@@ -1,10 +1,10 @@
-// Connects with NATS' client, and corrects three of its faults:
-//   - For an IP address it verifies the certificate against the name "localhost".
+// Connects with NATS' client, but resolves, dials and verifies like all other protocols, and corrects two faults of the client:
 //   - Its first connection never fails if a cluster rejects the client: each server announces the others, which puts failed
 //     servers back into the pool.
 //   - It ignores a TLS alert after the handshake, which is how TLS 1.3 rejects a client certificate, and reports a timeout later.
-import { isIP } from 'node:net'
-import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls'
+import { isIP, type Socket } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { TLSSocket } from 'node:tls'
 import {
   AuthorizationError,
   NatsConnectionImpl,
@@ -13,25 +13,30 @@ import {
   type NatsConnection,
   type ReconnectToServerHandler,
 } from '@nats-io/transport-node'
-import { NodeTransport, nodeResolveHost } from '@nats-io/transport-node/lib/node_transport.js'
+import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js'
+import { splitHostPort } from '../../src/model/net/address.ts'
+import { openSocket } from '../../src/ports/node/net/dial.ts'
+import { handshake, type TlsConnect } from '../../src/ports/node/net/handshake.ts'
+import { addressesOf } from '../../src/ports/node/net/lookup.ts'
 
 /** The server has rejected the client's certificate, or requires one. */
 export class ClientCertificateError extends Error {
   override readonly name = 'ClientCertificateError'
 }
 
+/** How long to wait for a greeting before trying whether the server expects TLS first. */
+const greetingMs = 500
+
+type Options = ConnectionOptions & Readonly<{ servers: string[]; timeout: number; tlsSettings: () => TlsConnect }>
 /** The client passes its options to every transport, also those that it does not know. */
-type TransportOptions = ConnectionOptions & Readonly<{ servers: string[]; onAttemptFailed: (error: Error) => void }>
+type TransportOptions = Options & Readonly<{ onAttemptFailed: (error: Error) => void }>
 type Server = Readonly<{ hostname: string; port: number; tlsName: string; gossiped?: boolean }>
 
 /**
  * Tries every server once, and rejects if none accepts the connection. An established connection reconnects as `options` say.
  * @param onReconnectFailed is called for every failed attempt to reconnect.
  */
-export async function connectToNats(
-  options: ConnectionOptions & Readonly<{ servers: string[] }>,
-  onReconnectFailed: (error: Error) => void,
-): Promise<NatsConnection> {
+export async function connectToNats(options: Options, onReconnectFailed: (error: Error) => void): Promise<NatsConnection> {
   const tried = new Set<string>()
   const failures: Error[] = []
   let isEstablished = false
@@ -49,7 +54,9 @@ export async function connectToNats(
     reconnectToServer,
     onAttemptFailed: (error) => (isEstablished ? onReconnectFailed(error) : void failures.push(error)),
   }
-  setTransportFactory({ factory: () => new Transport(), dnsResolveFn: nodeResolveHost })
+  // The client cannot parse addresses with a zone
+  const dnsResolveFn = async (host: string): Promise<string[]> => (await addressesOf(host)).filter((address) => !address.includes('%'))
+  setTransportFactory({ factory: () => new Transport(), dnsResolveFn })
   try {
     const connection = await NatsConnectionImpl.connect(extended)
     isEstablished = true
@@ -67,32 +74,47 @@ class Transport extends NodeTransport {
   /** The certificate must be valid for one of these names. */
   #names: readonly string[] = []
   #certificateError: ClientCertificateError | null = null
+  readonly #abandoned = new AbortController()
 
   override connect(server: Server, options: TransportOptions): Promise<void> {
     // Servers announce each other by IP address, while their certificates often have only the DNS name that clients are configured with.
-    const configuredNames = options.servers
-      .map((address) => address.replace(/:\d+$/, ''))
-      .filter((host) => !isIP(host) && !host.startsWith('['))
+    const configuredNames = options.servers.map((address) => splitHostPort(address).host).filter((host) => !isIP(host))
     this.#names = [server.tlsName || server.hostname, ...(server.gossiped === true ? [server.hostname, ...configuredNames] : [])]
     return super.connect(server, options)
   }
 
-  override startTLS(): Promise<TLSSocket> {
-    const verify = (_: string, certificate: PeerCertificate): Error | undefined => {
-      const errors = this.#names.map((name) => checkServerIdentity(name, certificate))
-      return errors.includes(undefined) ? undefined : errors[0]
+  /** A server with `handshake_first` sends no greeting before TLS. A second socket tries this, because the server may only be slow. */
+  override async dial({ hostname, port }: Server): Promise<Socket> {
+    const open = (): Promise<Socket> => openSocket({ host: hostname, port }, 2 * this.options.timeout, this.#abandoned.signal)
+    const plain = await open()
+    if (!this.options.tls) return plain
+    const greeted = new Promise<boolean>((resolve) => {
+      plain.once('readable', () => resolve(plain.readableLength > 0)).once('close', () => resolve(false))
+    })
+    if (await Promise.race([greeted, sleep(greetingMs, false, { ref: false })])) return plain
+    try {
+      const secured = await this.#secure(await open())
+      plain.destroy()
+      return secured
+    } catch (thrown) {
+      if (await greeted) return plain
+      throw thrown
     }
-    // Setting this earlier would make the client require TLS. The client's type lacks the option, but it is passed on to Node.
-    const identity: object = { checkServerIdentity: verify }
-    this.options = { ...this.options, tls: { ...this.options.tls, ...identity } }
-    return super.startTLS()
+  }
+
+  override async startTLS(): Promise<TLSSocket> {
+    return this.socket instanceof TLSSocket ? this.socket : this.#secure(this.socket)
+  }
+
+  #secure(socket: Socket): Promise<TLSSocket> {
+    return handshake(socket, this.options.tlsSettings(), this.#names)
   }
 
   override setupHandlers(): void {
     super.setupHandlers()
     this.socket.on('error', (error: NodeJS.ErrnoException) => {
-      if (!/ALERT_(\w*CERTIFICATE|UNKNOWN_CA)/.test(error.code ?? '')) return
-      this.#certificateError = new ClientCertificateError(error.code, { cause: error })
+      this.#certificateError ??= certificateErrorOf(error)
+      if (this.#certificateError === null) return
       // This protocol message is the only way to make the client give up an attempt before its timeout.
       this.yields.push(Buffer.from("-ERR 'Authorization Violation'\r\n"))
       this.signal.resolve()
@@ -101,7 +123,12 @@ class Transport extends NodeTransport {
 
   /** The client passes an error if the attempt has failed. */
   override close(error?: Error): Promise<void> {
-    if (error !== undefined) this.options.onAttemptFailed(this.#certificateError ?? error)
+    if (error !== undefined) this.options.onAttemptFailed(this.#certificateError ?? certificateErrorOf(error) ?? error)
+    if (!this.connected) this.#abandoned.abort()
     return super.close(error)
   }
+}
+
+function certificateErrorOf(error: NodeJS.ErrnoException): ClientCertificateError | null {
+  return /ALERT_(\w*CERTIFICATE|UNKNOWN_CA)/.test(error.code ?? '') ? new ClientCertificateError(error.code, { cause: error }) : null
 }

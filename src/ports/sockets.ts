@@ -1,9 +1,10 @@
 import type { TlsOptions } from '../model/http-options.ts'
 import { PromhiveError } from '../base/errors.ts'
+import { printAddress, type Address } from '../model/net/address.ts'
 import type { Clock } from './clock.ts'
 
 /**
- * Streams (TCP, TLS) and datagrams (UDP), for protocols other than HTTP: gossip, SMTP. Adapters: node/sockets.ts (the machine's sockets),
+ * Streams (TCP, TLS) and datagrams (UDP), for protocols other than HTTP: gossip, ZooKeeper. Adapters: node/sockets.ts (the machine's sockets),
  * simulated/sockets.ts (a virtual network with delays, losses and partitions). test/conformance/sockets.ts is the contract.
  * Errors are PromhiveError UNAVAILABLE with Go's messages: `dial tcp 10.0.0.1:25: connect: connection refused`.
  */
@@ -14,14 +15,13 @@ export interface Sockets {
   listen(at: Address, accept: (stream: Stream) => void, tls?: () => TlsServing): Promise<Listener>
   /** Calls `receive` for each packet to `at`. Resolves when the socket is bound. */
   datagrams(at: Address, receive: (packet: Uint8Array, from: Address) => void): Promise<Datagrams>
-  /** The addresses of a host, including those in the hosts file. For an address, returns the address. [] if there are none. */
+  /** The addresses of a host, including those in the hosts file, IPv4 first. An address returns itself. [] if there are none. */
   lookUp(host: string): Promise<readonly string[]>
   /** The addresses at which other machines may reach this one, without loopback and link-local addresses. */
   ownAddresses(): readonly string[]
 }
 
-/** `host` is an IP address without brackets. For listening and connecting, it may also be a name; '' means all interfaces. */
-export type Address = Readonly<{ host: string; port: number }>
+export { printAddress, type Address }
 
 export type ConnectOptions = Address &
   Readonly<{
@@ -110,9 +110,4 @@ export async function withDeadline<T>(
   } finally {
     timer.cancel()
   }
-}
-
-/** `10.0.0.1:25`, `[::1]:25`. */
-export function printAddress({ host, port }: Address): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }

@@ -4,6 +4,7 @@ import * as fs from 'node:fs'
 import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Disk, DiskFile } from '../disk.ts'
+import { isForeignFile } from '../foreign-files.ts'
 import { lockFile } from './lock.ts'
 
 export function nodeDisk(): Disk {
@@ -18,7 +19,10 @@ export function nodeDisk(): Disk {
     },
     list(path) {
       try {
-        return fs.readdirSync(path).sort()
+        return fs
+          .readdirSync(path)
+          .filter((name) => !isForeignFile(name))
+          .sort()
       } catch (thrown) {
         if (errnoOf(thrown) === 'ENOENT') return []
         throw diskError('list', path, thrown)

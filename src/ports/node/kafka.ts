@@ -1,9 +1,13 @@
 // Writes to Kafka. A library implements the protocol and the compressions. It is loaded with the first batch.
 import type { Broker, Producer } from '@platformatic/kafka'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { parseAddress } from '../../model/net/address.ts'
+import { nameToResolve } from '../http-url.ts'
 import type { KafkaFailure, KafkaProducer, KafkaProducerOptions, KafkaRecord } from '../kafka.ts'
-import { CredentialFiles } from './http/files.ts'
-import { TlsSource } from './http/tls.ts'
+import { certificateRemedy } from './net/errors.ts'
+import { CredentialFiles } from './net/files.ts'
+import { handshakeOptions } from './net/handshake.ts'
+import { TlsSource } from './net/tls.ts'
 
 // Naming the exports lets the bundler leave out the library's consumer and schema registry
 const load = async () => {
@@ -33,7 +37,10 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
   async function connect(): Promise<Client> {
     const { Producer, compatibilityPartitioner } = await load()
     if (isClosed) throw closedError()
-    return (client = new Producer({
+    // Certificate files are read again for each client, so renewed ones are used after a failure
+    const settings = tls?.current().options
+    const secure = { ...settings }
+    client = new Producer({
       clientId: options.clientId,
       bootstrapBrokers: addressesOf(options.brokers),
       compression: options.compression,
@@ -45,9 +52,12 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
       retries: 0,
       repeatOnStaleMetadata: false,
       metadataMaxAge: Number.MAX_SAFE_INTEGER,
-      // Certificate files are read again for each client, so renewed ones are used after a failure
-      ...(tls !== null && { tls: tls.current().options }),
-    }))
+      ...(settings !== undefined && { tls: secure, tlsServerName: false }),
+    })
+    // The library opens its own sockets. It has one set of TLS options for all brokers, which it reads right after this event
+    if (settings !== undefined)
+      client.connections.on('connecting', ({ broker }) => Object.assign(secure, handshakeOptions(settings, [broker.host])))
+    return client
   }
 
   async function attempt(key: Uint8Array, records: readonly KafkaRecord[]): Promise<KafkaFailure | null> {
@@ -98,14 +108,9 @@ const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.
 
 /** Leaves out addresses with an invalid port, for which the library would throw in an event handler. */
 function addressesOf(brokers: readonly string[]): Broker[] {
-  const addresses = brokers.map((broker) => {
-    const at = broker.endsWith(']') ? -1 : broker.lastIndexOf(':')
-    const host = (at < 0 ? broker : broker.slice(0, at)).replace(/^\[(.*)\]$/, '$1')
-    return { host, port: at < 0 ? defaultPort : Number(broker.slice(at + 1)) }
-  })
-  const valid = addresses.filter(({ port }) => Number.isInteger(port) && port > 0 && port < 65_536)
+  const valid = brokers.flatMap((broker) => parseAddress(broker, defaultPort) ?? []).filter(({ port }) => port > 0)
   if (valid.length === 0) throw new PromhiveError('CONFIG_INVALID', `no broker has a valid port: ${brokers.join(', ')}`)
-  return valid
+  return valid.map(({ host, port }) => ({ host: nameToResolve(host), port }))
 }
 
 /** @param isProducing false for errors before the batch was sent, which are never its fault */
@@ -116,7 +121,7 @@ function failureOf(thrown: unknown, isProducing: boolean): KafkaFailure {
   if (refusals.length > 0) return { kind: 'broker', message, isPermanent: isProducing && refusals.some((id) => permanentErrors.has(id)) }
   // The library has no codes for these two
   const kind = message.startsWith('Unknown topic ') ? 'broker' : /\btimed out\b/.test(message) ? 'timeout' : 'network'
-  return { kind, message, isPermanent: false }
+  return { kind, message: message + certificateRemedy(message), isPermanent: false }
 }
 
 /** The library wraps errors several times, and only the innermost ones name the cause. */

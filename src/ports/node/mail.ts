@@ -1,12 +1,15 @@
 // Sends mail with SMTP. A library implements the protocol and the format of mails. It is loaded with the first mail.
 import { once } from 'node:events'
-import { isIP } from 'node:net'
 import type { SMTPConnectionCustomAuthContext, SMTPConnectionSendInfo } from 'nodemailer/lib/smtp-connection'
-import { PromhiveError, messageOf } from '../../base/errors.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import type { Cancellation } from '../../base/cancel.ts'
+import { printAddress } from '../../model/net/address.ts'
 import type { Mail, MailServer, OutgoingMail } from '../mail.ts'
-import { CredentialFiles } from './http/files.ts'
-import { TlsSource, rootsOf } from './http/tls.ts'
+import { openSocket } from './net/dial.ts'
+import { canceledError, failureReason } from './net/errors.ts'
+import { CredentialFiles } from './net/files.ts'
+import { handshakeOptions } from './net/handshake.ts'
+import { TlsSource, rootsOf } from './net/tls.ts'
 
 const load = async () => {
   const [smtp, mime, addresses] = await Promise.all([
@@ -32,14 +35,17 @@ export function nodeMail(timeoutMs = 30_000): Mail {
       const message = await write(mail, loaded)
       // Reads certificate files and reports their errors before connecting
       const { options: tls } = new TlsSource(server.tls, files, rootsOf(process.env)).current()
+      // The library would ask DNS before /etc/hosts, and cache the address
+      const socket = await openSocket(server, timeoutMs, signal).catch((thrown: unknown) => Promise.reject(failure(thrown, server, signal)))
       const connection = new loaded.SmtpConnection({
+        connection: socket,
         host: server.host,
         port: server.port,
         name: server.hello,
         secure: server.implicitTls,
         requireTLS: server.requireTls && !server.implicitTls,
         ignoreTLS: !server.requireTls,
-        tls: { ...tls, ...(tls.servername === undefined && isIP(server.host) === 0 && { servername: server.host }) },
+        tls: handshakeOptions(tls, [server.host || 'localhost']),
         connectionTimeout: timeoutMs,
         greetingTimeout: timeoutMs,
         socketTimeout: timeoutMs,
@@ -107,7 +113,7 @@ async function deliver(
       broken,
       ended,
     ])
-  if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'context canceled')
+  if (signal.aborted) throw canceledError()
   signal.addEventListener('abort', abort)
   try {
     await step<void>((done) => connection.connect(done))
@@ -118,12 +124,16 @@ async function deliver(
     return { refused: info.rejected }
   } catch (thrown) {
     connection.close()
-    if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'context canceled')
-    if (thrown instanceof PromhiveError) throw thrown
-    throw new PromhiveError('UNAVAILABLE', `cannot send mail by ${server.host}:${server.port}: ${messageOf(thrown)}`, {}, thrown)
+    throw failure(thrown, server, signal)
   } finally {
     signal.removeEventListener('abort', abort)
   }
+}
+
+function failure(thrown: unknown, server: MailServer, signal: Cancellation): PromhiveError {
+  if (signal.aborted) return canceledError()
+  if (thrown instanceof PromhiveError) return thrown
+  return new PromhiveError('UNAVAILABLE', `cannot send mail by ${printAddress(server)}: ${failureReason(thrown)}`, {}, thrown)
 }
 
 /** The first mechanism that the server offers and for which there is a password or secret. */

@@ -1,11 +1,12 @@
-// Looks up DNS records with Node's resolver (c-ares), which repeats a question over TCP if the answer was cut off.
-// Search domains are added here.
+// Looks up DNS records with the name servers and search domains of the machine.
 // Source of the order of names: resolv.conf(5), prometheus discovery/dns.
-import type { Resolver as AresResolver } from 'node:dns/promises'
+import { getServers } from 'node:dns'
 import { readFileSync, statSync } from 'node:fs'
+import { isIP } from 'node:net'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { parseAddress, splitHostPort } from '../../model/net/address.ts'
 import type { RecordOf, RecordType, Resolver } from '../resolver.ts'
-import { NameServers } from './name-servers.ts'
+import { NameServers } from './net/name-servers.ts'
 
 export type ResolverOptions = Readonly<{
   /** Replaces the system's name servers: `address` or `address:port`. */
@@ -23,7 +24,9 @@ export function nodeResolver({ servers, resolvConf = '/etc/resolv.conf', timeout
   const current = (): System => {
     const version = versionOf(resolvConf)
     if (system === null || system.version !== version) {
-      system = { servers: new NameServers(servers, timeoutMs), ...searchDomains(resolvConf), version }
+      const { listed, isTcpOnly, ...domains } = readResolvConf(resolvConf)
+      const addresses = (servers ?? (listed.length > 0 ? listed : getServers())).flatMap((server) => parseAddress(server, 53) ?? [])
+      system = { servers: new NameServers(addresses, timeoutMs, isTcpOnly), ...domains, version }
     }
     return system
   }
@@ -33,7 +36,7 @@ export function nodeResolver({ servers, resolvConf = '/etc/resolv.conf', timeout
       let failure: unknown = null
       for (const candidate of namesToTry(name, search, ndots)) {
         try {
-          const found = await servers.ask((ares) => ask(ares, candidate, type))
+          const found = await servers.ask(candidate, type)
           // The name exists, possibly without such records, so no other names are tried
           if (found !== null) return found as unknown as readonly RecordOf[T][]
         } catch (thrown) {
@@ -53,48 +56,32 @@ function namesToTry(name: string, search: readonly string[], ndots: number): str
   return name.split('.').length > ndots ? [name, ...searched] : [...searched, name]
 }
 
-/** Null if the name does not exist; [] if it has no such records. */
-async function ask(ares: AresResolver, name: string, type: RecordType): Promise<readonly RecordOf[RecordType][] | null> {
-  try {
-    switch (type) {
-      case 'A':
-        return (await ares.resolve4(name)).map((address) => ({ address }))
-      case 'AAAA':
-        return (await ares.resolve6(name)).map((address) => ({ address }))
-      case 'SRV':
-        return (await ares.resolveSrv(name)).map((record) => ({ target: `${record.name}.`, port: record.port }))
-      case 'MX':
-        return (await ares.resolveMx(name)).map((record) => ({ target: `${record.exchange}.` }))
-      case 'NS':
-        return (await ares.resolveNs(name)).map((target) => ({ target: `${target}.` }))
-    }
-  } catch (thrown) {
-    const code = (thrown as { code?: string }).code
-    if (code === 'ENOTFOUND') return null
-    if (code === 'ENODATA') return []
-    throw thrown
-  }
-}
-
 function versionOf(path: string): string {
   const stat = statSync(path, { throwIfNoEntry: false })
   return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs}`
 }
 
-function searchDomains(path: string): { search: string[]; ndots: number } {
+function readResolvConf(path: string): { listed: string[]; isTcpOnly: boolean; search: string[]; ndots: number } {
+  const listed: string[] = []
+  let isTcpOnly = false
   let search: string[] = []
   let ndots = 1
   try {
     for (const line of readFileSync(path, 'utf8').split('\n')) {
-      const [word, ...rest] = line.trim().split(/\s+/)
+      const [word, ...rest] = line
+        .replace(/[#;].*/, '')
+        .trim()
+        .split(/\s+/)
+      if (word === 'nameserver' && isIP(splitHostPort(rest[0] ?? '').host) !== 0) listed.push(rest[0]!)
       if (word === 'domain') search = rest.slice(0, 1)
       if (word === 'search') search = rest
       if (word !== 'options') continue
+      isTcpOnly ||= rest.some((option) => /^(use-?vc|tcp)$/.test(option))
       const given = rest.findLast((option) => /^ndots:\d+$/.test(option))
       if (given !== undefined) ndots = Math.min(15, Number(given.slice('ndots:'.length)))
     }
   } catch {
     // The file is missing, so there are no search domains
   }
-  return { search: search.map((domain) => domain.replace(/\.$/, '')), ndots }
+  return { listed, isTcpOnly, search: search.map((domain) => domain.replace(/\.$/, '')), ndots }
 }

@@ -1,16 +1,10 @@
 // Streams and datagrams of the machine. A socket is read only when a caller waits for data, so that slow readers slow down the sender.
-import * as dgram from 'node:dgram'
 import * as net from 'node:net'
 import { networkInterfaces } from 'node:os'
-import {
-  connect as connectTls,
-  createServer as createTlsServer,
-  TLSSocket,
-  type ConnectionOptions,
-  type TlsOptions as TlsServerOptions,
-} from 'node:tls'
-import { PromhiveError } from '../../base/errors.ts'
+import { createServer as createTlsServer, TLSSocket, type TlsOptions as TlsServerOptions } from 'node:tls'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { TlsOptions } from '../../model/http-options.ts'
+import { unmapped } from '../../model/net/address.ts'
 import { trustAnyOf } from '../../model/tls-as-in-go.ts'
 import {
   printAddress,
@@ -22,11 +16,13 @@ import {
   type Stream,
   type TlsServing,
 } from '../sockets.ts'
-import { dial } from './http/dial.ts'
-import { failureReason } from './http/errors.ts'
-import { CredentialFiles } from './http/files.ts'
-import { machineNames } from './http/lookup.ts'
-import { TlsSource } from './http/tls.ts'
+import { openSocket } from './net/dial.ts'
+import { failureReason } from './net/errors.ts'
+import { CredentialFiles } from './net/files.ts'
+import { handshake } from './net/handshake.ts'
+import { listenTcp, listenUdp } from './net/listen.ts'
+import { addressesOf } from './net/lookup.ts'
+import { TlsSource } from './net/tls.ts'
 import { nextTurn } from './turn.ts'
 
 export function nodeSockets(): Sockets {
@@ -35,7 +31,7 @@ export function nodeSockets(): Sockets {
     connect: (options) => connect(options, files),
     listen: (at, accept, serving) => listen(at, accept, serving, files),
     datagrams,
-    lookUp: (host) => (net.isIP(host) !== 0 ? Promise.resolve([host]) : machineNames(host).catch(() => [])),
+    lookUp: (host) => addressesOf(host).catch(() => []),
     ownAddresses: () =>
       Object.values(networkInterfaces())
         .flatMap((list) => list ?? [])
@@ -50,50 +46,18 @@ function unavailable(thrown: unknown): PromhiveError {
 
 async function connect(options: ConnectOptions, files: CredentialFiles): Promise<Stream> {
   const { host, port, timeoutMs } = options
-  const secure = options.tls === undefined ? null : clientTls(options.tls, host, files)
-  const late = new PromhiveError('QUERY_TIMEOUT', `dial tcp ${printAddress(options)}: i/o timeout`, { timeoutMs })
-  let giveUp = (): void => {}
-  const timer = setTimeout(() => giveUp(), timeoutMs)
-  let whole: net.Socket
+  const tls = options.tls === undefined ? null : new TlsSource(options.tls, files).current().options
+  const late = new AbortController()
+  const timer = setTimeout(() => late.abort(), timeoutMs)
   try {
-    const socket = await new Promise<net.Socket>((resolve, reject) => {
-      const cancel = dial({ host, port }, machineNames, undefined, performance.now() + timeoutMs + 1_000, (failed, connected) =>
-        connected === null ? reject(unavailable(failed)) : resolve(connected),
-      )
-      giveUp = () => (cancel(), reject(late))
-    })
-    whole = secure === null ? socket : connectTls({ ...secure, socket })
-    giveUp = () => void whole.destroy(late)
-    if (secure !== null) await opened(whole, 'secureConnect', socket)
+    const socket = await openSocket({ host, port }, timeoutMs + 1_000, late.signal)
+    return new NodeStream(tls === null ? socket : await handshake(socket, tls, [host]), files)
+  } catch (thrown) {
+    if (late.signal.aborted) throw new PromhiveError('QUERY_TIMEOUT', `dial tcp ${printAddress(options)}: i/o timeout`, { timeoutMs })
+    throw unavailable(thrown)
   } finally {
     clearTimeout(timer)
   }
-  return new NodeStream(whole, files)
-}
-
-function clientTls(options: TlsOptions, host: string, files: CredentialFiles): ConnectionOptions {
-  const ready = new TlsSource(options, files).current().options
-  // An address cannot be sent as a server name, but a certificate may be valid for it
-  return { servername: net.isIP(host) === 0 ? host : '', host, ...ready }
-}
-
-/** Resolves at the event, or rejects with the reason why it does not happen. */
-function opened(socket: net.Socket, event: string, under: net.Socket = socket): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const fail = (thrown?: Error): void => {
-      socket.destroy()
-      reject(unavailable(thrown ?? new Error('EOF')))
-    }
-    const closed = (): void => fail()
-    under.once('error', fail)
-    if (under !== socket) socket.once('error', fail)
-    socket.once('close', closed)
-    socket.once(event, () => {
-      under.off('error', fail)
-      socket.off('error', fail).off('close', closed)
-      resolve()
-    })
-  })
 }
 
 class NodeStream implements Stream {
@@ -109,7 +73,7 @@ class NodeStream implements Stream {
     this.#socket = socket
     this.#files = files
     this.secure = socket instanceof TLSSocket
-    this.remote = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 }
+    this.remote = { host: unmapped(socket.remoteAddress ?? ''), port: socket.remotePort ?? 0 }
     socket.on('error', this.#onError).on('readable', this.#onChange).on('end', this.#onEnd).on('close', this.#onClose)
   }
   readonly #onError = (thrown: Error): void => {
@@ -149,10 +113,9 @@ class NodeStream implements Stream {
     this.#socket.end()
   }
   async startTls(options: TlsOptions, serverName: string): Promise<Stream> {
-    const secure = clientTls(options, serverName, this.#files)
+    const tls = new TlsSource(options, this.#files).current().options
     this.#socket.off('error', this.#onError).off('readable', this.#onChange).off('end', this.#onEnd).off('close', this.#onClose)
-    const socket = connectTls({ ...secure, socket: this.#socket })
-    await opened(socket, 'secureConnect', this.#socket)
+    const socket = await handshake(this.#socket, tls, [serverName]).catch((thrown: unknown) => Promise.reject(unavailable(thrown)))
     return new NodeStream(socket, this.#files)
   }
   close(): void {
@@ -192,18 +155,14 @@ async function listen(
     })
     server = secure
   }
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', (thrown) =>
-      reject(new PromhiveError('UNAVAILABLE', `listen tcp ${printAddress(at)}: ${thrown.message}`, {}, thrown)),
-    )
-    server.listen({ port: at.port, ...(at.host !== '' && { host: at.host }) }, resolve)
+  const address = await listenTcp(server, at).catch((thrown: unknown) => {
+    throw new PromhiveError('UNAVAILABLE', `listen tcp ${printAddress(at)}: ${messageOf(thrown)}`, {}, thrown)
   })
   // For example too many open files: clients then wait until there are fewer
   server.on('error', () => {})
   server.unref()
-  const { address, port } = server.address() as net.AddressInfo
   return {
-    address: { host: address, port },
+    address,
     async close() {
       // Does not wait for the callback, because it comes only after all streams have ended
       server.close()
@@ -226,20 +185,15 @@ function nodeServing(serving: TlsServing): TlsServerOptions {
 }
 
 async function datagrams(at: Address, receive: (packet: Uint8Array, from: Address) => void): Promise<Datagrams> {
-  const isV6 = at.host.includes(':')
-  const socket = dgram.createSocket({ type: isV6 ? 'udp6' : 'udp4', recvBufferSize: 2 << 20 })
-  // A socket for all IPv6 interfaces also receives IPv4 packets, whose addresses have another form
-  socket.on('message', (packet, { address, port }) => receive(packet, { host: address.replace(/^::ffff:(?=[\d.]+$)/, ''), port }))
-  await new Promise<void>((resolve, reject) => {
-    socket.once('error', (thrown) =>
-      reject(new PromhiveError('UNAVAILABLE', `listen udp ${printAddress(at)}: ${thrown.message}`, {}, thrown)),
-    )
-    socket.bind({ port: at.port, ...(at.host !== '' && { address: at.host }) }, resolve)
+  const socket = await listenUdp(at).catch((thrown: unknown) => {
+    throw new PromhiveError('UNAVAILABLE', `listen udp ${printAddress(at)}: ${messageOf(thrown)}`, {}, thrown)
   })
+  socket.on('message', (packet, { address, port }) => receive(packet, { host: unmapped(address), port }))
   // Packets may be lost, so errors of sending are ignored
   socket.on('error', () => {})
   socket.unref()
   const { address, port } = socket.address()
+  const isV6 = net.isIPv6(address)
   let open = true
   return {
     address: { host: address, port },

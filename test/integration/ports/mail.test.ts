@@ -101,7 +101,7 @@ it('arrives whole, in two forms', async () => {
 
 it.each<[string, SMTPServerOptions, Partial<MailServer>, string[]]>([
   ['STARTTLS and PLAIN', { authMethods: ['PLAIN', 'LOGIN'] }, { requireTls: true, login }, ['PLAIN u']],
-  ['LOGIN without TLS, as Alertmanager', { authMethods: ['LOGIN'] }, { host: '127.1', login }, ['LOGIN u']],
+  ['LOGIN without TLS, as Alertmanager', { authMethods: ['LOGIN'] }, { host: 'localhost.', login }, ['LOGIN u']],
   ['implicit TLS and LOGIN', { secure: true, authMethods: ['LOGIN'] }, { implicitTls: true, login }, ['LOGIN u']],
   [
     'CRAM-MD5 with a secret of its own',
@@ -119,7 +119,7 @@ it.each<[string, SMTPServerOptions, Partial<MailServer>, string[]]>([
 it.each<[string, SMTPServerOptions, Partial<MailServer>, Partial<OutgoingMail>, string, RegExp]>([
   ['a wrong password', {}, { login: { ...login, password: 'x' } }, {}, 'UNAVAILABLE', /wrong password/],
   ['no STARTTLS though it is required', { disabledCommands: ['STARTTLS'] }, { requireTls: true }, {}, 'UNAVAILABLE', /STARTTLS/],
-  ['PLAIN without TLS', { authMethods: ['PLAIN'] }, { host: '127.1', login }, {}, 'UNAVAILABLE', /unencrypted/],
+  ['PLAIN without TLS', { authMethods: ['PLAIN'] }, { host: 'localhost.', login }, {}, 'UNAVAILABLE', /unencrypted/],
   ['a certificate nobody signed', {}, { requireTls: true, tls: { ...trusting, ca: '' } }, {}, 'UNAVAILABLE', /certificate/],
   ['a CA that is none', {}, { requireTls: true, tls: { ...trusting, ca: 'x' } }, {}, 'CONFIG_INVALID', /CA cert/],
   ['an address that is none', {}, {}, { to: 'ops' }, 'BAD_REQUEST', /'to' is no address: "ops"/],

@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
 import os from 'node:os'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { race } from '../../../src/ports/node/http/dial.ts'
+import { race } from '../../../src/ports/node/net/dial.ts'
 import { nodeSockets } from '../../../src/ports/node/sockets.ts'
 
 it.each(['localhost', '127.0.0.1'])('connecting to an invalid port of %s is an expected error', async (host) => {

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { systemRoots } from '../../../src/ports/node/http/roots.ts'
+import { systemRoots } from '../../../src/ports/node/net/roots.ts'
 import { caCertificate, clientCertificate, serverCertificate } from '../../support/certificates.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-roots-'))

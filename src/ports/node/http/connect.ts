@@ -1,24 +1,18 @@
 // Establishes connections: TCP or a Unix socket, then proxies and TLS.
 //
 //   dial ─▶ TLS to the proxy ─▶ tunnel (CONNECT | SOCKS5) ─▶ TLS to the target, which selects HTTP/2 or HTTP/1.1
-import * as net from 'node:net'
-import type { SecureContext, TLSSocket } from 'node:tls'
+import type * as net from 'node:net'
 import { PromhiveError } from '../../../base/errors.ts'
+import { printAddress, type Address } from '../../../model/net/address.ts'
 import { unescaped } from '../../http-request.ts'
+import { handshake, type TlsConnect } from '../net/handshake.ts'
 import type { Dial } from './counts.ts'
-import type { Dialed, Endpoint } from './dial.ts'
-import { ProxyConnectError } from './errors.ts'
+import type { Dialed, Endpoint } from '../net/dial.ts'
+import { ProxyConnectError } from '../net/errors.ts'
 import { proxyAuthorization } from './proxy-rules.ts'
 
 /** Limit of a proxy's response to CONNECT. */
 const proxyResponseBytesMax = 64 << 10
-/** Number of TLS sessions that are kept for resumption, which saves both sides most of a handshake. */
-const tlsSessionsMax = 100
-
-/**
- * Settings for a TLS connection. `servername` replaces the target's name. `known`: fingerprint of a certificate that needs no authority.
- */
-export type TlsConnect = Readonly<{ secureContext: SecureContext; rejectUnauthorized: boolean; servername?: string; known?: string }>
 
 /** How a request reaches its target: the endpoint to dial, and the proxy and TLS layers. */
 export type Route = Readonly<{
@@ -29,7 +23,7 @@ export type Route = Readonly<{
   layers: Layers | null
 }>
 export type Layers = Readonly<{
-  target: Readonly<{ host: string; port: number }>
+  target: Address
   /** TLS to the target; null for plain HTTP. */
   tls: TlsConnect | null
   http2: boolean
@@ -84,61 +78,18 @@ async function build(first: net.Socket, { target, tls, http2, proxy }: Layers): 
   let socket = first
   if (proxy !== null) {
     if (proxy.tls !== null) {
-      const host = proxy.url.hostname.replace(/^\[|\]$/g, '')
-      socket = await secure(socket, proxy.tls, { host, port: 0 }, false).catch((thrown: unknown) => {
+      socket = await handshake(socket, proxy.tls, [proxy.url.hostname], ['http/1.1']).catch((thrown: unknown) => {
         throw new ProxyConnectError(thrown as Error)
       })
     }
     if (proxy.tunnel && proxy.url.protocol.startsWith('socks5')) await socksTunnel(socket, proxy.url, target)
     else if (proxy.tunnel) await connectTunnel(socket, proxy.url, target, proxy.headers)
   }
-  return tls === null ? socket : secure(socket, tls, target, http2)
+  return tls === null ? socket : handshake(socket, tls, [target.host], http2 ? ['h2', 'http/1.1'] : ['http/1.1'])
 }
 
-type Target = Layers['target']
-
-const tlsSessions = new WeakMap<SecureContext, Map<string, Buffer>>()
-
-function secure(socket: net.Socket, options: TlsConnect, { host, port }: Target, http2: boolean): Promise<TLSSocket> {
-  const { connect: connectTls } = process.getBuiltinModule('node:tls')
-  const { secureContext, rejectUnauthorized, known } = options
-  const name = (options.servername ?? host).replace(/%.*$/, '') // without the zone of an address, which is only valid on this machine
-  const sessions = tlsSessions.get(secureContext) ?? new Map<string, Buffer>()
-  tlsSessions.set(secureContext, sessions)
-  const key = `${name}:${port}`
-  // A resumed session does not show the certificate
-  const session = known === undefined ? sessions.get(key) : undefined
-  return new Promise((resolve, reject) => {
-    const secured = connectTls({
-      socket,
-      secureContext,
-      rejectUnauthorized: rejectUnauthorized && known === undefined,
-      host: name, // the certificate must be valid for this name
-      ...(net.isIP(name) === 0 && { servername: name }),
-      ALPNProtocols: http2 ? ['h2', 'http/1.1'] : ['http/1.1'],
-      ...(session !== undefined && { session }),
-    })
-    const failed = (error: Error): void => {
-      sessions.delete(key)
-      secured.destroy()
-      reject(error)
-    }
-    secured.on('session', (fresh) => {
-      if (sessions.size >= tlsSessionsMax) sessions.delete(sessions.keys().next().value!)
-      sessions.set(key, fresh)
-    })
-    secured.on('error', () => {})
-    secured.once('error', failed).once('secureConnect', () => {
-      if (known !== undefined && !secured.authorized && secured.getPeerCertificate().fingerprint256 !== known)
-        return failed(new Error(`the certificate is not the one that was expected, and ${String(secured.authorizationError)}`))
-      secured.off('error', failed)
-      resolve(secured)
-    })
-  })
-}
-
-async function connectTunnel(socket: net.Socket, proxy: URL, { host, port }: Target, headers: Proxy['headers']): Promise<void> {
-  const authority = `${host.includes(':') ? `[${host}]` : host}:${port}`
+async function connectTunnel(socket: net.Socket, proxy: URL, target: Address, headers: Proxy['headers']): Promise<void> {
+  const authority = printAddress(target)
   let head = `CONNECT ${authority} HTTP/1.1\r\nHost: ${authority}\r\n`
   for (const [name, values] of Object.entries(headers)) for (const value of values) head += `${name}: ${value.replace(/[\r\n]/g, ' ')}\r\n`
   const authorization = proxyAuthorization(proxy)
@@ -155,7 +106,7 @@ async function connectTunnel(socket: net.Socket, proxy: URL, { host, port }: Tar
 }
 
 /** RFC 1928 with RFC 1929 names and passwords. The proxy resolves the target's name, as in Go. */
-async function socksTunnel(socket: net.Socket, proxy: URL, { host, port }: Target): Promise<void> {
+async function socksTunnel(socket: net.Socket, proxy: URL, { host, port }: Address): Promise<void> {
   const user = Buffer.from(unescaped(proxy.username), 'latin1')
   const password = Buffer.from(unescaped(proxy.password), 'latin1')
   const withPassword = user.length > 0

@@ -3,7 +3,7 @@ import type { Cancellation } from '../../../base/cancel.ts'
 import type { PromhiveError } from '../../../base/errors.ts'
 import { BodyMemory, type BodyBuffer } from '../../body-buffer.ts'
 import type { Route } from './connect.ts'
-import { canceledError, deadlineError } from './errors.ts'
+import { canceledError, deadlineError } from '../net/errors.ts'
 
 /** `packed`: the body is in gzip or zstd, and in this buffer, which has to be freed after decompression. */
 export type RawResponse = { status: number; headers: Record<string, string>; body: Uint8Array<ArrayBuffer>; packed?: BodyBuffer }

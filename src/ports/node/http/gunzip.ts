@@ -8,7 +8,7 @@ import { constants } from 'node:zlib'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { BodyBuffer } from '../../body-buffer.ts'
 import type { Deadline } from './exchange.ts'
-import { tooLarge } from './errors.ts'
+import { tooLarge } from '../net/errors.ts'
 import { nextTurn } from '../turn.ts'
 
 /** Bytes that are decompressed at a time, which takes about a millisecond. Other work runs in between. */

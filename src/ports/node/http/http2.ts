@@ -10,7 +10,7 @@ import type { TLSSocket } from 'node:tls'
 import { BodyBuffer } from '../../body-buffer.ts'
 import { contentLength, headerText, noHeaders } from './response-parser.ts'
 import type { Route } from './connect.ts'
-import { tooLarge } from './errors.ts'
+import { tooLarge } from '../net/errors.ts'
 import { ExchangeError, isConnectionClosed, packedMemory, type Exchange } from './exchange.ts'
 import { isPacked } from './zstd.ts'
 

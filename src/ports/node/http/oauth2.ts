@@ -5,7 +5,7 @@ import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { OAuth2Options } from '../../../model/http-options.ts'
 import type { HttpResponse, HttpClient } from '../../http.ts'
 import { byteText } from '../../http-request.ts'
-import type { CredentialFiles } from './files.ts'
+import type { CredentialFiles } from '../net/files.ts'
 
 const jwtBearer = 'urn:ietf:params:oauth:grant-type:jwt-bearer'
 /** Tokens are renewed this long before they expire, so that they are still valid when they arrive. */

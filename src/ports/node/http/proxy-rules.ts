@@ -2,6 +2,7 @@
 // and for proxy_from_environment.
 import { BlockList, isIP } from 'node:net'
 import type { HttpClientOptions } from '../../../model/http-options.ts'
+import { splitHostPort } from '../../../model/net/address.ts'
 import { unescaped } from '../../http-request.ts'
 import { parseHttpUrl } from '../../http-url.ts'
 
@@ -57,7 +58,7 @@ function exemption(noProxy: string): (url: URL) => boolean {
       if (Number(network[2]) <= (kind === 'ipv4' ? 32 : 128)) networks.addSubnet(network[1]!, Number(network[2]), kind)
       continue
     }
-    const { host, port } = splitPort(item)
+    const { host, port } = splitHostPort(item)
     if (host === '') continue
     if (isIP(host) !== 0) {
       addresses.push({ address: host, port })
@@ -85,14 +86,6 @@ function exemption(noProxy: string): (url: URL) => boolean {
 const loopback = new BlockList()
 loopback.addSubnet('127.0.0.0', 8, 'ipv4')
 loopback.addAddress('::1', 'ipv6')
-
-/** Parses `host:port`, `[v6]:port`, an IPv6 address or a host. */
-function splitPort(text: string): { host: string; port: string } {
-  const bracketed = /^\[([^\]]+)\](?::(\d+))?$/.exec(text)
-  if (bracketed !== null) return { host: bracketed[1]!, port: bracketed[2] ?? '' }
-  const plain = /^([^:]*):(\d+)$/.exec(text)
-  return plain === null ? { host: text, port: '' } : { host: plain[1]!, port: plain[2]! }
-}
 
 /** `Basic …` for the user in the proxy's URL; null if there is none. */
 export function proxyAuthorization(proxy: URL): string | null {

@@ -7,7 +7,7 @@
 //
 // Only lines and the body are copied. Error messages are those of Go's net/http, which Prometheus' users know.
 import type { BodyBuffer } from '../../body-buffer.ts'
-import { tooLarge } from './errors.ts'
+import { tooLarge } from '../net/errors.ts'
 import { isPacked } from './zstd.ts'
 
 /**

@@ -5,7 +5,7 @@ import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { readZstdFrame } from '../../../base/zstd-frame.ts'
 import { BodyBuffer } from '../../body-buffer.ts'
 import type { Deadline } from './exchange.ts'
-import { tooLarge } from './errors.ts'
+import { tooLarge } from '../net/errors.ts'
 
 /** Limit of the window that a sender may require: 8 MiB, as in Prometheus. */
 const windowLogMax = 23

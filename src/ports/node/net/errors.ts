@@ -1,6 +1,7 @@
-// Errors of requests with the texts of Go's net/http, which Prometheus' users know:
+// Errors of connections and requests with the texts of Go, which Prometheus' users know:
 // `Get "http://a:9100/metrics": dial tcp 127.0.0.1:9100: connect: connection refused`.
 import { PromhiveError } from '../../../base/errors.ts'
+import { printAddress } from '../../../model/net/address.ts'
 
 export function deadlineError(): PromhiveError {
   return new PromhiveError('QUERY_TIMEOUT', 'context deadline exceeded')
@@ -50,7 +51,6 @@ const lookupReasons: Readonly<Record<string, string>> = {
   ETIMEOUT: 'i/o timeout',
   EBADNAME: 'no such host',
   ESERVFAIL: 'server misbehaving',
-  EREFUSED: 'server misbehaving',
 }
 
 const certificateReasons: Readonly<Record<string, string>> = {
@@ -64,6 +64,22 @@ const certificateReasons: Readonly<Record<string, string>> = {
   CERT_REVOKED: 'certificate has been revoked',
 }
 
+/** Certificates that Go may accept and OpenSSL does not. They are recognized by OpenSSL's message, because libraries replace the code. */
+const remedies: readonly (readonly [RegExp, string])[] = [
+  [/self.signed certificate(?! in)/, "its subject equals its issuer, so add the server's certificate itself to the CA file"],
+  [
+    /certificate signature failure/,
+    "if the CA file has several authorities of one name, put the server's first, or issue its certificate with an authorityKeyIdentifier",
+  ],
+  [/(unsuitable|unsupported) certificate purpose/, 'issue it with keyUsage=digitalSignature and extendedKeyUsage=serverAuth'],
+]
+
+/** What to append to a message about a refused certificate; '' for other messages. */
+export function certificateRemedy(message: string): string {
+  const remedy = remedies.find(([pattern]) => pattern.test(message))?.[1]
+  return remedy === undefined ? '' : `; ${remedy}`
+}
+
 /** The part of the message after the URL. */
 export function failureReason(thrown: unknown): string {
   if (!(thrown instanceof Error)) return String(thrown)
@@ -74,18 +90,17 @@ export function failureReason(thrown: unknown): string {
   if (error.syscall === 'connect') {
     const why = connectReasons[code] ?? code
     if (error.port === undefined) return `dial unix ${error.address ?? ''}: connect: ${why}`
-    const address = error.address?.includes(':') ? `[${error.address}]` : error.address
-    return `dial tcp ${address}:${error.port}: connect: ${why}`
+    return `dial tcp ${printAddress({ host: error.address ?? '', port: error.port })}: connect: ${why}`
   }
   if (error.syscall === 'getaddrinfo') return `dial tcp: lookup ${error.hostname}: ${lookupReasons[code] ?? code}`
   const certificate = certificateReasons[code]
-  if (certificate !== undefined) return `tls: failed to verify certificate: x509: ${certificate}`
+  if (certificate !== undefined) return `tls: failed to verify certificate: x509: ${certificate}${certificateRemedy(error.message)}`
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return `tls: failed to verify certificate: x509: ${error.reason ?? error.message}`
-  if (/wrong version number|http request/i.test(error.message) && code.startsWith('E'))
+  if (/wrong version number|http request/i.test(error.message) && /^(ERR_SSL|EPROTO$)/.test(code))
     return 'http: server gave HTTP response to HTTPS client'
   if (code === 'ERR_HTTP2_STREAM_ERROR') return error.message.replace(/^.*NGHTTP2_(\w+)$/, 'stream error: $1; received from peer')
   if (code.startsWith('ERR_SSL_')) return `remote error: tls: ${error.reason ?? error.message}`
   if (code === 'ECONNRESET') return 'read: connection reset by peer'
   if (code === 'EPIPE') return 'write: broken pipe'
-  return error.message
+  return error.message + certificateRemedy(error.message)
 }

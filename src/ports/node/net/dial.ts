@@ -2,9 +2,12 @@
 // of the other family when the first ones have failed or not answered for 300 ms. The available time is divided between the addresses.
 import * as net from 'node:net'
 import { networkInterfaces } from 'node:os'
-import type { HostLookup } from './lookup.ts'
+import type { Cancellation } from '../../../base/cancel.ts'
+import type { Address } from '../../../model/net/address.ts'
+import { canceledError } from './errors.ts'
+import { machineNames, type HostLookup } from './lookup.ts'
 
-export type Endpoint = Readonly<{ host: string; port: number }> | Readonly<{ path: string }>
+export type Endpoint = Address | Readonly<{ path: string }>
 export type Dialed = (error: Error | null, socket: net.Socket | null) => void
 
 const otherFamilyAfterMs = 300
@@ -22,7 +25,8 @@ const options = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 
 export function dial(to: Endpoint, lookup: HostLookup, onread: net.OnReadOpts | undefined, dueMs: number, done: Dialed): () => void {
   const read = onread === undefined ? {} : { onread }
   if ('path' in to) return attempt(() => net.connect({ path: to.path, ...read }), dueMs, done)
-  const { host, port } = to
+  const { port } = to
+  const host = to.host || 'localhost'
   const connect = (address: string): net.Socket => net.connect({ host: address, port, ...options, ...read })
   if (net.isIP(host) !== 0) return attempt(() => connect(host), dueMs, done)
   let cancel = (): void => {}
@@ -46,6 +50,26 @@ export function dial(to: Endpoint, lookup: HostLookup, onread: net.OnReadOpts | 
     cancelled = true
     cancel()
   }
+}
+
+/** `dial` for protocols other than HTTP. The signal also destroys the socket after it has connected. */
+export function openSocket(to: Address, timeoutMs: number, signal: Cancellation): Promise<net.Socket> {
+  return new Promise((resolve, reject) => {
+    if (signal.aborted) return reject(canceledError())
+    let opened: net.Socket | undefined
+    const abort = (): void => {
+      cancel()
+      opened?.destroy()
+      reject(canceledError())
+    }
+    const release = (): void => signal.removeEventListener('abort', abort)
+    const cancel = dial(to, machineNames, undefined, performance.now() + timeoutMs, (error, socket) => {
+      if (socket !== null) return resolve((opened = socket.once('close', release)))
+      release()
+      reject(error)
+    })
+    signal.addEventListener('abort', abort)
+  })
 }
 
 function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => void {

@@ -1,5 +1,6 @@
 // Finds the certificate authorities that the system trusts, like Go on Linux: SSL_CERT_FILE or the first existing bundle of a distribution,
 // and the files in SSL_CERT_DIR or the usual directories.
+import { X509Certificate } from 'node:crypto'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -48,4 +49,26 @@ export function certificatesIn(path: string): string[] | null {
     return null
   }
   return (text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).map((one) => one.replaceAll('\r', ''))
+}
+
+/** What `openssl x509 -addtrust serverAuth` appends to a certificate. */
+const trustedForServers = Buffer.from('300c300a06082b06010505070301', 'hex')
+
+/** The certificates of a `ca_file`, one by one: Go skips a damaged one, whereas OpenSSL would also ignore all that follow it. */
+export function authoritiesIn(text: string): string[] {
+  return (text.match(/(?<=^(?:\xef\xbb\xbf)?)-----BEGIN [\w ]*CERTIFICATE-----[^-]+-----END [\w ]*CERTIFICATE-----/gm) ?? []).flatMap(
+    (pem) => {
+      try {
+        const { ca, subjectAltName, keyUsage: extendedUsage, raw } = new X509Certificate(pem)
+        if (!ca || subjectAltName === undefined || extendedUsage !== undefined || pem.includes('BEGIN TRUSTED')) return pem
+        // An authority with names may be the server itself. OpenSSL wants that stated if its key is marked only for signing certificates
+        const lines = Buffer.concat([raw, trustedForServers])
+          .toString('base64')
+          .replace(/.{1,64}/g, '$&\n')
+        return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----`
+      } catch {
+        return []
+      }
+    },
+  )
 }

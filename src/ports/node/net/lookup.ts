@@ -40,6 +40,11 @@ let machine: HostLookup | null = null
 /** Looks up names with the settings of this machine. */
 export const machineNames: HostLookup = (host) => (machine ??= hostLookup())(host)
 
+/** The addresses of a name or an IP address, those of IPv4 first. */
+export async function addressesOf(host: string): Promise<string[]> {
+  return isIP(host) !== 0 ? [host] : (await machineNames(host)).toSorted((a, b) => isIP(a) - isIP(b))
+}
+
 /** Asks for addresses of both families. Returns [] if the name does not exist. */
 async function askBoth(resolver: Resolver, host: string): Promise<readonly string[]> {
   const ask = async (type: 'A' | 'AAAA'): Promise<readonly string[]> => (await resolver.resolve(host, type)).map(({ address }) => address)

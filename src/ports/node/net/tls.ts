@@ -3,9 +3,9 @@ import { createSecureContext, DEFAULT_CIPHERS, type SecureContext, type SecureCo
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { TlsOptions, TlsVersion } from '../../../model/http-options.ts'
 import { ciphersAsInGo } from '../../../model/tls-as-in-go.ts'
-import type { TlsConnect } from './connect.ts'
+import type { TlsConnect } from './handshake.ts'
 import type { CredentialFiles } from './files.ts'
-import { certificatesIn, systemRoots } from './roots.ts'
+import { authoritiesIn, certificatesIn, systemRoots } from './roots.ts'
 
 /** Settings for a connection. `version` increases when files change, so that connections with the old ones can be closed. */
 export type TlsSettings = Readonly<{ version: number; options: TlsConnect }>
@@ -88,11 +88,11 @@ export class TlsSource {
     if (o.maxVersion !== '') context.maxVersion = versions[o.maxVersion]
     // An empty file, such as one that is being replaced, must not make the system's authorities trusted
     if (ca !== '' || (o.caFile !== '' && !o.insecureSkipVerify)) {
-      if (!ca.includes('-----BEGIN ')) throw invalid(`unable to use specified CA cert ${where(o.caFile)}`)
-      context.ca = ca
+      context.ca = authoritiesIn(ca)
+      if (context.ca.length === 0 && !(o.insecureSkipVerify && ca.includes('-----BEGIN ')))
+        throw invalid(`unable to use specified CA cert ${where(o.caFile)}: it has no certificate in PEM format`)
       // As in Go, any certificate in the file is trusted, including that of an intermediate authority or of the server itself
       context.allowPartialTrustChain = true
-      make(context, `unable to use specified CA cert ${where(o.caFile)}`)
     }
     // Authorities are not needed if certificates are not verified
     else if (!o.insecureSkipVerify) Object.assign(context, this.#roots.options(), { ciphers: context.ciphers })

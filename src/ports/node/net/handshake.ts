@@ -1,0 +1,58 @@
+// The client's side of TLS for all protocols: the name that is sent, and the names for which a certificate is valid.
+// OpenSSL verifies the chain. Sessions are never resumed, because that would skip the check whether the certificate has expired.
+import { isIP, type Socket } from 'node:net'
+import { checkServerIdentity, connect, type ConnectionOptions, type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls'
+import { unmapped } from '../../../model/net/address.ts'
+
+/** `servername` replaces the host's name. `known`: fingerprint of a certificate that needs no authority. */
+export type TlsConnect = Readonly<{ secureContext: SecureContext; rejectUnauthorized: boolean; servername?: string; known?: string }>
+
+/**
+ * Options of tls.connect, for libraries that call it themselves.
+ * @param hosts the certificate must be valid for one of them. The first one is sent to the server.
+ */
+export function handshakeOptions({ secureContext, rejectUnauthorized, servername }: TlsConnect, hosts: readonly string[]) {
+  // Brackets, a zone and a final dot only say how to reach the host. Servers written in Go refuse the dot (RFC 6066, section 3)
+  const names = (servername === undefined ? hosts : [servername]).map((name) => unmapped(name.replace(/^\[|\]$|%.*$|\.$/g, '')))
+  return {
+    secureContext,
+    rejectUnauthorized,
+    servername: isIP(names[0]!) === 0 ? names[0]! : '',
+    checkServerIdentity(_: string, certificate: PeerCertificate): Error | undefined {
+      const errors = names.map((name) => (isValidFor(name, certificate) ? undefined : checkServerIdentity(name, certificate)))
+      return errors.includes(undefined) ? undefined : errors[0]
+    },
+  } satisfies ConnectionOptions
+}
+
+/** Node refuses wildcards with a single further label, such as `*.lan`. Go accepts them. */
+function isValidFor(name: string, { subjectaltname = '' }: PeerCertificate): boolean {
+  const domain = /^[\w-]+(\.[a-z][\w-]*)$/.exec(name.toLowerCase())?.[1]
+  // Node escapes commas inside of names, so none can pose as two
+  return domain !== undefined && subjectaltname.toLowerCase().split(', ').includes(`dns:*${domain}`)
+}
+
+/** Switches a connected socket to TLS. To cancel, destroy the socket. @param protocols offered by ALPN. */
+export function handshake(socket: Socket, settings: TlsConnect, hosts: readonly string[], protocols?: string[]): Promise<TLSSocket> {
+  const { known } = settings
+  return new Promise((resolve, reject) => {
+    const secured = connect({
+      ...handshakeOptions(settings, hosts),
+      ...(known !== undefined && { rejectUnauthorized: false }),
+      ...(protocols !== undefined && { ALPNProtocols: protocols }),
+      socket,
+    })
+    const fail = (error: Error): void => {
+      secured.destroy()
+      reject(error)
+    }
+    const closed = (): void => fail(new Error('EOF'))
+    secured.on('error', () => {}) // prevents unhandled errors until the caller listens
+    secured.once('error', fail).once('close', closed)
+    secured.once('secureConnect', () => {
+      if (known !== undefined && !secured.authorized && secured.getPeerCertificate().fingerprint256 !== known)
+        return fail(new Error(`the certificate is not the one that was expected, and ${String(secured.authorizationError)}`))
+      resolve(secured.off('error', fail).off('close', closed))
+    })
+  })
+}
