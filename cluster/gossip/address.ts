@@ -2,20 +2,15 @@
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
+import { isWildcard, parseAddress as addressOrNull } from '../../src/model/net/address.ts'
 import type { Sockets } from '../../src/ports/sockets.ts'
 import type { GossipOptions } from './options.ts'
 
 /** `host:port`, `[v6]:port`, `:port`. @throws PromhiveError CONFIG_INVALID */
 export function parseAddress(text: string, what: string): NodeAddress {
-  const parts = /^(?:\[([^\]]*)\]|([^:]*)):(\d{1,5})$/.exec(text)
-  const port = Number(parts?.[3])
-  if (parts === null || port > 65_535)
-    throw new PromhiveError('CONFIG_INVALID', `invalid ${what}: address ${text}: host and port are wanted`)
-  return { host: parts[1] ?? parts[2]!, port }
-}
-
-function isAnyHost(host: string): boolean {
-  return host === '' || host === '0.0.0.0' || /^[0:]+$/.test(host)
+  const address = addressOrNull(text)
+  if (address === null) throw new PromhiveError('CONFIG_INVALID', `invalid ${what}: address ${text}: host and port are wanted`)
+  return address
 }
 
 /** Chosen as in Alertmanager: the configured address, else the one listened on, else a private address of this machine. */
@@ -32,7 +27,7 @@ export async function advertisedAddress(
     return { host: address, port: port === 0 ? bound.port : port }
   }
   const { host } = parseAddress(options.listenAddress, 'listen address')
-  if (!isAnyHost(host)) return { host: (await sockets.lookUp(host))[0] ?? bound.host, port: bound.port }
+  if (!isWildcard(host)) return { host: (await sockets.lookUp(host))[0] ?? bound.host, port: bound.port }
   const own = sockets.ownAddresses()
   const found = own.find(isPrivate) ?? (options.allowPublicAdvertiseAddress ? own[0] : undefined)
   if (found !== undefined) return { host: found, port: bound.port }

@@ -13,7 +13,7 @@ export interface Disk {
   write(path: string, bytes: Uint8Array): void
   exists(path: string): boolean
   stat(path: string): FileStat
-  /** Sorted names of the entries; [] if the directory is missing. */
+  /** Sorted names of the entries, without those of foreign-files.ts; [] if the directory is missing. */
   list(path: string): string[]
   /** Creates a directory, and its missing parents. They are not durable yet. */
   makeDirectory(path: string): void

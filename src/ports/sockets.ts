@@ -4,7 +4,7 @@ import { printAddress, type Address } from '../model/net/address.ts'
 import type { Clock } from './clock.ts'
 
 /**
- * Streams (TCP, TLS) and datagrams (UDP), for protocols other than HTTP: gossip, ZooKeeper. Adapters: node/sockets.ts (the machine's sockets),
+ * Streams (TCP, TLS) and datagrams (UDP), for gossip and ZooKeeper. Adapters: node/sockets.ts (the machine's sockets),
  * simulated/sockets.ts (a virtual network with delays, losses and partitions). test/conformance/sockets.ts is the contract.
  * Errors are PromhiveError UNAVAILABLE with Go's messages: `dial tcp 10.0.0.1:25: connect: connection refused`.
  */

@@ -4,6 +4,7 @@ import { isUtf8 } from 'node:buffer'
 import { accessSync, constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { DashboardFiles } from '../dashboards/library.ts'
+import { isForeignFile } from '../ports/foreign-files.ts'
 import { readBelow } from './assets.ts'
 import { documentKinds } from '../documents/kinds.ts'
 
@@ -55,7 +56,7 @@ function filesBelow(directory: string, folder: string, depth: number): ReturnTyp
   const names = readdirSync(join(directory, folder)).toSorted()
   return names.flatMap((name) => {
     // Kubernetes stores versions of a ConfigMap in directories with such names, and links to their files
-    if (name.startsWith('.')) return []
+    if (name.startsWith('.') || isForeignFile(name)) return []
     const path = folder === '' ? name : `${folder}/${name}`
     try {
       const stat = statSync(join(directory, path))

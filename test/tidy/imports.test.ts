@@ -66,7 +66,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'src/config',
     'protocols/http',
   ],
-  'src/api/edge': ['src/base', 'src/model', 'protocols/pprof', 'protocols/http'],
+  'src/api/edge': ['src/base', 'src/model', 'src/ports/node/net/listen.ts', 'protocols/pprof', 'protocols/http'],
   'src/api/prometheus': ['src/base', 'src/model', 'src/api/edge', 'protocols'],
   'src/api/alertmanager': ['src/base', 'src/model', 'src/alerting', 'src/api/edge', 'protocols'],
   'src/api/pushgateway': ['src/base', 'src/model', 'src/api/edge', 'protocols'],
@@ -138,6 +138,8 @@ it('only the composition root names adapters', () => {
       !within(path, 'src/cli') &&
       !within(path, 'src/server') &&
       !within(path, 'src/library') &&
+      // an adapter itself: it opens the listeners of HTTP
+      path !== 'src/api/edge/server.ts' &&
       !/^(src\/ports|src\/config|cluster)\/(node|simulated|embedded|nats)\//.test(path),
   )
   expect(broken.map(([path, imported]) => `${path} imports ${imported}`)).toEqual([])

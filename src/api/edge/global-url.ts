@@ -1,3 +1,5 @@
+import { splitHostPort } from '../../model/net/address.ts'
+
 /**
  * Converts a target's URL for use on other machines: localhost is replaced by the server's external host, and if the target is this server,
  * also by its scheme and port.
@@ -10,20 +12,12 @@ export function globalUrl(targetUrl: string, ownAddress: string, externalUrl: st
   const [, scheme, authority, rest] = split as unknown as [string, string, string, string]
   const at = authority.lastIndexOf('@')
   const user = at < 0 ? '' : authority.slice(0, at + 1)
-  const { host, port } = hostPort(authority.slice(at + 1))
+  const { host, port } = splitHostPort(authority.slice(at + 1))
   if (host !== 'localhost' && host !== '127.0.0.1' && host !== '::1') return targetUrl
   const external = /^([a-z][a-z0-9+.-]*):\/\/([^/?#]*)/i.exec(externalUrl)
   if (external === null) return targetUrl
-  if (port === hostPort(ownAddress).port) return `${external[1]}://${user}${external[2]}${rest}`
-  const outer = hostPort(external[2]!).host
+  if (port === splitHostPort(ownAddress).port) return `${external[1]}://${user}${external[2]}${rest}`
+  const outer = splitHostPort(external[2]!).host
   const bracketed = outer.includes(':') ? `[${outer}]` : outer
   return `${scheme}://${user}${port === '' ? bracketed : `${bracketed}:${port}`}${rest}`
-}
-
-/** Removes the brackets of IPv6 addresses. `port` is '' for none. */
-export function hostPort(text: string): { host: string; port: string } {
-  const v6 = /^\[([^\]]*)\](?::(\d*))?$/.exec(text)
-  if (v6 !== null) return { host: v6[1]!, port: v6[2] ?? '' }
-  const at = text.lastIndexOf(':')
-  return at < 0 || text.indexOf(':') !== at ? { host: text, port: '' } : { host: text.slice(0, at), port: text.slice(at + 1) }
 }

@@ -9,6 +9,7 @@ import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { releasePages } from '../../base/shared-pages.ts'
 import type { Span, Tracer } from '../../base/span.ts'
+import { unmapped } from '../../model/net/address.ts'
 import { Caller } from './access/caller.ts'
 import type { AccessGuard } from './access/guard.ts'
 import { RequestScopes } from './access/request-scope.ts'
@@ -176,7 +177,7 @@ async function serve(route: Route, { logger, memory, prefix, authorize }: ServeC
       const value = raw.headers[name]
       return Array.isArray(value) ? value.join(', ') : (value ?? '')
     },
-    remoteAddress: raw.socket.remoteAddress ?? '',
+    remoteAddress: unmapped(raw.socket.remoteAddress ?? ''),
     caller,
     scope: null,
     audited: {},

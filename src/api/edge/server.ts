@@ -6,18 +6,18 @@
 import type { IncomingMessage, Server as HttpServer } from 'node:http'
 import type { Http2SecureServer } from 'node:http2'
 import type { Server as HttpsServer } from 'node:https'
-import type { AddressInfo } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Tracer } from '../../base/span.ts'
 import { noteWork } from '../../base/work.ts'
+import { parseAddress, printAddress } from '../../model/net/address.ts'
 import { trustAnyOf } from '../../model/tls-as-in-go.ts'
+import { listenTcp } from '../../ports/node/net/listen.ts'
 import type { AccessSource } from './access/options.ts'
 import { ResponseMemory } from './response-memory.ts'
 import { takeBareLines, withReadTimeout } from './bare-lines.ts'
 import { Connections, type ListenerCounts } from './connections.ts'
-import { hostPort } from './global-url.ts'
 import { http2Limits, Http2Sessions, http2WithoutTls, type OnRequest } from './http-two.ts'
 import type { EdgeClock, PeerEndpoint, Surface } from './routes.ts'
 import type { WebFiles } from './web-options.ts'
@@ -205,22 +205,15 @@ function makeServer(
 }
 
 /** Listens on `host:port`, `[v6]:port`, `:port` for all interfaces, or `fd:3` for an open socket. */
-function listen(server: Server, address: string): Promise<string> {
+async function listen(server: Server, address: string): Promise<string> {
   const file = /^fd:(\d+)$/.exec(address)
-  const { host, port } = file === null ? hostPort(address) : { host: '', port: '0' }
-  if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) {
-    return Promise.reject(new PromhiveError('CONFIG_INVALID', `cannot listen on ${JSON.stringify(address)}: no port`, { address }))
+  const at = file === null ? parseAddress(address) : { fd: Number(file[1]) }
+  if (at === null) throw new PromhiveError('CONFIG_INVALID', `cannot listen on ${JSON.stringify(address)}: no port`, { address })
+  try {
+    return printAddress(await listenTcp(server, at))
+  } catch (thrown) {
+    throw new PromhiveError('UNAVAILABLE', `cannot listen on ${address}: ${messageOf(thrown)}`, { address }, thrown)
   }
-  return new Promise((resolve, reject) => {
-    server.once('error', (thrown) =>
-      reject(new PromhiveError('UNAVAILABLE', `cannot listen on ${address}: ${thrown.message}`, { address }, thrown)),
-    )
-    server.listen(file === null ? { port: Number(port), ...(host !== '' && { host }) } : { fd: Number(file[1]) }, () => {
-      server.removeAllListeners('error')
-      const bound = server.address() as AddressInfo
-      resolve(bound.family === 'IPv6' ? `[${bound.address}]:${bound.port}` : `${bound.address}:${bound.port}`)
-    })
-  })
 }
 
 async function closeAll(

@@ -3,6 +3,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
 import { setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
+import { loadMachineZone } from '../../ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
 import { AlertmanagerServer } from '../../server/alertmanager/server.ts'
 import { alertmanagerSettings } from '../../server/alertmanager/settings.ts'
@@ -26,6 +27,7 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     return 0
   }
   const { flags, features } = parsed
+  loadMachineZone()
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
   const ended = Promise.withResolvers<void>()
   let server: AlertmanagerServer | null = null

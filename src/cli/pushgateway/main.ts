@@ -3,6 +3,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { parsePushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import { setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
+import { loadMachineZone } from '../../ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { PushgatewayServer } from '../../server/pushgateway/server.ts'
@@ -20,6 +21,7 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
     return 0
   }
   const { flags } = parsed
+  loadMachineZone()
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
   const ended = Promise.withResolvers<void>()
   const server = new PushgatewayServer(flags, logger, () => ended.resolve())

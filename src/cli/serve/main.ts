@@ -12,6 +12,7 @@ import { nodeDisk } from '../../ports/node/disk.ts'
 import { limitGarbage } from '../../ports/node/garbage-limit.ts'
 import { setHeapFlags, setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
+import { loadMachineZone } from '../../ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
 import { nextTurn } from '../../ports/node/turn.ts'
 import type { AccessFile } from '../../server/access/access-file.ts'
@@ -58,6 +59,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     for (const line of refused) console.error(line)
     return 2
   }
+  loadMachineZone()
   const logger = nodeLogger({ level: parsed.flags['log.level'] as LogLevel, format: parsed.flags['log.format'] as LogFormat })
   logFlagNotices(parsed, logger)
   // The storage workers load their code while this thread loads the rest

@@ -1,5 +1,6 @@
 // Output, files and standard input for the tools.
 import { SharedWatches } from '../../discovery/kubernetes/shared.ts'
+import { loadMachineZone } from '../../ports/node/machine-zone.ts'
 import { nodePrograms } from '../../ports/node/programs.ts'
 import { existsSync, readFileSync, statSync, writeSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
@@ -40,6 +41,7 @@ export const sleep = (ms: number): Promise<void> => new Promise((resolve) => voi
 
 /** Output is buffered, so that a dump of millions of lines does not need millions of writes. `flush` has to be called at the end. */
 export function toolIo(): ToolIo {
+  loadMachineZone()
   let gathered = ''
   let unreadBytes = 0
   const flush = (): void => {

@@ -3,6 +3,7 @@
 //   read the whole tree ─▶ found ─▶ a node changes ─▶ read it and its new descendants ─▶ found ─▶ …
 import { PromhiveError } from '../../base/errors.ts'
 import { turns } from '../../base/turns.ts'
+import { parseAddress, type Address } from '../../model/net/address.ts'
 import type { ZookeeperConnection } from './connection.ts'
 
 /** The data of nodes by path; null for deleted nodes. */
@@ -62,9 +63,9 @@ export class ZookeeperTree {
 }
 
 /** Parses `host`, `host:port` or `[::1]:port`. */
-export function serverAddress(server: string): Readonly<{ host: string; port: number }> {
-  const [, bracketed, plain, port = '2181'] = /^(?:\[([^\]]+)\]|([^:]*|[^:]*:[^:]*:.*))(?::(\d+))?$/.exec(server) ?? []
-  const host = bracketed ?? plain ?? ''
-  if (host === '') throw new PromhiveError('CONFIG_INVALID', `cannot use ZooKeeper server "${server}": expected host:port`)
-  return { host, port: Number(port) }
+export function serverAddress(server: string): Address {
+  const address = parseAddress(server, 2181)
+  if (address === null || address.host === '')
+    throw new PromhiveError('CONFIG_INVALID', `cannot use ZooKeeper server "${server}": expected host:port`)
+  return address
 }

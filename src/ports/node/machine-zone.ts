@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setLocalZone } from '../../base/time-zone.ts'
-import { decodeZoneFile } from '../../base/zone-file.ts'
+import { decodeZoneFile } from './zone-file.ts'
 
 /** To be called at the start of a program. */
 export function loadMachineZone(): void {

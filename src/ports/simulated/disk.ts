@@ -9,6 +9,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import type { Rng } from '../../base/rng.ts'
 import type { Disk, DiskFile, DiskLock, FileStat } from '../disk.ts'
+import { isForeignFile } from '../foreign-files.ts'
 
 export interface SimulatedDisk extends Disk {
   /** Number of operations so far that change data or make it durable. */
@@ -380,7 +381,7 @@ class MemoryDisk implements SimulatedDisk {
     this.#alive()
     const entry = this.#find(path)
     if (entry !== undefined && !isDirectory(entry)) throw new PromhiveError('INTERNAL', `cannot list ${path}: not a directory`, { path })
-    return entry === undefined ? [] : [...entry.names.keys()].sort()
+    return entry === undefined ? [] : [...entry.names.keys()].filter((name) => !isForeignFile(name)).sort()
   }
   makeDirectory(path: string): void {
     this.#alive()

@@ -9,8 +9,10 @@ const responseBytesMax = 1 << 20
 export type ProviderFetch = (url: string, options?: RequestInit) => Promise<Response>
 
 export function providerFetch(section: HttpClientValue): ProviderFetch {
-  // Node's own client obeys NODE_EXTRA_CA_CERTS and NODE_USE_ENV_PROXY, on which sections without such settings may rely.
-  if (!section.follow_redirects && isDefaultHttpClient({ ...section, follow_redirects: true }))
+  // Sections without such settings may rely on Node's switch for proxies, which only its own client obeys.
+  const hasNodeProxy =
+    process.env['NODE_USE_ENV_PROXY'] === '1' || [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ').includes('--use-env-proxy')
+  if (hasNodeProxy && !section.follow_redirects && isDefaultHttpClient({ ...section, follow_redirects: true }))
     return (url, options) => fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(providerTimeoutMs), ...options })
   const http = nodeHttp({ environment: process.env, userAgent: 'Promhive' })
   return async (url, options) => {

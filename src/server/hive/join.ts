@@ -5,6 +5,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
+import { isWildcard, printAddress, splitHostPort } from '../../model/net/address.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
@@ -149,9 +150,8 @@ function checkFlags(flags: ServeFlags): void {
 
 function addressOf({ flags, routePrefix, certificate }: JoinOptions, port: string, { link }: NatsHive): string {
   if (flags['cluster.address'] !== '') return flags['cluster.address'].replace(/\/+$/, '')
-  const listens = /^(.*):\d+$/.exec(flags['web.listen-address'][0] ?? '')?.[1]?.replace(/^\[(.*)\]$/, '$1') ?? ''
-  const isAny = listens === '' || listens === '0.0.0.0' || listens === '::'
-  const host = isAny ? (link.clientAddress ?? hostname()) : listens
+  const listens = splitHostPort(flags['web.listen-address'][0] ?? '').host
+  const host = isWildcard(listens) ? (link.clientAddress ?? hostname()) : listens
   const prefix = routePrefix === '/' ? '' : routePrefix
-  return `${certificate !== null ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}${prefix}`
+  return `${certificate !== null ? 'https' : 'http'}://${printAddress({ host, port })}${prefix}`
 }

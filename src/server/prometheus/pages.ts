@@ -1,5 +1,5 @@
 // Executes console templates, which are files on the disk.
-import { existsSync, globSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { ConsolesBackend } from '../../api/prometheus/backend.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -9,6 +9,7 @@ import { consoleData, parseConsole } from '../../template/console-template.ts'
 import { expand } from '../../template/expand.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
 import { readBelow } from '../assets.ts'
+import { nodeConfigFiles } from './config-files.ts'
 
 export type ConsoleDependencies = Readonly<{
   templates: string
@@ -30,9 +31,7 @@ export function consoles(deps: ConsoleDependencies): ConsolesBackend {
       const bytes = readBelow(deps.templates, path)
       if (bytes === null) return null
       const text = new TextDecoder().decode(bytes)
-      const libraries = globSync(`${deps.libraries}/*.lib`)
-        .sort()
-        .map((file) => ({ name: file, text: readFileSync(file, 'utf8') }))
+      const libraries = nodeConfigFiles.glob(`${deps.libraries}/*.lib`).map((file) => ({ name: file, text: readFileSync(file, 'utf8') }))
       const parsed = parseConsole(`__console_${path}`, text, libraries)
       if (parsed.kind === 'failed') throw new PromhiveError('INTERNAL', parsed.message)
       const nowMs = deps.nowMs()

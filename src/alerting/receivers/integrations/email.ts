@@ -1,5 +1,6 @@
 // Mail. Source: alertmanager notify/email.
 import { PromhiveError } from '../../../base/errors.ts'
+import { parseAddress } from '../../../model/net/address.ts'
 import { tlsConfig, toTlsOptions } from '../../../schema/http-client.ts'
 import { always, bool, field, map, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { quote } from '../../../model/labels.ts'
@@ -89,13 +90,12 @@ function inherit(entry: EmailOptions, global: ReceiverGlobals, report: Report): 
 
 /** Connection settings for the mail server. Passwords are read from their files each time. */
 function mailServer(options: EmailOptions, { files }: IntegrationDependencies): MailServer {
-  const at = options.smarthost.lastIndexOf(':')
-  const port = options.smarthost.slice(at + 1)
+  const address = parseAddress(options.smarthost)
+  if (address === null) throw new PromhiveError('CONFIG_INVALID', `cannot send mail by ${options.smarthost}: unknown port`)
   return {
-    host: options.smarthost.slice(0, at).replace(/^\[|\]$/g, ''),
-    port: Number(port),
+    ...address,
     hello: options.hello,
-    implicitTls: options.force_implicit_tls ?? port === '465',
+    implicitTls: options.force_implicit_tls ?? address.port === 465,
     requireTls: options.require_tls !== false,
     tls: options.tls_config === null ? undefined : toTlsOptions(options.tls_config),
     login:

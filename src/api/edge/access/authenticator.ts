@@ -7,6 +7,7 @@ import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { unmapped } from '../../../model/net/address.ts'
 import { plainError, type ApiResponse } from '../envelope.ts'
 import type { EdgeClock } from '../routes.ts'
 import { basicCredentials, type WebGuard } from '../web-security.ts'
@@ -67,7 +68,7 @@ export class Authenticator {
 
   /** The address of the client, also behind the trusted proxy. */
   addressOf(request: IncomingMessage): string {
-    return this.#proxy?.clientOf(request) ?? request.socket.remoteAddress ?? ''
+    return this.#proxy?.clientOf(request) ?? unmapped(request.socket.remoteAddress ?? '')
   }
 
   /** The response that asks for credentials. */

@@ -1,6 +1,7 @@
 // Reads the headers of an authenticating reverse proxy. They count only on connections from the proxy's addresses.
 import type { IncomingMessage } from 'node:http'
 import { BlockList, isIP } from 'node:net'
+import { unmapped } from '../../../model/net/address.ts'
 import type { Identity, ProxyOptions } from './options.ts'
 
 export class TrustedProxy {
@@ -28,7 +29,8 @@ export class TrustedProxy {
   }
 
   #isSenderOf({ socket: { remoteAddress = '' } }: IncomingMessage): boolean {
-    return this.#addresses.check(remoteAddress, remoteAddress.includes(':') ? 'ipv6' : 'ipv4')
+    const address = unmapped(remoteAddress)
+    return this.#addresses.check(address, address.includes(':') ? 'ipv6' : 'ipv4')
   }
 }
 

@@ -1,5 +1,5 @@
 // Reads a time zone in the format of /etc/localtime (RFC 8536): a list of transitions, and a rule for the time after the last one.
-import type { ClockOffset, TimeZone } from './time-zone.ts'
+import type { ClockOffset, TimeZone } from '../../base/time-zone.ts'
 
 const headerBytes = 44
 const dayMs = 86_400_000
