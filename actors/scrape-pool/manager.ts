@@ -307,6 +307,10 @@ export class ScrapeManager {
     return [...this.#jobs.values()].flatMap(({ pool }) => pool.items)
   }
 
+  loopbackTargets(): Readonly<{ job: string; url: string }>[] {
+    return [...this.#jobs].flatMap(([job, { pool }]) => pool.loopbackUrls.map((url) => ({ job, url })))
+  }
+
   /** Updates all pools after this node has gained or lost targets. */
   #syncAll(): void {
     this.#shareChanges++

@@ -229,6 +229,10 @@ export class ScrapePool {
     return this.#relabelled.flatMap(({ items }) => items)
   }
 
+  get loopbackUrls(): readonly string[] {
+    return this.#relabelled.flatMap(({ loopbackUrls }) => loopbackUrls)
+  }
+
   /** Targets that this node scrapes, sorted by URL. */
   active(): readonly TargetScrape[] {
     return Array.from(this.#active.values(), (member) => member.scrape).sort((a, b) =>

@@ -2,6 +2,7 @@
 // them. But it keeps only two hashes of a target that another node owns, and relabels that target again if it takes it over.
 import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Labels } from '../../src/model/labels.ts'
+import { isLoopbackUrl } from '../../src/model/net/url.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { JobSupplies } from '../../src/scrape/supplies.ts'
 import { discoveredLabels, populateGroup, populateTarget, type Target } from '../../src/scrape/target.ts'
@@ -20,6 +21,8 @@ export class RelabelledGroup {
   readonly #dropped: readonly number[]
   #own: readonly Target[]
   readonly problems: readonly string[]
+  /** In a hive: the targets that are another machine for each node. */
+  readonly loopbackUrls: readonly string[]
   /** The assignment of work by which the targets were last divided; null if they have not been. */
   #assignment: number | null = null
 
@@ -41,6 +44,7 @@ export class RelabelledGroup {
     this.#shared = compact(shared)
     this.#dropped = compact(dropped)
     this.problems = compact(problems)
+    this.loopbackUrls = job.options.http.proxyUrl ? none : compact(shared.map(({ target }) => target!.url).filter(isLoopbackUrl))
   }
 
   /** The targets that this node scrapes. In a hive, `divide` must have been called. */

@@ -57,6 +57,8 @@ export type ClusterStatus = Readonly<{
   settled: boolean
   /** Descriptions of what remains to be done until `settled`. */
   underWay: readonly string[]
+  /** What the operator must change so that results do not depend on the node. Missing before release 0.4. */
+  warnings?: readonly string[]
 }>
 
 /** The message of the tool and the web application for `natsFull`. */

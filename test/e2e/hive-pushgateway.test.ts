@@ -1,4 +1,4 @@
-// The embedded Pushgateways of a real hive serve the same groups.
+// The embedded Pushgateways of a real hive serve the same groups, and the hive warns of what its nodes do not share.
 import { expect, it, onTestFinished } from 'vitest'
 import { launcher, realHive } from '../support/hive/real-hive.ts'
 import { isLong } from '../support/long-tests.ts'
@@ -73,6 +73,14 @@ it.skipIf(missing !== '')('the last change wins through a join, crashes and an o
   await send('c', 'PUT', '/api/v1/admin/wipe')
   await start('a')
   await expectOn('ac', [])
+})
+
+it.skipIf(natsMissing !== '')('the log and the status warn of loopback targets and OTLP deltas', options, async () => {
+  const hive = await realHive(['--cluster.shards=1', '--web.enable-otlp-receiver', '--enable-feature=otlp-deltatocumulative'])
+  const listen = `127.0.0.1:${await freePort()}`
+  const server = await hive.start('a', { listen, config: `scrape_configs: [{job_name: own, static_configs: [{targets: ['${listen}']}]}]` })
+  await until('both are logged', () => /WARN.*OTLP deltas[^]*WARN.*loopback address/.test(server.log), 60_000)
+  expect((await hive.tool('status')).log).toMatch(/OTLP deltas.*\n.*loopback address.* job "own"/)
 })
 
 it.skipIf(!isLong || natsMissing !== '')('an upgrade from release 0.3.0 merges the groups, and can be undone', options, async (context) => {

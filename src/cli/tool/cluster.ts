@@ -251,6 +251,7 @@ export function printStatus(status: ClusterStatus): string[] {
         ]
       : []),
     ...((status.gone ?? null) === null ? [] : [describeGone(status.gone!)]),
+    ...(status.warnings ?? []),
     ...(status.cutOff ? [`${status.node} has no contact to the hive: this is the last known state`] : []),
   ]
 }

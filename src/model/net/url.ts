@@ -88,3 +88,8 @@ export function withoutCredentials(text: string, replacement = ''): string {
   const url = splitAtUserinfo(text)
   return url === null ? text : url.before + replacement + url.after
 }
+
+/** Whether an absolute URL leads to the machine that requests it. */
+export function isLoopbackUrl(text: string): boolean {
+  return /^\w+:\/\/(?:[^/?#]*@)?(?:localhost\.?|127(?:\.\d+){3}|0\.0\.0\.0|\[::1?\]|)(?::\d+)?(?:[/?#]|$)/i.test(text)
+}

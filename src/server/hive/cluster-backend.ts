@@ -26,6 +26,7 @@ export function clusterBackend(
   recordsSpooled: () => number = () => 0,
   unsettled: () => readonly string[] = () => [],
   natsFull: () => string | null = () => null,
+  warnings: () => readonly string[] = () => [],
 ): ClusterBackend {
   /** Finds a node by name, or else by number. Nodes that have left may have the name of their replacement. */
   const find = (asked: string): ClusterNode => {
@@ -37,7 +38,12 @@ export function clusterBackend(
     throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, { node: asked })
   }
   return {
-    status: () => ({ ...clusterStatus(hive, membership, unsettled()), recordsKept: recordsSpooled(), natsFull: natsFull() }),
+    status: () => ({
+      ...clusterStatus(hive, membership, unsettled()),
+      recordsKept: recordsSpooled(),
+      natsFull: natsFull(),
+      warnings: warnings(),
+    }),
     whyNotReady: () => membership.clocks.problem,
     copies: replicas,
     drain: async (node) => membership.drain(find(node).number),
@@ -51,7 +57,7 @@ function clusterStatus(
   hive: string,
   membership: NodeMembership,
   unsettled: readonly string[],
-): Omit<ClusterStatus, 'recordsKept' | 'natsFull'> {
+): Omit<ClusterStatus, 'recordsKept' | 'natsFull' | 'warnings'> {
   const { table, isApart } = membership
   const names = new Map(table.nodes.map(({ number, name }) => [number, name]))
   const named = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))

@@ -40,6 +40,7 @@ import {
   type RoleContext,
   type RolePorts,
 } from './role-parts.ts'
+import type { Discovered } from '../hive/setup-warnings.ts'
 import type { Settings } from './settings.ts'
 import type { RequestOwn } from '../hive/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -149,6 +150,11 @@ export class Roles {
 
   alertmanagerConnections(): AlertmanagerConnection[] {
     return this.#notifier.connections()
+  }
+
+  discovered(): Discovered {
+    const scrapes = this.#scrapes
+    return { targets: scrapes.workItems(), loopbackTargets: scrapes.loopbackTargets(), alertmanagers: this.#notifier.connections() }
   }
 
   /** Applies a configuration to all parts. */

@@ -56,6 +56,7 @@ import type { OtlpReceiver } from '../../../protocols/otlp/receiver.ts'
 import { requestEveryone } from '../hive/request-everyone.ts'
 import { clusterBackend } from '../hive/cluster-backend.ts'
 import type { HiveNode } from '../hive/open.ts'
+import type { SetupWarnings } from '../hive/setup-warnings.ts'
 import type { ServerHistory } from '../history/open.ts'
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import { storageSettings, type OpeningStorage } from '../storage/node-storage.ts'
@@ -134,6 +135,7 @@ export class Server {
   #api: PrometheusApi | null = null
   #deleted: DeletedSeries | null = null
   #otlp: OtlpReceiver | null = null
+  #setupWarnings: SetupWarnings | null = null
   #timers: Timer[] = []
 
   constructor(settings: Settings, logger: Logger, deps: ServerDependencies) {
@@ -218,6 +220,7 @@ export class Server {
     if (flags['kubernetes.dashboards'] !== '') await this.#followDashboards(roles.discoveryPorts)
     if (flags['kubernetes.monitors']) await this.#followMonitors(roles.discoveryPorts)
     this.#serveSubjects()
+    if (this.#deps.member !== null) await this.#watchSetup(this.#deps.member, roles)
     this.#state = 'ready'
     this.#configuration.begin()
     this.#notifications.remove(notices.starting)
@@ -359,6 +362,7 @@ export class Server {
     for (const timer of this.#timers) timer.cancel()
     this.#opened?.everyone?.close()
     this.#endSubjects?.()
+    this.#setupWarnings?.stop()
     this.#deleted?.stop()
     this.#configuration.end()
     this.#dashboardMaps?.stop()
@@ -405,6 +409,20 @@ export class Server {
       countFailure: () => discovery.metrics.kubernetes.failures.inc(),
     }
     this.#configuration.followMonitors((loaded, onChange) => followMonitors(this.#settings, loaded, ports, onChange))
+  }
+
+  async #watchSetup({ hive: { membership, bus } }: HiveNode, roles: Roles): Promise<void> {
+    const { SetupWarnings: Warnings, hasFilesystemBucket } = await import('../hive/setup-warnings.ts')
+    this.#setupWarnings = new Warnings({
+      settings: this.#settings,
+      isBucketDirectory: await hasFilesystemBucket(this.#settings, this.#disk),
+      config: () => this.#configuration.effective.config,
+      discovered: () => roles.discovered(),
+      membership,
+      bus,
+      clock: this.#clock,
+      logger: this.#logger,
+    })
   }
 
   #serveSubjects(): void {
@@ -507,6 +525,7 @@ export class Server {
               () => member.storage.recordsSpooled,
               () => member.storage.unsettled(),
               () => member.hive.natsFull(),
+              () => this.#setupWarnings?.list ?? [],
             ),
       alertmanager: this.#shownAlertmanager(),
       ownAlertmanagerConfig: () => this.#deps.alertmanager?.running() ?? null,

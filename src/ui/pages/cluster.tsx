@@ -40,6 +40,11 @@ export default function ClusterPage() {
       </div>
       <Problem text={problem} />
       {status.natsFull !== null && <Problem text={natsFullText(status.natsFull)} />}
+      {status.warnings?.map((text) => (
+        <p key={text}>
+          <State of="warning">warning</State> {text}
+        </p>
+      ))}
       {status.cutOff && <Problem text="This node has no contact to the others: its data may be outdated." />}
       <p>
         <State of={silent.length > 0 || short > 0 ? 'bad' : status.settled ? 'good' : 'waiting'}>

@@ -1,0 +1,150 @@
+// Warns of setups in which results depend on the node that does the work: in the log, and in the status of the hive.
+// Some show in this node's settings. For the others, nodes publish checksums of what must be equal, and compare them.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { hashOf } from '../../../cluster/placement/plan-work.ts'
+import type { WorkItem } from '../../../cluster/placement/work-owner.ts'
+import type { Bus } from '../../../cluster/ports.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { decodeText } from '../../base/text-file.ts'
+import type { PrometheusConfig } from '../../config/prometheus-config.ts'
+import { quote } from '../../model/labels.ts'
+import { isLoopbackUrl } from '../../model/net/url.ts'
+import { every, type Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { Settings } from '../prometheus/settings.ts'
+
+/** What service discovery has found on this node, including the targets that other nodes scrape. */
+export type Discovered = Readonly<{
+  targets: readonly WorkItem[]
+  loopbackTargets: readonly Readonly<{ job: string; url: string }>[]
+  alertmanagers: readonly Readonly<{ url: string }>[]
+}>
+export type SetupDependencies = Readonly<{
+  settings: Settings
+  isBucketDirectory: boolean
+  config: () => PrometheusConfig
+  discovered: () => Discovered
+  membership: Pick<Membership, 'number' | 'table' | 'isAlive'> & { configurationOf(node: number): string | undefined }
+  bus: Bus
+  clock: Clock
+  logger: Logger
+}>
+type Checksums = readonly (readonly [name: string, checksum: number])[]
+type Summary = Readonly<{ node: number; flags: Checksums; jobs: Checksums }>
+
+const subject = 'hive.setup'
+const firstDiscoveryMs = 1_000
+const checkEveryMs = 10_000
+/** Nodes discover a change at different times, so a difference counts only after it has stayed the same for this long. */
+const graceMs = 60_000
+/** Flags that change what is stored or returned. */
+const equalFlags = ['enable-feature', 'query.lookback-delta', 'query.replica-label', 'web.remote-write-receiver.replica-label'] as const
+
+export class SetupWarnings {
+  readonly #deps: SetupDependencies
+  readonly #summaries = new Map<number, Summary>()
+  readonly #endings: readonly (() => void)[]
+  #differingSinceMs = new Map<string, number>()
+  #list: readonly string[] = []
+
+  constructor(deps: SetupDependencies) {
+    this.#deps = deps
+    const afterDiscovery = deps.clock.after(firstDiscoveryMs, () => this.#check())
+    this.#endings = [
+      () => afterDiscovery.cancel(),
+      deps.bus.subscribe(subject, ({ body }) => void this.#summaries.set((body as Summary).node, body as Summary)),
+      every(deps.clock, checkEveryMs, () => this.#check()),
+    ]
+    this.#check()
+  }
+
+  get list(): readonly string[] {
+    return this.#list
+  }
+
+  stop(): void {
+    for (const end of this.#endings) end()
+  }
+
+  #check(): void {
+    const { bus, clock, logger } = this.#deps
+    const discovered = this.#deps.discovered()
+    const own = summaryOf(this.#deps, discovered)
+    try {
+      bus.publish(subject, { body: own })
+    } catch (thrown) {
+      logger.debug({ err: messageOf(thrown) }, 'Cannot publish the checksums of flags and targets')
+    }
+    const nowMs = clock.monotonicMs()
+    const differences = [...this.#differences(own)]
+    this.#differingSinceMs = new Map(differences.map(({ key }) => [key, this.#differingSinceMs.get(key) ?? nowMs]))
+    const lasting = differences.filter(({ key }) => nowMs - this.#differingSinceMs.get(key)! >= graceMs)
+    const list = [...ownWarnings(this.#deps, discovered)]
+    for (const [warning, same] of Map.groupBy(lasting, (one) => one.warning))
+      list.push(`${warning} (this node differs from ${same.map(({ node }) => node).join(', ')})`)
+    for (const warning of list) if (!this.#list.includes(warning)) logger.warn({}, warning)
+    this.#list = list
+  }
+
+  *#differences(own: Summary): Iterable<Readonly<{ key: string; node: string; warning: string }>> {
+    const { membership } = this.#deps
+    for (const { number, name: node, state } of membership.table.nodes) {
+      const other = this.#summaries.get(number)
+      if (other === undefined || number === own.node || state === 'left' || !membership.isAlive(number)) continue
+      // Nodes with different configurations tell each other their targets, so none is left out (inventories.ts)
+      const isConfiguredAlike = membership.configurationOf(number) === membership.configurationOf(own.node)
+      for (const kind of isConfiguredAlike ? (['flags', 'jobs'] as const) : (['flags'] as const)) {
+        const theirs = new Map(other[kind])
+        for (const [name, checksum] of own[kind])
+          if ((theirs.get(name) ?? checksum) !== checksum)
+            yield { key: [number, kind, name, checksum, theirs.get(name)].join(), node, warning: differenceTexts[kind](name) }
+      }
+    }
+  }
+}
+
+export async function hasFilesystemBucket({ flags, hasHistory }: Settings, disk: Disk): Promise<boolean> {
+  if (!hasHistory) return false
+  const { parseObjstoreConfig } = await import('../../config/objstore/config.ts')
+  const file = flags['objstore.config-file']
+  return parseObjstoreConfig(flags['objstore.config'] || decodeText(disk.read(file)), file).config?.kind === 'FILESYSTEM'
+}
+
+const differenceTexts = {
+  flags: (flag: string) => `Results depend on the node: start all nodes with the same --${flag}`,
+  jobs: (job: string) =>
+    `Nodes discover different targets for job ${quote(job)}, so some may not be scraped. Give all nodes the same target files and discovery servers`,
+}
+
+function summaryOf({ settings, config, membership }: SetupDependencies, { targets }: Discovered): Summary {
+  const jobs = new Map(config().scrapeJobs.map(({ options }) => [options.jobName, 0]))
+  for (const { job, keyHash } of targets) jobs.set(job, ((jobs.get(job) ?? 0) + keyHash) >>> 0)
+  const flags = equalFlags.map((name) => [name, hashOf(String(settings.flags[name]).split(',').sort().join())] as const)
+  // The paths of these files may differ
+  const given = [
+    ['objstore.config-file', Number(settings.hasHistory)],
+    ['web.access.file', Number(settings.flags['web.access.file'] !== '')],
+  ] as const
+  return { node: membership.number, flags: [...flags, ...given], jobs: [...jobs] }
+}
+
+function* ownWarnings({ settings, config, isBucketDirectory }: SetupDependencies, discovered: Discovered): Iterable<string> {
+  const { flags, features } = settings
+  if (flags['web.enable-otlp-receiver'] && features.has('otlp-deltatocumulative'))
+    yield 'Each node adds up only the OTLP deltas that it receives. Send all deltas of a series to one node, or send cumulative metrics'
+  if (isBucketDirectory)
+    yield 'A FILESYSTEM bucket must be the same directory on all nodes. Mount a shared file system, or use object storage'
+  // The embedded Pushgateways have the same groups, and a prober reports on its `target`, not on its own machine
+  const gatewayPorts = flags['pushgateway.web.listen-address'].map((address) => /:(\d+)$/.exec(address)?.[1])
+  const isSameEverywhere = (url: string): boolean => /[?&]target=/.test(url) || gatewayPorts.includes(/:(\d+)\//.exec(url)?.[1] ?? '')
+  // With the example configuration, each node scrapes only itself
+  const targets = settings.example === undefined ? discovered.loopbackTargets.filter(({ url }) => !isSameEverywhere(url)) : []
+  const receivers = { remote_write: config().remoteWrite, remote_read: config().remoteRead, alerting: discovered.alertmanagers }
+  const users = [
+    ...new Set(targets.map(({ job }) => `job ${quote(job)}`)),
+    ...Object.entries(receivers).flatMap(([section, all]) => (all.some(({ url }) => isLoopbackUrl(url)) ? [section] : [])),
+  ]
+  if (users.length > 0)
+    yield `A loopback address means whichever node does the work at the moment. Unless all nodes run on one machine, use host names in ${users.join(', ')}`
+}

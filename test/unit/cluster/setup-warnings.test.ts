@@ -1,0 +1,76 @@
+import { expect, it } from 'vitest'
+import { targetItem } from '../../../cluster/placement/work-owner.ts'
+import { simulatedNats } from '../../../cluster/simulated/nats.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { parseConfig } from '../../../src/config/prometheus-config.ts'
+import { parseServeFlags } from '../../../src/config/serve-flags.ts'
+import { isLoopbackUrl } from '../../../src/model/net/url.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { SetupWarnings } from '../../../src/server/hive/setup-warnings.ts'
+import { settingsOf } from '../../../src/server/prometheus/settings.ts'
+import { memoryFiles } from '../../support/config-files.ts'
+
+function newHive() {
+  const clock = simulatedClock(0)
+  const nats = simulatedNats(clock, seededRng(1))
+  const nodes = []
+  function start({ flags = [], yaml = '', urls = [], alertmanagers = [], isBucketDirectory = false, configuration = 'same' }) {
+    const number = nodes.length
+    nodes.push({ number, name: `n${number}`, state: 'member', configuration })
+    const { config } = parseConfig(`scrape_configs: [{job_name: j}]\n${yaml}`, '/p.yml', { ...memoryFiles({}), env: () => undefined })
+    const logged = []
+    const warnings = new SetupWarnings({
+      settings: settingsOf(parseServeFlags(['--config.file=/p.yml', ...flags], { program: 'p', version: 'v' })),
+      isBucketDirectory,
+      config: () => config,
+      discovered: () => ({
+        targets: urls.map((url) => targetItem('j', { url, key: url })),
+        loopbackTargets: urls.filter(isLoopbackUrl).map((url) => ({ job: 'j', url })),
+        alertmanagers,
+      }),
+      membership: { number, table: { nodes }, isAlive: () => true, configurationOf: (node) => nodes[node].configuration },
+      bus: nats.connect(`n${number}`).bus,
+      clock,
+      logger: { ...silentLogger, warn: (_, text) => logged.push(text) },
+    })
+    return { warnings, logged }
+  }
+  return { clock, start }
+}
+
+it.each([
+  [{ flags: ['--web.enable-otlp-receiver', '--enable-feature=otlp-deltatocumulative'] }, /OTLP deltas/],
+  [{ flags: ['--web.enable-otlp-receiver', '--enable-feature=otlp-native-delta-ingestion'] }, null],
+  [{ urls: ['http://127.0.0.1:9100/metrics'] }, /in job "j"$/],
+  [{ urls: ['http://[::1]:9100/metrics', 'http://LOCALHOST/metrics'] }, /in job "j"$/],
+  [{ urls: ['http://localhost.example:9100/metrics', 'http://127.0.0.1.example/metrics'] }, null],
+  [{ urls: ['http://127.0.0.1:9115/probe?module=a&target=b'] }, null],
+  [{ urls: ['http://localhost:9091/metrics'], flags: ['--pushgateway.web.listen-address=:9091'] }, null],
+  [{ yaml: 'remote_write: [{url: "http://u:p@localhost/w"}]\nremote_read: [{url: "http://store/r"}]' }, /in remote_write$/],
+  [{ alertmanagers: [{ url: 'http://localhost:9093/api/v2/alerts' }] }, /in alerting$/],
+  [{ isBucketDirectory: true }, /FILESYSTEM/],
+])('%j gives the warning %s, and logs it once', async (setup, expected) => {
+  const { clock, start } = newHive()
+  const { warnings, logged } = start(setup)
+  expect(warnings.list).toEqual(expected === null ? [] : [expect.stringMatching(expected)])
+  await clock.advance(30_000)
+  expect(logged).toEqual(warnings.list)
+})
+
+it('warns while nodes have had different flags or targets for a minute', async () => {
+  const { clock, start } = newHive()
+  const urls = ['http://b/']
+  const flags = ['--enable-feature=exemplar-storage,query-cost']
+  const { warnings } = start({ urls: ['http://a/', 'http://b/'], flags })
+  start({ urls, flags: ['--enable-feature=query-cost', '--enable-feature=exemplar-storage'] })
+  start({ flags: [...flags, '--query.lookback-delta=1m'], configuration: 'other' })
+  await clock.advance(60_000)
+  expect(warnings.list).toEqual([])
+  await clock.advance(20_000)
+  const ofFlag = expect.stringMatching(/--query.lookback-delta \(this node differs from n2\)$/)
+  expect(warnings.list).toEqual([expect.stringMatching(/targets for job "j".* from n1\)$/), ofFlag])
+  urls.push('http://a/')
+  await clock.advance(20_000)
+  expect(warnings.list).toEqual([ofFlag])
+})
