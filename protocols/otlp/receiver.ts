@@ -79,6 +79,7 @@ export class OtlpReceiver {
     this.#turn = turn.promise
     let appending: Promise<OtlpOutcome>
     try {
+      this.#deps.appender.admit?.()
       const bytes = contentType === json ? protobufOfJson(body) : body
       const decoder = this.#current()
       decoder.restrictTo(scope)
@@ -88,7 +89,9 @@ export class OtlpReceiver {
       this.#warn(decoder)
       appending = this.#append(decoder)
     } catch (thrown) {
-      appending = Promise.resolve(thrown instanceof PromhiveError ? refused(thrown.message) : this.#failed(thrown))
+      appending = Promise.resolve(
+        thrown instanceof PromhiveError && thrown.code !== 'UNAVAILABLE' ? refused(thrown.message) : this.#failed(thrown),
+      )
     } finally {
       this.#turn = null
       turn.resolve()

@@ -150,6 +150,7 @@ export class WriteReceiver {
     const second = message === 'io.prometheus.write.v2.Request'
     const decoder: WriteDecoder = second ? this.#v2 : this.#v1
     try {
+      this.#options.appender.admit?.()
       if (this.#replicas?.refresh() === true) this.#releaseAll()
       const { length, body: start } = snappyLength(body, limits.remoteWriteDecompressedBytesMax)
       this.#reserve(length + decodeSlackBytes)
@@ -158,7 +159,7 @@ export class WriteReceiver {
       this.#restrict(decoder, scope)
       decoder.decode(this.#memory, this.#view, length, this.#options.nowMs())
     } catch (thrown) {
-      if (!(thrown instanceof PromhiveError)) return Promise.resolve(this.#failed(thrown, second))
+      if (!(thrown instanceof PromhiveError) || thrown.code === 'UNAVAILABLE') return Promise.resolve(this.#failed(thrown, second))
       return Promise.resolve({ status: 400, message: thrown.message, retryAfterSeconds: 0, written: second ? nothing : null })
     }
     this.#countInvalid(decoder)

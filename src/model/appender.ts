@@ -10,6 +10,8 @@ export type SeriesHandle = number
  * The only way to write to the storage, used by scrapes, rules and remote write. Every sample is written to the log before it is applied.
  */
 export interface Appender {
+  /** Throws UNAVAILABLE if the storage is behind. Receivers ask before they decode, because opening series adds to the backlog. */
+  admit?(): void
   /**
    * Opens a handle for a label set. This is fast enough for each new line of a scrape.
    * Opening the same labels twice gives two handles for one series.

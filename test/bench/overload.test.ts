@@ -1,5 +1,5 @@
-// A target and a remote-write sender invent series without end, while twenty clients send the heaviest queries. A watchdog kills every
-// process that exceeds the memory limit. Needs Linux, and a build.
+// A target and a remote-write sender invent series without end, while twenty clients send the heaviest queries, and careless rules
+// make alerts. A watchdog kills every process that exceeds the memory limit. Needs Linux, and a build.
 //
 //   BENCH=1 OVERLOAD_SHAPE=node|hive|prometheus OVERLOAD_MIB=500 OVERLOAD_SECONDS=600 npx vitest run test/bench/overload.test.ts
 //
@@ -8,9 +8,10 @@
 import { writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
+import { carelessRules } from '../support/careless-rules.ts'
 import { Exporter } from '../support/exporter.ts'
 import { startNats } from '../support/nats/server.ts'
-import { lines, ordinary, sendNewSeries, sendQueries, Tally } from '../support/overload/load.ts'
+import { alertLists, lines, ordinary, sendNewSeries, sendQueries, Tally } from '../support/overload/load.ts'
 import { residentMib, Watchdog } from '../support/overload/watchdog.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program, Server } from '../support/server.ts'
@@ -33,8 +34,12 @@ async function startPeers() {
     wide: await Exporter.text(() => wide),
     flood: await Exporter.text(() => lines(state.isFlooding ? 50_000 : 5, (i) => `requests_total{code="${200 + (i % 3)}",user_id="${state.isFlooding ? state.users++ : i}"} 1`)), // prettier-ignore
     alertmanager: await Exporter.start((request, response) => {
-      state.alertedMs ??= Date.now()
-      request.resume().on('end', () => response.end())
+      const chunks = []
+      request.on('data', (chunk) => chunks.push(chunk))
+      request.on('end', () => {
+        if (Buffer.concat(chunks).includes('"Broken"')) state.alertedMs ??= Date.now()
+        response.end()
+      })
     }),
   }
   onTestFinished(async () => void (await Promise.all(Object.values(peers).map((peer) => peer.stop()))))
@@ -52,8 +57,9 @@ async function prepareNodes({ alertmanager, ...jobs }) {
     scrape_configs: Object.entries(jobs).map(([name, { address }]) => ({ job_name: name, static_configs: [{ targets: [address] }] })),
   }
   const rule = { alert: 'Broken', expr: 'broken{job="healthy"} == 1', for: `${holdMs}ms` }
+  const careless = carelessRules('wide_total{kind="k0",item=~".{1,3}"}').map((one) => ({ name: one.alert, rules: [one] }))
   writeFileSync(`${path}/prometheus.yml`, JSON.stringify(config))
-  writeFileSync(`${path}/rules.yml`, JSON.stringify({ groups: [{ name: 'healthy', rules: [rule] }] }))
+  writeFileSync(`${path}/rules.yml`, JSON.stringify({ groups: [{ name: 'healthy', rules: [rule] }, ...careless] }))
   const nats = shape === 'hive' ? await startNats() : null
   onTestFinished(() => nats?.close())
   const ports = await Promise.all(Array.from({ length: nats === null ? 1 : 3 }, freePort))
@@ -106,7 +112,8 @@ it.runIf(process.env['BENCH'] === '1')(`${shape} with ${limitMib} MiB under over
   }
   const orFailure = (asked) => asked.catch(({ message }) => `failed: ${message}`)
   const checkMemory = (when, servers) => {
-    report(`peak memory ${when}, MiB`, servers.map(({ watchdog }) => watchdog.peakMib).join(', '))
+    const peaks = servers.map(({ watchdog }) => watchdog.peakMib)
+    check(`peak memory ${when}, MiB`, peaks, expect.toSatisfy(() => peaks.every((mib) => mib < 0.92 * limitMib))) // prettier-ignore
     check(`processes that ended ${when}`, servers.filter(({ process }) => process.ended).length, 0)
     for (const { process, log } of servers) if (process.ended) console.log(log.slice(-3_000))
   }
@@ -120,13 +127,14 @@ it.runIf(process.env['BENCH'] === '1')(`${shape} with ${limitMib} MiB under over
   const stop = new AbortController()
   onTestFinished(() => stop.abort())
   const [writes, queries, writeMessages, queryMessages] = [new Tally(), new Tally(), new Map(), new Map()]
-  const panels = new Tally()
+  const [panels, lists] = [new Tally(), new Tally()]
   const startMs = Date.now()
   state.isFlooding = true
   const load = [
     sendNewSeries(urls, stop.signal, writes, writeMessages),
     ...Array.from({ length: 20 }, (_, client) => sendQueries(urls[client % urls.length], client, stop.signal, queries, queryMessages)),
     sendQueries(urls[0], 0, stop.signal, panels, new Map(), ordinary),
+    sendQueries(urls[0], 0, stop.signal, lists, new Map(), alertLists, intervalMs),
   ]
   const timeline = []
   let brokenMs = null
@@ -156,6 +164,10 @@ it.runIf(process.env['BENCH'] === '1')(`${shape} with ${limitMib} MiB under over
   for (const [status, text] of [...writeMessages, ...queryMessages]) report(`  the last ${status}`, text.trim().slice(0, 400))
   check('queries that succeeded', queries.get('200') ?? 0, expect.toSatisfy((count) => count > 0)) // prettier-ignore
   check('responses to an ordinary dashboard', String(panels), expect.stringMatching(/^\d+ × 200$/))
+  check('lists of alerts', String(lists), expect.stringMatching(/^\d+ × 200$/))
+  const rulesOf = ({ groups }) =>
+    groups.map(({ name, rules: [rule] }) => `\n  ${name}: ${rule.alerts.length} alerts ${rule.lastError ?? ''}`)
+  report('rules', await orFailure(servers[0].api('rules').then(rulesOf)))
   const scrapes = await orFailure(healthyScrapes(servers[0], startMs, endMs))
   check('scrapes of the healthy job', scrapes, { good: expect.any(Number), lost: 0 })
   check('series of the healthy job after it doubled', await orFailure(servers[0].value('count(steady)')), 200)

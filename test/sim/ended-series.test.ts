@@ -1,5 +1,5 @@
 // Series that have ended make room for new ones, in whole storages and hives, in virtual time.
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { silentLogger } from '../../src/base/logger.ts'
 import { memoryBudget } from '../../src/base/memory-budget.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
@@ -255,4 +255,16 @@ it.each([
   world.crash()
   expect(await world.run(readAll(await world.open()))).toEqual(sender.sent)
   expect(world.errors).toEqual([])
+})
+
+it('a receiver refuses requests before it opens their series, while half of its share waits for the log', async () => {
+  const world = worldOf({ memory: { ...memoryBudget(Infinity), scrapeBytes: 100_000 } })
+  const storage = await world.open()
+  const sender = new Sender(world, storage)
+  storage.appender.open(['__name__', 'x'.repeat(60_000)])
+  const drained = storage.appender.drain()
+  const open = vi.spyOn(storage.appender, 'openBytes')
+  expect([await sender.send(0, 1), open.mock.calls.length]).toEqual([503, 0])
+  await world.run(drained)
+  expect([await sender.send(0, 1), open.mock.calls.length]).toEqual([204, 20])
 })

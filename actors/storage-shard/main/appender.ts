@@ -148,6 +148,13 @@ export class LogAppender implements Appender {
   /** Returns the appender for remote write and OTLP. */
   receiving(): Appender {
     return {
+      admit: () => {
+        const bytes = this.#sender.bytes + this.#acks.bytes
+        // The other half is for the requests that are admitted
+        if (bytes <= (this.#options.receivedBytesMax ?? Infinity) / 2) return
+        this.appendsRefused++
+        throw new PromhiveError('UNAVAILABLE', `cannot append samples: ${bytes} bytes are waiting for the log`)
+      },
       open: (labels, isExempt = false) => this.open(labels, isExempt),
       openBytes: (labels) => this.openBytes(labels, false),
       isRefused: (handle) => this.isRefused(handle),

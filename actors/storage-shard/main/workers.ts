@@ -59,8 +59,11 @@ export class StorageWorkers {
     this.replay = options.replay
     this.#feeder = new LogFeeder(options, this, () => this.#stopping)
     const { workers, setup, held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard) } = options
-    const pool = new MemoryPool(newPoolSetup(setup.memory ?? memoryBudget(Infinity), workers))
-    this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock, options.freeBytes)
+    const { memory = memoryBudget(Infinity) } = setup
+    const pool = new MemoryPool(newPoolSetup(memory, workers))
+    // The allocator keeps most of what queries free, so they must leave room for a burst of scrapes and writes
+    const freeBytes = options.freeBytes && (() => this.freeBytes() - (memory.limitBytes === Infinity ? 0 : memory.scrapeBytes))
+    this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock, freeBytes)
     this.#stamps = new SharedArrayBuffer(workers * 4)
     this.#labelStamps = new Int32Array(this.#stamps)
     this.#running = Array.from({ length: workers }, (_, index) => {

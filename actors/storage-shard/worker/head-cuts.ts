@@ -129,13 +129,16 @@ export class HeadCuts {
   /**
    * Removes the series that no longer count for the limits from the head. Those with samples are written to blocks first. This is
    * synchronous during a replay, and when new series arrive faster than it makes room.
+   * @param all the shards that share the head.
    */
-  removeUnused(shard: Shard, replaying: boolean): void {
+  removeUnused(shard: Shard, replaying: boolean, all: readonly Shard[]): void {
     const { jobs } = this.#deps
     const name = `stale cut ${shard.id}`
     if (this.#hasJustFailed(shard)) return
     if (!jobs.has(name)) jobs.start(name, this.#unusedSteps(shard), { urgent: true, done: () => (shard.retiring = null) })
-    if (!replaying && !shard.limiter.needsUnused) return
+    // All shards fill up at the same time. Cutting one makes room for the others, so that scrapes and rules need not wait for all cuts
+    const isShort = (shards: readonly Shard[]): boolean => shards.reduce((sum, { limiter }) => sum + (limiter.spareBytes ?? 0), 0) < 0
+    if (!replaying && !(isShort([shard]) && isShort(all))) return
     jobs.finish(`cut ${shard.id}`)
     jobs.finish(name)
   }

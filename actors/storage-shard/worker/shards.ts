@@ -233,7 +233,7 @@ export class WorkerShards {
       }
       cuts.limitLateSamples(shard)
       if (shard.limiter.hasManyUnused && !this.#deps.deletions.areAhead(shard.id, shard.applied))
-        cuts.removeUnused(shard, !this.#caughtUp.has(shard.id))
+        cuts.removeUnused(shard, !this.#caughtUp.has(shard.id), [...this.#deps.shards.values()])
     })
     for (let i = 0; i < countsLength; i++) this.counters.totals[i]! += counts[i]!
     send({ kind: 'applied', offsets, refusals: refused, headBytes: headBytes(this.#deps.head), recordBytes })

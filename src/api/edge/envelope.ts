@@ -11,6 +11,8 @@ export type ApiResponse = Readonly<{
   body: string | readonly Uint8Array[]
   /** Follows the body and is generated while it is sent, so that a response of many megabytes is never in memory as a whole. */
   rest?: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>
+  /** The memory that `rest` keeps until it is sent, unless `hold` covers it. */
+  restBytes?: number
   /** The memory that a query has reserved for this response. It is released when the response is closed. */
   hold?: ResponseHold | undefined
   /** A list becomes a repeated header. */
@@ -63,6 +65,36 @@ export function successStream(
     yield tail(warnings, infos) + '}'
   }
   return { status: 200, contentType: json, body: [head, ...data], rest: rest() }
+}
+
+/**
+ * Like `success`, for lists that refer to long texts. A large response is printed while it is sent.
+ * @param restBytes about the size of these texts.
+ */
+export function successInPieces(data: object, restBytes: number, warnings: readonly string[] = []): ApiResponse {
+  if (restBytes < 1 << 20) return success(data, warnings)
+  function* rest(): Generator<string> {
+    yield* jsonPieces(data)
+    yield tail(warnings, []) + '}'
+  }
+  return { status: 200, contentType: json, body: [head], rest: rest(), restBytes }
+}
+
+const hasItems = (value: unknown): boolean => Array.isArray(value) && value.length > 0
+
+function* jsonPieces(value: unknown): Generator<string, void> {
+  if (typeof value !== 'object' || value === null || !(hasItems(value) || Object.values(value).some(hasItems)))
+    return yield JSON.stringify(value)
+  const isList = Array.isArray(value)
+  let separator = ''
+  yield isList ? '[' : '{'
+  for (const [key, item] of Object.entries(value)) {
+    if (item === undefined) continue
+    yield isList ? separator : `${separator}${JSON.stringify(key)}:`
+    yield* jsonPieces(item)
+    separator = ','
+  }
+  yield isList ? ']' : '}'
 }
 
 function tail(warnings: readonly string[], infos: readonly string[]): string {

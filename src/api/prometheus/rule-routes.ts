@@ -13,7 +13,7 @@ import { appendAll } from '../../base/append-all.ts'
 import { type Labels, labelsToObject, labelValue, quote } from '../../model/labels.ts'
 import { compileMatchers } from '../../model/matching.ts'
 import { formatFloatE } from '../../model/number-text.ts'
-import { success } from '../edge/envelope.ts'
+import { success, successInPieces } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import { type ApiRoute, json, matchParameter, parameter } from './openapi-operation.ts'
 import { flag, integer, listOf, oneOfTexts, ref, text } from './openapi-schemas.ts'
@@ -102,7 +102,8 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         }
         if (!found) throw invalidParameter('group_next_token', `invalid group_next_token '${token}'. were rule groups changed?`)
         const data: RulesData = nextToken === '' ? { groups } : { groups, groupNextToken: nextToken }
-        return success(data)
+        const alerts = groups.flatMap((group) => group.rules.flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : [])))
+        return successInPieces(data, bytesOf(alerts))
       },
     },
     {
@@ -122,7 +123,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         for (const group of await rules.groups()) {
           for (const rule of group.rules) if (rule.kind === 'alerting') appendAll(alerts, rule.alerts.map(alertData))
         }
-        return success({ alerts })
+        return successInPieces({ alerts }, bytesOf(alerts))
       },
     },
     {
@@ -216,6 +217,11 @@ function ruleData(rule: RuleStatus, excludeAlerts: boolean): RecordingRuleData |
     annotations: labelsToObject(rule.annotations),
     alerts: excludeAlerts ? null : rule.alerts.map(alertData),
   }
+}
+
+function bytesOf(alerts: readonly AlertData[]): number {
+  const texts = alerts.values().flatMap(({ labels, annotations }) => [...Object.values(labels), ...Object.values(annotations)])
+  return texts.reduce((bytes, { length }) => bytes + 32 + length, 0)
 }
 
 function alertData(alert: AlertStatus): AlertData {

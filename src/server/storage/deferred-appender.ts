@@ -11,6 +11,7 @@ export class DeferredAppender implements Appender {
     if (this.#appender === null) throw new PromhiveError('UNAVAILABLE', 'cannot append: the storage is not open yet')
     return this.#appender
   }
+  admit = (): void => this.#appender?.admit?.()
   open: Appender['open'] = (labels, isExempt) => this.#opened().open(labels, isExempt)
   openBytes: Appender['openBytes'] = (labels) => this.#opened().openBytes(labels)
   isRefused: Appender['isRefused'] = (handle) => this.#opened().isRefused(handle)

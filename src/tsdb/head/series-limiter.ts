@@ -259,10 +259,9 @@ export class SeriesLimiter {
     return this.unusedBytes > (this.#memory?.bytesMax ?? Infinity) * unusedMax
   }
 
-  /** Whether new series are about to need the memory of the unused ones. */
-  get needsUnused(): boolean {
-    const memory = this.#memory
-    return memory !== null && this.hasManyUnused && this.unusedBytes > memory.freeBytes
+  /** What new series can take before they need the memory of the unused ones; negative if they do. Null without a limit. */
+  get spareBytes(): number | null {
+    return this.#memory === null ? null : this.#memory.freeBytes - this.unusedBytes
   }
 
   /** The memory for late samples: what the series leave. Late samples never cause a refusal, because replicas differ in them. */

@@ -78,6 +78,8 @@ const heaviest = [
 /** The panels of an ordinary dashboard. */
 export const ordinary = [range('steady', 240), range('sum by (job) (rate(steady[1m]))', 240), plain('/api/v1/query', 'query', 'up')]
 
+export const alertLists = [() => '/api/v1/alerts', () => '/api/v1/rules']
+
 export async function sendQueries(
   url: string,
   client: number,
@@ -85,12 +87,13 @@ export async function sendQueries(
   tally: Tally,
   messages: Map<number, string>,
   paths = heaviest,
+  pauseMs = 200,
 ): Promise<void> {
   for (let turn = client; !signal.aborted; turn++) {
     const { status, text } = await send(url + paths[turn % paths.length]!(), signal)
     if (signal.aborted) return
     tally.count(String(status))
     if (status >= 300) messages.set(status, text)
-    await sleep(200)
+    await sleep(pauseMs)
   }
 }
