@@ -71,6 +71,8 @@ export type HistoryCalls = Readonly<{
   upload: [null, null]
   /** Uploads what the bucket lacks of a window. */
   ship: [CollectedWindow, Comparison]
+  /** Marks a damaged block whose samples were all uploaded again. */
+  discard: [string, null]
   extract: [BucketExtraction, null]
   /** Sets the storage's deletions, which reads apply from then on. */
   hide: [readonly Deletion[], null]

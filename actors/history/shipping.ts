@@ -5,7 +5,7 @@
 import type { TimeRange } from '../../src/history/cover.ts'
 import { compared, neverMs, observed, type Comparison, type Coverage, type Observation } from '../../src/history/coverage.ts'
 import type { HistoryStatus } from '../../src/history/history.ts'
-import { before, difference, intersection, touches } from '../../src/history/ranges.ts'
+import { before, difference, intersection, rangeOf, touches } from '../../src/history/ranges.ts'
 import type { CollectedWindow } from '../../src/history/window.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { HistoryState } from './state.ts'
@@ -35,6 +35,7 @@ export type ShippingDependencies = Readonly<{
   /** Lists the bucket. */
   list: () => Promise<unknown>
   ship: (window: CollectedWindow) => Promise<Comparison>
+  discard: (ulid: string) => Promise<unknown>
 }>
 
 /** A run begins no further window after this time, so that a long backfill does not hold up new windows. */
@@ -69,23 +70,25 @@ export class Shipping {
 
   /** Returns whether more windows are due at once. Throws if the bucket or the storage fails; the next call resumes. */
   async run(): Promise<boolean> {
-    const { clock, directory, state, storage, status, list, ship } = this.#deps
+    const { clock, directory, state, storage, status, list, ship, discard } = this.#deps
     const startedMs = clock.monotonicMs()
     this.#failed = this.#failed.filter((range) => touches(state.coverage.pending, range))
     if (!this.#failed.some((range) => this.#isNew(range))) this.#stalledSinceMs = Infinity
     if (status().listedMs === null) await list()
-    if (this.#next(await this.observe()) === null) return false
+    let coverage = await this.observe()
+    if (this.#next(coverage) === null && this.#replaced(coverage).length === 0) return false
     // Another node may have uploaded since the bucket was listed
     await list()
     // Restored samples must not be uploaded before their deletions have been repeated
     if (state.unapplied(status().deletions).length > 0) return true
     const { target } = state
-    let coverage = await this.observe()
+    coverage = await this.observe()
     for (let range = this.#next(coverage); range !== null; range = this.#next(coverage)) {
       const window = { startMs: range.startMs, endMs: range.endMs + 1 }
       const { deletions } = state
+      const isLost = touches(coverage.lost ?? [], range)
       try {
-        const comparison = await ship({ ...window, directory, deletions, parts: await storage.collect(window, directory) })
+        const comparison = await ship({ ...window, directory, isLost, deletions, parts: await storage.collect(window, directory) })
         if (comparison.source !== null) this.shippedUntilMs = status().uploadedUntilMs
         state.record(target, (coverage = compared(coverage, range, comparison)))
       } catch (thrown) {
@@ -94,7 +97,14 @@ export class Shipping {
       }
       if (clock.monotonicMs() - startedMs > runMs) return true
     }
+    if (this.#replaced(coverage).length > 0) for (const ulid of this.#replaced(await this.observe())) await discard(ulid)
     return false
+  }
+
+  /** The damaged blocks of which the storage had all samples, and has uploaded them again. @param coverage observed with the last list. */
+  #replaced({ uncovered, pending }: Coverage): string[] {
+    const damaged = this.#deps.status().ownBlocks.filter(({ state, resolutionMs }) => state === 'damaged' && resolutionMs === 0)
+    return damaged.filter((block) => !touches([...uncovered, ...pending], rangeOf(block))).map(({ ulid }) => ulid)
   }
 
   /** Whether a window after the bucket's newest block has samples, and has been due for this long. Records nothing. */

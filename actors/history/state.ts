@@ -1,5 +1,6 @@
 // What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), the deletions that it has applied, and
 // its uploaded blocks. All are statements about this storage's samples, so they are kept in its data directory, and not in a backup.
+import { PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { noCoverage, type Coverage } from '../../src/history/coverage.ts'
 import type { Deletion } from '../../src/history/deletions.ts'
@@ -78,7 +79,12 @@ export class HistoryState {
   record(target: string, coverage: Coverage): void {
     if (target !== this.target || coverage.revision <= this.coverage.revision) return
     this.#recorded = { target, coverage }
-    this.#write('coverage.json', this.#recorded)
+    try {
+      this.#write('coverage.json', this.#recorded)
+    } catch (thrown) {
+      // Retention needs the record to free the disk. After a restart, the older one only causes more comparisons.
+      if (!(thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL')) throw thrown
+    }
   }
 
   /** Those of the deletions that the storage has not applied. */

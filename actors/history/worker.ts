@@ -48,6 +48,7 @@ export function startHistory(
     identify: (identity) => (history.identify(identity), null),
     upload: async () => (await history.upload(), null),
     ship: (window) => history.ship(window),
+    discard: async (ulid) => (await history.discard(ulid), null),
     extract: async (request) => (await history.extract(request), null),
     hide: (deletions) => (history.hide(deletions), null),
     uploadDeletions: async () => (await history.uploadDeletions(), null),

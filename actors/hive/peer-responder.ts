@@ -186,8 +186,9 @@ export class PeerResponder {
   window({ shards, total, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
     const { own, disk, recordsSpooled } = this.#deps
     if (recordsSpooled() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
+    // Without a directory, because the disk may be full
+    if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
     return this.#newTransfer(async (directory) => {
-      if (shards.length === 0) return []
       const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isPatient: false }
       await own.request(operations.writeWindow, { directory, startMs, endMs }, about)
       return transferredFiles(disk, directory)

@@ -3,6 +3,7 @@
 // fetches.
 import { appendAll } from '../../src/base/append-all.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
+import { largest, smallest } from '../../src/base/extremes.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import { owedUntilMs } from '../../cluster/placement/later-logs.ts'
 import type { FileTransfer, WindowRequest } from '../../protocols/bus/peer-message.ts'
@@ -15,7 +16,7 @@ import { Cancel } from '../../src/base/cancel.ts'
 import { operations, type ResponseOf } from '../storage-shard/shared/operations.ts'
 
 export type WindowCollectorDependencies = Readonly<{
-  membership: Pick<Membership, 'number' | 'table' | 'isAlive'>
+  membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'diskOf'>
   peers: Pick<Peers, 'request'>
   fetcher: Pick<ReplicaFetcher, 'fetchGiven'>
   /** Serves this node's own shards without HTTP. */
@@ -44,7 +45,7 @@ export async function collectWindow(
     let files: FileTransfer['files']
     if (node === membership.number) {
       const transfer = await own.window(request)
-      own.take(transfer.copy, target)
+      if (shards.length > 0) own.take(transfer.copy, target)
       files = transfer.files
     } else {
       const transfer = (await peers.request(node, request, transferDeadlineMs)) as FileTransfer | null | undefined
@@ -87,9 +88,20 @@ export async function collectedBlocks({
   return (await Promise.all(lists).finally(() => done.cancel())).flat()
 }
 
+/** The disk space that each shard has on one of its live in-sync replicas. Shards without a report do not count. */
+export function collectingBytes(membership: WindowCollectorDependencies['membership']): number {
+  return smallest(membership.table.rows.map(({ ready }) => mostFreeBytes(membership, ready)).filter((bytes) => bytes >= 0))
+}
+
+/** −∞ if none of the live nodes has reported its disk. */
+function mostFreeBytes(membership: WindowCollectorDependencies['membership'], nodes: readonly number[]): number {
+  return largest(nodes.filter((node) => membership.isAlive(node)).flatMap((node) => membership.diskOf(node)?.freeBytes ?? []))
+}
+
 /**
- * Chooses a node for each shard, this one if possible, and returns the shards of each node. All other live nodes get an empty list. They
- * are asked too, because a node fails the request while it has spooled records, which may have samples of the window.
+ * Chooses a node for each shard, this one unless another has far more disk space, and returns the shards of each node. All other live
+ * nodes get an empty list. They are asked too, because a node fails the request while it has spooled records, which may have samples of
+ * the window.
  */
 function sharesOf(membership: WindowCollectorDependencies['membership'], startMs: number): ReadonlyMap<number, number[]> {
   const { number: own, table } = membership
@@ -97,7 +109,9 @@ function sharesOf(membership: WindowCollectorDependencies['membership'], startMs
   for (const { number, state } of table.nodes)
     if (number === own || (state !== 'left' && membership.isAlive(number))) shares.set(number, [])
   table.rows.forEach(({ ready }, shard) => {
-    const node = ready.includes(own) ? own : ready.find((one) => shares.has(one))
+    const live = ready.filter((one) => shares.has(one))
+    const roomy = live.filter((one) => (membership.diskOf(one)?.freeBytes ?? Infinity) >= mostFreeBytes(membership, live) / 2)
+    const node = roomy.includes(own) ? own : roomy[0]
     // After a lost log, even in-sync replicas may lack samples of the window until other nodes have appended them to the new log.
     if (node === undefined || owedUntilMs(membership, shard) > startMs)
       throw new PromhiveError('UNAVAILABLE', `no living node has all samples of shard ${shard}`, { shard })

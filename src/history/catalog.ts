@@ -101,8 +101,9 @@ export class CatalogReader {
       try {
         const { block, damage } = readDescription(await this.#bucket.get(path, undefined, signal), `${this.#bucket.name}/${path}`, files)
         if (damage !== null) {
+          if (files.marks.has(marks.deletion)) return
           problems.push(damage)
-          if (!files.marks.has(marks.deletion)) damaged.push({ block, why: damage })
+          damaged.push({ block, why: damage })
           return
         }
         known.set(ulid, { block, metaBytes: files.metaBytes })
@@ -111,7 +112,7 @@ export class CatalogReader {
         // the block is being removed, which begins with its description
         if (isCode(thrown, 'NOT_FOUND')) return
         if (!isCode(thrown, 'STORAGE_CORRUPT')) throw thrown
-        problems.push(messageOf(thrown))
+        if (!files.marks.has(marks.deletion)) problems.push(messageOf(thrown))
       }
     })
     this.#known = known

@@ -48,7 +48,9 @@ export type CompactorDependencies = Readonly<{
  * `empty`: the old blocks have no samples, or none that are numbers. `failed`: these blocks are to blame; each of the others can be read.
  */
 export type CompactionResult =
-  Readonly<{ kind: 'written' }> | Readonly<{ kind: 'empty' }> | Readonly<{ kind: 'failed'; blamed: readonly string[]; why: string }>
+  | Readonly<{ kind: 'written'; ulid: string }>
+  | Readonly<{ kind: 'empty' }>
+  | Readonly<{ kind: 'failed'; blamed: readonly string[]; why: string }>
 
 /** Whether the blocks, their copies and the new block fit on the disk, and as much again stays free. */
 export function hasRoomFor({ parents }: CompactionJob, { disk, directory }: Pick<CompactorDependencies, 'disk' | 'directory'>): boolean {
@@ -97,7 +99,7 @@ export async function compactHistory(job: CompactionJob, labels: Labels, deps: C
     )
     const what = resolutionMs === from ? 'blocks in the bucket are compacted' : 'a block in the bucket is downsampled'
     logger.info({ ulid, parents: parents.length, level: meta.compaction.level, resolutionMs }, what)
-    return { kind: 'written' }
+    return { kind: 'written', ulid }
   } finally {
     disk.remove(directory)
   }

@@ -10,6 +10,7 @@
 //   an idle head changes         late samples that are never cut     pending
 //   a local source disappears    retention, damage, an old backup    uncovered, and pending
 //   a bucket's source appears    another program, a crash            uncovered, and pending
+//   a bucket's block is lost     damage, removal without a mark      lost, and pending
 //   a deletion appears           one of release 0.2 is repeated      pending, if it is uncovered
 //
 // The record lies beside the blocks and not in the bucket, so that it is lost or restored with them. Shards name blocks by their window, so
@@ -17,6 +18,7 @@
 import { largest } from '../base/extremes.ts'
 import { isLateUlid } from '../tsdb/block/ulid.ts'
 import type { TimeRange } from './cover.ts'
+import { expectedOf, lostTimes, type BucketBlock, type ExpectedBlock } from './lost-blocks.ts'
 import { before, difference, intersection, rangeOf, touches, union } from './ranges.ts'
 
 type Times = Readonly<{ minTime: number; maxTime: number }>
@@ -26,7 +28,6 @@ export type LocalBlock = Times &
     ulid: string
     compaction: Readonly<{ sources?: readonly string[]; parents?: readonly (Times & Readonly<{ ulid: string }>)[] }>
   }>
-export type BucketBlock = Times & Readonly<{ sources: Float64Array }>
 type LocalSource = readonly [name: string, startMs: number, endMs: number]
 
 /** Plain JSON, so all times are finite. */
@@ -48,6 +49,9 @@ export type Coverage = Readonly<{
   uncovered: readonly TimeRange[]
   /** Times at which the storage may have samples that the bucket lacks. */
   pending: readonly TimeRange[]
+  /** The bucket's blocks in the storage's time, and the pending times at which it has lost one. Release 0.3 recorded neither. */
+  expected?: readonly ExpectedBlock[]
+  lost?: readonly TimeRange[]
 }>
 
 export const neverMs = Number.MIN_SAFE_INTEGER
@@ -62,6 +66,7 @@ export const noCoverage: Coverage = {
   headsUntilMs: neverMs,
   uncovered: [],
   pending: [],
+  expected: [],
 }
 
 export type Observation = Readonly<{
@@ -90,6 +95,13 @@ export function uncoveredBy(coverage: Coverage, local: readonly LocalBlock[], bu
   return intersection([...coverage.uncovered, ...lost.map(timeOf), ...unknownIn(bucket, coverage)], before(untilMs))
 }
 
+/** The times at which the bucket has lost a block that has not been uploaded again. Without a record of its blocks, each gap may be one. */
+export function lostBy({ expected, lost = [], uploadedUntilMs }: Coverage, bucket: readonly BucketBlock[]): TimeRange[] {
+  if (expected !== undefined) return union([...lost, ...lostTimes(expected, bucket)])
+  const { damaged = [], intact = [], marked = [] } = Object.groupBy(bucket, ({ state }) => state)
+  return union([...damaged.map(rangeOf), ...difference(before(uploadedUntilMs), [...intact, ...marked].map(rangeOf))])
+}
+
 /** Notes all changes of both sides. Returns the same record if there are none. */
 export function observed(coverage: Coverage, observation: Observation): Coverage {
   const { nowMs, local, bucket, heads, uncut, headLosses = [], deletions = [], dueUntilMs, leavingUntilMs } = observation
@@ -101,14 +113,15 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
   const noted = new Set(coverage.uncut)
   const settled = uncut.filter(({ key, isSettled }) => isSettled || noted.has(key))
   const deleted = deletions.length === coverage.deletions ? [] : intersection(coverage.uncovered, deletions)
+  const stored = union([heads, ...uncut, ...local.map(rangeOf)])
+  const lostInBucket = intersection(lostBy(coverage, bucket), stored)
   const pending = [
     ...settled.filter(({ key }) => !noted.has(key)),
     ...coverage.pending,
     ...added.map(timeOf),
     ...difference([...lost.map(timeOf), ...unknownIn(bucket, coverage), ...deleted], before(leavingUntilMs)),
     ...intersection([heads], [{ startMs: coverage.headsUntilMs, endMs: headsUntilMs - 1 }]),
-    // The bucket has lost its newest blocks. Older ones that leave it were removed on purpose.
-    { startMs: uploadedUntilMs, endMs: coverage.uploadedUntilMs - 1 },
+    ...lostInBucket,
   ]
   const next: Coverage = {
     ...coverage,
@@ -119,7 +132,9 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
     uploadedUntilMs,
     headsUntilMs,
     uncovered: intersection([...uncoveredBy(coverage, local, bucket), ...headLosses], bucket.map(rangeOf)),
-    pending: intersection(pending, [heads, ...uncut, ...local.map(rangeOf)]),
+    pending: intersection(pending, stored),
+    expected: expectedOf(bucket).filter((block) => touches(stored, block)),
+    lost: lostInBucket,
   }
   const isSame = coverage.revision > 0 && JSON.stringify(next) === JSON.stringify(coverage)
   return isSame ? coverage : { ...next, revision: coverage.revision + 1, observedMs: Math.round(nowMs) }
@@ -130,15 +145,20 @@ export type Comparison = Readonly<{ isCovered: boolean; source: number | null }>
 
 /** Notes that a window was compared and uploaded. It must have been collected after the record's last observation. */
 export function compared(coverage: Coverage, window: TimeRange, { isCovered, source }: Comparison): Coverage {
+  const { expected = [], lost = [] } = coverage
+  // A lost block cannot be compared, so only an earlier comparison proves that the storage has its samples
+  const proven = touches(lost, window) ? [] : [window]
   return {
     ...coverage,
     revision: coverage.revision + 1,
     ...(source !== null && {
       bucketSources: [...coverage.bucketSources, source],
+      expected: [...expected, { ...window, sources: [source] }],
       uploadedUntilMs: Math.max(coverage.uploadedUntilMs, window.endMs + 1),
     }),
-    uncovered: isCovered ? difference(coverage.uncovered, [window]) : union([...coverage.uncovered, window]),
+    uncovered: isCovered ? difference(coverage.uncovered, proven) : union([...coverage.uncovered, window]),
     pending: difference(coverage.pending, [window]),
+    lost: difference(lost, [window]),
   }
 }
 

@@ -6,7 +6,6 @@ import type { Logger } from '../base/logger.ts'
 import { labelsEqual } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
-import type { HistoryBlock } from './blocks/description.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import { readCatalog, readServers, writeCatalog, writeServers, type KnownServers } from './catalog-file.ts'
 import { type Catalog, CatalogReader, emptyCatalog } from './catalog.ts'
@@ -22,7 +21,9 @@ import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
 import type { HistoryIdentity, SourceExtent } from './sources.ts'
 import { withPatches } from './blocks/patches.ts'
-import type { BucketBlock, Comparison } from './coverage.ts'
+import { markForDeletion } from './blocks/marks.ts'
+import type { Comparison } from './coverage.ts'
+import type { BucketBlock } from './lost-blocks.ts'
 import { putDeletion, type Deletion } from './deletions.ts'
 import { unlistedBlocks } from './unlisted.ts'
 import { extractShard, type BucketExtraction } from './extract.ts'
@@ -138,7 +139,7 @@ export class History {
       directory: waitingDirectory(options.directory),
       list: async () => {
         await this.listAgain()
-        const raw = this.#ownBlocks().filter(({ resolutionMs }) => resolutionMs === 0)
+        const raw = this.#ownBlocks().filter(({ resolutionMs, state }) => resolutionMs === 0 && state !== 'damaged')
         const names = this.#catalog.entries.map(({ block }) => block.ulid)
         return { names: new Set(names), sources: new Set(raw.flatMap(({ sources }) => [...sources])) }
       },
@@ -168,6 +169,13 @@ export class History {
     })
     await this.upload()
     return comparison
+  }
+
+  /** Marks a damaged block whose samples were all uploaded again. Throws as the bucket does. */
+  async discard(ulid: string): Promise<void> {
+    await markForDeletion(this.#bucket, ulid, 'it is damaged, and its samples were uploaded again', this.#deps.clock.nowMs())
+    this.#deps.logger.info({ ulid }, 'a damaged block in the bucket is replaced')
+    await this.listAgain()
   }
 
   /** Writes a shard's samples as a block, without those that this server has deleted. Throws as the bucket and the disk do. */
@@ -263,11 +271,7 @@ export class History {
       partialBlocks: partial.length,
       problems,
       uploadedUntilMs: this.#uploadedUntilMs(),
-      ownBlocks: this.#ownBlocks([...this.#catalog.entries, ...this.#catalog.damaged]).map(({ minTime, maxTime, sources }) => ({
-        minTime,
-        maxTime,
-        sources,
-      })),
+      ownBlocks: this.#ownBlocks(),
       deletions: this.#catalog.deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels)),
       unlisted: this.#unlisted(),
       sources: this.#reader.extents(),
@@ -314,8 +318,12 @@ export class History {
     return this.#ownBlocks().reduce((end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)), -Infinity)
   }
 
-  #ownBlocks(entries: readonly Readonly<{ block: HistoryBlock }>[] = this.#catalog.entries): HistoryBlock[] {
-    return entries.flatMap(({ block }) => (labelsEqual(block.labels, this.#identity.externalLabels) ? [block] : []))
+  #ownBlocks(): BucketBlock[] {
+    return [...this.#catalog.entries, ...this.#catalog.damaged].flatMap((entry) => {
+      const { labels, ulid, minTime, maxTime, resolutionMs, sources } = entry.block
+      const state = 'why' in entry ? 'damaged' : entry.markedForDeletionMs === null ? 'intact' : 'marked'
+      return labelsEqual(labels, this.#identity.externalLabels) ? [{ ulid, minTime, maxTime, resolutionMs, sources, state }] : []
+    })
   }
 
   async close(): Promise<void> {

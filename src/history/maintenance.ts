@@ -133,12 +133,14 @@ export class Maintenance {
     }
   }
 
-  async #carryOut(job: CompactionJob, { labels, isOwn }: BlockGroup, own: Labels): Promise<boolean> {
+  async #carryOut(job: CompactionJob, { labels, isOwn, all }: BlockGroup, own: Labels): Promise<boolean> {
     // another server may be merging its blocks at the same time, and two writers must never use one name
     const deps = isOwn ? this.#deps : { ...this.#deps, node: `${printLabels(own)} ${this.#deps.node ?? ''}` }
     const result = await compactHistory(job, labels, deps)
     if (result.kind === 'written') {
       this.done++
+      // The name follows from the old blocks. If it has a deletion mark, the job stays due until that block is removed.
+      if (all.some(({ block }) => block.ulid === result.ulid)) this.#rest(job, `${result.ulid} is needed, but marked for deletion`)
       return true
     }
     const { bucket, clock } = this.#deps

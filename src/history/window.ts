@@ -17,7 +17,7 @@ import { joinChunks } from '../tsdb/chunks/join.ts'
 import { withoutDeleted } from '../tsdb/compact/merge-chunks.ts'
 import { mergedSeries } from '../tsdb/compact/merge.ts'
 import { sourceNumber, type HistoryBlock } from './blocks/description.ts'
-import { patchUlid } from './blocks/patches.ts'
+import { isPatch, patchUlid } from './blocks/patches.ts'
 import { stayingBlocks, type Catalog } from './catalog.ts'
 import { coverRange, overlap, type TimeRange } from './cover.ts'
 import type { Comparison } from './coverage.ts'
@@ -37,6 +37,8 @@ export type CollectedWindow = Readonly<{
   from?: string
   /** The source of the new block. By default, it follows from the content. */
   source?: string
+  /** Whether the bucket has lost a block of this time. The new one replaces it, so only intact raw blocks count. */
+  isLost?: boolean
   /** Those that the storage had applied before. Samples that match one were therefore written after it. */
   deletions: readonly Deletion[]
 }>
@@ -58,15 +60,19 @@ export async function prepareUpload(window: CollectedWindow, to: string, deps: W
   const { disk, catalog, labels, node } = deps
   const range = { startMs: window.startMs, endMs: window.endMs - 1 }
   const isMeant = (block: HistoryBlock): boolean => labelsEqual(block.labels, labels) && overlap(rangeOf(block), range) !== null
-  const present = [...catalog.entries, ...catalog.damaged].map(({ block }) => block).filter(isMeant)
-  const staying = stayingBlocks(catalog.entries.filter(({ block }) => isMeant(block)))
+  const { isLost = false } = window
+  const listed = [...catalog.entries, ...catalog.damaged].map(({ block }) => block).filter(isMeant)
+  const staying = stayingBlocks(catalog.entries.filter(({ block }) => isMeant(block) && (!isLost || block.resolutionMs === 0)))
+  const present = isLost ? staying.filter(({ ulid }) => !isPatch(ulid)) : listed
   const difference = new WindowDifference(coverRange(staying, range, 0), window.deletions, deps.open)
   try {
     const meta = await writeAdded(window, present, difference, deps)
-    const isCovered = (await difference.isCovered()) && !catalog.damaged.some(({ block }) => isMeant(block))
+    const isCovered = (await difference.isCovered()) && !catalog.damaged.some(({ block }) => present.includes(block))
     if (meta === null) return { isCovered, source: null }
     const { minTime, maxTime, stats, compaction } = meta
-    const content = [printLabels(labels), minTime, stats.numSeries, stats.numSamples, compaction.hints, present.map(({ ulid }) => ulid)]
+    const content = [printLabels(labels), minTime, stats.numSeries, stats.numSamples, compaction.hints, listed.map(({ ulid }) => ulid)]
+    // The name of the lost block may have a deletion mark, and other servers may have cached its bytes
+    if (isLost) content.push(deps.clock.nowMs())
     const source = window.source ?? ulidFrom(maxTime, JSON.stringify(content))
     const name = node === '' && window.source === undefined ? source : ulidFrom(maxTime, JSON.stringify([source, content, node]))
     const ulid = touches(present.map(rangeOf), rangeOf(meta)) ? patchUlid(name) : name

@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { repairOperations } from '../../actors/storage-shard/shared/repair-operations.ts'
 import { Cancel } from '../../src/base/cancel.ts'
+import { markForDeletion } from '../../src/history/blocks/marks.ts'
 import { uploadBlock } from '../../src/history/blocks/upload.ts'
 import { StorageVerification } from '../../src/server/storage/verification.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
@@ -148,8 +149,10 @@ describe('a single server', () => {
     })
     const removed = readMeta(store.disk, `/bucket/${blockNames(store.disk, '/bucket').sort().at(-2)}`)
     const uncompacted = blockAt(removed.minTime, 1)
+    await markForDeletion(store.bucket, removed.ulid, 'wrong data', world.clock.nowMs())
+    await write(1)
     store.disk.remove(`/bucket/${removed.ulid}`)
-    await write(12)
+    await write(11)
     const block = blockAt(removed.minTime, 1)
     expect(block).not.toBe(uncompacted)
     if (deletes) await world.run(node().history.deleteSeries([[{ name: 'job', kind: '=', value: 'none' }]], 0, Infinity))

@@ -1,7 +1,12 @@
 // A bucket that loses objects or is down, while retention wants to remove the local blocks.
 import { describe, expect, it } from 'vitest'
+import { markForDeletion } from '../../src/history/blocks/marks.ts'
+import { isPatch } from '../../src/history/blocks/patches.ts'
+import { StorageVerification } from '../../src/server/storage/verification.ts'
+import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
+import { isLong } from '../support/long-tests.ts'
 
 describe('an empty directory that had blocks', () => {
   async function unmounted(retentionMs) {
@@ -31,5 +36,68 @@ describe('an empty directory that had blocks', () => {
     await server.scrape(1)
     await server.system.restore([])
     expect((await server.count())[0]).toBeGreaterThan(24)
+  })
+})
+
+/** Both keep four windows. */
+const systems = {
+  server: () => Scraped.server(newStore(), { retentionMs: 8 * hour, maxBlockMs: 2 * hour }),
+  hive: () => Scraped.hive(undefined, { retentionMs: 240_000, maxBlockMs: 60_000 }),
+}
+
+describe('a block in the bucket', () => {
+  /** With the oldest raw block, which the storage has too. The server has already downsampled it. */
+  async function uploaded(kind) {
+    const server = await systems[kind]()
+    await server.scrape(4)
+    return { server, block: (await server.catalog()).blocks.find(({ resolutionMs }) => resolutionMs === 0) }
+  }
+
+  it.each([
+    ['server', '/chunks/000001'],
+    ['server', '/meta.json'],
+    ['server', ''],
+    ...(isLong ? [['hive', '/index']] : []),
+  ])('is uploaded again by a %s if ULID%s is removed', async (kind, path) => {
+    const { server, block } = await uploaded(kind)
+    const [local] = blockNames(server.node.disk, '/data')
+    server.store.disk.remove(`/bucket/${block.ulid}${path}`)
+    const verification = new StorageVerification(server.node.storage.workers, null, server.node.history.repair)
+    for (verification.handle('start'); verification.handle('status').isRunning;) await server.system.world.clock.advance(100)
+    expect(verification.handle('status').losses.join()).toContain('the bucket has lost samples')
+    await server.scrape(8)
+    expect(blockNames(server.node.disk, '/data')).not.toContain(local)
+    expect(await server.count()).toEqual([server.written])
+    expect(await server.run(server.node.history.repair())).toEqual([])
+    // Thanos would not see a patch
+    expect((await server.catalog()).blocks.filter(({ ulid, resolutionMs }) => resolutionMs === 0 && isPatch(ulid))).toEqual([])
+  })
+
+  it('is uploaded again if it is lost during an outage that outlasts the retention', async () => {
+    const { server, block } = await uploaded('server')
+    server.store.isAway = true
+    server.store.disk.remove(`/bucket/${block.ulid}`)
+    await server.scrape(5)
+    server.store.isAway = false
+    await server.system.crash()
+    await server.scrape(2)
+    expect(await server.count()).toEqual([server.written])
+  })
+
+  it('is not uploaded again if it was marked, and its local blocks expire', async () => {
+    const { server, block } = await uploaded('server')
+    await markForDeletion(server.store.bucket, block.ulid, 'wrong data', server.nowMs)
+    await server.scrape(0.5)
+    server.store.disk.remove(`/bucket/${block.ulid}`)
+    await server.scrape(5)
+    expect(await server.count()).toEqual([server.written - block.samples / 2])
+  })
+
+  it('is downsampled again only once an hour while its points are marked', async () => {
+    const { server } = await uploaded('server')
+    const { ulid } = (await server.catalog()).blocks.find(({ resolutionMs }) => resolutionMs > 0)
+    await markForDeletion(server.store.bucket, ulid, 'wrong data', server.nowMs)
+    await server.scrape(0.5)
+    expect(server.system.log.filter((line) => line.includes('is downsampled'))).toHaveLength(2)
   })
 })

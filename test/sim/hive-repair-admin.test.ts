@@ -103,7 +103,14 @@ it('an uploaded foreign block that retention removes before its import leaves no
   const { storage, member } = hive.world.node('a')
   // No import begins while a member runs an older release
   member.repair.stop()
-  storage.shipping = { onCut: null, uploaded: (blocks) => blocks, inBucketUntilMs: () => Infinity, noticeMs: 0 }
+  storage.shipping = {
+    onCut: null,
+    uploaded: (blocks) => blocks,
+    inBucketUntilMs: () => Infinity,
+    noticeMs: 0,
+    isDown: () => false,
+    list: async () => {},
+  }
   const path = hive.backfill('a', 20)
   for (let run = 0; run < 2; run++) await hive.maintain()
   expect([hive.world.disk('a').exists(path), hive.losses]).toEqual([false, []])

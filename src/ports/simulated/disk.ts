@@ -53,6 +53,7 @@ const verbs = {
 const sectorBytes = 512
 
 type Inode = {
+  links?: number
   content: Uint8Array<ArrayBuffer>
   size: number
   /** The durable content. Never changed, because copies of the disk share it. */
@@ -407,6 +408,7 @@ class MemoryDisk implements SimulatedDisk {
     if (isDirectory(existing) && existing.names.size > 0)
       throw new PromhiveError('INTERNAL', `cannot rename ${from}: directory not empty`, { path: from })
     if (existing === entry) return
+    if (existing !== undefined && !isDirectory(existing)) this.#unlink(existing)
     this.#rename([
       { directory: source.parent, name: source.name, entry: undefined },
       { directory: target.parent, name: target.name, entry },
@@ -419,6 +421,11 @@ class MemoryDisk implements SimulatedDisk {
     if (target.parent.names.has(target.name))
       throw new PromhiveError('INTERNAL', `cannot link ${from}: file already exists`, { path: from })
     this.#rename([{ directory: target.parent, name: target.name, entry: file }])
+    file.links = (file.links ?? 1) + 1
+  }
+  #unlink(file: Inode): void {
+    file.links = (file.links ?? 1) - 1
+    if (file.links <= 0) this.#freeBytes += file.size
   }
   remove(path: string): void {
     this.#alive()
@@ -427,7 +434,7 @@ class MemoryDisk implements SimulatedDisk {
     if (parent === null || entry === undefined) return
     if (isDirectory(entry)) for (const inner of entry.names.keys()) this.remove(`${path}/${inner}`)
     this.#change('remove', path)
-    if (!isDirectory(entry)) this.#freeBytes += entry.size
+    if (!isDirectory(entry)) this.#unlink(entry)
     this.#rename([{ directory: parent, name, entry: undefined }])
   }
   syncDirectory(path: string): void {

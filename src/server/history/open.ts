@@ -3,6 +3,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes } from '../../base/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
+import { lostBy } from '../../history/coverage.ts'
 import type { HistoryStatus } from '../../history/history.ts'
 import type { HistoryRetention } from '../../history/downsampling/resolutions.ts'
 import { pageCacheBytesDefault } from '../../history/reader.ts'
@@ -16,6 +17,8 @@ import type { MetricsRegistry } from '../../base/metrics.ts'
 import type { HistoryOverview, HistoryWork } from '../../../protocols/http/history-responses.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { taskItem } from '../../../cluster/placement/work-owner.ts'
+import { collectingBytes } from '../../../actors/hive/window-collector.ts'
+import { printSpan } from '../../../actors/storage-shard/shared/losses.ts'
 import { HistoryClient } from '../../../actors/history/client.ts'
 import { HiveShipping, type HiveShippingDependencies } from '../../../actors/history/hive-shipping.ts'
 import { Deleting } from '../../../actors/history/deleting.ts'
@@ -55,15 +58,15 @@ export type HistoryPorts = Readonly<{
 
 /** What the history needs of a hive: one of its nodes uploads and compacts for all. */
 export type HistoryOfHive = Readonly<{
-  hive: Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table' | 'work' | 'clocks'> }>
+  hive: Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table' | 'work' | 'clocks' | 'diskOf' | 'isAlive'> }>
   storage: HiveWindows
 }>
 
 export type ServerHistory = Readonly<{
   queries: HistoryQueries
   deleteSeries: Deleting['add']
-  /** Repairs damaged blocks from the bucket now, as far as that is possible. */
-  repair: () => Promise<void>
+  /** Repairs damaged blocks from the bucket now, as far as that is possible. Returns what the bucket itself has lost. */
+  repair: () => Promise<readonly string[]>
   /** The data for the history page. @param works the work of all nodes, if this server is in a hive. */
   overview(works: readonly HistoryWork[]): Promise<HistoryOverview>
   /** This node's part of the status of a hive. */
@@ -176,13 +179,14 @@ export async function openHistory(
     onDeletions: (all) => client.hide(all),
   })
   await client.hide(state.deletions)
-  const shared = { ...ports, state, status }
+  const shared = { ...ports, state, status, list: () => client.call('list', null) }
+  const freeBytes = (): number => (membership === null ? disk.space(dataDirectory).freeBytes : collectingBytes(membership))
   const shipping = new Shipping({
     ...shared,
     rangeMs: storage.chunkRangeMs,
     directory: `${directory}/collected`,
-    storage: connectStorage({ ...shared, storage, hive: member?.storage ?? null, listEveryMs }),
-    list: () => client.call('list', null),
+    storage: connectStorage({ ...shared, storage, hive: member?.storage ?? null, listEveryMs, freeBytes }),
+    discard: (ulid) => client.call('discard', ulid),
     ship: (window) => client.call('ship', window),
   })
   const hive = member && {
@@ -223,7 +227,11 @@ export async function openHistory(
   })
   return {
     deleteSeries: (...deletion) => deleting.add(...deletion),
-    repair: () => repair.run(true),
+    async repair() {
+      await repair.run(true)
+      await shared.list().catch(() => {})
+      return bucketLosses(status(), state)
+    },
     queries: new HistoryQueries({
       client,
       clock,
@@ -252,6 +260,16 @@ export async function openHistory(
       return client.close()
     },
   }
+}
+
+function bucketLosses({ ownBlocks, trouble }: HistoryStatus, { coverage }: HistoryState): string[] {
+  if (trouble !== null) return [`the bucket cannot be checked: ${trouble}`]
+  return [
+    ...ownBlocks.flatMap(({ ulid, state }) =>
+      state === 'damaged' ? [`block ${ulid} in the bucket is damaged: restore it, or mark it for deletion`] : [],
+    ),
+    ...lostBy(coverage, ownBlocks).map((range) => `the bucket has lost samples ${printSpan(range)}: the local ones are uploaded again`),
+  ]
 }
 
 /** Adds what the nodes of a hive report to this node's overview. */

@@ -4,8 +4,9 @@ import type { ShippedStorage } from '../../../actors/history/shipping.ts'
 import type { HistoryState } from '../../../actors/history/state.ts'
 import { operations } from '../../../actors/storage-shard/shared/operations.ts'
 import { largest, smallest } from '../../base/extremes.ts'
-import { uploadTest, type LocalBlock } from '../../history/coverage.ts'
+import { lostBy, uploadTest, type LocalBlock } from '../../history/coverage.ts'
 import { outdatedMs, type HistoryStatus } from '../../history/history.ts'
+import { rangeOf, touches } from '../../history/ranges.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { MemberStorage } from '../hive/member-storage.ts'
@@ -22,13 +23,17 @@ export type ShippedStorageDependencies = Readonly<{
   clock: Clock
   state: HistoryState
   status: () => HistoryStatus
+  list: () => Promise<unknown>
   listEveryMs: number
+  /** The disk space that uploads can use. */
+  freeBytes: () => number
 }>
 
 /** How long an idle head must be unchanged before its upload, as a share of a window. A backlog then makes one block, and not many. */
 const settlingPart = 1 / 12
 
-export function connectStorage({ storage, hive, disk, clock, state, status, listEveryMs }: ShippedStorageDependencies): ShippedStorage {
+export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage {
+  const { storage, hive, disk, clock, state, status, list, listEveryMs, freeBytes } = deps
   const { workers, holders, chunkRangeMs } = storage
   const noticeMs = hive === null ? noticeMsMin : noticeMsMin + listEveryMs + outdatedMs
   let cutUntilMs = -Infinity
@@ -36,14 +41,21 @@ export function connectStorage({ storage, hive, disk, clock, state, status, list
   let replicatedMs = new Map<string, number>()
   storage.shipping = {
     noticeMs,
+    freeBytes,
+    isDown: () => status().trouble !== null,
+    list,
     onCut: hive === null ? (untilMs) => (cutUntilMs = untilMs) : null,
     inBucketUntilMs: () => (hive !== null && status().isOutdated ? Infinity : status().uploadedUntilMs),
     uploaded(blocks) {
       const replicated = hive === null ? [] : blocks.filter(({ shard }) => shard !== null)
       replicatedMs = new Map(replicated.map(({ ulid }) => [ulid, replicatedMs.get(ulid) ?? clock.nowMs() + noticeMs]))
       const isUploaded = uploadTest(state.coverage)
+      const lost = lostBy(state.coverage, status().ownBlocks)
       return blocks.filter(
-        (block) => block.maxTime <= status().uploadedUntilMs && isUploaded(block, replicatedMs.get(block.ulid) ?? Infinity),
+        (block) =>
+          block.maxTime <= status().uploadedUntilMs &&
+          !touches(lost, rangeOf(block)) &&
+          isUploaded(block, replicatedMs.get(block.ulid) ?? Infinity),
       )
     },
   }

@@ -39,7 +39,7 @@ export type AdminDependencies = Readonly<{
   /** In a hive: resolves when this node's replicas have applied all acknowledged records. */
   catchUp?: (() => Promise<void>) | undefined
   /** Null without a bucket. */
-  history: (Pick<AdminBackend, 'deleteSeries'> & Readonly<{ repair: () => Promise<void> }>) | null
+  history: (Pick<AdminBackend, 'deleteSeries'> & Readonly<{ repair: () => Promise<readonly string[]> }>) | null
   /** Null on a node that is alone. */
   orderOthers: OrderOthers | null
   repair?: ReplicaRepair | null | undefined

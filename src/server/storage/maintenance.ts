@@ -16,6 +16,7 @@ import { EndedHeads } from './ended-heads.ts'
 import type { HivePart } from './hive-part.ts'
 import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
+import { uploadRoomBytes } from './upload-room.ts'
 import { repairOperations } from '../../../actors/storage-shard/shared/repair-operations.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
@@ -27,7 +28,12 @@ import type { LocalBlock } from '../../history/coverage.ts'
 export interface Shipping {
   /** Gets the time up to which all shards have completed their windows. Null in a hive, where no node sees all shards. */
   readonly onCut: ((untilMs: number) => void) | null
-  /** Those of the storage's blocks whose samples are all in the bucket. */
+  isDown(): boolean
+  /** Lists the bucket. */
+  list(): Promise<unknown>
+  /** The disk space that uploads can use. */
+  freeBytes(): number
+  /** Those of the storage's blocks whose samples are all in the bucket, according to its last list. */
   uploaded<Block extends LocalBlock & Pick<BlockMeta, 'shard'>>(blocks: readonly Block[]): Block[]
   /** The end of the uploaded samples; Infinity if this node can't determine what the hive's other nodes have uploaded. */
   inBucketUntilMs(): number
@@ -54,6 +60,9 @@ export class Maintenance {
   #isRetentionPaused = false
   /** The limit for the blocks' size, in the form in which nodes of a hive compare it. */
   #sizeLimit = ''
+  #blocks: MaintainResponse['blocks'] = []
+  /** Whether retention would remove a block that is not in the bucket. */
+  #waitsForUploads = false
   /** Null if blocks are not uploaded. */
   shipping: Shipping | null = null
   /** How often stale series were written to separate blocks. */
@@ -81,6 +90,18 @@ export class Maintenance {
   /** The size above which retention deletes history; 0 if there is no limit, or if a bucket keeps what is deleted. */
   historyBytesMax(settings: StorageSettings): number {
     return this.shipping === null ? this.#bytesMax(settings) : 0
+  }
+
+  /** Why appends are refused, so that uploads have room; null if they are not. */
+  refusal(): string | null {
+    const { shipping } = this
+    if (shipping === null || !(this.#waitsForUploads || shipping.isDown())) return null
+    const { disk, options, appender } = this.#deps
+    const diskBytes = disk.space(options.dataDirectory).totalBytes
+    const roomBytes = uploadRoomBytes(this.#blocks, { shards: appender.shards, rangeMs: options.chunkRangeMs, diskBytes })
+    return shipping.freeBytes() < roomBytes
+      ? `blocks wait for the bucket, and their upload needs the last ${roomBytes} bytes of the disk`
+      : null
   }
 
   get #isClockDoubted(): boolean {
@@ -158,7 +179,8 @@ export class Maintenance {
       roomFromMs,
     })
     const { shipping } = this
-    const uploaded = shipping?.uploaded(blocks.map(({ meta }) => meta)) ?? []
+    this.#blocks = blocks
+    const uploaded = shipping === null ? [] : await this.#checked(shipping, new Set([...wanted.beyondTime, ...wanted.beyondSize]))
     const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, uploaded, shipping.noticeMs)
     hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)
     const removed = new Set([...plan.beyondTime, ...plan.beyondSize])
@@ -170,6 +192,14 @@ export class Maintenance {
     if (removed.size > 0) await workers.requestAll(operations.dropBlocks, plan)
     if (ended.length > 0) await workers.requestAll(repairOperations.endLosses, ended)
     return removed
+  }
+
+  /** Those of the expired blocks that a new list of the bucket shows to be there. */
+  async #checked(shipping: Shipping, expired: ReadonlySet<string>): Promise<BlockMeta[]> {
+    const uploaded = (): BlockMeta[] => shipping.uploaded(this.#blocks.map(({ meta }) => meta)).filter(({ ulid }) => expired.has(ulid))
+    const { length } = uploaded()
+    this.#waitsForUploads = length < expired.size
+    return length === 0 || shipping.isDown() ? [] : shipping.list().then(uploaded, () => [])
   }
 
   /** The losses and pending imports of the uploaded blocks that retention removes. */

@@ -182,7 +182,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     await recovered
     // Outside a hive, the node's number is 0. Every start has a new epoch, so that refs of earlier starts are not valid any more
     const publisher = hive?.publisher(workers.publisher, cleanStart) ?? (workers.publisher + 1) % publisherEpochs
-    const opened = (appender = newAppender(options, deps, log, publisher, layout.shards))
+    const opened: LogAppender = (appender = newAppender(options, deps, log, publisher, layout.shards, () => maintenance.refusal()))
     const logFiles: LogFiles = embedded ?? noFiles
     let settings: StorageSettings = options
     opened.limits.current = (shard) => shardLimits(options, settings, shard, opened.shards, hive)
@@ -332,6 +332,7 @@ function newAppender(
   log: RecordLog,
   publisher: number,
   shards: number,
+  refusal: () => string | null,
 ): LogAppender {
   const appender = new LogAppender({
     log,
@@ -344,6 +345,7 @@ function newAppender(
     appliedWaitMs: hive === undefined ? appliedWaitMs : hiveAppliedWaitMs,
     outstandingBytesMax,
     receivedBytesMax: Math.min(outstandingBytesMax, options.memory?.scrapeBytes ?? Infinity),
+    refusal: (isScrape) => hive?.refusal(isScrape) ?? refusal(),
     storesStartTimes: options.startTimes ?? false,
     ...(hive !== undefined && {
       recordBytesMax: hive.recordBytesMax,
@@ -353,7 +355,6 @@ function newAppender(
       resendsFrom: (shard: number) => hive.resendsFrom(shard),
       announceAgain: (shard: number) => hive.announceAgain(shard),
       beforeUnacked: (shard: number) => hive.beforeUnacked(shard),
-      refusal: (isScrape: boolean) => hive.refusal(isScrape),
     }),
   })
   appender.outOfOrderWindowMs = options.outOfOrderTimeWindowMs

@@ -9,11 +9,12 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 export class StorageVerification {
   readonly #workers: StorageWorkers
   readonly #repair: ReplicaRepair | null
-  readonly #repairFromBucket: () => Promise<void>
+  readonly #repairFromBucket: () => Promise<readonly string[]>
+  #bucketLosses: readonly string[] = []
   #last: Omit<NodeVerification, 'losses'> = { isRunning: false, error: 'none has run since the node started', found: 0, accepted: [] }
 
   /** @param repair null outside a hive. */
-  constructor(workers: StorageWorkers, repair: ReplicaRepair | null, repairFromBucket = async (): Promise<void> => {}) {
+  constructor(workers: StorageWorkers, repair: ReplicaRepair | null, repairFromBucket = async (): Promise<readonly string[]> => []) {
     this.#repairFromBucket = repairFromBucket
     this.#workers = workers
     this.#repair = repair
@@ -22,7 +23,7 @@ export class StorageVerification {
   handle(action: VerificationAction): NodeVerification {
     if (action === 'acceptLosses' && this.#last.isRunning) throw new PromhiveError('UNAVAILABLE', 'a verification is running: wait for it')
     if (action !== 'status' && !this.#last.isRunning) void this.#run(action === 'acceptLosses')
-    return { ...this.#last, losses: this.#workers.losses.uncovered.map(printLoss) }
+    return { ...this.#last, losses: [...this.#workers.losses.uncovered.map(printLoss), ...this.#bucketLosses] }
   }
 
   async #run(acceptsLosses: boolean): Promise<void> {
@@ -37,7 +38,7 @@ export class StorageVerification {
       if (acceptsLosses && (await this.#repair?.imports.stopWaiting()))
         accepted.push('retention deletes the imported samples that do not fit')
       await this.#repair?.now()
-      await this.#repairFromBucket()
+      this.#bucketLosses = await this.#repairFromBucket()
       for (const loss of acceptsLosses ? losses.uncovered : []) {
         // An import from an intact block only waits for its turn.
         if (this.#repair?.imports.holders(loss.id)[0]?.block.isDamaged === false) continue
@@ -47,6 +48,6 @@ export class StorageVerification {
     } catch (thrown) {
       error = messageOf(thrown)
     }
-    this.#last = { isRunning: false, error, found: losses.found - foundBefore, accepted }
+    this.#last = { isRunning: false, error, found: losses.found - foundBefore + this.#bucketLosses.length, accepted }
   }
 }

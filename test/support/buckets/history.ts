@@ -92,6 +92,15 @@ export async function readText(reader: HistoryReader, selector, scope = {}) {
 /** The uploads of a storage to a history in /history, without a thread in between. */
 export function shippingOf(history, { disk, clock }, rangeMs: number, storageOf): Shipping {
   const state = new HistoryState({ disk, logger: silentLogger, directory: '/history', hive: '', target: () => 'bucket' })
-  const deps = { disk, clock, state, rangeMs, directory: '/history/collected', status: () => history.status() }
-  return new Shipping({ ...deps, storage: storageOf(deps), list: () => history.listAgain(), ship: (window) => history.ship(window) })
+  const deps = {
+    disk,
+    clock,
+    state,
+    rangeMs,
+    directory: '/history/collected',
+    status: () => history.status(),
+    list: () => history.listAgain(),
+    freeBytes: () => disk.space('/').freeBytes,
+  }
+  return new Shipping({ ...deps, storage: storageOf(deps), ship: (window) => history.ship(window) })
 }

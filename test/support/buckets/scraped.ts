@@ -63,12 +63,14 @@ export class Scraped {
     }
   }
 
-  /** The number of a selector's samples for a client, followed by the warnings. */
+  /** The number of a selector's raw samples for a client, followed by the warnings. */
   async count(selector = 'a', { queries } = this.node) {
     const query = `sum(count_over_time(${selector}[30d]))`
     const input = { query, timeMs: this.nowMs, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', cost: null, origin: {} }
-    const { data, warnings } = await this.run(queries.instant({ ...input, useStartTimestamps: null }, new Cancel()))
-    return [Number(JSON.parse(Buffer.concat(data).toString()).result[0]?.value[1] ?? 0), ...warnings]
+    const { data, warnings } = await this.run(
+      queries.instant({ ...input, useStartTimestamps: null, bucket: { resolution: 0 } }, new Cancel()),
+    )
+    return [Number(JSON.parse(Buffer.concat(data).toString()).result[0]?.value[1] ?? 0), ...warnings.filter((text) => !text.includes('coarser'))]
   }
 
   /** The same for a rule. */

@@ -1,0 +1,20 @@
+// Retention waits for uploads, and uploads need disk space. A disk that filled up during an outage of the bucket would therefore stay
+// full, so appends are refused a little earlier. A reserved file would not do: senders with a backlog take its space once it is released.
+import { largest } from '../../base/extremes.ts'
+import type { BlockMeta } from '../../tsdb/block/meta.ts'
+
+/** An upload writes its window up to three times, and the heads still write their blocks and snapshots. */
+const windows = 6
+/** The blocks say little about a storage that is new, or has just grown. */
+const roomBytesMin = 64 << 20
+
+/** The space to keep free. @param blocks of this node, which may have only some of the `shards`. */
+export function uploadRoomBytes(
+  blocks: readonly Readonly<{ meta: BlockMeta; sizeBytes: number }>[],
+  { shards, rangeMs, diskBytes }: Readonly<{ shards: number; rangeMs: number; diskBytes: number }>,
+): number {
+  const windowBytes = blocks.map(
+    ({ meta, sizeBytes }) => sizeBytes * Math.min(1, rangeMs / (meta.maxTime - meta.minTime)) * (meta.shard === null ? 1 : shards),
+  )
+  return Math.ceil(Math.max(Math.min(roomBytesMin, diskBytes / 4), Math.min(windows * largest(windowBytes), diskBytes / 2)))
+}
