@@ -17,7 +17,7 @@ import { routeMachine, type RouteWork } from './machine.ts'
 export type RouteDependencies = Readonly<{
   runtime: ActorRuntime
   clock: Clock
-  pipeline: Pick<Pipeline, 'flush' | 'lastNotifiedMs' | 'untilUnmutedMs'>
+  pipeline: Pick<Pipeline, 'flush' | 'chooseKey' | 'lastNotifiedMs' | 'untilUnmutedMs'>
   decisions: Decisions
   events: EventRecorder | null
   /** No notification is sent before this time (--dispatch.start-delay). */
@@ -78,10 +78,11 @@ export class RouteActor implements RouteWork {
 
   commit(): void {
     if (this.#joined.size === 0) return
-    const { clock, decisions, events } = this.#deps
+    const { clock, decisions, events, pipeline } = this.#deps
     const nowMs = clock.nowMs()
     for (const [entry, alerts] of this.#joined) {
       const { group } = entry
+      if (group.dueMs === Infinity) pipeline.chooseKey(group)
       const identities = alerts.map(({ identity }): AlertIdentity => identity)
       decisions.note(group.key, 'joined', nowMs, identities)
       if (events !== null) for (const alert of alerts) events.record(alertGrouped(group, alert, nowMs))

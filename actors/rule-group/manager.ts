@@ -15,6 +15,7 @@ import { readExpression, type Expression } from '../../src/rules/expression.ts'
 import { EvaluationPlaces, GroupState, groupKey, ruleSettings } from '../../src/rules/group.ts'
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/rules/options.ts'
 import type { QueryFunction, SelectLastFunction } from '../../src/rules/querying.ts'
+import type { Resumption } from '../../src/rules/resume.ts'
 import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
 import { groupPhaseMs, pathEndings, resourceFilePrefix, sharedFile } from '../../src/rules/slots.ts'
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
@@ -48,6 +49,8 @@ export type RuleManagerDependencies = Readonly<{
   share?: WorkShare
   /** The alerts of all nodes; given together with `share`. */
   firing?: FiringAlerts
+  /** Given if the process has an Alertmanager. */
+  resumption?: Omit<Resumption, 'startedMs' | 'ruleKey'>
   /** Groups that users have paused; default: none. */
   pauses?: Pauses
 }>
@@ -89,7 +92,8 @@ export class RuleManager {
   #byName = new Map<string, RuleGroup[]>()
   readonly #unshare: (() => void) | undefined
   #expiring: Timer | null = null
-  #started = false
+  /** On the monotonic clock. */
+  #startedMs: number | null = null
   #stopped = false
 
   constructor(deps: RuleManagerDependencies) {
@@ -114,7 +118,12 @@ export class RuleManager {
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       onAlertsSent: (group, rule, alerts) => deps.firing?.publish(this.#ruleKey(group, rule), alerts),
-      notify: (expr, alerts) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl))),
+      notify: (expr, alerts, rule) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl, rule))),
+      resumption: deps.resumption && {
+        ...deps.resumption,
+        startedMs: () => clock.nowMs() - (clock.monotonicMs() - this.#startedMs!),
+        ruleKey: (group, rule) => this.#ruleKey(group, rule),
+      },
     }
     if (deps.firing !== undefined)
       deps.firing.onRecall = () => {
@@ -137,7 +146,7 @@ export class RuleManager {
 
   /** Starts the evaluation. To be called when the storage can be read. */
   start(): void {
-    this.#started = true
+    this.#startedMs = this.#deps.clock.monotonicMs()
     for (const group of this.#groups.values()) this.#run(group)
     if (this.#deps.share !== undefined && this.#expiring === null) this.#sendExpiringLater()
   }
@@ -287,7 +296,7 @@ export class RuleManager {
       await pause()
       const running: Running = { ...group, state, replacedSlotMs: slotsMs.get(key), actor: null }
       this.#groups.set(key, running)
-      if (this.#started) this.#run(running)
+      if (this.#startedMs !== null) this.#run(running)
     }
   }
 

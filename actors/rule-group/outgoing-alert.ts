@@ -2,13 +2,15 @@ import { escapeQuery } from '../../src/base/escapes.ts'
 import type { OutgoingAlert } from '../../src/notifier/alert.ts'
 import type { Alert } from '../../src/rules/alerting-rule.ts'
 
-/** Converts an alert of a rule to what Alertmanagers get. @param expr the rule's expression. */
-export function outgoing(alert: Alert, expr: string, externalUrl: string): OutgoingAlert {
+/** Converts an alert of a rule to what Alertmanagers get. @param expr the rule's expression. @param rule see AlertOrigin. */
+export function outgoing(alert: Alert, expr: string, externalUrl: string, rule?: string): OutgoingAlert {
+  const { labels, activeAtMs, firedAtMs, seenAtMs = firedAtMs ?? activeAtMs } = alert
   return {
-    labels: alert.labels,
+    labels,
     annotations: alert.annotations,
-    startsAtMs: alert.firedAtMs ?? alert.activeAtMs,
-    endsAtMs: alert.resolvedAtMs ?? alert.validUntilMs ?? alert.activeAtMs,
+    startsAtMs: firedAtMs ?? activeAtMs,
+    endsAtMs: alert.resolvedAtMs ?? alert.validUntilMs ?? activeAtMs,
     generatorUrl: `${externalUrl}/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`,
+    ...(rule !== undefined && { origin: { rule, labels, activeAtMs, seenAtMs } }),
   }
 }

@@ -26,8 +26,9 @@ export type GossipMetrics = Readonly<{
 /** Read when metrics are gathered. */
 export type GossipGauges = Readonly<{ name: string; members: () => number; failed: () => number; position: () => number; health: () => number; queued: () => number }> // prettier-ignore
 
-export function gossipMetrics(metrics: MetricsRegistry, gauges: GossipGauges): GossipMetrics {
-  const cluster = 'alertmanager_cluster'
+const cluster = 'alertmanager_cluster'
+
+export function gossipGauges(metrics: MetricsRegistry, gauges: GossipGauges): void {
   metrics.gauge(`${cluster}_peer_info`, "A metric with a constant '1' value labeled by peer name.", ['peer']).labels(gauges.name).set(1)
   const members = metrics.gauge(`${cluster}_members`, 'Number indicating current number of members in cluster.')
   const failed = metrics.gauge(`${cluster}_failed_peers`, 'Number indicating the current number of failed peers in the cluster.')
@@ -42,6 +43,10 @@ export function gossipMetrics(metrics: MetricsRegistry, gauges: GossipGauges): G
     queued.set(gauges.queued())
     return []
   })
+}
+
+export function gossipMetrics(metrics: MetricsRegistry, gauges: GossipGauges): GossipMetrics {
+  gossipGauges(metrics, gauges)
   const counter = (name: string, help: string, labels: string[] = []): Numbers => metrics.counter(name, help, labels)
   const seconds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5]
   const made: GossipMetrics = {

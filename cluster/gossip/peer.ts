@@ -238,7 +238,7 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
 const crockford = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
 
 /** A ULID: sorts by the time it was made. */
-function newName(nowMs: number, random: Random): string {
+export function newName(nowMs: number, random: Random): string {
   let time = ''
   for (let rest = nowMs, i = 0; i < 10; i++, rest = Math.floor(rest / 32)) time = crockford[rest % 32]! + time
   return time + Array.from(random.bytes(16), (byte) => crockford[byte & 31]).join('')

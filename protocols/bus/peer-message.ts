@@ -3,6 +3,7 @@
 // together, so the names of kinds and fields must not change.
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import type { StatePart } from '../alertmanager/cluster.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
 import type { VerificationAction } from '../http/verification-responses.ts'
@@ -41,6 +42,7 @@ export type PeerRequest =
       query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
     }>
   | HintRequest
+  | GossipRequest
   | RepairRequest
   | PushgatewayRequest
   /** An admin command for the whole hive, which each node runs on its own data. */
@@ -90,6 +92,11 @@ export type PeerView = Readonly<{
   /** The newest table that the node knows; null if it is not newer than the requesting node's. */
   table: Uint8Array | null
 }>
+
+/** Passes changes between embedded Alertmanagers. `pull` requests the whole state. Older versions respond with undefined. */
+export type GossipRequest = Readonly<{ kind: 'gossip'; from: NodeId; name: string; parts: readonly StatePart[]; pull: boolean }>
+/** `name` is that of the peer; '' if the node has no Alertmanager. */
+export type GossipResponse = Readonly<{ name: string; parts: readonly StatePart[] }>
 
 /** Identifies a record that its writer has spooled to disk while the log is unavailable. */
 export type SpooledId = Readonly<{ shard: ShardId; publisher: number; sequence: number }>

@@ -25,8 +25,11 @@ export class NotificationStore implements NotificationLog, GossipedState {
   readonly #maintenance: Maintenance
   #closed = false
 
-  /** Reads the file. If the disk fails, the state is kept in memory until it works again. */
-  constructor(options: StateOptions) {
+  /**
+   * Reads the file. If the disk fails, the state is kept in memory until it works again.
+   * @param loadsExpired whether alerts are restored too. Their resolution needs the entries that expired while the process was down.
+   */
+  constructor(options: StateOptions, loadsExpired = false) {
     this.#options = options
     const { clock, metrics, file, logger } = options
     this.#metrics = stateMetrics(metrics, 'alertmanager_nflog', 'notification log')
@@ -35,12 +38,15 @@ export class NotificationStore implements NotificationLog, GossipedState {
         ? null
         : new StateFile(
             { ...file, clock, logger },
-            ({ whole, message }) => void this.#keep(message, whole),
+            ({ whole, message }) => void this.#keep(message, whole, loadsExpired),
             () => Array.from(this.#entries.values(), ({ bytes }) => bytes),
           )
     this.#maintenance = new Maintenance(options, this.#metrics, this.#file, () => this.#collect())
   }
 
+  get isEmpty(): boolean {
+    return this.#entries.size === 0
+  }
   get retentionMs(): number {
     return this.#options.retentionMs
   }
@@ -112,10 +118,10 @@ export class NotificationStore implements NotificationLog, GossipedState {
   }
 
   /** Stores an entry if it is newer than the known one and has not expired. @returns the stored bytes, or null */
-  #keep(message: Uint8Array, whole: Uint8Array): Uint8Array | null {
+  #keep(message: Uint8Array, whole: Uint8Array, mayBeExpired = false): Uint8Array | null {
     const { groupKey, receiver, sentAtNs, expiresAtNs } = decodeNotification(message, true)
     const expiresAtMs = nsToMs(expiresAtNs)
-    if (expiresAtMs <= this.#options.clock.nowMs()) return null
+    if (!mayBeExpired && expiresAtMs <= this.#options.clock.nowMs()) return null
     const key = notificationKey(groupKey, receiver)
     const before = this.#entries.get(key)
     if (before !== undefined && !this.#replaces(sentAtNs, before.sentAtNs)) return null

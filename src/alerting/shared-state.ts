@@ -83,6 +83,10 @@ export interface Peer {
   missing(): readonly string[]
   /** Index of this peer in `members`: the number of peers that notify before this one. */
   position(): number
+  /** How many peer timeouts this peer waits before it notifies. Default: its position. */
+  turns?(): number
+  /** Whether all members have the same alerts. Default: that depends on the senders. */
+  readonly sharesAlerts?: boolean
   /** Announces to the other peers that this one leaves, and closes. */
   close(): Promise<void>
 }

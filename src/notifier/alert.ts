@@ -1,3 +1,4 @@
+import type { AlertOrigin } from '../model/alerts/origin.ts'
 import type { Labels } from '../model/labels.ts'
 
 /** An alert for Alertmanagers. It never changes; relabelling makes a new object. */
@@ -9,4 +10,6 @@ export type OutgoingAlert = Readonly<{
   /** When the alert was resolved or, for a firing alert, when it expires without further messages. */
   endsAtMs: number
   generatorUrl: string
+  /** For the embedded Alertmanager. */
+  origin?: AlertOrigin | undefined
 }>

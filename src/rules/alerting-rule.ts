@@ -1,5 +1,6 @@
 import { PromhiveError } from '../base/errors.ts'
 import { alertLimits } from '../base/limits.ts'
+import type { ResumedAlert } from '../model/alerts/origin.ts'
 import type { Labels } from '../model/labels.ts'
 import { labelPairs, labelsKey, labelValue, metricNameLabel } from '../model/labels.ts'
 import { metadataLabels } from '../model/metadata.ts'
@@ -40,6 +41,10 @@ export type Alert = {
   lastSentAtMs: number | null
   validUntilMs: number | null
   keepFiringSinceMs: number | null
+  /** The last evaluation that returned it after the first one. */
+  seenAtMs?: number
+  /** Of a resumed alert: until then, it keeps firing although results lack it (resume.ts). */
+  heldUntilMs?: number
   /**
    * Taken over from series that another node wrote, while the samples of the alert could not be read:
    * this node has not evaluated the alert itself.
@@ -125,6 +130,7 @@ export class AlertingRule {
       const known = this.active.get(key)
       if (known !== undefined && known.state !== 'inactive') {
         known.isAssumed = false
+        known.seenAtMs = timeMs
         known.value = alert.value
         known.annotations = alert.annotations
       } else this.active.set(key, known === undefined ? alert : { ...alert, replaced: known })
@@ -132,7 +138,7 @@ export class AlertingRule {
     const live: Alert[] = []
     for (const [key, alert] of this.active) {
       if (found.has(key)) alert.keepFiringSinceMs = null
-      else if (isPartial && alert.state !== 'inactive') {
+      else if ((isPartial || timeMs <= (alert.heldUntilMs ?? -Infinity)) && alert.state !== 'inactive') {
         live.push(alert)
         continue
       } else if (alert.isAssumed === true) {
@@ -157,7 +163,8 @@ export class AlertingRule {
         }
         continue
       }
-      this.#age(alert, timeMs)
+      // A slot that is evaluated late may be from before a resumed alert fired
+      if (alert.heldUntilMs === undefined || timeMs >= (alert.firedAtMs ?? 0)) this.#age(alert, timeMs)
       live.push(alert)
     }
     const count = live.length + omissions.dropped
@@ -182,9 +189,35 @@ export class AlertingRule {
 
   /** Takes over alerts that fired in the given slot and have ended since. @param ended when each alert ended, by key. */
   async addEnded(vector: QueryVector, evaluation: AlertEvaluation, ended: ReadonlyMap<string, number>): Promise<void> {
-    for (const [key, alert] of (await this.#alertsOf(vector, evaluation)).found) {
+    for (const [key, alert] of await this.alertsIn(vector, evaluation)) {
       const resolvedAtMs = ended.get(key)
       if (resolvedAtMs !== undefined && !this.active.has(key)) this.active.set(key, { ...alert, state: 'inactive', resolvedAtMs })
+    }
+  }
+
+  /** The alerts that a result would begin, by key. */
+  async alertsIn(vector: QueryVector, evaluation: AlertEvaluation): Promise<ReadonlyMap<string, Alert>> {
+    return (await this.#alertsOf(vector, evaluation)).found
+  }
+
+  /** Continues alerts that are known to be this rule's, unless it has them or has seen them end. */
+  resume(alerts: readonly ResumedAlert[], holdOf: (alert: ResumedAlert) => number): void {
+    const rest = {
+      state: 'firing',
+      resolvedAtMs: null,
+      lastSentAtMs: null,
+      validUntilMs: null,
+      keepFiringSinceMs: null,
+      isInherited: true,
+    } as const
+    for (const alert of alerts) {
+      const { labels, annotations, activeAtMs, firedAtMs, seenAtMs } = alert
+      const key = labelsKey(labels)
+      const known = this.active.get(key)
+      if (known?.state === 'firing' && known.isAssumed !== true) continue
+      if (((known?.replaced ?? known)?.resolvedAtMs ?? -Infinity) > seenAtMs) continue
+      const heldUntilMs = Math.max(seenAtMs, holdOf(alert))
+      this.active.set(key, { ...rest, labels, annotations, value: known?.value ?? NaN, activeAtMs, firedAtMs, seenAtMs, heldUntilMs })
     }
   }
 
@@ -202,7 +235,7 @@ export class AlertingRule {
   async continueFiring(labels: Labels, firedMs: number, evaluation: AlertEvaluation): Promise<void> {
     const vector = { labels: [labels], values: Float64Array.of(NaN), warnings: [] }
     const activeAtMs = firedMs - this.options.forMs
-    for (const alert of (await this.#alertsOf(vector, evaluation)).found.values())
+    for (const alert of (await this.alertsIn(vector, evaluation)).values())
       this.active.set(labelsKey(labels), { ...alert, labels, state: 'firing', activeAtMs, firedAtMs: firedMs, isAssumed: true })
   }
 
@@ -389,8 +422,16 @@ export class AlertingRule {
   clockWasSet(byMs: number): void {
     for (const alert of this.active.values().flatMap((one) => (one.replaced === undefined ? [one] : [one, one.replaced]))) {
       alert.activeAtMs += byMs
-      for (const time of ['firedAtMs', 'resolvedAtMs', 'lastSentAtMs', 'validUntilMs', 'keepFiringSinceMs'] as const) {
-        const before = alert[time]
+      for (const time of [
+        'firedAtMs',
+        'resolvedAtMs',
+        'lastSentAtMs',
+        'validUntilMs',
+        'keepFiringSinceMs',
+        'seenAtMs',
+        'heldUntilMs',
+      ] as const) {
+        const before = alert[time] ?? null
         if (before !== null) alert[time] = before + byMs
       }
     }

@@ -1,5 +1,5 @@
 import { PromhiveError } from '../base/errors.ts'
-import type { Expr, PromqlFeatures, VectorSelector } from '../promql/ast.ts'
+import type { DurationExpr, Expr, PromqlFeatures, VectorSelector } from '../promql/ast.ts'
 import { parseExpr, printProblem } from '../promql/parse/parse.ts'
 import { printExpr } from '../promql/print.ts'
 
@@ -28,6 +28,13 @@ export function nodesOf(expr: Expr, found: Expr[] = []): Expr[] {
   found.push(expr)
   for (const child of childrenOf(expr)) nodesOf(child, found)
   return found
+}
+
+/** How far the ranges and offsets of an expression look back. Durations that are calculated count as unlimited. */
+export function reachMsOf(expr: Expr): number {
+  const msOf = (duration: DurationExpr | null): number => (duration === null ? 0 : duration.kind === 'constant' ? duration.ms : Infinity)
+  const ownMs = ('range' in expr ? msOf(expr.range) : 0) + ('offset' in expr ? msOf(expr.offset) : 0)
+  return ownMs + childrenOf(expr).reduce((ms, child) => Math.max(ms, reachMsOf(child)), 0)
 }
 
 function childrenOf(expr: Expr): readonly Expr[] {

@@ -8,13 +8,14 @@ import type { PromqlFeatures } from '../promql/ast.ts'
 import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
 import type { AlertMemory } from './alert-memory.ts'
-import type { Alert, AlertEvaluation, SentAlert } from './alerting-rule.ts'
+import type { Alert, AlertEvaluation, AlertingRule, SentAlert } from './alerting-rule.ts'
 import type { Expression } from './expression.ts'
 import { endLeftSeries } from './left-series.ts'
 import type { RuleFlags, RuleGroup } from './options.ts'
 import type { QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from './querying.ts'
 import { recordSamples } from './recording-rule.ts'
 import { alertMatchers, lastWrittenMs, recordedMatchers, restoreEnded, restoreRule } from './restore.ts'
+import { alertsFromSeries, heldUntilMs, type Resumption } from './resume.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
 import { limitProblems, openRules, ruleIdentity, statusOf, type Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
@@ -22,8 +23,8 @@ import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { writeStale, type WrittenSeries } from './written-series.ts'
 import { belongsTo, restrictedTo } from './owner.ts'
 
-/** Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression. */
-export type NotifyFunction = (expr: string, alerts: readonly Alert[]) => void
+/** Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression, and `rule` its key for resumption. */
+export type NotifyFunction = (expr: string, alerts: readonly Alert[], rule?: string) => void
 
 /** What the groups of one manager share. The settings change with the configuration. */
 export type RuleEnvironment = Readonly<{
@@ -35,6 +36,7 @@ export type RuleEnvironment = Readonly<{
   notify: NotifyFunction
   /** In a hive: receives the same alerts as `notify`. `rule` is the position in the group, and the name. */
   onAlertsSent?: (group: RuleGroup, rule: string, alerts: readonly Alert[]) => void
+  resumption?: Resumption | undefined
   nowMs: () => number
   monotonicMs: () => number
   logger: Logger
@@ -216,9 +218,29 @@ export class GroupState {
     return `${this.#rules.indexOf(rule)};${rule.options.name}`
   }
 
+  /** Unlike the rule's position, this stays the same when the group is edited before a restart. */
+  #resumptionKey(rule: Rule): string | undefined {
+    return this.#environment.resumption?.ruleKey(this.options, JSON.stringify([rule.options.name, rule.labels, rule.namesakes]))
+  }
+
+  /** Called before every evaluation, because the only node that knows of an alert may return at any time. */
+  async #resume(rule: Rule, alerting: AlertingRule, resumption: Resumption, slotMs: number): Promise<void> {
+    let alerts = resumption.firing(this.#resumptionKey(rule)!)
+    if (resumption.lacksAlerts && rule.shouldResume) {
+      const found = await alertsFromSeries(alerting, rule.query, this.#alertEvaluation(rule, slotMs), this.#environment).catch(() => null)
+      rule.shouldResume = found === null
+      alerts = alerts.concat(found ?? [])
+    }
+    // A time in the future is from a wrong clock, and must not keep an alert firing
+    const nowMs = this.#environment.nowMs()
+    alerts = alerts.map((alert) => (alert.seenAtMs > nowMs ? { ...alert, seenAtMs: 0 } : alert))
+    const timing = { intervalMs: this.intervalMs, reachMs: rule.reachMs, queryOffsetMs: this.#queryOffsetMs() }
+    alerting.resume(alerts, (alert) => heldUntilMs(alert, timing, resumption, this.#environment.flags))
+  }
+
   #send(rule: Rule, alerts: readonly Alert[]): void {
     if (alerts.length === 0) return
-    this.#environment.notify(rule.query, alerts)
+    this.#environment.notify(rule.query, alerts, this.#resumptionKey(rule))
     this.#environment.onAlertsSent?.(this.options, this.#nameOf(rule), alerts)
   }
 
@@ -342,7 +364,11 @@ export class GroupState {
       const recorded = recordSamples(rule.options.name, rule.labels, vector, this.options.limit, rule.about)
       rule.metadata = recorded.metadata ?? rule.metadata
       samples = recorded
-    } else samples = await rule.alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
+    } else {
+      const { resumption } = this.#environment
+      if (resumption !== undefined) await this.#resume(rule, rule.alerting, resumption, slotMs)
+      samples = await rule.alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
+    }
     if (rule.alerting !== null) {
       const unsent = rule.alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, isMoving === undefined ? slotMs : nowMs())
       this.#send(rule, unsent)

@@ -8,7 +8,7 @@ import type { Expr, PromqlFeatures } from '../promql/ast.ts'
 import type { AlertMemory } from './alert-memory.ts'
 import { AlertingRule } from './alerting-rule.ts'
 import { ruleBatches } from './dependencies.ts'
-import { readExpression, type Expression } from './expression.ts'
+import { reachMsOf, readExpression, type Expression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { isSureWhereSeen } from './partial-data.ts'
 import { keepsSeries, type MetadataRule } from './recorded-metadata.ts'
@@ -24,6 +24,11 @@ export type Rule = {
   /** The text of the expression. Its syntax tree is not kept, because it would take ten times as much memory. */
   readonly query: string
   readonly isSureWhereSeen: boolean
+  readonly reachMs: number
+  /** How many earlier rules of the group have the same name and labels. */
+  readonly namesakes: number
+  /** Whether the alerts of an earlier process are yet to be resumed. */
+  shouldResume: boolean
   readonly about: MetadataRule
   /** Metadata of the samples that were written last. */
   metadata: Metadata | null
@@ -54,12 +59,16 @@ export function openRules(
 ): { rules: readonly Rule[]; batches: readonly (readonly number[])[] | null } {
   const tenant = labelsKey(options.owner ?? [])
   const trees: Expr[] = []
+  const counts = new Map<string, number>()
   const rules = options.rules.map((rule, i): Rule => {
     const alerting =
       rule.kind === 'alert' ? new AlertingRule(rule, options.labels, !shouldRestore, options.owner, alertMemory?.open(tenant)) : null
     const { expr, text } = expressions?.[i] ?? readExpression(rule.expr, features)
     trees.push(expr)
     const labels = alerting?.labels ?? mergePairs(options.labels, rule.labels, options.owner ?? [])
+    const identity = ruleIdentity({ options: rule, labels })
+    const namesakes = counts.get(identity) ?? 0
+    counts.set(identity, namesakes + 1)
     return {
       options: rule,
       alerting,
@@ -67,6 +76,9 @@ export function openRules(
       shownLabels: options.owner === undefined ? labels : mergePairs(options.labels, rule.labels),
       query: text === rule.expr ? rule.expr : text,
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
+      reachMs: reachMsOf(expr),
+      namesakes,
+      shouldResume: shouldRestore,
       about: {
         given: rule.kind === 'record' ? (rule.metadata ?? null) : null,
         keepsSeries: flags.autoRecordingMetadata ? keepsSeries(expr) : null,
@@ -111,7 +123,7 @@ export function limitProblems({ alerting }: Rule, refused: string): Readonly<{ m
   return { message: problems.filter(Boolean).join('; '), isFailure }
 }
 
-export function ruleIdentity(rule: Rule): string {
+export function ruleIdentity(rule: Pick<Rule, 'options' | 'labels'>): string {
   return labelsKey([rule.options.name, ...rule.labels])
 }
 

@@ -36,6 +36,8 @@ export class AlertStore {
   readonly #alerts = new Map<string, Alert>()
   /** The keys of the alerts of each name and tenant. */
   readonly #byName = new Map<string, Set<string>>()
+  /** The keys of the alerts of each of the server's rules. */
+  readonly #byRule = new Map<string, Set<string>>()
   readonly #bytesByTenant = new Map<string, number>()
   #tenantLabel = ''
   #bytes = 0
@@ -57,8 +59,12 @@ export class AlertStore {
     for (const alert of alerts) this.#add(alert)
   }
 
-  has({ key }: AlertIdentity): boolean {
-    return this.#alerts.has(key)
+  get({ key }: AlertIdentity): Alert | undefined {
+    return this.#alerts.get(key)
+  }
+
+  ofRule(rule: string): Alert[] {
+    return Array.from(this.#byRule.get(rule) ?? [], (key) => this.#alerts.get(key)!)
   }
 
   /** The identity of an alert. Known alerts share theirs, so that its hashes are not computed again. */
@@ -68,9 +74,9 @@ export class AlertStore {
   }
 
   /** Stores an update of an alert, merged with the known version, unless a limit refuses it. A known alert is never refused. */
-  put(alert: Alert, nowMs: number): Alert | AlertRefusal {
+  put(alert: Alert, nowMs: number, merge = mergeAlert): Alert | AlertRefusal {
     const before = this.#alerts.get(alert.identity.key)
-    if (before !== undefined) return this.#update(before, mergeAlert(before, withKnownTexts(before, alert), nowMs))
+    if (before !== undefined) return this.#update(before, merge(before, withKnownTexts(before, alert), nowMs))
     if (!this.#hasRoomForName(this.#nameOf(alert), nowMs)) return 'name'
     if (!this.#hasMemoryFor(alert) && nowMs - this.#sweptMs >= sweepEveryMs) this.sweep(nowMs)
     if (!this.#hasMemoryFor(alert)) return 'memory'
@@ -79,8 +85,9 @@ export class AlertStore {
   }
 
   #add(alert: Alert): void {
-    const [name, { key }] = [this.#nameOf(alert), alert.identity]
-    this.#byName.set(name, (this.#byName.get(name) ?? new Set<string>()).add(key))
+    const { key } = alert.identity
+    addTo(this.#byName, this.#nameOf(alert), key)
+    addTo(this.#byRule, alert.origin?.rule, key)
     this.#alerts.set(key, alert)
     this.#charge(alert, bytesOf(alert))
   }
@@ -115,6 +122,10 @@ export class AlertStore {
     const now = fits ? merged : { ...merged, annotations, generatorUrl }
     if (fits && growth !== 0) this.#charge(before, growth)
     this.#alerts.set(now.identity.key, now)
+    if (now.origin?.rule !== before.origin?.rule) {
+      removeFrom(this.#byRule, before.origin?.rule, now.identity.key)
+      addTo(this.#byRule, now.origin?.rule, now.identity.key)
+    }
     return now
   }
 
@@ -131,10 +142,8 @@ export class AlertStore {
   #forget(key: string, alert: Alert): void {
     this.#alerts.delete(key)
     this.#charge(alert, -bytesOf(alert))
-    const name = this.#nameOf(alert)
-    const same = this.#byName.get(name)
-    same?.delete(key)
-    if (same?.size === 0) this.#byName.delete(name)
+    removeFrom(this.#byName, this.#nameOf(alert), key)
+    removeFrom(this.#byRule, alert.origin?.rule, key)
   }
 
   #hasRoomForName(name: string, nowMs: number): boolean {
@@ -153,4 +162,15 @@ export class AlertStore {
     const isRare = (this.#byName.get(this.#nameOf(alert))?.size ?? 0) < rareAlertsMax
     return isRare ? this.#fits(alert, bytesOf(alert)) : this.#bytes + bytesOf(alert) <= (this.#limits.bytesMax ?? Infinity) * commonShare
   }
+}
+
+function addTo(index: Map<string, Set<string>>, name: string | undefined, key: string): void {
+  if (name !== undefined) index.set(name, (index.get(name) ?? new Set<string>()).add(key))
+}
+
+function removeFrom(index: Map<string, Set<string>>, name: string | undefined, key: string): void {
+  if (name === undefined) return
+  const keys = index.get(name)
+  keys?.delete(key)
+  if (keys?.size === 0) index.delete(name)
 }

@@ -3,6 +3,7 @@ import { fnv1a } from '../../model/label-bytes.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { xxhash64 } from '../../base/xxhash64.ts'
 import { compareText, labelsKey, labelValue, type Labels } from '../../model/labels.ts'
+import type { AlertOrigin } from '../../model/alerts/origin.ts'
 import type { Moment } from '../../model/moment.ts'
 
 export type Alert = Readonly<{
@@ -15,6 +16,10 @@ export type Alert = Readonly<{
   endsByTimeout: boolean
   updatedAtMs: number
   generatorUrl: string
+  /** Only in an embedded Alertmanager: see versions.ts. */
+  version?: number
+  /** Only for alerts of the server's own rules. */
+  origin?: AlertOrigin | undefined
 }>
 
 /** The labels of an alert, which never change. All its versions share this object, so that its hashes are computed once. */

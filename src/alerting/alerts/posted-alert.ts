@@ -1,5 +1,6 @@
 // An alert as a sender posts it: missing fields are filled in, and the alert is checked.
 // Source: alertmanager api/v2/api.go postAlertsHandler, alert/alert.go Validate.
+import type { AlertOrigin } from '../../model/alerts/origin.ts'
 import { quote, type Labels } from '../../model/labels.ts'
 import { isZeroMoment, momentOf, type Moment } from '../../model/moment.ts'
 import { isLabelName, type MatcherMode } from '../matching/matchers.ts'
@@ -13,6 +14,7 @@ export type PostedAlert = Readonly<{
   startsAt: Moment | null
   endsAt: Moment | null
   generatorUrl: string
+  origin?: AlertOrigin | undefined
 }>
 
 /**
@@ -20,7 +22,7 @@ export type PostedAlert = Readonly<{
  * passed without an update.
  */
 export function completeAlert(
-  { labels, annotations, startsAt, endsAt, generatorUrl }: PostedAlert,
+  { labels, annotations, startsAt, endsAt, generatorUrl, origin }: PostedAlert,
   options: Readonly<{ nowMs: number; resolveTimeoutMs: number; identityOf: (labels: Labels) => AlertIdentity }>,
 ): Alert {
   const { nowMs, resolveTimeoutMs, identityOf } = options
@@ -33,6 +35,7 @@ export function completeAlert(
     endsByTimeout: end === null,
     updatedAtMs: nowMs,
     generatorUrl,
+    ...(origin !== undefined && { origin }),
   }
 }
 

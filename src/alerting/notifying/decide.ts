@@ -22,6 +22,8 @@ export type DecisionView = Readonly<{
   attempts: number
   sendResolved: boolean
   repeatIntervalMs: number
+  /** Whether this peer has waited for others that have all its alerts. */
+  isBackup?: boolean
 }>
 
 export type Decision =
@@ -39,7 +41,7 @@ export function decide(view: DecisionView): Decision {
   if (reason === 'none')
     return end('settled', entry === null ? 'resolved before anyone was told' : 'nothing new since the last notification')
   // The first snapshot may be outdated. Only a first attempt with alerts that the other peer did not know continues.
-  if (byOther && (attempts > 0 || reason === 'all alerts resolved'))
+  if (byOther && (attempts > 0 || view.isBackup === true || reason === 'all alerts resolved'))
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
   if (first !== snapshot && reasonOf(view, first) === 'none')
     return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')

@@ -18,7 +18,7 @@ type Written = Readonly<{
 /** Most alerts that all saved decisions name together. The newest groups that fit are saved. */
 const namedMax = 200_000
 
-export function encodeDecisions(decisions: Decisions): Uint8Array {
+export function encodeDecisions(decisions: Pick<Decisions, 'groups'>): Uint8Array {
   const numbers = new Map<string, number>()
   const alerts: (readonly string[])[] = []
   const groups: Written['groups'][number][] = []

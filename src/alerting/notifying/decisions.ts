@@ -34,13 +34,11 @@ const decisionsMax = 32
 export class Decisions {
   /** Decisions by group key; the group with the newest decision is the last. */
   readonly #groups = new Map<string, Decision[]>()
+  /** Called with each decision of this peer. */
+  onNote: (groupKey: string, decision: Decision) => void = () => {}
 
   note(groupKey: string, kind: DecisionKind, atMs: number, alerts: readonly AlertIdentity[], why = '', receiver = ''): void {
-    const known = this.#groups.get(groupKey)
-    this.#groups.delete(groupKey)
-    const decisions = known ?? []
-    this.#groups.set(groupKey, decisions)
-    if (this.#groups.size > groupsMax) this.#groups.delete(this.#groups.keys().next().value!)
+    const decisions = this.#touch(groupKey)
     // A flush has a decision for each silence and inhibiting alert, so the previous one is found by its reason or first alert.
     const isPartial = kind === 'silenced' || kind === 'inhibited'
     const isPrevious = (one: Decision): boolean => !isPartial || one.why === why || one.alerts[0]?.key === alerts[0]?.key
@@ -48,10 +46,31 @@ export class Decisions {
     const last = decisions[at]
     if (last !== undefined && last.why === why && sameAlerts(last.alerts, alerts) && !this.#hasChangedSince(decisions, at, kind)) {
       decisions[at] = { ...last, lastAtMs: atMs, times: last.times + 1 }
-      return
+      return this.onNote(groupKey, decisions[at])
     }
     decisions.push({ kind, atMs, lastAtMs: atMs, times: 1, receiver, alerts, why })
     if (decisions.length > decisionsMax) decisions.shift()
+    this.onNote(groupKey, decisions.at(-1)!)
+  }
+
+  /** Adds a decision of another peer, unless it is known. */
+  merge(groupKey: string, decision: Decision): void {
+    const decisions = this.#groups.get(groupKey) ?? this.#touch(groupKey)
+    const at = decisions.findIndex(
+      ({ kind, atMs, receiver }) => kind === decision.kind && atMs === decision.atMs && receiver === decision.receiver,
+    )
+    if (at < 0) decisions.splice(decisions.findLastIndex(({ atMs }) => atMs <= decision.atMs) + 1, 0, decision)
+    else if (decisions[at]!.lastAtMs < decision.lastAtMs) decisions[at] = decision
+    if (decisions.length > decisionsMax) decisions.shift()
+  }
+
+  /** Makes a group the newest, and returns its decisions. */
+  #touch(groupKey: string): Decision[] {
+    const decisions = this.#groups.get(groupKey) ?? []
+    this.#groups.delete(groupKey)
+    this.#groups.set(groupKey, decisions)
+    if (this.#groups.size > groupsMax) this.#groups.delete(this.#groups.keys().next().value!)
+    return decisions
   }
 
   /** Whether alerts joined or a notification was sent since decision `at`. If not, a repeated decision is only counted there. */

@@ -13,7 +13,7 @@ export type PipelineDependencies = Readonly<{
   logger: Logger
   metrics: NotificationMetrics
   log: NotificationLog
-  peer: Pick<Peer, 'position' | 'settled' | 'members'>
+  peer: Pick<Peer, 'position' | 'turns' | 'sharesAlerts' | 'settled' | 'members'>
   /** How long this peer waits for each peer before it. */
   peerTimeoutMs: number
   decisions: Decisions
@@ -24,3 +24,8 @@ export type PipelineDependencies = Readonly<{
   /** Without a slash at the end. */
   externalUrl: string
 }>
+
+/** How long this peer leaves a notification to the peers before it. */
+export function turnMs({ peer, peerTimeoutMs }: PipelineDependencies): number {
+  return (peer.turns?.() ?? peer.position()) * peerTimeoutMs
+}

@@ -15,7 +15,7 @@ import { decide, hashesOf, type Outcome, type Unsure } from './decide.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
 import { mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
-import type { PipelineDependencies } from './dependencies.ts'
+import { turnMs, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, repeatMs } from './reason.ts'
 
 /** Attempts to notify a receiver continue for at least this time, even if `group_interval` is shorter. */
@@ -86,7 +86,7 @@ export class IntegrationNotifier {
     second: GroupSnapshot,
     snapshotAgain: () => GroupSnapshot,
   ): Promise<Outcome> {
-    const { clock, metrics, log, peer, peerTimeoutMs } = this.#deps
+    const { clock, metrics, log, peer } = this.#deps
     const name = nameOf(group, receiver)
     const gate = this.#gateOf(receiver)
     const endMs = clock.monotonicMs() + Math.max(group.route.groupIntervalMs, flushMsMin)
@@ -100,11 +100,12 @@ export class IntegrationNotifier {
         // another peer may have notified the receiver while this one waited or between two attempts
         const entry = log.lookUp(group.key, name)
         const unsure = this.#unsure.get(unsureKey(group, name))
-        const decision = decide({ first, snapshot, entry, unsure, attempts, sendResolved: receiver.sendResolved, repeatIntervalMs })
+        const settings = { sendResolved: receiver.sendResolved, repeatIntervalMs, isBackup: first !== second && peer.sharesAlerts === true }
+        const decision = decide({ first, snapshot, entry, unsure, attempts, ...settings })
         if (decision.kind === 'end') {
           if (decision.outcome === 'settled') this.#unsure.delete(unsureKey(group, name))
           // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would sometimes get duplicates.
-          if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(peer.position() * peerTimeoutMs)
+          if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(turnMs(this.#deps))
           this.#note(group, name, snapshot, 'deduplicated', decision.why)
           return decision.outcome
         }

@@ -12,7 +12,7 @@ import { muteEnds, type MuteEnds } from '../muting/mute-ends.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import { Ending } from './ending.ts'
 import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
-import type { PipelineDependencies } from './dependencies.ts'
+import { turnMs, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs } from './reason.ts'
 import { nameOf, IntegrationNotifier, type RouteLabels } from './integration-notifier.ts'
 
@@ -48,14 +48,20 @@ export class Pipeline {
     this.#ending.cut()
   }
 
+  /** An incident that was opened under the route's legacy key must be resolved under it. */
+  chooseKey(group: AlertGroup): void {
+    const { legacyKey } = group
+    if (legacyKey !== null) group.usesLegacyKey = this.lastNotifiedMs(group, legacyKey) !== null
+  }
+
   /**
    * When receivers were last notified of firing alerts of the group; null if the notification log has no entry,
    * or the group was resolved since.
    */
-  lastNotifiedMs(group: AlertGroup): number | null {
+  lastNotifiedMs(group: AlertGroup, key = group.key): number | null {
     let last: number | null = null
     for (const receiver of this.#receiversOf(group)) {
-      const entry = this.#deps.log.lookUp(group.key, nameOf(group, receiver))
+      const entry = this.#deps.log.lookUp(key, nameOf(group, receiver))
       if (entry !== null && entry.firing.length > 0) last = Math.max(last ?? 0, entry.sentAtMs)
     }
     return last
@@ -87,18 +93,21 @@ export class Pipeline {
   }
 
   async #flush(group: AlertGroup): Promise<void> {
-    const { peer, decisions, peerTimeoutMs, events } = this.#deps
+    const { peer, decisions, events } = this.#deps
     group.flushes++
     await this.#ending.orLeaving(peer.settled)
     if (this.#ending.isLeaving) return
+    this.chooseKey(group)
     const first = this.#snapshot(group)
     this.#reportSuppressed(first)
     let second = first
     if (first.notifiable.length > 0 && peer.position() > 0) {
       const identities = first.notifiable.map(({ identity }) => identity)
       decisions.note(group.key, 'waiting', first.atMs, identities, `peer ${peer.position() + 1} of ${peer.members().length}`)
-      await this.#ending.sleep(peer.position() * peerTimeoutMs)
+      await this.#ending.sleep(turnMs(this.#deps))
+      await this.#ending.orLeaving(peer.settled)
       if (this.#ending.isLeaving) return
+      this.chooseKey(group)
       second = this.#snapshot(group)
     }
     const isQuiet = first.notifiable.length === 0 || second.notifiable.length === 0

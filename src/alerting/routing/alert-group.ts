@@ -6,8 +6,10 @@ import type { Route } from './route.ts'
 export class AlertGroup {
   readonly route: Route
   readonly labels: Labels
-  /** Identifies the group for peers and in the notification log: `{}/{team="a"}:{alertname="Down"}`. */
-  readonly key: string
+  readonly #key: string
+  /** The key that the group had up to release 0.3; null if it is the same. */
+  readonly legacyKey: string | null
+  usesLegacyKey = false
   readonly #alerts = new Map<string, Alert>()
   /** Next flush on the monotonic clock: one every `group_interval` after the first. Infinity: not yet known. */
   dueMs = Infinity
@@ -21,9 +23,14 @@ export class AlertGroup {
   constructor(route: Route, labels: Labels) {
     this.route = route
     this.labels = labels
-    this.key = groupKey(route, labels)
+    this.#key = groupKey(route.key, labels)
+    this.legacyKey = route.legacyKey === route.key ? null : groupKey(route.legacyKey, labels)
   }
 
+  /** Identifies the group for receivers, for peers and in the notification log: `{}/{team="a"}:{alertname="Down"}`. */
+  get key(): string {
+    return this.usesLegacyKey ? this.legacyKey! : this.#key
+  }
   get size(): number {
     return this.#alerts.size
   }
@@ -64,8 +71,8 @@ export class AlertGroup {
   }
 }
 
-function groupKey(route: Route, labels: Labels): string {
+function groupKey(routeKey: string, labels: Labels): string {
   const pairs: string[] = []
   for (let i = 0; i < labels.length; i += 2) pairs.push(`${labels[i]!}=${quote(labels[i + 1]!)}`)
-  return `${route.key}:{${pairs.join(', ')}}`
+  return `${routeKey}:{${pairs.join(', ')}}`
 }

@@ -9,6 +9,8 @@ export type RouteOptions = Readonly<{
   receiver: string | null
   /** Sorted, see sortMatchers. */
   matchers: readonly CompiledMatcher[]
+  /** The matchers as Alertmanager prints them in keys, where `match_re` has anchors. Default: `matchers`. */
+  keyMatchers?: readonly CompiledMatcher[]
   continue: boolean
   /** Names, or `all` for every label there is. */
   groupBy: readonly string[] | 'all' | null
@@ -40,7 +42,9 @@ export class Route {
   readonly routes: readonly Route[]
   /** The matchers from the root to this node: `{}/{team="a"}`. Part of every group's key; two nodes may have the same key. */
   readonly key: string
-  /** The key with the index of each node, which is unique. */
+  /** Up to release 0.3, keys lacked the anchors of `match_re`. */
+  readonly legacyKey: string
+  /** The matchers with the index of each node, which is unique. */
   readonly id: string
 
   constructor(options: RouteOptions, parent: Route | null = null, index = 0) {
@@ -56,7 +60,8 @@ export class Route {
     this.activeTimeIntervals = options.activeTimeIntervals
     this.labels = { ...parent?.labels, ...options.labels }
     const own = (options.keyPrefix ?? '') + printMatchers(options.matchers)
-    this.key = parent === null ? own : `${parent.key}/${own}`
+    this.key = parent === null ? own : `${parent.key}/${printMatchers(options.keyMatchers ?? options.matchers)}`
+    this.legacyKey = parent === null ? own : `${parent.legacyKey}/${own}`
     this.id = parent === null ? own : `${parent.id}/${own}/${index}`
     this.routes = options.routes.map((child, i) => new Route(child, this, i))
   }

@@ -106,9 +106,11 @@ export function checkRoutes(root: RouteValue, names: RouteNames, reader: Reader)
 
 export function toRouteOptions(route: RouteValue): RouteOptions {
   const names = route.group_by
+  const anchored = Object.entries(route.match_re).map(([name, source]) => [name, `^(?:${source})$`] as const)
   return Object.freeze({
     receiver: route.receiver === '' ? null : route.receiver,
     matchers: allMatchers(route.match, route.match_re, route.matchers),
+    ...(anchored.length > 0 && { keyMatchers: allMatchers(route.match, Object.fromEntries(anchored), route.matchers) }),
     continue: route.continue,
     groupBy: names?.includes('...') === true ? 'all' : names,
     groupWaitMs: route.group_wait,

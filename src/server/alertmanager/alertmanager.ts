@@ -14,6 +14,7 @@ import type { Rng } from '../../base/rng.ts'
 import { AlertStore } from '../../alerting/alerts/alert-store.ts'
 import { compareAlerts, isResolved, type Alert, type AlertIdentity } from '../../alerting/alerts/alert.ts'
 import { checkAlert, completeAlert, type PostedAlert } from '../../alerting/alerts/posted-alert.ts'
+import { isNewer, nextVersion } from '../../alerting/alerts/versions.ts'
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import { Inhibitor, type Inhibition } from '../../alerting/muting/inhibition.ts'
 import { TimeIntervals } from '../../alerting/muting/time-intervals.ts'
@@ -75,6 +76,14 @@ export type AlertmanagerDependencies = Readonly<{
   openReceivers: (config: AlertmanagerConfig, used: ReadonlySet<string>) => OpenedReceivers
   /** Changes with the access file. Default: no tenants. */
   tenancy?: () => Tenancy
+  /** Only for an embedded Alertmanager, whose alerts outlive its process. */
+  durability?: Readonly<{
+    /** Takes new versions of alerts, and resolves when they are durable. */
+    save: (alerts: readonly Alert[]) => Promise<void>
+    /** Alerts that were resolved until this time may be swept. */
+    sweepUntilMs: () => number
+    onSwept: () => void
+  }>
 }>
 
 /** The parts that are replaced with each configuration. */
@@ -91,6 +100,8 @@ type Running = Readonly<{
 /** The progress of one request with alerts. */
 class PostRequest {
   readonly stored: Alert[] = []
+  /** Those of them that have a new version. */
+  readonly changed: Alert[] = []
   /** An error message for each invalid alert. */
   readonly problems: string[] = []
   /** The names of the alerts for which there was no memory. */
@@ -109,10 +120,10 @@ export class Alertmanager {
   readonly options: AlertmanagerOptions
   readonly silences: Silences
   readonly peer: Peer
+  readonly store: AlertStore
   readonly decisions = new Decisions()
   readonly startedMs: number
   readonly #deps: AlertmanagerDependencies
-  readonly #alerts: AlertStore
   readonly #metrics: AlertmanagerMetrics
   readonly #running = new Map<ConfigOwner, Running>()
   /** Also has replaced routes, whose groups a response may still be listing. */
@@ -130,7 +141,7 @@ export class Alertmanager {
     this.silences = deps.events === null ? deps.silences : recordedSilences(deps.silences, deps.events)
     this.peer = deps.peer
     this.startedMs = deps.clock.nowMs()
-    this.#alerts = new AlertStore({ perNameMax: options.alertsPerNameMax, bytesMax: options.alertsBytesMax ?? Infinity })
+    this.store = new AlertStore({ perNameMax: options.alertsPerNameMax, bytesMax: options.alertsBytesMax ?? Infinity })
     this.#metrics = new AlertmanagerMetrics(deps.metrics, {
       alertsPerNameMax: options.alertsPerNameMax,
       groups: () => this.#allGroups(),
@@ -196,7 +207,7 @@ export class Alertmanager {
     const tenancy = this.#deps.tenancy?.() ?? noTenancy
     if (tenancy.label === this.#tenancy.label) return
     this.#tenancy = tenancy
-    this.#alerts.setTenantLabel(tenancy.label)
+    this.store.setTenantLabel(tenancy.label)
     for (const [owner, { config }] of this.#running) {
       try {
         this.#run(config, owner)
@@ -232,15 +243,12 @@ export class Alertmanager {
       { inhibitor: { inhibitionOf: (alert, nowMs) => this.#inhibitionOf(alert, nowMs) }, intervals, silences: this.silences, ...opened },
       before?.pipeline,
     )
-    // Groups may still have to notify of resolved alerts that the store has removed
-    const alerts = new Map<string, Alert>()
-    for (const group of before?.dispatcher.all() ?? []) for (const alert of group.alerts()) alerts.set(alert.identity.key, alert)
-    for (const alert of this.#alerts.all()) alerts.set(alert.identity.key, alert)
-    for (const alert of alerts.values()) inhibitor.add(alert)
+    const alerts = this.retained(before?.dispatcher.all() ?? [])
+    for (const alert of alerts) inhibitor.add(alert)
     before?.pipeline.leave()
     const startMs = this.startedMs + startDelayMs
     const dispatcher = new Dispatcher(tree, { runtime, clock, pipeline, decisions, events, startMs }, before?.dispatcher ?? null)
-    dispatcher.add(alerts.values())
+    dispatcher.add(alerts)
     dispatcher.forgetBefore()
     notificationMetrics.configured(opened.receivers)
     const receivers = [...opened.receivers.values()].flat()
@@ -250,6 +258,14 @@ export class Alertmanager {
     if (owner === null)
       this.#metrics.configured({ receivers: used.size, integrations: receivers.length, inhibitionRules: config.inhibitRules.length })
     if (before !== undefined) this.#retire(before)
+  }
+
+  /** The alerts of the store, and the resolved ones that it has removed but of which groups still have to notify. */
+  retained(groups = this.#allGroups()): Alert[] {
+    const alerts = new Map<string, Alert>()
+    for (const group of groups) for (const alert of group.alerts()) alerts.set(alert.identity.key, alert)
+    for (const alert of this.store.all()) alerts.set(alert.identity.key, alert)
+    return [...alerts.values()]
   }
 
   #retire({ dispatcher, pipeline, receivers }: Running): void {
@@ -266,7 +282,8 @@ export class Alertmanager {
   post(posted: readonly PostedAlert[]): string[] {
     this.#followTenancy()
     const request = new PostRequest()
-    for (const one of posted) this.#store(one, request)
+    for (const one of posted) this.#accept(one, request)
+    void this.#deps.durability?.save(request.changed)
     return this.#dispatch(request)
   }
 
@@ -281,21 +298,44 @@ export class Alertmanager {
     try {
       for (const [i, one] of posted.entries()) {
         if (i > 0 && i % alertsPerTurn === 0) await this.#deps.clock.sleep(0)
-        this.#store(one, request)
+        this.#accept(one, request)
       }
     } finally {
       this.#posting.delete(request)
     }
-    return this.#dispatch(request)
+    const problems = this.#dispatch(request)
+    await this.#deps.durability?.save(request.changed)
+    return problems
   }
 
-  #store(posted: PostedAlert, request: PostRequest): void {
+  /** Stores and routes versions of alerts that need no merging, such as those of another node. Returns the ones that fit the limits. */
+  replace(alerts: readonly Alert[]): readonly Alert[] {
+    const nowMs = this.#deps.clock.nowMs()
+    const request = new PostRequest()
+    for (const alert of alerts) {
+      const before = this.store.get(alert.identity)
+      const stored = this.store.put(alert, nowMs, (_, next) => next)
+      if (typeof stored === 'string') {
+        this.#metrics.limited(alert.identity.name)
+        continue
+      }
+      request.changed.push(stored)
+      // Its groups have sent the resolution already, or are about to
+      if (before !== undefined && isResolved(before, nowMs) && isResolved(stored, nowMs)) continue
+      request.stored.push(stored)
+      for (const earlier of this.#posting) earlier.superseded.add(alert.identity.key)
+    }
+    if (request.stored.length > 0) this.#dispatch(request)
+    return request.changed
+  }
+
+  #accept(posted: PostedAlert, request: PostRequest): void {
     const { problems, overflow, superseded } = request
-    const { clock, logger, events } = this.#deps
+    const { clock, logger, events, durability } = this.#deps
     const own = this.#running.get(this.#tenantOf(posted.labels))?.config.saved
     const resolveTimeoutMs = own?.resolveTimeoutMs ?? this.config.resolveTimeoutMs
     const nowMs = clock.nowMs()
-    const alert = completeAlert(posted, { nowMs, resolveTimeoutMs, identityOf: (labels) => this.#alerts.identityOf(labels) })
+    const alert = completeAlert(posted, { nowMs, resolveTimeoutMs, identityOf: (labels) => this.store.identityOf(labels) })
     this.#metrics.received(isResolved(alert, nowMs))
     const problem = checkAlert(alert, this.options.matcherMode)
     if (problem !== null) {
@@ -304,8 +344,10 @@ export class Alertmanager {
       return
     }
     if (superseded.has(alert.identity.key)) return
-    const isNew = events !== null && !this.#alerts.has(alert.identity)
-    const stored = this.#alerts.put(alert, nowMs)
+    const before = this.store.get(alert.identity)
+    const update = durability === undefined ? alert : nextVersion(before, alert)
+    if (update === null) return
+    const stored = this.store.put(update, nowMs)
     if (typeof stored === 'string') {
       this.#metrics.limited(alert.identity.name)
       if (stored === 'memory') overflow.push(alert.identity.name)
@@ -313,11 +355,12 @@ export class Alertmanager {
       return
     }
     request.stored.push(stored)
+    if (before === undefined || isNewer(stored, before)) request.changed.push(stored)
     for (const earlier of this.#posting) {
       if (earlier === request) break
       earlier.superseded.add(alert.identity.key)
     }
-    if (isNew) events.record(alertCreated(stored, nowMs))
+    if (before === undefined) events?.record(alertCreated(stored, nowMs))
   }
 
   /** Adds alerts that inhibit others first, so that the inhibited ones are not notified. */
@@ -335,7 +378,7 @@ export class Alertmanager {
       const limit = `${Math.round(this.options.alertsBytesMax! / 2 ** 20)} MiB`
       const example = JSON.stringify(overflow[0]!.slice(0, 100))
       problems.push(
-        `cannot store ${overflow.length} new alerts such as ${example}: the ${this.#alerts.size} known ones fill the limit of ${limit} (--alerts.max-memory)`,
+        `cannot store ${overflow.length} new alerts such as ${example}: the ${this.store.size} known ones fill the limit of ${limit} (--alerts.max-memory)`,
       )
     }
     return problems
@@ -344,7 +387,7 @@ export class Alertmanager {
   /** Alerts that are not resolved. */
   *alerts(): Generator<Alert> {
     const nowMs = this.#deps.clock.nowMs()
-    for (const alert of this.#alerts.all()) if (alert.endsAt.ms >= nowMs) yield alert
+    for (const alert of this.store.all()) if (alert.endsAt.ms >= nowMs) yield alert
   }
   groups(): AlertGroup[] {
     return this.#allGroups().sort(compareGroups)
@@ -382,10 +425,11 @@ export class Alertmanager {
   }
 
   #sweepLater(): void {
-    const { clock } = this.#deps
+    const { clock, durability } = this.#deps
     this.#sweeper = clock.after(this.options.sweepIntervalMs, () => {
       const nowMs = clock.nowMs()
-      this.#alerts.sweep(nowMs)
+      this.store.sweep(durability?.sweepUntilMs() ?? nowMs)
+      durability?.onSwept()
       for (const { inhibitor } of this.#running.values()) inhibitor.sweep(nowMs)
       this.#sweepLater()
     })

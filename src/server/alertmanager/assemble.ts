@@ -1,14 +1,17 @@
 // Builds an Alertmanager from ports: stores, peer and receivers.
 // It uses neither sockets nor files nor clocks directly, so a simulation can run whole clusters.
 import { ActorRuntime } from '../../../actors/runtime/runtime.ts'
+import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
 import { openPeer } from '../../../cluster/gossip/peer.ts'
+import { DurableAlerts, resolvedKeptMs } from '../../alerting/alerts/durable-alerts.ts'
 import { started, stopped } from '../../alerting/events/event-data.ts'
 import { noEventOutputs } from '../../alerting/events/output.ts'
 import { EventRecorder, type RecorderDependencies } from '../../alerting/events/recorder.ts'
 import { loggedSilences } from '../../alerting/logged-silences.ts'
 import { DecisionsFile } from '../../alerting/notifying/decisions-file.ts'
 import { NotificationMetrics } from '../../alerting/notifying/notification-metrics.ts'
+import { sharedDecisions } from '../../alerting/notifying/shared-decisions.ts'
 import { isLabelName } from '../../alerting/matching/matchers.ts'
 import { NotificationStore } from '../../alerting/notification-log.ts'
 import { integrationNames } from '../../alerting/receivers/open.ts'
@@ -25,6 +28,8 @@ import type { Random } from '../../ports/random.ts'
 import type { Sockets } from '../../ports/sockets.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import { Alertmanager } from './alertmanager.ts'
+import { EmbeddedPeer } from './embedded-peer.ts'
+import { ownAlertmanager, type OwnAlertmanager } from './own-alertmanager.ts'
 import { openConfiguredReceivers, type ReceiverOpening } from './receivers.ts'
 import type { AlertmanagerSettings } from './settings.ts'
 import { storageProblems, type Notices, type StateFileName } from './storage-problems.ts'
@@ -45,11 +50,15 @@ export type AlertmanagerPorts = Readonly<{
   events: Pick<RecorderDependencies, 'openFile' | 'openKafka' | 'print' | 'instance'>
   /** Certificates of --cluster.tls-config; null: connections between peers are not encrypted. */
   clusterTls: GossipOptions['tls']
+  /** Given if the Alertmanager is part of a server. `hive` is null if that server is alone. */
+  embedded?: Readonly<{ hive: GossipHive | null }> | undefined
 }>
 
 export type OpenAlertmanager = Readonly<{
   alertmanager: Alertmanager
   runtime: ActorRuntime
+  /** Null unless it is embedded. */
+  own: OwnAlertmanager | null
   /** Stops notifying, writes the files, and leaves the cluster. */
   close: () => Promise<void>
 }>
@@ -61,7 +70,7 @@ export async function openAlertmanager(
   ports: AlertmanagerPorts,
 ): Promise<OpenAlertmanager> {
   const { flags, features, options, dataDirectory } = settings
-  const { clock, random, disk, logger, metrics, tenancy = () => noTenancy } = ports
+  const { clock, random, disk, logger, metrics, embedded, tenancy = () => noTenancy } = ports
   const onProblemOf = storageProblems(metrics, ports.notices)
   const stateOptions = (name: StateFileName) => ({
     clock,
@@ -71,7 +80,8 @@ export async function openAlertmanager(
     retentionMs: flags['data.retention'],
     maintenanceMs: flags['data.maintenance-interval'],
   })
-  const log = new NotificationStore(stateOptions('nflog'))
+  const log = new NotificationStore(stateOptions('nflog'), embedded !== undefined)
+  const lacksAlerts = embedded !== undefined && !log.isEmpty && !disk.exists(`${dataDirectory}/alerts`)
   const silenceStore = new SilenceStore({
     ...stateOptions('silences'),
     random,
@@ -83,8 +93,10 @@ export async function openAlertmanager(
   const silences = flags['log.silences']
     ? loggedSilences(silenceStore, logger.child({ component: 'silences' }), () => clock.nowMs())
     : silenceStore
-  metrics.gauge('alertmanager_cluster_enabled', 'Indicates whether the clustering is enabled or not.').set(isClustered(settings) ? 1 : 0)
-  const peer: Peer = isClustered(settings)
+  metrics
+    .gauge('alertmanager_cluster_enabled', 'Indicates whether the clustering is enabled or not.')
+    .set(isClustered(settings) || embedded?.hive ? 1 : 0)
+  const gossip: Peer = isClustered(settings)
     ? await openPeer(gossipOptions(flags, ports.clusterTls), {
         sockets: ports.sockets,
         clock,
@@ -94,6 +106,8 @@ export async function openAlertmanager(
         states: [log, silenceStore],
       })
     : lonePeer
+  const embeddedPeer = embedded && new EmbeddedPeer({ ...ports, ...embedded, gossip, lacksAlerts })
+  const peer = embeddedPeer ?? gossip
   const notificationMetrics = new NotificationMetrics(metrics, features.has('receiver-name-in-metrics'))
   if (!features.has('receiver-name-in-metrics')) for (const name of integrationNames) notificationMetrics.prepare(name, '')
   const events = features.has('event-recorder')
@@ -111,7 +125,7 @@ export async function openAlertmanager(
     logger.warn({}, 'event_recorder of the configuration has no effect without --enable-feature=event-recorder')
   }
   const runtime = new ActorRuntime({ clock, random, logger, metrics })
-  const alertmanager = new Alertmanager(options, {
+  const alertmanager: Alertmanager = new Alertmanager(options, {
     clock,
     random,
     logger: logger.child({ component: 'dispatcher' }),
@@ -123,6 +137,14 @@ export async function openAlertmanager(
     peer,
     events,
     tenancy,
+    ...(embeddedPeer && {
+      durability: {
+        save: (changed) => alerts!.save(changed),
+        // A node that is down has older versions of the alerts that are resolved meanwhile
+        sweepUntilMs: () => (embeddedPeer.hasAllNodes ? clock.nowMs() - resolvedKeptMs : -Infinity),
+        onSwept: () => void alerts!.compact(),
+      },
+    }),
     openReceivers: (loaded, used) =>
       openConfiguredReceivers(loaded, used, {
         ...ports.receivers,
@@ -136,10 +158,13 @@ export async function openAlertmanager(
     alertmanager.decisions,
   )
   alertmanager.apply(config)
+  const alerts = embedded && new DurableAlerts(alertmanager, stateOptions('alerts'))
+  embeddedPeer?.start(alerts!, embedded?.hive ? [silenceStore, log, sharedDecisions(alertmanager.decisions)] : [])
   events?.record(started(alertmanagerVersion, `(promhive ${buildInfo.version})`))
   return {
     alertmanager,
     runtime,
+    own: embeddedPeer ? ownAlertmanager(alertmanager, embeddedPeer, lacksAlerts, logger) : null,
     async close() {
       await alertmanager.stop()
       decisionsFile.close()

@@ -8,17 +8,16 @@ import type { ServeFlags } from '../../config/serve-flags.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { printFlag } from '../../config/flag-parser.ts'
 import { memoryLimit } from '../../ports/node/memory-limit.ts'
-import { momentOf } from '../../model/moment.ts'
-import type { OutgoingAlert } from '../../notifier/alert.ts'
 import type { AccessFile } from '../access/access-file.ts'
 import type { Alertmanager } from './alertmanager.ts'
+import type { OwnAlertmanager } from './own-alertmanager.ts'
 import { AlertmanagerServer, type Host } from './server.ts'
 import { alertmanagerSettings } from './settings.ts'
 
 export type EmbeddedAlertmanager = Readonly<{
-  start: (host: Pick<Host, 'notices' | 'store'>) => Promise<void>
-  /** Takes the alerts of this server's rules. */
-  take: (alerts: readonly OutgoingAlert[]) => void
+  start: (host: Pick<Host, 'notices' | 'store' | 'hive'>) => Promise<void>
+  /** Null before the start. */
+  own: () => OwnAlertmanager | null
   /** The handler for `‹right› ‹method› ‹path›` of its API; null if there is none. */
   handler: (key: string) => Handler | null
   /** Null before the start. */
@@ -47,16 +46,7 @@ export function embeddedAlertmanager(
   const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8), logger, access)
   return {
     start: (host) => server.start({ ...host, destinations, separatesGroups: flags['web.enable-config-api'] }),
-    take: (alerts) =>
-      server.post(
-        alerts.map(({ labels, annotations, startsAtMs, endsAtMs, generatorUrl }) => ({
-          labels,
-          annotations,
-          startsAt: momentOf(startsAtMs),
-          endsAt: momentOf(endsAtMs),
-          generatorUrl,
-        })),
-      ),
+    own: () => server.own,
     handler: (key) => server.handler(key),
     running: () => server.alertmanager,
     reload: () => server.reload(),

@@ -25,7 +25,9 @@ export function handleRouteChannels(control: ControlPlane, alertmanager: Alertma
   })
   control.handle(channels.flushGroup, async (key) => {
     const found = groups().filter((group) => group.key === key)
-    await alertmanager?.flushNow(key)
+    const flushed = alertmanager?.flushNow(key)
+    // The other peers wait for their turn, which may take longer than the request allows
+    if (alertmanager?.peer.position() === 0) await flushed
     return found.map((group) => statusOf(group.route, group.size === 0 ? [] : [group]))
   })
 }

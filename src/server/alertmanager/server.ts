@@ -3,11 +3,11 @@
 //   start: configuration ─▶ silences and notification log ─▶ cluster ─▶ accepts alerts (notifications wait until the cluster has settled) ─▶ listens
 //   stop:  listeners ─▶ running notifications ─▶ files ─▶ cluster
 import { availableParallelism, hostname } from 'node:os'
+import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
 import { alertmanagerSurface } from '../../api/alertmanager/alertmanager-api.ts'
 import { hostHandlers } from '../../api/alertmanager/host-handlers.ts'
 import type { Handler } from '../../api/edge/routes.ts'
 import { startEdge, type Api } from '../../api/edge/server.ts'
-import type { PostedAlert } from '../../alerting/alerts/posted-alert.ts'
 import type { Destinations } from '../../alerting/receivers/destinations.ts'
 import { alertmanagerVersion } from '../../alerting/version.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
@@ -75,6 +75,8 @@ export type Host = Readonly<{
   destinations: Destinations
   /** Whether shared routes also group by tenant. */
   separatesGroups: boolean
+  /** Null if the server is alone. */
+  hive: GossipHive | null
 }>
 
 export class AlertmanagerServer {
@@ -149,6 +151,7 @@ export class AlertmanagerServer {
       logger,
       metrics,
       notices: this.#notices,
+      embedded: host && { hive: host.hive },
       tenancy: () => ({ label: access?.current().scopeLabel ?? '', separatesGroups: host?.separatesGroups ?? false }),
       receivers: {
         ...(host && { destinations: host.destinations }),
@@ -266,9 +269,9 @@ export class AlertmanagerServer {
     }
   }
 
-  /** Takes alerts from the same process. Invalid ones are logged. */
-  post(alerts: readonly PostedAlert[]): void {
-    for (const problem of this.#open?.alertmanager.post(alerts) ?? []) this.#logger.warn({ err: problem }, 'An alert is rejected')
+  /** For the rules of the server that contains this Alertmanager. Null before the start. */
+  get own(): OpenAlertmanager['own'] {
+    return this.#open?.own ?? null
   }
 
   /** The handler for `‹right› ‹method› ‹path›`, for the server that contains this Alertmanager. */

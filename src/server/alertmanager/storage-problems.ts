@@ -6,6 +6,7 @@ export type Notices = Readonly<{ add: (text: string, details?: readonly string[]
 
 const consequences = {
   silences: 'Silences are kept in memory only, and a restart loses the latest changes',
+  alerts: 'Alerts are kept in memory only, and a restart may lose their resolution',
   nflog: 'The notification log is kept in memory only, and a restart may repeat notifications',
 }
 export type StateFileName = keyof typeof consequences

@@ -77,6 +77,7 @@ import { busyPollMs, heartbeatDueMs, viewDeadlineMs } from '../../../actors/memb
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
 import { LossReports } from '../../../actors/repair/loss-reports.ts'
+import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
 import { secretRefusal, servePeer } from './peer-route.ts'
 import { BlockOrigins } from '../../../actors/repair/block-origins.ts'
 
@@ -130,6 +131,7 @@ export class MemberStorage implements HivePart {
   #received: ReceivedRecords | null = null
   /** Replicas that were too old at the start. */
   readonly #outdated = new Set<number>()
+  #respondToGossip: Parameters<GossipHive['serve']>[0] | null = null
   #responder: PeerResponder | null = null
   /** Null until the storage is open. */
   repair: ReplicaRepair | null = null
@@ -506,6 +508,11 @@ export class MemberStorage implements HivePart {
     return collectedBlocks({ ...this.#deps, peers: this.#peers, own: this.#responder! })
   }
 
+  /** For the embedded Alertmanager, which works while the storage is still opening. */
+  get gossip(): GossipHive {
+    return { membership: this.#deps.membership, request: this.requestPeer, serve: (handler) => void (this.#respondToGossip = handler) }
+  }
+
   /** The path and handler for requests of other nodes. */
   endpoint(routePrefix: string): Readonly<{ path: string; serve: (request: IncomingMessage, response: ServerResponse) => void }> {
     return {
@@ -519,11 +526,12 @@ export class MemberStorage implements HivePart {
     try {
       const refusal = secretRefusal(secret, this.#deps.membership.table.secret)
       if (refusal !== null) return refusal
-      const responder = this.#responder
-      if (responder === null) throw new PromhiveError('UNAVAILABLE', 'this node is starting')
       const { fence } = this.#deps.membership
       if (fence !== null) throw new PromhiveError('UNAVAILABLE', fence.why)
-      return { status: 200, body: encodePeerMessage(await responder.respond(decodePeerMessage(body) as PeerRequest, gone)) }
+      const request = decodePeerMessage(body) as PeerRequest
+      const response = request.kind === 'gossip' ? this.#respondToGossip?.(request) : this.#responder?.respond(request, gone)
+      if (response === undefined) throw new PromhiveError('UNAVAILABLE', 'this node is starting')
+      return { status: 200, body: encodePeerMessage(await response) }
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError))
         this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: a question of another node failed')

@@ -25,7 +25,7 @@ import { offsetSeed } from '../../scrape/target.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import type { SentMetadata } from '../../../protocols/remote/write-encode.ts'
 import type { Membership, WorkShare } from '../../../actors/membership/membership.ts'
-import { Notifier, type NotifierDependencies } from '../../../actors/notifier/notifier.ts'
+import { Notifier } from '../../../actors/notifier/notifier.ts'
 import type { ActiveQueries } from '../../../actors/query/active-queries.ts'
 import type { QueryLog } from '../../../actors/query/query-log.ts'
 import { QueryService } from '../../../actors/query/query-service.ts'
@@ -40,6 +40,7 @@ import { RemoteRead } from '../../../actors/remote-read/reader.ts'
 import { RemoteWrite } from '../../../actors/remote-write/manager.ts'
 import { awsClient } from '../../../actors/remote-write/signed-client.ts'
 import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
+import type { OwnAlertmanager } from '../alertmanager/own-alertmanager.ts'
 import { buildInfo } from './build-info.ts'
 import type { Loaded } from './configuration.ts'
 import { failureLogs } from './failure-log.ts'
@@ -83,8 +84,8 @@ export type RolePorts = Readonly<{
   hive: Readonly<{ membership: Membership; work?: WorkShare; bus: Bus; sent: (name: SentName) => VersionedValue }> | null
   /** Queries samples in a bucket; default: there is no bucket. */
   history?: HistoryQueries
-  /** Takes alerts in this process; null if it has no Alertmanager. */
-  ownAlertmanager: NotifierDependencies<RelabelRule>['own']
+  /** Null if this process has no Alertmanager. */
+  ownAlertmanager: OwnAlertmanager | null
 }>
 
 /** What all parts are created from. */
@@ -167,7 +168,7 @@ export function createNotifier({ settings: { flags }, ports, runtime }: RoleCont
     },
     userAgent,
     signed: (client, sigv4) => awsClient(client, sigv4, http, ports, userAgent),
-    own: ports.ownAlertmanager,
+    own: ports.ownAlertmanager?.take ?? null,
   })
 }
 
@@ -177,7 +178,7 @@ function workOf({ hive }: RolePorts, pauses: Pauses): Readonly<{ pauses: Pauses;
 }
 
 export function createRules(
-  { settings: { flags, features, promql, externalUrl, memory }, storage, ports, runtime }: RoleContext,
+  { settings: { flags, features, promql, externalUrl, memory }, storage, ports, runtime, loaded }: RoleContext,
   {
     queries,
     notifier,
@@ -193,6 +194,12 @@ export function createRules(
     runtime,
     ...workOf(ports, pauses),
     ...(firing !== null && { firing }),
+    ...(ports.ownAlertmanager && {
+      resumption: {
+        ...ports.ownAlertmanager,
+        longestScrapeIntervalMs: () => loaded().config.scrapeJobs.reduce((ms, { options }) => Math.max(ms, options.intervalMs), 0),
+      },
+    }),
     query: flags['web.enable-remote-write-receiver'] ? withDuplicateRetries(query, clock) : query,
     selectLast: (matchers, startMs, endMs, signal) => queries.selectLast(matchers, startMs, endMs, signal),
     appender: storage.appender,

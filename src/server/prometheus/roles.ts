@@ -69,6 +69,7 @@ export class Roles {
   readonly #remoteRead: RemoteRead
   readonly #pauses: Pauses
   readonly #membership: Membership | null
+  readonly #ownAlertmanager: RolePorts['ownAlertmanager']
   #loaded: Loaded
 
   /** @param loaded the configuration that will be applied first. */
@@ -76,6 +77,7 @@ export class Roles {
     const { clock, random, disk, hive, metrics, logger } = ports
     this.#loaded = loaded
     this.#logger = logger
+    this.#ownAlertmanager = ports.ownAlertmanager
     const bus = embeddedBus(clock, (thrown, subject) =>
       logger.error({ subject, err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: a message failed'),
     )
@@ -200,6 +202,7 @@ export class Roles {
   /** Starts the evaluation of rules. */
   start(): void {
     this.#rules.start()
+    this.#ownAlertmanager?.rulesStarted(this.#loaded.config.global.evaluationIntervalMs)
   }
 
   async stop(): Promise<void> {

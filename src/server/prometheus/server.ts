@@ -207,7 +207,9 @@ export class Server {
   async start(): Promise<void> {
     const { flags, dataDirectory, features } = this.#settings
     const { alertmanager, opening, loaded } = this.#deps
-    await alertmanager?.start({ notices: this.#notifications, store: this.#documents.store('alertmanager') })
+    const hive = this.#deps.member?.storage.gossip ?? null
+    if (alertmanager === null) hive?.serve(() => ({ name: '', parts: [] }))
+    await alertmanager?.start({ notices: this.#notifications, store: this.#documents.store('alertmanager'), hive })
     const storage = await opening.storage
     await this.#deps.member?.clockChecked
     const { roles } = (this.#opened = await this.#open(storage))
@@ -308,7 +310,7 @@ export class Server {
       logger,
       hive: member?.hive ?? null,
       ...(history !== null && { history: history.queries }),
-      ownAlertmanager: alertmanager === null ? null : (alerts) => alertmanager.take(alerts),
+      ownAlertmanager: alertmanager?.own() ?? null,
     })
     const { workers, appender } = storage
     limitThreadCaches(this.#settings.memory, workers.count)

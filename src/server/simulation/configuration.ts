@@ -1,7 +1,8 @@
-// The configuration of the nodes and Alertmanagers in a simulated hive, parsed once for all of them.
+// The configuration of the nodes and Alertmanagers in a simulated hive.
 import { utf8Bytes } from '../../base/bytes.ts'
 import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
+import { parseSavedConfig } from '../../config/alertmanager/saved-config.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { parseServeFlags } from '../../config/serve-flags.ts'
 import { alertmanagerSettings, type AlertmanagerSettings } from '../alertmanager/settings.ts'
@@ -21,11 +22,11 @@ export const versionSeries = 'configuration:version'
 export const ruleSeries = ['hosts:up:sum', 'hosts:marks:max'] as const
 
 /** Each version changes a recorded value, an annotation, and the timeout of one job, which gives its targets other slots. */
-const filesOf = (version: number): Record<string, string> => ({
+const filesOf = (version: number, receivers: readonly string[]): Record<string, string> => ({
   '/prometheus.yml': `
 global: {scrape_interval: 5s, scrape_timeout: ${timeoutMs / 1000}s, evaluation_interval: 10s}
 rule_files: [/rules.yml]
-alerting: {alertmanagers: [{timeout: 2s, static_configs: [{targets: [${alertmanagers.map((host) => `'${host}:9093'`).join()}]}]}]}
+alerting: {alertmanagers: [{timeout: 2s, static_configs: [{targets: [${receivers.map((host) => `'${host}:9093'`).join()}]}]}]}
 scrape_configs:
 - job_name: hosts
   scrape_timeout: ${timeoutMs - version}ms
@@ -65,8 +66,8 @@ export type Work = 'writes' | 'rules' | 'alerts'
 export type NodeConfiguration = Readonly<{ settings: Settings; loaded: Loaded }>
 
 const known = new Map<string, NodeConfiguration>()
-export function nodeConfiguration(isSending: boolean, work: Work = 'alerts', version = 0): NodeConfiguration {
-  const files = filesOf(version)
+export function nodeConfiguration(isSending: boolean, work: Work = 'alerts', version = 0, isEmbedded = false): NodeConfiguration {
+  const files = filesOf(version, isEmbedded ? [] : alertmanagers)
   const main = (work === 'writes' ? '' : files['/prometheus.yml']!) + (isSending ? sending : '')
   const configuration = known.get(main) ?? configurationOf({ ...files, '/prometheus.yml': main })
   known.set(main, configuration)
@@ -89,17 +90,27 @@ export function configurationOf(files: Readonly<Record<string, string>>): NodeCo
   return { settings, loaded: loadConfiguration(settings, memoryFiles(files)) }
 }
 
-const alertmanagerText = `
-route: {receiver: pager, group_by: [alertname, instance], group_wait: 2s, group_interval: 5s, repeat_interval: 4h}
-receivers: [{name: pager, webhook_configs: [{url: 'http://pager/', timeout: 2s}]}]
+const alertmanagerText = (routes = ''): string => `
+route: {receiver: pager, group_by: [alertname, instance], group_wait: 2s, group_interval: 5s, repeat_interval: 4h, routes: [${routes}]}
+receivers: [{name: pager, webhook_configs: [{url: 'http://pager/', timeout: 2s}]}, {name: nobody}]
 `
-let knownText: AlertmanagerConfig | null = null
-export function alertmanagerConfiguration(host: string): Readonly<{ settings: AlertmanagerSettings; config: AlertmanagerConfig }> {
+
+/** With embedded Alertmanagers, each host is a tenant. The first one is paged only by the routes that its team has saved. */
+export const team = { label: 'instance', name: `${hosts[0]}:80`, destination: 'http://pager' } as const
+
+export function teamConfiguration(): AlertmanagerConfig {
+  return checked(parseSavedConfig(`alertmanager_config: ${JSON.stringify(alertmanagerText())}`, 'fallback', null))
+}
+
+export function alertmanagerConfiguration(
+  host: string,
+  isEmbedded: boolean,
+): Readonly<{ settings: AlertmanagerSettings; config: AlertmanagerConfig }> {
   const parsed = parseAlertmanagerFlags(
     [
       '--storage.path=/alertmanager',
       `--web.external-url=http://${host}`,
-      `--cluster.listen-address=${host}:9094`,
+      `--cluster.listen-address=${isEmbedded ? '' : `${host}:9094`}`,
       ...alertmanagers.map((peer) => `--cluster.peer=${peer}:9094`),
       '--cluster.peer-timeout=5s',
       '--cluster.probe-interval=5s',
@@ -110,10 +121,14 @@ export function alertmanagerConfiguration(host: string): Readonly<{ settings: Al
     { name: 'alertmanager', version: 'simulated' },
   )
   if (parsed.kind !== 'flags') throw new Error(`BUG: flags of the simulation: ${JSON.stringify(parsed)}`)
-  if (knownText === null) {
-    const { config, problems } = parseAlertmanagerConfig(alertmanagerText, 'alertmanager.yml')
-    if (config === null) throw new Error(`BUG: configuration of the simulation: ${JSON.stringify(problems)}`)
-    knownText = config
+  const text = alertmanagerText(isEmbedded ? `{match: {${team.label}: '${team.name}'}, receiver: nobody}` : '')
+  return {
+    settings: alertmanagerSettings(parsed.flags, parsed.features),
+    config: checked(parseAlertmanagerConfig(text, 'alertmanager.yml')),
   }
-  return { settings: alertmanagerSettings(parsed.flags, parsed.features), config: knownText }
+}
+
+function checked({ config, problems }: Readonly<{ config: AlertmanagerConfig | null; problems: readonly unknown[] }>): AlertmanagerConfig {
+  if (config === null) throw new Error(`BUG: configuration of the simulation: ${JSON.stringify(problems)}`)
+  return config
 }

@@ -259,7 +259,7 @@ export const fencingKinds: readonly FaultKind[] = ['a node is cloned', 'a second
 const kindNames = (Object.keys(kinds) as FaultKind[]).filter(
   (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds].includes(kind),
 )
-const aboutAlertmanagers: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other']
+export const aboutAlertmanagers: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other']
 
 /** Draws faults between two moments. All faults are over at the end. Some last up to `longMs`; most do if kinds are given. */
 export function drawFaults(

@@ -66,7 +66,8 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
   const broken: Broken[] = []
   try {
     nodes.forEach((name, i) => world.clock.after(i * 1_500, () => world.startNode(name)))
-    if (work === 'alerts') alertmanagers.forEach((host, i) => world.clock.after(i * 100, () => world.startAlertmanager(host)))
+    if (work === 'alerts' && plan.isEmbedded !== true)
+      alertmanagers.forEach((host, i) => world.clock.after(i * 100, () => world.startAlertmanager(host)))
     scheduleFaults(world, plan.faults)
     for (const { kind, who, atMs, forMs } of plan.faults)
       if (kind.includes('cut off') || (expectations !== undefined && absenceKinds.includes(kind))) workload.watch(who, atMs, atMs + forMs)

@@ -6,9 +6,11 @@ import type { HistoryQueries } from '../../../actors/history/querying.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { startOver } from '../../../actors/hive/sealed-blocks.ts'
 import { startWorker } from '../../../actors/storage-shard/worker/worker.ts'
+import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
 import { simulatedNats, type SimulatedNats } from '../../../cluster/simulated/nats.ts'
 import { scopeOf } from '../../../protocols/bus/cluster-table.ts'
 import { peerSecretHeader } from '../../../protocols/bus/peer-message.ts'
+import { Destinations } from '../../alerting/receivers/destinations.ts'
 import { readAlerts } from '../../api/alertmanager/alert-routes.ts'
 import { utf8Text } from '../../base/bytes.ts'
 import { Cancel } from '../../base/cancel.ts'
@@ -28,14 +30,28 @@ import { MemberStorage } from '../hive/member-storage.ts'
 import { Roles } from '../prometheus/roles.ts'
 import { openStorage, type Storage } from '../storage/storage.ts'
 import type { StorageOptions } from '../storage/storage-options.ts'
-import { alertmanagerConfiguration, nodeConfiguration, type NodeConfiguration, type Work } from './configuration.ts'
+import {
+  alertmanagerConfiguration,
+  nodeConfiguration,
+  team,
+  teamConfiguration,
+  type NodeConfiguration,
+  type Work,
+} from './configuration.ts'
 import { Machine, type Connection } from './machine.ts'
 import { honest, type Mistake } from './mistakes.ts'
 import { oldOffsets, oldSequences } from './old-counters.ts'
 import { smallWorld, type WorldOptions } from './small-storage.ts'
 
 /** A running node. */
-export type HiveNode = Readonly<{ name: string; membership: NodeMembership; member: MemberStorage; storage: Storage; roles: Roles }>
+export type HiveNode = Readonly<{
+  name: string
+  membership: NodeMembership
+  member: MemberStorage
+  storage: Storage
+  roles: Roles
+  alertmanager: OpenAlertmanager | null
+}>
 /** A machine on which a program should run. When the program ends, it is started again. */
 type Place<T> = {
   readonly name: string
@@ -53,6 +69,7 @@ export type HiveWorldOptions = Readonly<{
   zones?: Readonly<Record<string, string>>
   isSending?: boolean
   work?: Work
+  isEmbedded?: boolean
   mistake?: Mistake
   /** Logs are trimmed after snapshots. Default: as in a server. */
   snapshotEveryMs?: number
@@ -186,7 +203,7 @@ export class HiveWorld {
     if (!this.#cloned.has(name)) this.#start(this.#nodes, name, (place) => this.#openNode(place))
   }
   startAlertmanager(host: string): void {
-    this.#start(this.#alertmanagers, host, (place) => this.#openAlertmanager(place))
+    this.#start(this.#alertmanagers, host, (place) => this.#serveAlertmanager(place))
   }
 
   /**
@@ -202,7 +219,10 @@ export class HiveWorld {
     const lines = this.log.length
     // The node gets no more requests
     place!.running = null
-    const ending = running.roles.stop().then(() => running.storage.close())
+    const ending = running.roles
+      .stop()
+      .then(() => running.alertmanager?.close())
+      .then(() => running.storage.close())
     const isOver = await Promise.race([ending.then(() => true).catch(() => false), this.clock.sleep(endMsMax).then(() => false)])
     // It may have crashed and restarted meanwhile
     if (place!.machine !== machine || machine.isDead) return
@@ -226,8 +246,10 @@ export class HiveWorld {
   }
 
   #configuration(version: number): NodeConfiguration {
-    const { configuration, isSending = false, work } = this.#options
-    return typeof configuration === 'function' ? configuration(version) : (configuration ?? nodeConfiguration(isSending, work, version))
+    const { configuration, isSending = false, work, isEmbedded } = this.#options
+    return typeof configuration === 'function'
+      ? configuration(version)
+      : (configuration ?? nodeConfiguration(isSending, work, version, isEmbedded))
   }
 
   /** Crashes a machine like a power cut: data that was not synced may be lost. */
@@ -360,6 +382,8 @@ export class HiveWorld {
       const respond = () => member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
       return machine.arrive(new Promise((resolve) => machine.pass(() => resolve(respond()))))
     })
+    const alertmanager = this.#options.isEmbedded === true ? await this.#openAlertmanager(name, machine, member.gossip) : null
+    alertmanager?.alertmanager.apply(teamConfiguration(), team.name)
     const storage = this.#mistake.storage(
       await openStorage(
         {
@@ -401,7 +425,7 @@ export class HiveWorld {
       watcher: { watch: () => ({ close: () => {} }) },
       environment: {},
       openLineFile: () => ({ write: () => {}, close: async () => {} }),
-      ownAlertmanager: null,
+      ownAlertmanager: alertmanager?.own ?? null,
       ...(history !== undefined && { history }),
     })
     await roles.apply(loaded)
@@ -421,21 +445,23 @@ export class HiveWorld {
       this.startNode(name)
     })
     this.say(`${name} serves`)
-    return { name, membership, member, storage, roles }
+    return { name, membership, member, storage, roles, alertmanager }
   }
 
-  async #openAlertmanager(place: Place<OpenAlertmanager>): Promise<OpenAlertmanager> {
-    const { name, machine } = place
+  /** @param hive given for an embedded one. */
+  #openAlertmanager(name: string, machine: Machine, hive?: GossipHive): Promise<OpenAlertmanager> {
     const { clock, disk } = machine
-    const { settings, config } = alertmanagerConfiguration(name)
-    const opened = await openAlertmanager(settings, config, {
+    const { settings, config } = alertmanagerConfiguration(name, hive !== undefined)
+    return openAlertmanager(settings, config, {
       clock,
       disk,
       random: simulatedRandom(this.#rng.below(1 << 30)),
       sockets: this.#mistake.sockets(this.wire.sockets(name)),
       logger: this.#logger(name, machine),
       metrics: new MetricsRegistry(),
+      ...(hive && { embedded: { hive }, tenancy: () => ({ label: team.label, separatesGroups: true }) }),
       receivers: {
+        destinations: new Destinations([team.destination]),
         http: machine.http(this.network.http(name)),
         mail: { send: unused },
         files: disk,
@@ -446,9 +472,14 @@ export class HiveWorld {
       events: { openFile: unused, openKafka: unused, print: unused, instance: name },
       clusterTls: null,
     })
+  }
+
+  async #serveAlertmanager(place: Place<OpenAlertmanager>): Promise<OpenAlertmanager> {
+    const { name, machine } = place
+    const opened = await this.#openAlertmanager(name, machine)
     place.end = this.network.serve(`${name}:9093`, async ({ body }) => {
       await machine.arrive(Promise.resolve())
-      const problems = await opened.alertmanager.postInTurns(await readAlerts(JSON.parse(utf8Text(body!)), clock))
+      const problems = await opened.alertmanager.postInTurns(await readAlerts(JSON.parse(utf8Text(body!)), machine.clock))
       return { status: problems.length > 0 ? 400 : 200 }
     })
     this.say(`${name} serves`)

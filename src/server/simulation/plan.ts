@@ -3,7 +3,7 @@ import { seededRng } from '../../base/rng.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
 import type { Expectation } from './expectations.ts'
-import { absenceKinds, drawFaults, fencingKinds, laterKinds, type Fault } from './faults.ts'
+import { aboutAlertmanagers, absenceKinds, drawFaults, fencingKinds, laterKinds, type Fault } from './faults.ts'
 import { countersOf } from './old-counters.ts'
 import type { Outage } from './workload.ts'
 
@@ -27,6 +27,8 @@ export type HivePlan = Readonly<{
   nodes?: readonly string[]
   /** Default: alerts. */
   work?: Work
+  /** Whether each node has an Alertmanager of its own, in place of two separate ones. */
+  isEmbedded?: boolean
   /** Given in scripts. */
   expectations?: readonly Expectation[]
 }>
@@ -52,13 +54,21 @@ const replacementsShare = 0.01
 const replacementsForMs = 600_000
 const splitSeed = 0x5b17 * 2 ** 32
 const splitShare = 0.3
+const embeddedEvery = 5
 
 /** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
   const base = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
   const plan = { ...withMaintenance(seededRng(seed + splitSeed).chance(splitShare) ? withSplit(base) : base), ...countersOf(seed) }
-  return seededRng(seed + sizesSeed).chance(sizesShare) ? { ...plan, sizes: sizesOf(seed) } : plan
+  const sized = seededRng(seed + sizesSeed).chance(sizesShare) ? { ...plan, sizes: sizesOf(seed) } : plan
+  return seed % embeddedEvery === 0 ? withEmbeddedAlertmanagers(sized) : sized
+}
+
+/** The run is longer, because a node that has just started does not resolve alerts. */
+export function withEmbeddedAlertmanagers(plan: HivePlan): HivePlan {
+  const faults = plan.faults.filter(({ kind }) => !aboutAlertmanagers.includes(kind))
+  return { ...plan, faults, isEmbedded: true, endMs: Math.max(plan.endMs, plan.healedMs + longQuietMs) }
 }
 
 /** Adds a split. It usually begins just before another fault, because it takes only seconds and waits while a node is down. */

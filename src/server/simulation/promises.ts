@@ -241,10 +241,10 @@ function isSomebodyThere({ faults, nodes = nodeNames }: HivePlan, atMs: number):
 }
 
 /**
- * Alertmanagers end an alert that nobody sends again.
+ * Separate Alertmanagers end an alert that nobody sends again.
  * No hive prevents this while each of its nodes is down, or is alone and cannot know that the others are.
  */
-export function isExcused({ faults, nodes = nodeNames }: HivePlan, { isFalseEnd, atMs: endMs }: Broken): boolean {
+export function isExcused({ faults, nodes = nodeNames, isEmbedded = false }: HivePlan, { isFalseEnd, atMs: endMs }: Broken): boolean {
   const isUnattended = (atMs: number): boolean => {
     const now = faults.filter(({ kind, atMs: fromMs, forMs }) => fromMs <= atMs && (fromMs + forMs > atMs || kind === 'a node is drained'))
     const has = (name: string, kinds: readonly FaultKind[]): boolean =>
@@ -256,7 +256,7 @@ export function isExcused({ faults, nodes = nodeNames }: HivePlan, { isFalseEnd,
     return running.length < nodes.length && working.every((name) => hasNoServer(name) && isAlone(name))
   }
   const seconds = Array.from({ length: (validMs + evaluationMs) / 1000 }, (_, i) => endMs! - i * 1000)
-  return isFalseEnd === true && seconds.filter(isUnattended).length * 1000 >= takeoverMs
+  return !isEmbedded && isFalseEnd === true && seconds.filter(isUnattended).length * 1000 >= takeoverMs
 }
 
 /**

@@ -113,13 +113,15 @@ class Script {
     const [, names, parts] = /^start ([a-z](?: [a-z])*)(?: with (.+))?$/.exec(words) ?? []
     if (names === undefined) throw new Error('a script begins like "start a b c"')
     const wanted = parts?.split(' and ') ?? []
-    const unknown = wanted.find((part) => !['rules', 'alerts', 'remote write'].includes(part))
-    if (unknown !== undefined) throw new Error(`a hive starts with rules, alerts or remote write, not with "${unknown}"`)
+    const unknown = wanted.find((part) => !['rules', 'alerts', 'embedded alerts', 'remote write'].includes(part))
+    if (unknown !== undefined) throw new Error(`a hive starts with rules, alerts, embedded alerts or remote write, not with "${unknown}"`)
+    const isEmbedded = wanted.includes('embedded alerts')
     this.#start = {
       nodes: names.split(' '),
       shards: 4,
       chunkRangeMs: 240_000,
-      work: wanted.includes('alerts') ? 'alerts' : wanted.includes('rules') ? 'rules' : 'writes',
+      ...(isEmbedded && { isEmbedded }),
+      work: isEmbedded || wanted.includes('alerts') ? 'alerts' : wanted.includes('rules') ? 'rules' : 'writes',
       isSending: wanted.includes('remote write'),
       ...read<HivePlan>(options, {
         shards: (text) => ({ shards: numberOf(text) }),
@@ -243,7 +245,10 @@ export function printScript(plan: HivePlan): string {
     if (end !== undefined) events.push({ atMs: atMs + forMs, text: fill(end, fault) })
   }
   const { nodes = nodeNames, work = 'alerts', isSending = false, shards, chunkRangeMs, snapshotEveryMs, endMs } = plan
-  const parts = [...(work === 'writes' ? [] : [work]), ...(isSending ? ['remote write'] : [])]
+  const parts = [
+    ...(work === 'writes' ? [] : [plan.isEmbedded === true ? 'embedded alerts' : work]),
+    ...(isSending ? ['remote write'] : []),
+  ]
   const snapshots = snapshotEveryMs === undefined ? '' : ` snapshots=${snapshotEveryMs / 1000}s`
   let text = `start ${nodes.join(' ')}${parts.length > 0 ? ` with ${parts.join(' and ')}` : ''}`
   text += ` shards=${shards} blocks=${chunkRangeMs / 1000}s${snapshots}`

@@ -1,0 +1,106 @@
+// The connection of an embedded Alertmanager to that of one other node. Changes are pushed in order, one request at a time. After a failure
+// they are dropped, and the next successful request exchanges the whole states instead.
+import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
+import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
+import type { GossipResponse } from '../../protocols/bus/peer-message.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+
+export type LinkDependencies = Readonly<{
+  clock: Clock
+  /** Resolves to undefined if the node runs a release that shares nothing. */
+  request: (parts: readonly StatePart[], pull: boolean) => Promise<GossipResponse | undefined>
+  wholeState: () => readonly StatePart[]
+  merge: (parts: readonly StatePart[]) => void
+}>
+
+const requestBytesMax = 4 << 20
+/** A node that falls further behind gets the whole state again. */
+const queuedBytesMax = 64 << 20
+
+export class HiveLink {
+  /** `absent`: the node has no embedded Alertmanager. */
+  state: 'up' | 'down' | 'absent' = 'down'
+  /** The other peer's name, while the link is up. */
+  name = ''
+  /** On the monotonic clock: the end of the last request, and of the last successful one. */
+  triedMs = -Infinity
+  reachedMs: number
+  readonly #deps: LinkDependencies
+  #queue: StatePart[] = []
+  #queuedBytes = 0
+  #wantsPull = false
+  #running: Promise<void> | null = null
+
+  constructor(deps: LinkDependencies) {
+    this.#deps = deps
+    this.reachedMs = deps.clock.monotonicMs()
+  }
+
+  get queued(): number {
+    return this.#queue.length
+  }
+
+  push(part: StatePart): void {
+    if (this.state !== 'up') return
+    if (this.#queuedBytes > queuedBytesMax) this.#wantsPull = true
+    else this.#enqueue(part)
+    void this.flush()
+  }
+
+  /** Exchanges the whole states. */
+  pushPull(): Promise<void> {
+    this.#wantsPull = true
+    return this.flush()
+  }
+
+  /** Sends all queued changes, or an empty request as a probe. Never rejects. */
+  flush(): Promise<void> {
+    return (this.#running ??= this.#run())
+  }
+
+  async #run(): Promise<void> {
+    // Changes of the same turn of the event loop share a request
+    await Promise.resolve()
+    do await this.#exchange()
+    while (this.#wantsPull || this.#queue.length > 0)
+    this.#running = null
+  }
+
+  async #exchange(): Promise<void> {
+    const { clock, request, merge, wholeState } = this.#deps
+    const pull = this.state !== 'up' || (this.#wantsPull && this.#queue.length === 0)
+    if (pull) this.#wantsPull = false
+    const response = await request(this.#takeBatch(), pull).catch(() => undefined)
+    this.triedMs = clock.monotonicMs()
+    if (response === undefined || response.name === '') {
+      this.state = response === undefined ? 'down' : 'absent'
+      this.#queue = []
+      this.#queuedBytes = 0
+      return
+    }
+    merge(response.parts)
+    this.state = 'up'
+    this.name = response.name
+    this.reachedMs = this.triedMs
+    if (pull) for (const part of wholeState()) this.#enqueue(part)
+  }
+
+  /** Divides a large part between its entries. */
+  #enqueue({ key, data }: StatePart): void {
+    this.#queuedBytes += data.length
+    let [start, end] = [0, 0]
+    splitDelimited(data, ({ whole }) => {
+      end += whole.length
+      if (end - start < requestBytesMax && end < data.length) return
+      this.#queue.push({ key, data: data.subarray(start, end) })
+      start = end
+    })
+  }
+
+  #takeBatch(): StatePart[] {
+    let [count, bytes] = [0, 0]
+    while (count < this.#queue.length && bytes < requestBytesMax) bytes += this.#queue[count++]!.data.length
+    this.#queuedBytes -= bytes
+    return this.#queue.splice(0, count)
+  }
+}

@@ -1,0 +1,173 @@
+// Makes the embedded Alertmanagers of a hive one cluster. The hive's table lists the members, and they use its authenticated HTTP route, so
+// they need neither NATS nor a port of their own. Alertmanager's protocol (peer.ts) would need both a port and a second membership.
+//
+//   a state changes ─▶ pushed to every node          all states ◀── exchanged after a failure, and with one node every minute ──▶
+//
+// Names sort by the start of the process, so a node that restarts becomes the last to notify, and the first one rarely changes.
+import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
+import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import type { GossipRequest, GossipResponse } from '../../protocols/bus/peer-message.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import { compareText } from '../../src/model/labels.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import { HiveLink } from './hive-link.ts'
+import type { SharedState } from './peer.ts'
+
+/** What an embedded Alertmanager needs from its node. */
+export type GossipHive = Readonly<{
+  membership: Readonly<{
+    number: NodeId
+    table: ClusterTable
+    isPartitioned: boolean
+    fence: object | null
+    isAlive(node: NodeId): boolean
+    sinceHeartbeatMs(node: NodeId): number
+  }>
+  request: (node: NodeId, request: GossipRequest, timeoutMs: number) => Promise<unknown>
+  /** Sets the handler for the requests of other nodes. */
+  serve: (handler: (request: GossipRequest) => GossipResponse) => void
+}>
+
+const requestTimeoutMs = 10_000
+const probeEveryMs = 5_000
+const lateHeartbeatMs = 2_000
+const pushPullEveryMs = 60_000
+/** By then, other nodes evaluate the rules of a dead one. */
+const takeoverMs = 30_000
+const closeMsMax = 2_000
+
+export class HivePeer {
+  readonly name: string
+  readonly #hive: GossipHive
+  readonly #clock: Clock
+  readonly #states: readonly SharedState[]
+  readonly #links = new Map<NodeId, HiveLink>()
+  #pushPulls: number
+  #pushPulledMs: number
+  #isClosed = false
+
+  constructor(name: string, hive: GossipHive, states: readonly SharedState[], clock: Clock) {
+    this.name = name
+    this.#hive = hive
+    this.#states = states
+    this.#clock = clock
+    this.#pushPulls = hive.membership.number
+    this.#pushPulledMs = clock.monotonicMs()
+    for (const state of states) {
+      const { key, broadcast: toOtherPeers } = state
+      state.broadcast = (data) => {
+        toOtherPeers(data)
+        for (const link of this.#links.values()) link.push({ key, data })
+      }
+    }
+    hive.serve((request) => this.#respond(request))
+    this.poll()
+  }
+
+  /** False once the node has been drained or superseded. The others then ignore it, so it must not notify. */
+  get isMember(): boolean {
+    const { table, number, fence } = this.#hive.membership
+    return fence === null && nodeOf(table, number)?.state !== 'left'
+  }
+
+  /** Whether a node that cannot be reached may be evaluating rules, or its rules have yet to be taken over. */
+  get mayMissAlerts(): boolean {
+    const { membership } = this.#hive
+    const nowMs = this.#clock.monotonicMs()
+    const mayBeWorking = ([node, { reachedMs }]: [NodeId, HiveLink]): boolean =>
+      membership.isPartitioned || membership.isAlive(node) || nowMs - reachedMs < takeoverMs
+    return !this.isMember || this.#linksThatAre('down').some(mayBeWorking)
+  }
+
+  get queued(): number {
+    return this.#links.values().reduce((sum, link) => sum + link.queued, 0)
+  }
+
+  /** The peers that respond, and this one. */
+  members(): { name: string; address: string }[] {
+    const others = this.#linksThatAre('up').map(([node, { name }]) => ({ name, address: this.#addressOf(node) }))
+    return [...others, { name: this.name, address: this.#addressOf(this.#hive.membership.number) }].sort((a, b) =>
+      compareText(a.name, b.name),
+    )
+  }
+
+  addresses(state: HiveLink['state']): string[] {
+    return this.#linksThatAre(state).map(([node]) => this.#addressOf(node))
+  }
+
+  #linksThatAre(state: HiveLink['state']): [NodeId, HiveLink][] {
+    return [...this.#links].filter(([, link]) => link.state === state)
+  }
+
+  #addressOf(node: NodeId): string {
+    return URL.parse(nodeOf(this.#hive.membership.table, node)?.address ?? '')?.host ?? ''
+  }
+
+  /** Follows the table, and probes idle links. To be called every second. */
+  poll(): void {
+    const { membership } = this.#hive
+    const nowMs = this.#clock.monotonicMs()
+    this.#followTable()
+    for (const [node, link] of this.#links) {
+      const isSuspect = link.state === 'down' || membership.sinceHeartbeatMs(node) > lateHeartbeatMs
+      if (isSuspect || nowMs - link.triedMs >= probeEveryMs) void link.flush()
+    }
+    if (nowMs - this.#pushPulledMs < pushPullEveryMs) return
+    this.#pushPulledMs = nowMs
+    const up = this.#linksThatAre('up')
+    void up[this.#pushPulls++ % up.length]?.[1].pushPull()
+  }
+
+  /** Treats all nodes as unreachable until the states have been exchanged again. */
+  reconnect(): void {
+    this.#links.clear()
+    this.poll()
+  }
+
+  #followTable(): void {
+    const { membership, request } = this.#hive
+    const from = membership.number
+    const others = membership.table.nodes.filter(({ number, state }) => number !== from && state !== 'left').map(({ number }) => number)
+    for (const node of this.#links.keys()) if (!others.includes(node)) this.#links.delete(node)
+    for (const node of others) {
+      if (this.#links.has(node)) continue
+      const link = new HiveLink({
+        clock: this.#clock,
+        request: async (parts, pull) =>
+          ((await request(node, { kind: 'gossip', from, name: this.name, parts, pull }, requestTimeoutMs)) ?? undefined) as
+            GossipResponse | undefined,
+        // A node that was removed while it was down has alerts whose resolution the others have forgotten
+        wholeState: () => (this.isMember ? this.#wholeState() : []),
+        merge: (parts) => this.#merge(parts),
+      })
+      this.#links.set(node, link)
+    }
+  }
+
+  #respond({ from, name, parts, pull }: GossipRequest): GossipResponse {
+    if (this.#isClosed) throw new PromhiveError('UNAVAILABLE', 'the Alertmanager of this node has stopped')
+    this.#merge(parts)
+    if (!this.#links.has(from)) this.#followTable()
+    const link = this.#links.get(from)
+    // The sender is new or back, and needs the changes of this node from now on
+    if (link?.state === 'up') link.name = name
+    else void link?.flush()
+    return { name: this.name, parts: pull ? this.#wholeState() : [] }
+  }
+
+  #wholeState(): StatePart[] {
+    return this.#states.map((state) => ({ key: state.key, data: state.encode() }))
+  }
+
+  #merge(parts: readonly StatePart[]): void {
+    if (!this.#isClosed) for (const { key, data } of parts) this.#states.find((state) => state.key === key)?.merge(data, false)
+  }
+
+  /** Sends the last changes. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await Promise.race([Promise.all(this.#linksThatAre('up').map(([, link]) => link.flush())), this.#clock.sleep(closeMsMax)])
+    this.#links.clear()
+  }
+}

@@ -1,0 +1,27 @@
+// An alert in the file `alerts` and in messages between nodes: its length as a varint, a CRC-32C, and its fields as MessagePack.
+import { encodeDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { msgpackCodec } from '../../../protocols/msgpack.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import type { Labels } from '../../model/labels.ts'
+import type { Alert, AlertIdentity } from './alert.ts'
+
+type Encoded = Omit<Alert, 'identity'> & Readonly<{ labels: Labels }>
+
+const codec = msgpackCodec()
+const checksumBytes = 4
+
+export function encodeAlert({ identity, ...fields }: Alert): Uint8Array {
+  const body = codec.pack({ ...fields, labels: identity.labels } satisfies Encoded)
+  const checksum = Buffer.alloc(checksumBytes)
+  checksum.writeUInt32LE(crc32c(body))
+  return encodeDelimited(Buffer.concat([checksum, body]))
+}
+
+/** @param message without its length. Throws if it is damaged. */
+export function decodeAlert(message: Uint8Array, identityOf: (labels: Labels) => AlertIdentity): Alert {
+  const body = message.subarray(checksumBytes)
+  if (body.length === 0 || new DataView(message.buffer, message.byteOffset).getUint32(0, true) !== crc32c(body))
+    throw new Error('the checksum of an alert is wrong')
+  const { labels, ...fields } = codec.unpack(body) as Encoded
+  return { ...fields, identity: identityOf(labels) }
+}

@@ -1,0 +1,134 @@
+// Keeps the alerts of an embedded Alertmanager in a file, and shares them with the other nodes of a hive. A separate Alertmanager needs
+// neither, because its senders outlive its restarts and post to all peers.
+//
+// An alert expires when its sender stops repeating it. That says nothing about the alert if the sender could not be heard, because this
+// process was down, suspended or partitioned. Then the alert is renewed instead. A renewal is local: it has no new version.
+import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import type { Labels } from '../../model/labels.ts'
+import { momentOf } from '../../model/moment.ts'
+import { StateFile } from '../state-file.ts'
+import type { GossipedState, StateOptions } from '../state-options.ts'
+import { decodeAlert, encodeAlert } from './alert-encoding.ts'
+import type { AlertStore } from './alert-store.ts'
+import { isResolved, type Alert } from './alert.ts'
+import { hasEnded, isNewer } from './versions.ts'
+
+/** The Alertmanager that has the alerts in memory. */
+export type AlertHolder = Readonly<{
+  store: Pick<AlertStore, 'all' | 'get' | 'identityOf'>
+  /** Also has resolved alerts that have left the store, but are yet to be notified. */
+  retained(): Iterable<Alert>
+  /** Stores and routes alerts as they are. Returns those that fit the limits. */
+  replace(alerts: readonly Alert[]): readonly Alert[]
+}>
+
+/** Resolved alerts are kept at least this long, so that they replace older versions on all nodes. */
+export const resolvedKeptMs = 15 * 60_000
+/** Senders repeat an alert before half of its lifetime is over, so one with this share left needs no renewal. */
+const sufficientShare = 0.6
+/** A much later end of a posted alert is meant as its real end. */
+const postedRenewalMsMax = 3_600_000
+
+export class DurableAlerts implements GossipedState {
+  readonly key = 'alr'
+  broadcast: (data: Uint8Array) => void = () => {}
+  readonly #holder: AlertHolder
+  readonly #clock: StateOptions['clock']
+  readonly #file: StateFile
+  /** Alerts that were read from the file and are yet to be routed. If the disk fails at the start, they arrive later. */
+  readonly #loaded = new Map<string, Alert>()
+
+  constructor(
+    holder: AlertHolder,
+    { clock, logger, file }: Pick<StateOptions, 'clock' | 'logger'> & { file: NonNullable<StateOptions['file']> },
+  ) {
+    this.#holder = holder
+    this.#clock = clock
+    this.#file = new StateFile(
+      { ...file, clock, logger },
+      ({ message }) => this.#collect(message, this.#loaded),
+      () => [...this.#loaded.values(), ...holder.retained()].map(encodeAlert),
+    )
+    this.#routeLoaded()
+  }
+
+  #routeLoaded(): void {
+    if (this.#loaded.size > 0) this.#adopt([...this.#loaded.values()])
+    this.#loaded.clear()
+  }
+
+  /** Saves and shares new versions. Resolves when they are durable, or the disk has failed. */
+  async save(alerts: readonly Alert[]): Promise<void> {
+    if (alerts.length === 0) return
+    const bytes = Buffer.concat(alerts.map(encodeAlert))
+    this.broadcast(bytes)
+    await this.#file.append(bytes)
+  }
+
+  encode(): Uint8Array {
+    return Buffer.concat(Array.from(this.#holder.store.all(), encodeAlert))
+  }
+
+  merge(data: Uint8Array): void {
+    const received = new Map<string, Alert>()
+    splitDelimited(data, ({ message }) => this.#collect(message, received))
+    // Nodes sweep at different times, and would otherwise give each other old resolutions for ever
+    const sweptMs = this.#clock.nowMs() - resolvedKeptMs
+    const isSwept = (alert: Alert): boolean => hasEnded(alert) && isResolved(alert, sweptMs) && !this.#holder.store.get(alert.identity)
+    const stored = this.#adopt([...received.values()].filter((alert) => !isSwept(alert)))
+    if (stored.length > 0) void this.#file.append(Buffer.concat(stored.map(encodeAlert)))
+  }
+
+  #collect(message: Uint8Array, newest: Map<string, Alert>): void {
+    const alert = decodeAlert(message, (labels: Labels) => this.#holder.store.identityOf(labels))
+    const known = newest.get(alert.identity.key)
+    if (known === undefined || isNewer(alert, known)) newest.set(alert.identity.key, alert)
+  }
+
+  /** Stores the newer ones of alerts from another process. They keep their state, whatever their age and the clock of that process. */
+  #adopt(alerts: readonly Alert[]): readonly Alert[] {
+    const nowMs = this.#clock.nowMs()
+    const adopted: Alert[] = []
+    for (const alert of alerts) {
+      const known = this.#holder.store.get(alert.identity)
+      if (known !== undefined && !isNewer(alert, known)) continue
+      if (!hasEnded(alert)) adopted.push(renewed(alert, nowMs) ?? alert)
+      else adopted.push(isResolved(alert, nowMs) ? alert : { ...alert, endsAt: momentOf(nowMs) })
+    }
+    return this.#holder.replace(adopted)
+  }
+
+  /** Gives senders the time to repeat their alerts. */
+  renew(): void {
+    const nowMs = this.#clock.nowMs()
+    this.#holder.replace([...this.#holder.store.all()].flatMap((alert) => (hasEnded(alert) ? [] : (renewed(alert, nowMs) ?? []))))
+  }
+
+  /** Records which alerts have expired, so that no process renews them. */
+  endExpired(): void {
+    this.#routeLoaded()
+    const nowMs = this.#clock.nowMs()
+    const expired: Alert[] = []
+    for (const alert of this.#holder.store.all())
+      if (isResolved(alert, nowMs) && !hasEnded(alert)) expired.push({ ...alert, updatedAtMs: nowMs })
+    if (expired.length > 0) void this.save(this.#holder.replace(expired))
+  }
+
+  /** Removes replaced and swept alerts from the file. If that fails, the file stays valid. */
+  async compact(): Promise<void> {
+    await this.#file.compact().catch(() => {})
+  }
+
+  async close(): Promise<void> {
+    await this.compact()
+    await this.#file.close()
+  }
+}
+
+/** The alert with its lifetime starting now; null if enough of it is left. */
+function renewed(alert: Alert, nowMs: number): Alert | null {
+  const lifetimeMs = Math.min(alert.endsAt.ms - alert.updatedAtMs, alert.origin === undefined ? postedRenewalMsMax : Infinity)
+  return alert.endsAt.ms - nowMs >= sufficientShare * lifetimeMs
+    ? null
+    : { ...alert, updatedAtMs: nowMs, endsAt: momentOf(nowMs + lifetimeMs) }
+}

@@ -1,0 +1,37 @@
+// Orders the updates of an alert, so that all nodes of a hive keep the same one in whichever order they arrive.
+// A version is the time at which the sender observed the alert's state, or one more than the previous version if that is later.
+import { labelsEqual } from '../../model/labels.ts'
+import type { Alert } from './alert.ts'
+
+/** Whether the alert was over at its last update. Otherwise `endsAt` is only the time at which it expires without further updates. */
+export const hasEnded = ({ endsAt, updatedAtMs }: Alert): boolean => endsAt.ms <= updatedAtMs
+
+const versionOf = ({ version, updatedAtMs }: Alert): number => version ?? updatedAtMs
+
+function observedAtMs(alert: Alert): number {
+  if (alert.origin === undefined) return alert.updatedAtMs
+  return hasEnded(alert) ? alert.endsAt.ms : alert.origin.seenAtMs
+}
+
+/**
+ * Gives a sender's update its version. Null if the update is outdated: while a rule moves between nodes, one of them may report a state
+ * that the other has already seen change.
+ */
+export function nextVersion(before: Alert | undefined, update: Alert): Alert | null {
+  const observedMs = observedAtMs(update)
+  if (before === undefined) return { ...update, version: observedMs }
+  const isChange = hasEnded(before) !== hasEnded(update)
+  // A time in the future is from a wrong clock, and must not hold back updates
+  const isOlder = observedMs <= observedAtMs(before) && observedAtMs(before) <= update.updatedAtMs
+  if (update.origin !== undefined && before.origin !== undefined && isChange && isOlder) return null
+  // Senders repeat resolutions, and post each update to all nodes
+  const isRepeated = !isChange && before.endsAt.ms === update.endsAt.ms && labelsEqual(before.annotations, update.annotations)
+  const isKnown = isRepeated && (update.origin === undefined || before.origin !== undefined)
+  const version = isKnown ? versionOf(before) : Math.max(observedMs, versionOf(before) + 1)
+  return { ...update, version, origin: update.origin ?? before.origin }
+}
+
+/** An alert keeps its version when it expires, so that any update from its sender replaces the expiry. */
+export function isNewer(alert: Alert, known: Alert): boolean {
+  return (versionOf(alert) - versionOf(known) || Number(hasEnded(alert)) - Number(hasEnded(known))) > 0
+}

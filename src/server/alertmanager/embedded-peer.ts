@@ -1,0 +1,164 @@
+// The peer of an Alertmanager inside a server. It decides when the alerts in memory can be trusted:
+//
+//   notifications wait   after a start or a stall, until the other nodes of a hive have sent their state
+//   alerts are renewed   until the server's rules run, and while a node that may be evaluating rules cannot be reached
+//
+// If --alertmanager.cluster.listen-address is set too, a node has the same name in both clusters, and their members form one order.
+import { HivePeer, type GossipHive } from '../../../cluster/gossip/hive-peer.ts'
+import { gossipGauges } from '../../../cluster/gossip/metrics.ts'
+import { newName } from '../../../cluster/gossip/peer.ts'
+import type { DurableAlerts } from '../../alerting/alerts/durable-alerts.ts'
+import { lonePeer, type Member, type Peer } from '../../alerting/shared-state.ts'
+import type { GossipedState } from '../../alerting/state-options.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { MetricsRegistry } from '../../base/metrics.ts'
+import { compareText } from '../../model/labels.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Random } from '../../ports/random.ts'
+import type { Notices } from './storage-problems.ts'
+
+export type EmbeddedPeerDependencies = Readonly<{
+  /** The peer in Alertmanager's own protocol, or `lonePeer`. */
+  gossip: Peer
+  hive: GossipHive | null
+  /** Whether notifications were sent earlier for alerts that were not stored. They then wait until the rules have found these alerts. */
+  lacksAlerts: boolean
+  clock: Clock
+  random: Random
+  logger: Logger
+  metrics: MetricsRegistry
+  notices?: Notices | undefined
+}>
+
+const pollEveryMs = 1_000
+/** If no poll ran for this long, the process was suspended or its clock was set. */
+const stallMs = 3_000
+/** How long notifications wait for nodes that do not respond. */
+const settleMsMax = 15_000
+/** The first peers wait whole turns. All others share one more turn, because they are needed only if all of these fail. */
+const wholeTurns = 2
+const absentNotice = 'Some nodes lack --alertmanager.config.file: the alerts of their rule groups do not reach this Alertmanager.'
+
+export class EmbeddedPeer implements Peer {
+  readonly name: string
+  readonly #deps: EmbeddedPeerDependencies
+  #alerts: DurableAlerts | null = null
+  #hive: HivePeer | null = null
+  #timer: Timer | null = null
+  /** Wall time, because the monotonic clock stops while a machine sleeps. */
+  #polledMs: number
+  /** On the monotonic clock. */
+  #settlingSinceMs: number
+  #notBeforeMs: number
+  #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
+  #areRulesRunning = false
+  #absent = ''
+
+  constructor(deps: EmbeddedPeerDependencies) {
+    const { gossip, hive, clock, random } = deps
+    this.#deps = deps
+    this.name = gossip.name || (hive === null ? '' : newName(clock.nowMs(), random))
+    this.#polledMs = clock.nowMs()
+    this.#settlingSinceMs = clock.monotonicMs()
+    this.#notBeforeMs = deps.lacksAlerts ? Infinity : 0
+  }
+
+  /** @param others the states besides the alerts that the nodes of a hive share. */
+  start(alerts: DurableAlerts, others: readonly GossipedState[]): void {
+    const { gossip, hive, clock, metrics } = this.#deps
+    this.#alerts = alerts
+    const peer = (this.#hive = hive && new HivePeer(this.name, hive, [alerts, ...others], clock))
+    if (peer !== null && gossip === lonePeer) {
+      const counts = { members: () => this.members().length, failed: () => this.missing().length, queued: () => peer.queued }
+      gossipGauges(metrics, { ...counts, name: this.name, position: () => this.position(), health: counts.failed })
+    }
+    // Not at once, so that the server can add the saved configurations, whose inhibitions apply to the restored alerts too
+    this.#timer = clock.after(pollEveryMs, () => this.#poll())
+  }
+
+  rulesStarted(evaluationIntervalMs: number): void {
+    this.#areRulesRunning = true
+    if (this.#deps.lacksAlerts) this.#notBeforeMs = this.#deps.clock.monotonicMs() + settleMsMax + evaluationIntervalMs
+    this.#alerts?.renew()
+    this.#poll()
+  }
+
+  get settled(): Promise<void> {
+    // After a stall, a group may be due before the next poll
+    if (this.#hasStalled() || this.#hive?.isMember === false) this.#poll()
+    return Promise.all([this.#settling?.promise, this.#deps.gossip.settled]).then(() => {})
+  }
+
+  #hasStalled(): boolean {
+    return this.#deps.clock.nowMs() - this.#polledMs > stallMs
+  }
+
+  #poll(): void {
+    if (this.#timer === null) return
+    const { clock } = this.#deps
+    const [alerts, hive, nowMs] = [this.#alerts!, this.#hive, clock.monotonicMs()]
+    const hasStalled = this.#hasStalled()
+    this.#polledMs = clock.nowMs()
+    this.#timer.cancel()
+    this.#timer = clock.after(pollEveryMs, () => this.#poll())
+    if (!hasStalled) alerts.endExpired()
+    if (hasStalled || !this.#areRulesRunning || hive?.mayMissAlerts === true) alerts.renew()
+    if (this.#settling === null && (hasStalled || hive?.isMember === false)) {
+      this.#settling = Promise.withResolvers()
+      this.#settlingSinceMs = nowMs
+      hive?.reconnect()
+    }
+    hive?.poll()
+    this.#reportAbsent(hive?.addresses('absent') ?? [])
+    const hasState = hive === null || (hive.isMember && (this.hasAllNodes || nowMs - this.#settlingSinceMs >= settleMsMax))
+    if (!hasState || nowMs < this.#notBeforeMs) return
+    this.#settling?.resolve()
+    this.#settling = null
+  }
+
+  #reportAbsent(nodes: readonly string[]): void {
+    if (nodes.join() === this.#absent) return
+    this.#absent = nodes.join()
+    const { logger, notices } = this.#deps
+    if (nodes.length === 0) return notices?.remove(absentNotice)
+    notices?.add(absentNotice, nodes)
+    logger.warn({ nodes: this.#absent }, absentNotice)
+  }
+
+  /** Whether every other node of the hive gets the changes of this one. */
+  get hasAllNodes(): boolean {
+    return this.#hive === null || this.#hive.addresses('down').length === 0
+  }
+  get sharesAlerts(): boolean {
+    return this.#hive !== null && this.members().length === this.#hive.members().length
+  }
+
+  status(): ReturnType<Peer['status']> {
+    const status = this.#deps.gossip.status()
+    if (this.#hive === null) return status
+    return this.#settling !== null || status === 'settling' ? 'settling' : 'ready'
+  }
+  members(): readonly Member[] {
+    const all = [...(this.#hive?.members() ?? []), ...this.#deps.gossip.members()]
+    return [...new Map(all.map((member) => [member.name, member])).values()].sort((a, b) => compareText(a.name, b.name))
+  }
+  missing(): readonly string[] {
+    return [...(this.#hive?.addresses('down') ?? []), ...this.#deps.gossip.missing()]
+  }
+  position(): number {
+    return this.members().filter(({ name }) => compareText(name, this.name) < 0).length
+  }
+  turns(): number {
+    const position = this.position()
+    if (position <= wholeTurns || !this.sharesAlerts) return position
+    return wholeTurns + (position - wholeTurns) / (this.members().length - 1 - wholeTurns)
+  }
+
+  async close(): Promise<void> {
+    this.#poll()
+    this.#timer?.cancel()
+    this.#timer = null
+    await this.#hive?.close()
+    await Promise.all([this.#alerts?.close(), this.#deps.gossip.close()])
+  }
+}

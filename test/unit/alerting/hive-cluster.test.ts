@@ -1,0 +1,138 @@
+// Embedded Alertmanagers without the rest of their servers. test/sim/embedded-alertmanager.test.ts has whole nodes.
+import { expect, it } from 'vitest'
+import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
+import { silentLogger as logger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { utc } from '../../../src/base/time-zone.ts'
+import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import { parseAlertmanagerFlags } from '../../../src/config/alertmanager/alertmanager-flags.ts'
+import { momentOf } from '../../../src/model/moment.ts'
+import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
+import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { openAlertmanager } from '../../../src/server/alertmanager/assemble.ts'
+import { alertmanagerSettings } from '../../../src/server/alertmanager/settings.ts'
+import { Machine } from '../../../src/server/simulation/machine.ts'
+
+const configOf = (routes = '') =>
+  parseAlertmanagerConfig(
+    `route: {receiver: r, group_wait: 1s, group_interval: 1m, routes: [${routes}]}
+receivers: [{name: r, webhook_configs: [{url: 'http://pager/', max_alerts: 1}]}]`,
+    '',
+  ).config
+const copy = (message) => decodePeerMessage(encodePeerMessage(message))
+
+async function hiveOf(count) {
+  const [clock, random] = [simulatedClock(1_800_000_000_000, promisesOnly()), simulatedRandom(1)]
+  const network = simulatedNetwork(clock, random)
+  const pager = { pages: [], accepts: (_) => true }
+  network.serve('pager', ({ body, from }) => {
+    if (!pager.accepts(from)) return { status: 400 }
+    const { status, groupKey } = JSON.parse(Buffer.from(body))
+    pager.pages.push(`${status} ${groupKey}`)
+    return { status: 200 }
+  })
+  const { flags, features } = parseAlertmanagerFlags(['--cluster.listen-address=', '--storage.path=/data'], { name: '', version: '' })
+  const nodes = Array.from({ length: count }, (_, number) => ({
+    number,
+    state: 'member',
+    address: `http://n${number}:1`,
+    disk: simulatedDisk(random),
+  }))
+  const notices = new Map()
+  const start = async (node) => {
+    const machine = (node.machine = new Machine(clock, node.disk))
+    const isAlive = (other) => nodes[other].respond !== undefined
+    const hive = {
+      membership: { number: node.number, table: { nodes }, isPartitioned: false, fence: null, isAlive, sinceHeartbeatMs: () => 0 },
+      request: async (to, request) => copy(nodes[to].respond(copy(request))),
+      serve: (handler) => (node.respond = handler),
+    }
+    const receivers = { http: network.http(`n${node.number}`), environment: {}, localZone: utc }
+    const ports = { clock: machine.clock, disk: machine.disk, random, logger, metrics: new MetricsRegistry(), receivers }
+    const host = {
+      embedded: { hive },
+      notices: { add: (text, details) => notices.set(text, details), remove: (text) => notices.delete(text) },
+    }
+    Object.assign(node, await openAlertmanager(alertmanagerSettings(flags, features), configOf(), { ...ports, ...host }))
+    node.own.rulesStarted(0)
+    await clock.advance(10)
+  }
+  for (const node of nodes) await start(node)
+  await clock.advance(2_000)
+  return {
+    nodes,
+    pager,
+    notices,
+    start,
+    crash: (node) => (node.machine.die(), node.disk.crash(), delete node.respond),
+    post: ({ alertmanager }, seconds, name = 'Down', annotations = []) =>
+      alertmanager.post([
+        { labels: ['alertname', name], annotations, startsAt: null, endsAt: momentOf(clock.nowMs() + seconds * 1000), generatorUrl: '' },
+      ]),
+    pagesWithin: async (seconds) => (await clock.advance(seconds * 1000), pager.pages.splice(0)),
+  }
+}
+const [firing, resolved] = [['firing {}:{}'], ['resolved {}:{}']]
+
+it.each([5, 19])('pages once within three peer timeouts if the first %d of 20 nodes cannot', async (failing) => {
+  const { nodes, pager, post, pagesWithin } = await hiveOf(20)
+  pager.accepts = (from) => Number(from.slice(1)) >= failing
+  post(nodes[7], 600)
+  expect(await pagesWithin(47)).toEqual(firing)
+  for (const { alertmanager } of nodes)
+    expect(alertmanager.decisions.ofGroup('{}:{}').filter(({ kind }) => kind === 'sent')).toHaveLength(1)
+})
+
+it('does not revive an alert that has expired', async () => {
+  const { nodes, post, pagesWithin, crash, start } = await hiveOf(2)
+  post(nodes[1], 90)
+  expect(await pagesWithin(30)).toEqual(firing)
+  crash(nodes[0])
+  expect(await pagesWithin(4_000)).toEqual(resolved)
+  crash(nodes[1])
+  for (const node of nodes) await start(node)
+  expect(await pagesWithin(2_000)).toEqual([])
+  expect(nodes.map(({ alertmanager }) => alertmanager.store.size)).toEqual([0, 0])
+})
+
+it('sends a resolution that was due at a crash, even weeks later', async () => {
+  const { nodes, post, pagesWithin, crash, start } = await hiveOf(1)
+  post(nodes[0], 10)
+  expect(await pagesWithin(20)).toEqual(firing)
+  crash(nodes[0])
+  await pagesWithin(20 * 86_400)
+  await start(nodes[0])
+  expect(await pagesWithin(70)).toEqual(resolved)
+})
+
+it('shares more alerts than fit into one request', async () => {
+  const { nodes, post, pagesWithin, crash, start } = await hiveOf(3)
+  crash(nodes[2])
+  for (let i = 0; i < 50; i++) post(nodes[0], 600, `A${i}`, ['text', 'x'.repeat(100_000)])
+  await pagesWithin(2)
+  await start(nodes[2])
+  expect(nodes.map(({ alertmanager }) => alertmanager.store.size)).toEqual([50, 50, 50])
+})
+
+it('names a node without an Alertmanager, and does not wait for it', async () => {
+  const { nodes, notices, pagesWithin, crash } = await hiveOf(2)
+  crash(nodes[0])
+  nodes[0].respond = () => ({ name: '', parts: [] })
+  await pagesWithin(7)
+  expect([[...notices.values()], nodes[1].alertmanager.peer.position()]).toEqual([[['n0:1']], 0])
+})
+
+it("gives match_re Alertmanager's group key, once the incident under the legacy key is resolved", async () => {
+  const { nodes, post, pagesWithin } = await hiveOf(2)
+  const apply = (route) => nodes.forEach(({ alertmanager }) => alertmanager.apply(configOf(route)))
+  // This route has the key that match_re had in release 0.3
+  apply('{matchers: [alertname=~"D.*"]}')
+  post(nodes[0], 100)
+  expect(await pagesWithin(30)).toEqual(['firing {}/{alertname=~"D.*"}:{}'])
+  apply('{match_re: {alertname: D.*}}')
+  expect(await pagesWithin(150)).toEqual(['resolved {}/{alertname=~"D.*"}:{}'])
+  post(nodes[0], 100)
+  expect(await pagesWithin(30)).toEqual(['firing {}/{alertname=~"^(?:D.*)$"}:{}'])
+})
