@@ -16,6 +16,8 @@ export type DocumentKind = Readonly<{
   /** The first part of the subjects on which the nodes of a hive exchange such documents. */
   subject: string
   bytesMax: number
+  /** Only the user of the server may read its files. */
+  hasSecrets?: boolean
   /** The file of a document, relative to `directory`. */
   pathOf: (uid: string) => string
 }>
@@ -68,27 +70,39 @@ export class DocumentFolder {
 
   /** @param path from the listing of the directory, or from `kind.pathOf`. @param bytes null deletes the file. */
   save(uid: string, path: string, bytes: Uint8Array | null, author: string): void {
-    try {
+    this.#change(uid, path, () => {
       this.#keepFile(uid, path, (hash) => hash !== this.history.heads(uid)[0]?.hash)
       this.#write(path, bytes)
       this.history.append(uid, bytes, { author, isFromFile: false, timeMs: Math.round(this.#deps.clock.nowMs()) })
-    } finally {
-      this.onChange(uid)
-    }
+    })
   }
 
   /** Adds a text that was changed on disk and the versions of another node, and writes the current version to the file. */
   merge(uid: string, versions: readonly Version[] = [], texts: ReadonlyMap<string, Uint8Array> = new Map()): void {
     const { history } = this
     const path = this.kind.pathOf(uid)
-    try {
+    this.#change(uid, path, () => {
       const found = this.#keepFile(uid, path, (hash) => !history.hasVersion(uid, hash))
       this.#unwritten.add(uid)
       history.add(uid, versions, texts)
       const current = history.heads(uid)[0]?.hash ?? ''
       if (current !== found) this.#write(path, current === '' ? null : history.read(uid, current))
       this.#unwritten.delete(uid)
+    })
+  }
+
+  #change(uid: string, path: string, write: () => void): void {
+    const { disk } = this.#deps
+    const { hasSecrets = false } = this.kind
+    try {
+      // The directory protects new files until they are private themselves
+      if (hasSecrets && !disk.exists(this.directory)) {
+        makeDurableDirectory(disk, this.directory)
+        disk.makePrivate?.(this.directory)
+      }
+      write()
     } finally {
+      if (hasSecrets) for (const written of [`${this.directory}/${path}`, this.history.directoryOf(uid)]) disk.makePrivate?.(written)
       this.onChange(uid)
     }
   }

@@ -129,14 +129,14 @@ export class VersionHistory {
   read(uid: string, hash: string): Uint8Array {
     if (!this.hasText(uid, hash))
       throw new PromhiveError('NOT_FOUND', `there is no version ${JSON.stringify(hash)} of ${JSON.stringify(uid)}`)
-    const path = `${this.#directoryOf(uid)}/${hash}.json`
+    const path = `${this.directoryOf(uid)}/${hash}.json`
     const bytes = this.#disk.read(path)
     if (hashOf(bytes) !== hash) throw new PromhiveError('STORAGE_CORRUPT', `cannot read a saved version: ${path} is damaged`, { path })
     return bytes
   }
 
   hasText(uid: string, hash: string): boolean {
-    return this.hasVersion(uid, hash) && this.#disk.exists(`${this.#directoryOf(uid)}/${hash}.json`)
+    return this.hasVersion(uid, hash) && this.#disk.exists(`${this.directoryOf(uid)}/${hash}.json`)
   }
 
   /** Whether a version had this text, which may have been removed since. */
@@ -175,7 +175,7 @@ export class VersionHistory {
       for (const parent of parents) replaced.add(parent)
     }
     if (complete.length === 0 && !this.#damaged.has(uid)) return
-    const directory = this.#directoryOf(uid)
+    const directory = this.directoryOf(uid)
     const kept = newest([...complete, ...this.versions(uid)])
     makeDurableDirectory(disk, directory)
     for (const [hash, bytes] of texts) replaceFile(disk, `${directory}/${hash}.json`, bytes)
@@ -187,18 +187,18 @@ export class VersionHistory {
   }
 
   removeTexts(uid: string, except: readonly Version[] = []): void {
-    const directory = this.#directoryOf(uid)
+    const directory = this.directoryOf(uid)
     const needed = new Set([...indexFiles, ...except.map(({ hash }) => `${hash}.json`)])
     for (const name of this.#disk.list(directory)) if (!needed.has(name)) this.#disk.remove(`${directory}/${name}`)
   }
 
   /** Removes all versions, also a deletion. Another node that has missed the deletion would bring the document back. */
   forget(uid: string): void {
-    this.#disk.remove(this.#directoryOf(uid))
+    this.#disk.remove(this.directoryOf(uid))
     this.#versions.delete(uid)
   }
 
-  #directoryOf(uid: string): string {
+  directoryOf(uid: string): string {
     return `${this.#directory}/${nameOf(uid)}`
   }
 }

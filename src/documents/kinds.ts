@@ -1,6 +1,7 @@
 // The kinds of documents that users save through the server, and where they are stored. None is below `promhive/`, which is emptied when
 // a node joins another hive.
 import { limits } from '../base/limits.ts'
+import type { Disk } from '../ports/disk.ts'
 import { DocumentFolder, type DocumentKind, type FolderDependencies } from './folder.ts'
 import { nameOf } from './history.ts'
 
@@ -31,11 +32,15 @@ export const documentKinds = {
   },
   dashboards: withOwners('dashboards', 'dashboard', '.json', limits.dashboardBytesMax),
   rules: withOwners('rules', 'rule group', '.yml', limits.savedYamlBytesMax),
-  alertmanager: withOwners('alertmanager', 'Alertmanager configuration', '.yml', limits.savedYamlBytesMax),
+  alertmanager: { ...withOwners('alertmanager', 'Alertmanager configuration', '.yml', limits.savedYamlBytesMax), hasSecrets: true },
 } as const satisfies Record<string, DocumentKind>
 
 export type KindName = keyof typeof documentKinds
 export const kindNames = Object.keys(documentKinds) as readonly KindName[]
+
+/** Makes the documents with secrets private, in a data directory or a backup. Returns false if the file system refuses. */
+export const protectSecrets = (disk: Disk, root: string): boolean =>
+  disk.makePrivate?.(`${root}/${documentKinds.alertmanager.directory}`) ?? true
 
 /** Reads the indexes of the history, and writes nothing. @throws PromhiveError STORAGE_NEWER. */
 export const openFolder = (name: KindName, dataDirectory: string, deps: FolderDependencies): DocumentFolder =>

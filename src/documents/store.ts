@@ -25,7 +25,7 @@ export type SavedDocument = DocumentKey &
 export type DocumentChange = DocumentKey &
   Readonly<{
     author: string
-    /** The version that is replaced; null if there must be none; undefined for any. */
+    /** The version that is replaced; `*` if there must be one; null if there must be none; undefined for any. */
     expected: string | null | undefined
     /** Returns the new text, or null to delete the document. Throws to refuse the change. No document of this owner changes meanwhile. */
     edit: (current: string | null) => string | null | Promise<string | null>
@@ -141,7 +141,7 @@ export class DocumentStore {
       )
     // Tools send unchanged documents again and again, which must not push earlier versions out of the history
     if (text === (before?.text ?? null) && before?.conflict === undefined) return current ?? ''
-    if (expected !== undefined && expected !== current)
+    if (expected === '*' ? current === null : expected !== undefined && expected !== current)
       throw refusal('CONFLICT', expected === null ? 'there is already one of this name' : whoChanged(this.versions(change), current))
     const bytes = text === null ? null : utf8Bytes(text)
     if (bytes !== null) {

@@ -30,18 +30,21 @@ export class AlertQueue {
     return alerts.length - fitting.length + over
   }
 
-  /** Drops alerts only of the tenants that have the most, so that one tenant's flood does not displace the alerts of others. */
+  /** Drops alerts only of the tenants that have the most, and there of the names that have the most, so that a flood displaces no others. */
   #addFairly(alerts: readonly OutgoingAlert[]): number {
-    const label = this.#tenantLabel()
     const all = this.take(Infinity).concat(alerts)
-    const byTenant = [...Map.groupBy(all.keys(), (i) => labelValue(all[i]!.labels, label)).values()].sort((a, b) => a.length - b.length)
     const dropped = new Set<number>()
-    let room = this.#capacity
-    for (const [done, indexes] of byTenant.entries()) {
-      const kept = Math.min(indexes.length, Math.ceil(room / (byTenant.length - done)))
-      for (const i of indexes.slice(0, indexes.length - kept)) dropped.add(i)
-      room -= kept
+    const keep = (indexes: readonly number[], room: number, [label, ...others]: readonly string[]): void => {
+      if (indexes.length <= room) return
+      if (label === undefined) return indexes.slice(0, indexes.length - room).forEach((i) => dropped.add(i))
+      const groups = [...Map.groupBy(indexes, (i) => labelValue(all[i]!.labels, label)).values()].sort((a, b) => a.length - b.length)
+      for (const [done, group] of groups.entries()) {
+        const kept = Math.min(group.length, Math.ceil(room / (groups.length - done)))
+        keep(group, kept, others)
+        room -= kept
+      }
     }
+    keep([...all.keys()], this.#capacity, [this.#tenantLabel(), 'alertname'])
     this.#alerts = all.filter((_, i) => !dropped.has(i))
     return dropped.size
   }

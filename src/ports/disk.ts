@@ -17,6 +17,11 @@ export interface Disk {
   list(path: string): string[]
   /** Creates a directory, and its missing parents. They are not durable yet. */
   makeDirectory(path: string): void
+  /**
+   * Leaves only the owner's permissions on a file, or on a directory and its contents. Does nothing if it is missing.
+   * Returns false if the file system refuses. Disks without permissions lack this method.
+   */
+  makePrivate?(path: string): boolean
   rename(from: string, to: string): void
   /** Adds a second name for the same file. */
   link(from: string, to: string): void

@@ -185,13 +185,13 @@ function escaped(char: string): string {
   return code <= 0xff ? `\\x${hex.padStart(2, '0')}` : code <= 0xffff ? `\\u${hex.padStart(4, '0')}` : `\\U${hex.padStart(8, '0')}`
 }
 
-/** Whether libyaml considers the character printable. */
+/** Whether libyaml considers the character printable. It reads U+2028 and U+2029 as line breaks, so these are escaped too. */
 function isPrintable(char: string): boolean {
   const code = char.codePointAt(0)!
   return (
     code === 0x0a ||
     (code >= 0x20 && code <= 0x7e) ||
-    (code >= 0xa0 && code <= 0xd7ff) ||
+    (code >= 0xa0 && code <= 0xd7ff && code !== 0x2028 && code !== 0x2029) ||
     (code >= 0xe000 && code <= 0xfffd && code !== 0xfeff) ||
     (code >= 0x10000 && code <= 0x10ffff)
   )

@@ -99,6 +99,11 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     await page.getByText('expr: level > 6').waitFor()
   })
 
+  it('warns of a label that contains the value', async () => {
+    await page.goto(`${server.url}/draft?expr=level>5&last=1m&for=&label.age={{ $value }}`)
+    expect(await page.getByText('Warning: ').innerText()).toContain('the label "age" contains the value')
+  })
+
   it('shows a response that takes longer than the refresh interval', async () => {
     await page.clock.install()
     const held = []

@@ -1,9 +1,11 @@
 // What teams save through the API of a real server: rule groups and dashboards; and their limits. With LONG=1, also in a hive.
+import { execFileSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
-import { bearer, shapes, startGuarded, tokenLine } from '../support/access/guarded.ts'
+import { bearer, shapes, startGuarded, tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
+import { node as nodeProgram, program } from '../support/server.ts'
 
 const may = ['read', 'write', 'edit', 'configure']
 const scopes = { shop: ['shop'], bank: ['bank'], small: ['small'], both: ['shop', 'bank'] }
@@ -217,6 +219,43 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     await expect.poll(() => query('ALERTS{alertname="Flood"}'), { timeout: 60_000 }).toHaveLength(60)
     await expect.poll(() => query('flood'), { timeout: 60_000 }).toHaveLength(60)
     await expect.poll(errors, { timeout: 60_000 }).toEqual(['', ''])
+  })
+
+  it('takes If-Match: * for any version that exists', async () => {
+    const save = async (rules, headers) => (await ruler('bank', 'POST', '/any', groupOf('g', rules), headers)).status
+    expect([await save(1, { 'If-Match': '*' }), await save(1), await save(2, { 'If-Match': '*' })]).toEqual([412, 202, 202])
+  })
+
+  it('keeps the secrets of receivers private, also in versions, backups and files of older releases', async () => {
+    const { home, server } = guarded.nodes.at(-1)
+    const shell = (script) => execFileSync('sh', ['-c', script], { cwd: home.path, encoding: 'utf8' }).trim()
+    const modes = () => shell('grep -rl hunter . | xargs -r ls -l | cut -c 1-10').split('\n')
+    for (const version of [1, 2]) {
+      const config = `{ global: { smtp_auth_password: hunter${version} }, route: { receiver: a }, receivers: [{ name: a }] }`
+      expect((await send('bank', 'POST', '/mimir/api/v1/alerts', JSON.stringify({ alertmanager_config: config }))).status).toBe(201)
+    }
+    expect(modes()).toEqual(Array(3).fill('-rw-------'))
+    home.write('http.yml', `authorization: { credentials: ${tokenOf('admin')} }`)
+    const cluster = (...words) => execFileSync(nodeProgram, [program, 'cluster', ...words], { cwd: home.path, stdio: 'pipe' })
+    cluster('backup', `--url=${server}`, '--http.config.file=http.yml', 'backup')
+    cluster('restore-backup', 'backup', 'restored')
+    shell('chmod -R go+rX data/saved')
+    await guarded.restart(count - 1)
+    expect(modes()).toEqual(Array(9).fill('-rw-------'))
+  })
+
+  it('shows the administrator what a tenant has saved, and removes all of it', async () => {
+    const path = '/api/promhive/saved_documents'
+    await send('bank', 'PUT', '/api/promhive/dashboard/source?uid=e', '{"uid":"e","title":"E","panels":[]}', { 'If-None-Match': '*' })
+    const { true: ofBank, false: others } = Object.groupBy(await data('admin', path), ({ tenant }) => tenant === 'bank')
+    expect(new Set(ofBank.map(({ kind }) => kind))).toEqual(new Set(['dashboards', 'rules', 'alertmanager']))
+    const remove = async (token, tenant) => (await send(token, 'DELETE', `${path}?tenant=${tenant}`)).status
+    expect([await remove('shop', 'bank'), await remove('admin', ''), await remove('admin', 'bnak')]).toEqual([403, 400, 404])
+    expect(await remove('admin', 'bank')).toBe(200)
+    expect(await data('admin', path)).toEqual(others)
+    await expect
+      .poll(async () => (await data('bank', '/api/v1/rules')).groups.filter(({ owner }) => owner), { timeout: 60_000 })
+      .toEqual([])
   })
 
   it('has everything after a restart, and stops the rules of tenants if their label is removed', async () => {

@@ -202,7 +202,8 @@ async function serve(route: Route, { logger, memory, prefix, authorize }: ServeC
   else if (isClosed) return releasePages(body)
   else {
     reply.raw.once('close', () => releasePages(body))
-    const progress = hold === undefined ? memory.hold(reply.raw, byteLength(body)) : memory.watch(reply.raw, hold)
+    const progress =
+      hold === undefined ? memory.hold(reply.raw, byteLength(body) + (response.restBytes ?? 0)) : memory.watch(reply.raw, hold)
     if (progress === null) send(reply, memoryExhausted)
     else send(reply, response, progress)
   }

@@ -17,10 +17,11 @@ export function ownerOf({ scope, caller }: Pick<ApiRequest, 'scope' | 'caller'>)
   return owner
 }
 
-/** The version in If-Match; null for `If-None-Match: *`; undefined without either. Throws BAD_REQUEST. */
+/** The version in If-Match, or `*`; null for `If-None-Match: *`; undefined without either. Throws BAD_REQUEST. */
 export function expectedVersionOf({ header }: Pick<ApiRequest, 'header'>): string | null | undefined {
   const text = header('if-match').trim()
   if (text === '') return header('if-none-match') === '*' ? null : undefined
+  if (text === '*') return text
   // Proxies that compress responses mark their ETags as weak
   const version = /^(?:W\/)?"?(\w+)"?$/.exec(text)?.[1]
   if (version === undefined) throw badRequest('If-Match must have exactly one ETag')

@@ -7,8 +7,22 @@ import { plainError } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 
+/** Not 404, which Mimir's clients take for a tenant without a configuration, and whose text they hide. */
+const withoutAlertmanager: Route = {
+  methods: ['GET', 'POST', 'DELETE'],
+  path: '/mimir/api/v1/alerts',
+  right: 'configure',
+  forTenants: true,
+  handler: () =>
+    plainError(
+      501,
+      'routes and receivers cannot be saved here. With the Helm chart, create an AlertmanagerConfig in the namespace of the team. ' +
+        'Otherwise, start this server with --alertmanager.config.file, and without a separate --alertmanager.web.config.file',
+    ),
+}
+
 export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<Edge, 'backend' | 'options'>): Route[] {
-  if (alertmanager === null) return []
+  if (alertmanager === null) return [withoutAlertmanager]
   const demandEnabled = (right: Route['right'], { caller }: ApiRequest): void => {
     if (right === 'configure' && !options.enableConfigApi)
       throw new PromhiveError('FORBIDDEN', 'routes and receivers cannot be saved here: start this server with --web.enable-config-api')

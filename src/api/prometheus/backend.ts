@@ -20,6 +20,7 @@ import type { TargetsBackend } from './target-routes.ts'
 import type { OtlpBackend } from './writes/write-routes.ts'
 import type { CardinalityBackend } from './cardinality-routes.ts'
 import type { RulerBackend } from './rules/ruler-routes.ts'
+import type { DocumentsBackend } from './saved-document-routes.ts'
 
 /** All functions of a server. Parts that are disabled or missing are null; their routes respond as in Prometheus. */
 export interface ApiBackend {
@@ -30,6 +31,7 @@ export interface ApiBackend {
   readonly targets: TargetsBackend
   readonly rules: RulesBackend
   readonly ruler: RulerBackend
+  readonly documents: DocumentsBackend
   readonly backtests: BacktestBackend
   readonly status: StatusBackend
   readonly cardinality: CardinalityBackend

@@ -35,6 +35,7 @@ import { targetRoutes } from './target-routes.ts'
 import { writeRoutes } from './writes/write-routes.ts'
 import { cardinalityRoutes } from './cardinality-routes.ts'
 import { rulerRoutes } from './rules/ruler-routes.ts'
+import { savedDocumentRoutes } from './saved-document-routes.ts'
 
 /** The dependencies of the API, besides its options and backend. */
 export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifications: Notifications }>
@@ -189,6 +190,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...orderRoutes(edge),
     ...backupRoutes(edge),
     ...rulerRoutes(edge),
+    ...savedDocumentRoutes(edge),
     ...scoped(dashboardRoutes),
     ...dashboardEditRoutes(edge),
     ...scoped((own) => federateRoute(own, counters)),

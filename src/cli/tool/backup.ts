@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import type { Backup, BackupFile } from '../../../protocols/http/backup-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { finishSteps } from '../../base/steps.ts'
+import { protectSecrets } from '../../documents/kinds.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { verifyBlock } from '../../tsdb/block/verify.ts'
 import type { ApiClient } from './api-client.ts'
@@ -72,8 +73,10 @@ export async function fillDirectory<T>(disk: Disk, destination: string, action: 
     throw new PromhiveError('BAD_REQUEST', `cannot ${action} to ${destination}: it is not empty`)
   disk.remove(incomplete)
   makeDurableDirectory(disk, incomplete)
+  disk.makePrivate?.(incomplete)
   try {
     const result = await write(incomplete)
+    protectSecrets(disk, incomplete)
     for (const name of disk.list(incomplete)) disk.rename(`${incomplete}/${name}`, `${directory}/${name}`)
     return result
   } finally {

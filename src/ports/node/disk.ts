@@ -29,6 +29,7 @@ export function nodeDisk(): Disk {
       }
     },
     makeDirectory: (path) => attempt('create directory', path, () => void fs.mkdirSync(path, { recursive: true, mode: 0o777 })),
+    makePrivate,
     rename: (from, to) => attempt('rename', from, () => fs.renameSync(from, to)),
     link: (from, to) => attempt('link', from, () => fs.linkSync(from, to)),
     remove: (path) => attempt('remove', path, () => fs.rmSync(path, { recursive: true, force: true })),
@@ -52,6 +53,17 @@ export function nodeDisk(): Disk {
       }),
     lock: lockFile,
     space: (path) => attempt('measure the space of', path, () => space(path)),
+  }
+}
+
+function makePrivate(path: string): boolean {
+  try {
+    const stat = fs.statSync(path)
+    if ((stat.mode & 0o077) !== 0) fs.chmodSync(path, stat.mode & 0o7700)
+    const entries = stat.isDirectory() ? fs.readdirSync(path, { withFileTypes: true }) : []
+    return entries.map((entry) => entry.isSymbolicLink() || makePrivate(`${path}/${entry.name}`)).every(Boolean)
+  } catch (thrown) {
+    return errnoOf(thrown) === 'ENOENT'
   }
 }
 

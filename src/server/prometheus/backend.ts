@@ -74,6 +74,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     targets: targetsBackend(deps),
     rules: rulesBackend(deps),
     ruler: rulerBackend(deps),
+    documents: deps.documents,
     backtests: backtestBackend(deps),
     status: statusBackend(deps),
     admin: {

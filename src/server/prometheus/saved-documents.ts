@@ -1,11 +1,12 @@
 // The documents that users have saved on this node. In a hive, every node shares all kinds, also one that does not allow editing.
 import type { DocumentReplication, ReplicationDependencies } from '../../../actors/documents/replication.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
+import type { DocumentData, DocumentsBackend } from '../../api/prometheus/saved-document-routes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import type { Sharing } from '../../documents/changes.ts'
 import type { DocumentFolder, FolderDependencies } from '../../documents/folder.ts'
-import { kindNames, openFolder, type KindName } from '../../documents/kinds.ts'
+import { kindNames, openFolder, protectSecrets, type KindName } from '../../documents/kinds.ts'
 import { DocumentStore } from '../../documents/store.ts'
 import type { Random } from '../../ports/random.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -16,7 +17,7 @@ export type DocumentDependencies = FolderDependencies &
 const ownedKinds = kindNames.filter((kind) => kind !== 'sharedDashboards')
 const unreadableNotice = 'Some saved rules, routes or dashboards cannot be read, and have no effect. Save them again.'
 
-export class SavedDocuments {
+export class SavedDocuments implements DocumentsBackend {
   readonly #dataDirectory: string
   readonly #deps: DocumentDependencies
   readonly #folders: Partial<Record<KindName, DocumentFolder>> = {}
@@ -39,6 +40,19 @@ export class SavedDocuments {
     return (this.#folders[kind] ??= openFolder(kind, this.#dataDirectory, this.#deps))
   }
 
+  list(tenant?: string): DocumentData[] {
+    return ownedKinds.flatMap((kind) =>
+      this.store(kind)
+        .list(tenant)
+        .map(({ owner, name, author, timeMs }) => ({ tenant: owner, kind, name, author, timeMs })),
+    )
+  }
+
+  async removeAll(owner: string, author: string): Promise<void> {
+    for (const store of ownedKinds.map((kind) => this.store(kind)))
+      for (const { name } of store.list(owner)) await store.change({ owner, name, author, expected: undefined, edit: () => null })
+  }
+
   /** Null outside a hive. */
   sharing(kind: KindName): Sharing | null {
     if (this.#deps.hive === null) return null
@@ -51,7 +65,9 @@ export class SavedDocuments {
 
   /** Writes files, so the data directory must be locked. */
   async start(): Promise<void> {
-    const { hive } = this.#deps
+    const { hive, disk, logger } = this.#deps
+    if (!protectSecrets(disk, this.#dataDirectory))
+      logger.warn({}, 'Cannot make saved/alertmanager in the data directory private: other users may read the secrets of receivers')
     if (hive === null) {
       for (const kind of ownedKinds) this.folder(kind).repair()
       return

@@ -15,6 +15,9 @@ export type StateSources = Readonly<{
 
 /** Synchronous, so that no document is saved meanwhile. The files are copied, because Alertmanager appends to its own. */
 export function copyState({ disk, dataDirectory, alertmanagerDirectory }: StateSources, to: string): void {
+  // The copies have the secrets of receivers, and only this process reads them
+  disk.makeDirectory(`${to}/saved`)
+  disk.makePrivate?.(`${to}/saved`)
   const write = (path: string, bytes: Uint8Array): void => {
     disk.makeDirectory(`${to}/${path.slice(0, path.lastIndexOf('/'))}`)
     disk.write(`${to}/${path}`, bytes)

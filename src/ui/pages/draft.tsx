@@ -4,6 +4,7 @@ import { useMemo, useRef, useState } from 'preact/hooks'
 import type { Backtest, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
+import { valueLabelWarning } from '../../../protocols/http/value-label.ts'
 import { go, useAddress } from '../address.ts'
 import { caller, isTenant } from '../caller.ts'
 import { nowMs } from '../clock.ts'
@@ -143,6 +144,8 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
   const hasForm = useRef(false)
   hasForm.current ||= isEmpty || isParsed || parts.problem !== ''
   if (!hasForm.current) return <Problem text="" waits />
+  // Not part of the backtest's result, because such a label often exceeds its limits
+  const labelWarning = valueLabelWarning(rule.labels)
   const status = !isCondition
     ? 'Choose a threshold, and press Backtest to see when the alert would have fired. Nothing is saved or sent.'
     : isEdited
@@ -156,6 +159,7 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
     <>
       <DraftForm rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} setEdited={setEdited} />
       <Problem text={parts.problem} />
+      {labelWarning !== '' && <p class="notice">Warning: {labelWarning}.</p>}
       {isParsed && <Course query={query} threshold={comparison?.threshold ?? null} {...{ range, tenant, found, unit, zoom }} />}
       <p class="hint" role="status">
         {status}

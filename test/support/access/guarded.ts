@@ -55,6 +55,7 @@ export async function startGuarded({ access, nodes: count = 1, workers = 1, conf
     )
     nodes[i] = {
       process: server,
+      home,
       write: (name, text) => home.write(name, text),
       server: server.url,
       alertmanager: `http://${alertmanager}`,

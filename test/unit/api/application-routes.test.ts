@@ -98,6 +98,8 @@ it.each([
 
 it('passes questions on to the Alertmanager inside, where there is one', async () => {
   expect((await fetch(`${rig.url}/alertmanager/api/v2/alerts`)).status).toBe(404)
+  const saved = await fetch(`${rig.url}/mimir/api/v1/alerts`, { method: 'POST', body: 'alertmanager_config: x' })
+  expect([saved.status, await saved.text()]).toEqual([501, expect.stringContaining('create an AlertmanagerConfig')])
   const own = await startRig({}, (backend) => {
     backend.alertmanager = (path) =>
       path === 'read GET /api/v2/alerts' ? ({ form }) => plain(200, `alerts of ${form.first('receiver')}`) : null

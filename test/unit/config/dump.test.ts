@@ -135,3 +135,7 @@ it('names what is wrong with a URL that cannot be asked, without its password', 
   await expect(ask('http://u:p@h:99999/')).rejects.toThrow('cannot request "http://u:xxxxx@h:99999/": its host or port is not valid')
   await expect(ask('//u:p@h/')).rejects.toThrow('cannot request "//u:xxxxx@h/": a URL begins with http:// or https://')
 })
+
+it('escapes the characters that Go reads as line breaks', () => {
+  expect(printYaml(['a\u2028b', 'a\n\u2029b', 'a\x85b'])).toBe('- "a\\Lb"\n- "a\\n\\Pb"\n- "a\\Nb"\n')
+})

@@ -312,3 +312,9 @@ it.each([
   expect([add('bank', 4), add('bank', 9), add('shop', 1)]).toEqual([0, 9, 1])
   expect(queue.take(Infinity).map(({ labels }) => `${labels[3]} ${labels[1]}`)).toEqual(expected)
 })
+
+it("a flood from one rule does not displace the tenant's other alerts", () => {
+  const queue = new AlertQueue(3, () => 'team')
+  expect(queue.add(['Down', ...Array(9).fill('Flood')].map((name) => ({ labels: ['alertname', name, 'team', 'shop'] })))).toBe(7)
+  expect(queue.take(3).map(({ labels }) => labels[1])).toEqual(['Down', 'Flood', 'Flood'])
+})

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { valueLabelWarning } from '../../../src/model/value-label.ts'
+import { valueLabelWarning } from '../../../protocols/http/value-label.ts'
 import { allFeatures } from '../../../src/promql/parse/parse.ts'
 import { AlertMemory } from '../../../src/rules/alert-memory.ts'
 import { EvaluationPlaces, GroupState, ruleSettings } from '../../../src/rules/group.ts'

@@ -122,7 +122,7 @@ const saveGroup: Handle = async (ruler, request) => {
 
 const saveRule: Handle = async (ruler, request) => {
   const [change, position] = [changeOf(request), request.form.first('index')]
-  if (position !== '' && (!/^\d+$/.test(position) || typeof change.expected !== 'string'))
+  if (position !== '' && (!/^\d+$/.test(position) || typeof change.expected !== 'string' || change.expected === '*'))
     throw badRequest('index must be the position of a rule in the version that If-Match names')
   const { name, version, index } = await ruler.saveRule(change, await textOf(request), position === '' ? null : Number(position))
   Object.assign(request.audited, { group: name, version })
@@ -138,7 +138,7 @@ const deleteGroup: Handle = async (ruler, request) => {
 
 const deleteNamespace: Handle = async (ruler, request) => {
   const change = changeOf(request)
-  if (change.expected !== undefined) throw badRequest('a namespace has no ETag: delete its groups one by one')
+  if (change.expected !== undefined && change.expected !== '*') throw badRequest('a namespace has no ETag: delete its groups one by one')
   const groups = ruler.list(change.tenant).filter(({ namespace }) => namespace === change.namespace)
   if (groups.length === 0) return plainError(404, 'group namespace does not exist')
   for (const { name } of groups) await ruler.remove(change, name)

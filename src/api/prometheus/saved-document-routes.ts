@@ -1,0 +1,41 @@
+// Shows the administrator what each tenant has saved, and removes it. That is never automatic, because grants may come from a provider of
+// logins, and a mistake in the access file must not stop a team's alerts.
+import { PromhiveError } from '../../base/errors.ts'
+import { success } from '../edge/envelope.ts'
+import type { Route } from '../edge/routes.ts'
+import type { EdgeOf } from './prometheus-edge.ts'
+import { demanded } from './target-routes.ts'
+
+/** `tenant` is '' for none. */
+export type DocumentData = Readonly<{ tenant: string; kind: string; name: string; author: string; timeMs: number }>
+
+export interface DocumentsBackend {
+  /** @param tenant default: all. */
+  list(tenant?: string): readonly DocumentData[]
+  /** Rejects with UNAVAILABLE; some documents may be removed then. */
+  removeAll(tenant: string, author: string): Promise<void>
+}
+
+export function savedDocumentRoutes({ backend, options }: EdgeOf<Readonly<{ documents: DocumentsBackend }>>): Route[] {
+  const shared = { path: '/api/promhive/saved_documents', right: 'admin', api: true, serverOnly: true } as const
+  return [
+    { ...shared, methods: ['GET'], handler: ({ form }) => success(backend.documents.list(form.first('tenant') || undefined)) },
+    {
+      ...shared,
+      methods: ['DELETE'],
+      async handler({ form, caller, audited }) {
+        const tenant = demanded(form, 'tenant')
+        if (!options.enableConfigApi && !options.enableAdminApi)
+          throw new PromhiveError(
+            'FORBIDDEN',
+            'cannot remove saved documents: the server needs --web.enable-config-api or --web.enable-admin-api',
+          )
+        const removed = backend.documents.list(tenant)
+        if (removed.length === 0) throw new PromhiveError('NOT_FOUND', `the tenant ${JSON.stringify(tenant)} has saved nothing`)
+        audited['tenant'] = tenant
+        await backend.documents.removeAll(tenant, caller?.name ?? '')
+        return success(removed)
+      },
+    },
+  ]
+}
