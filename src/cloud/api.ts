@@ -63,7 +63,7 @@ export class Api {
   /** Returns the response as JSON without checking that it is a T: the caller must handle missing fields. */
   async json<T>(url: string, more: More = {}): Promise<T> {
     const response = await this.request(url, { ...more, headers: { accept: 'application/json', ...more.headers } })
-    return parseJson<T>(response.body, redactUrl(url))
+    return parseJson<T>(response.body, url)
   }
 }
 
@@ -82,7 +82,7 @@ export function parseJson<T>(body: Uint8Array, whose: string): T {
   try {
     return parseJsonText(new TextDecoder().decode(body)) as T
   } catch (thrown) {
-    throw new PromhiveError('DISCOVERY', `the answer of ${whose} is no JSON: ${messageOf(thrown)}`, {}, thrown)
+    throw new PromhiveError('DISCOVERY', `the answer of ${redactUrl(whose)} is no JSON: ${messageOf(thrown)}`, {}, thrown)
   }
 }
 

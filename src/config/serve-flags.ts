@@ -3,7 +3,7 @@
 import { printDuration } from '../model/duration.ts'
 import { quote } from '../model/labels.ts'
 import { regexProblem } from '../model/regex.ts'
-import { withoutCredentials } from '../model/net/url.ts'
+import { redactUrl, withoutCredentials } from '../model/net/url.ts'
 import { embeddedAlertmanagerFlagTable } from './alertmanager/embedded-flags.ts'
 import { readFeatures, type FeatureName } from './features.ts'
 import { parseFlags, printFlag, printFlagHelp, type FlagSpec, type FlagValues } from './flag-parser.ts'
@@ -331,7 +331,8 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
   const ratio = flags['auto-gomemlimit.ratio']
   if (!(ratio > 0 && ratio <= 1)) return fail('--auto-gomemlimit.ratio must be greater than 0 and less than or equal to 1.', 1)
   const external = flags['web.external-url']
-  if (/^["']|["']$/.test(external)) return fail(`parse external URL ${quote(external)}: URL must not begin or end with quotes`, 2)
+  if (/^["']|["']$/.test(external))
+    return fail(`parse external URL ${quote(redactUrl(external))}: URL must not begin or end with quotes`, 2)
   const cors = regexProblem(flags['web.cors.origin'], { anchored: true })
   if (cors !== null) return fail(`could not compile CORS regex string ${quote(flags['web.cors.origin'])}: ${cors}`, 2)
   const raised: { -readonly [K in ServeFlagName]?: ServeFlags[K] } = {}
@@ -361,6 +362,8 @@ export function flagsForApi(flags: ServeFlags, effective: Partial<ServeFlags> = 
 function redact(flag: string, value: string): string {
   // A NATS address may have a password, or a token in place of the user
   if (flag === '--cluster.nats') return value.replace(/[^,]+/g, (url) => withoutCredentials(url, 'xxxxx@'))
+  // Pages link to these, so a placeholder would be sent as the password
+  if (flag.endsWith('.external-url') || flag === '--cluster.address') return withoutCredentials(value)
   return flag === '--objstore.config' && value !== '' ? '<secret>' : value
 }
 

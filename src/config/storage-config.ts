@@ -4,7 +4,7 @@ import { plainOptions } from '../schema/plain-options.ts'
 import { printSize } from '../schema/quantity.ts'
 import { tlsConfig, toTlsOptions } from '../schema/http-client.ts'
 import { checkHeaders } from './remote-config.ts'
-import { always, bool, duration, field, float, int, list, map, oneOf, optional, size, struct, text } from '../schema/schema.ts'
+import { address, always, bool, duration, field, float, int, list, map, oneOf, optional, size, struct, text } from '../schema/schema.ts'
 import type { ValueOf } from '../schema/schema.ts'
 
 const retentionConfig = struct(
@@ -98,7 +98,7 @@ export const tracingConfig = struct(
       oneOf(['http', 'grpc'], (type) => `expected tracing client type to be to be http or grpc, but got ${type}`),
       'grpc',
     ),
-    endpoint: field(text()),
+    endpoint: field(address()),
     sampling_fraction: field(float()),
     insecure: field(bool()),
     tls_config: field(tlsConfig),

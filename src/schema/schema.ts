@@ -25,6 +25,8 @@ export interface Schema<T> {
   zero(): T
   isZero(value: T): boolean
   print(value: T): Dump
+  /** The type of the values in a list, a map or an optional value, so that all settings of a file can be listed. */
+  readonly item?: Schema<unknown>
 }
 
 export interface Field<T> {
@@ -316,6 +318,7 @@ function measure(parse: (text: string) => number | { problem: string }, print: (
 /** Null if the key is missing or null in the file. Other values are always printed. */
 export function optional<T>(schema: Schema<T>): Schema<T | null> {
   return {
+    item: schema,
     read: (node, reader, path) => (isNull(node) ? null : schema.read(node, reader, path)),
     zero: () => null,
     isZero: (value) => value === null,
@@ -329,6 +332,7 @@ export function optional<T>(schema: Schema<T>): Schema<T | null> {
  */
 export function nullableList<T>(item: Schema<T>, into: string, nullItem: string | null = null): Schema<readonly T[] | null> {
   return {
+    item,
     read(node, reader, path) {
       if (isNull(node)) return null
       if (node.kind !== 'list') return mismatch(node, reader, path, into)
@@ -374,6 +378,7 @@ export function map<T>(
   options: { key?: (name: string) => string | null } = {},
 ): Schema<Readonly<Record<string, T>>> {
   return {
+    item,
     read(node, reader, path) {
       if (isNull(node)) return Object.freeze({})
       if (node.kind !== 'map') return mismatch(node, reader, path, into)

@@ -1,6 +1,7 @@
 // Completes --web.external-url for the server and the Pushgateway, whose originals accept more than absolute URLs.
 import { hostname } from 'node:os'
 import { PromhiveError } from '../base/errors.ts'
+import { redactUrl } from '../model/net/url.ts'
 import { parseHttpUrl } from '../ports/http-url.ts'
 
 /**
@@ -11,7 +12,7 @@ import { parseHttpUrl } from '../ports/http-url.ts'
  */
 export function absoluteExternalUrl(given: string, own: Readonly<{ scheme: 'http' | 'https'; port: string }>): string {
   const url = parseHttpUrl(completed(given, own.scheme, own.port))
-  if (url === null) throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${given}: it is not a URL`)
+  if (url === null) throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(given)}: it is not a URL`)
   return url.href.replace(/\/+$/, '')
 }
 

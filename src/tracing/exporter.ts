@@ -11,6 +11,7 @@ import type { Logger } from '../base/logger.ts'
 import type { SpanAttributes } from '../base/span.ts'
 import type { TracingOptions } from '../config/storage-config.ts'
 import { defaultHttpClientOptions, defaultTlsOptions } from '../model/http-options.ts'
+import { redactUrl } from '../model/net/url.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Http, HttpClient } from '../ports/http.ts'
 
@@ -114,13 +115,13 @@ export class SpanExporter {
     for (let waitMs = firstWaitMs; ; waitMs = Math.min(waitMs * 2, waitMsMax)) {
       const failure = await this.#post(body).catch((thrown: unknown): Failure => ({ why: messageOf(thrown), mayRetry: true }))
       if (failure === null) {
-        if (this.#isFailing) logger.info({ endpoint: this.#options.endpoint }, 'traces are sent again')
+        if (this.#isFailing) logger.info({ endpoint: redactUrl(this.#options.endpoint) }, 'traces are sent again')
         this.#isFailing = false
         return counts.sent(batch.length)
       }
       if (!this.#isFailing) {
         this.#isFailing = true
-        logger.warn({ endpoint: this.#options.endpoint, err: failure.why }, 'traces cannot be sent')
+        logger.warn({ endpoint: redactUrl(this.#options.endpoint), err: failure.why }, 'traces cannot be sent')
       }
       const isLate = clock.monotonicMs() - startedMs + waitMs > triedForMsMax
       if (!failure.mayRetry || isLate || this.#isClosing) return counts.lost(batch.length)

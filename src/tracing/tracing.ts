@@ -1,5 +1,6 @@
 // Switches the tracing of a program on or off, as the configuration says. The code for it is loaded only if it is on.
 import type { Span, SpanAttributes, SpanKind, Tracer } from '../base/span.ts'
+import { redactUrl } from '../model/net/url.ts'
 import type { TracingOptions } from '../config/storage-config.ts'
 import type { Random } from '../ports/random.ts'
 import type { ExporterDependencies, SpanExporter } from './exporter.ts'
@@ -43,7 +44,7 @@ export class Tracing implements Tracer {
     const exporter = new SpanExporter(options, this.#deps)
     this.#exporter = exporter
     this.#tracer = new RecordingTracer({ clock, random, fraction: options.samplingFraction, ended: (span) => exporter.add(span) })
-    logger.info({ endpoint: options.endpoint, fraction: options.samplingFraction }, 'Traces are sent')
+    logger.info({ endpoint: redactUrl(options.endpoint), fraction: options.samplingFraction }, 'Traces are sent')
   }
 
   /** Sends the remaining spans. */

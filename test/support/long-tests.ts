@@ -39,6 +39,7 @@ export const faultTests = [
   'test/sim/{bucket-model,isolation}.test.ts',
   'test/e2e/many-senders.test.ts',
   'test/e2e/hive-pushgateway.test.ts',
+  'test/{sim,e2e}/secrets.test.ts',
   'test/e2e/{saved-rules,mimirtool-requests}.test.ts',
   'test/fuzz/*.test.ts',
   'test/twin/{twin,pair}.test.ts',

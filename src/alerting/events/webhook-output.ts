@@ -34,8 +34,8 @@ export class WebhookOutput implements EventOutput {
   #closed: (() => void) | null = null
 
   constructor(options: WebhookOutputOptions, deps: Dependencies, onLost: (name: string, count: number, why: string) => void) {
-    // without user names, passwords and parameters, which may be secret
-    this.name = `webhook:${options.name || withoutCredentials(options.url).replace(/[?#].*$/s, '')}`
+    // only scheme and host, because the rest of the URL may be secret
+    this.name = `webhook:${options.name || withoutCredentials(options.url).split(/[/?#]/, 3).join('/')}`
     this.#options = options
     this.#deps = deps
     this.#client = deps.http.client(options.http)
@@ -116,7 +116,7 @@ export class WebhookOutput implements EventOutput {
       const { status } = await this.#client.request({ method: 'POST', url, headers, body, timeoutMs, bodyBytesMax: 0, signal: this.#over, repeatable: true }) // prettier-ignore
       return status >= 200 && status < 300 ? null : `HTTP ${status}`
     } catch (thrown) {
-      return messageOf(thrown).replaceAll(url, '<redacted>')
+      return messageOf(thrown).replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"')
     }
   }
 }

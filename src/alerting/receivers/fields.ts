@@ -48,8 +48,8 @@ export function secretOrFile<N extends string>(name: N, schema: Schema<Secret> =
 }
 
 /** A text whose default is one of the default templates. */
-export function templated(name: string): Field<string> {
-  return field(text(), `{{ template "${name}" . }}`)
+export function templated(name: string, schema = text()): Field<string> {
+  return field(schema, `{{ template "${name}" . }}`)
 }
 
 /** The keys that all integrations begin with. */

@@ -1,4 +1,5 @@
 import { splitHostPort } from '../../model/net/address.ts'
+import { withoutCredentials } from '../../model/net/url.ts'
 
 /**
  * Converts a target's URL for use on other machines: localhost is replaced by the server's external host, and if the target is this server,
@@ -14,7 +15,7 @@ export function globalUrl(targetUrl: string, ownAddress: string, externalUrl: st
   const user = at < 0 ? '' : authority.slice(0, at + 1)
   const { host, port } = splitHostPort(authority.slice(at + 1))
   if (host !== 'localhost' && host !== '127.0.0.1' && host !== '::1') return targetUrl
-  const external = /^([a-z][a-z0-9+.-]*):\/\/([^/?#]*)/i.exec(externalUrl)
+  const external = /^([a-z][a-z0-9+.-]*):\/\/([^/?#]*)/i.exec(withoutCredentials(externalUrl))
   if (external === null) return targetUrl
   if (port === splitHostPort(ownAddress).port) return `${external[1]}://${user}${external[2]}${rest}`
   const outer = splitHostPort(external[2]!).host

@@ -4,6 +4,7 @@ import type { ApiResponse } from '../edge/envelope.ts'
 import type { Edge } from './backend.ts'
 import type { ApiRoute, Operation, Parameter } from './openapi-operation.ts'
 import { envelope, parts, ref, text, type Schema } from './openapi-schemas.ts'
+import { withoutCredentials } from '../../model/net/url.ts'
 
 type OpenApiVersion = '3.1.0' | '3.2.0'
 
@@ -37,7 +38,7 @@ export function openApiRoute({ backend, options }: Edge, routes: readonly ApiRou
       const version: OpenApiVersion = wanted === '3.2' || wanted === '3.2.0' ? '3.2.0' : '3.1.0'
       let body = written.get(version)
       if (body === undefined) {
-        const document = documentOf(version, options.externalUrl + prefix, backend.status.buildInfo().version, routes)
+        const document = documentOf(version, withoutCredentials(options.externalUrl) + prefix, backend.status.buildInfo().version, routes)
         body = stringify(document, { aliasDuplicateObjects: false, lineWidth: 0 })
         written.set(version, body)
       }

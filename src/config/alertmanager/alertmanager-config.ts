@@ -52,7 +52,7 @@ const globalConfig = struct(
   { check: checkReceiverGlobals },
 )
 
-function schemaOf(reading: MatcherReading) {
+export function schemaOf(reading: MatcherReading) {
   return struct('config.plain', {
     global: field(optional(globalConfig)),
     route: field(optional(routeConfig(reading))),

@@ -3,6 +3,7 @@
 import type { Secret } from '../../base/secret.ts'
 import type { SigV4Options } from '../../model/http-options.ts'
 import { quote } from '../../model/labels.ts'
+import { redactUrl } from '../../model/net/url.ts'
 import { attemptsOf, httpConfig, retryPolicy, toTransport, type BucketTransport } from './http.ts'
 import { bool, field, int, map, secret, struct, text, type Report, type ValueOf } from '../../schema/schema.ts'
 import { sigv4Config, toSigV4Options } from '../../schema/sigv4.ts'
@@ -74,7 +75,8 @@ const partBytesDefault = 64 << 20
 export function checkS3(value: ValueOf<typeof s3Config>, report: Report): void {
   if (value.bucket === '') report('bucket', 'no s3 bucket in config file')
   if (value.endpoint === '') report('endpoint', 'no s3 endpoint in config file')
-  else if (/\/.|\s/.test(value.endpoint)) report('endpoint', `${quote(value.endpoint)} is a host and a port, without a scheme or a path`)
+  else if (/\/.|\s/.test(value.endpoint))
+    report('endpoint', `${quote(redactUrl(value.endpoint))} is a host and a port, without a scheme or a path`)
   if ((value.access_key === '') !== value.secret_key.isEmpty)
     report('access_key', 'access_key and secret_key belong together: one of them is missing')
   if (value.aws_sdk_auth && value.access_key !== '') report('aws_sdk_auth', 'aws_sdk_auth and access_key exclude each other')
@@ -251,7 +253,7 @@ function placeOf(endpoint: string): Place | null {
   return host === undefined ? null : { scheme, host }
 }
 
-const notAPlace = (endpoint: string): string => `${quote(endpoint)} is neither a host nor a URL without a path`
+const notAPlace = (endpoint: string): string => `${quote(redactUrl(endpoint))} is neither a host nor a URL without a path`
 
 function checkNamed({ bucket, endpoint }: Readonly<{ bucket: string; endpoint: string }>, report: Report): void {
   if (bucket === '') report('bucket', 'missing')

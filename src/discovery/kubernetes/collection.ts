@@ -10,6 +10,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { sameValue } from '../../base/secret.ts'
 import { parseJsonText } from '../../base/text-file.ts'
+import { redactUrl } from '../../model/net/url.ts'
 import { BodyStream } from '../../ports/body-buffer.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { HttpClient } from '../../ports/http.ts'
@@ -139,7 +140,7 @@ export class Collection<T> {
         } else {
           this.#failing = true
           failed(messageOf(thrown))
-          log.warn({ discovery: 'kubernetes', url, err: messageOf(thrown) }, 'Failed to list or watch Kubernetes objects')
+          log.warn({ discovery: 'kubernetes', url: redactUrl(url), err: messageOf(thrown) }, 'Failed to list or watch Kubernetes objects')
         }
       }
       if (clock.monotonicMs() - started >= steadyMs) retryMs = retryMsMin

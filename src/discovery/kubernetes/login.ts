@@ -5,6 +5,7 @@
 //                   └──no──▶ log in, once for all waiting requests
 import { PromhiveError } from '../../base/errors.ts'
 import { cloudHttpClientOptions, type HttpClientOptions, type TlsOptions } from '../../model/http-options.ts'
+import { redactUrl } from '../../model/net/url.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Http, HttpResponse, HttpClient, HttpRequest } from '../../ports/http.ts'
 import type { Programs } from '../../ports/programs.ts'
@@ -107,7 +108,7 @@ export class LoginClient implements HttpClient {
       const read = async (request: Pick<HttpRequest, 'method' | 'url' | 'body' | 'headers'>): Promise<Readonly<Record<string, string>>> => {
         const { status, body } = await client.request({ ...request, timeoutMs, bodyBytesMax: 1 << 20 })
         const text = new TextDecoder().decode(body)
-        if (status !== 200) throw refused(`${request.url} answered ${status}: ${text.slice(0, 200)}`)
+        if (status !== 200) throw refused(`${redactUrl(request.url)} answered ${status}: ${text.slice(0, 200)}`)
         return JSON.parse(text) as Readonly<Record<string, string>>
       }
       const { token_endpoint: url = '' } = await read({

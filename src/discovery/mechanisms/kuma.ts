@@ -3,7 +3,7 @@
 // Source: prometheus discovery/xds, envoyproxy.io "REST-JSON polling subscriptions".
 import { PromhiveError } from '../../base/errors.ts'
 import { address, duration, field, text } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../model/net/url.ts'
+import { parseGoUrl, redactUrl } from '../../model/net/url.ts'
 import { printDuration } from '../../model/duration.ts'
 import { type Labels, labelsFrom } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
@@ -28,7 +28,8 @@ const section = httpSection('kuma', {
     const { problem, scheme, host } = parseGoUrl(value.server)
     if (value.server === '') report('server', 'kuma SD server must not be empty: ')
     else if (problem !== null) report('server', problem)
-    else if (scheme === '' || host === '') report('server', `kuma SD server must not be empty and have a scheme: ${value.server}`)
+    else if (scheme === '' || host === '')
+      report('server', `kuma SD server must not be empty and have a scheme: ${redactUrl(value.server)}`)
   },
 })
 type KumaDiscovery = OptionsOf<typeof section>

@@ -1,9 +1,10 @@
 // Dedicated and virtual private servers of OVHcloud, with its signed API. Source: prometheus discovery/ovhcloud, github.com/ovh/go-ovh.
 import { hexOf, sha1 } from '../../base/digests.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { always, duration, secret, text } from '../../schema/schema.ts'
+import { address, always, duration, secret, text } from '../../schema/schema.ts'
 import { cloudHttpClientOptions } from '../../model/http-options.ts'
 import { type Labels, labelsFrom } from '../../model/labels.ts'
+import { redactUrl } from '../../model/net/url.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { listOf } from '../../cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
@@ -12,7 +13,7 @@ import { fieldsOf, merged, targetLabels } from '../meta-labels.ts'
 
 const section = discoverySection('ovhcloud', {
   fields: {
-    endpoint: always(text(), 'ovh-eu'),
+    endpoint: always(address(), 'ovh-eu'),
     application_key: always(text()),
     application_secret: always(secret()),
     consumer_key: always(secret()),
@@ -52,7 +53,7 @@ const endpoints: Readonly<Record<string, string>> = {
 
 function open(options: OvhcloudDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const base = endpoints[options.endpoint] ?? options.endpoint
-  if (!/^https?:\/\//.test(base)) throw new PromhiveError('CONFIG_INVALID', `unknown endpoint '${options.endpoint}'`)
+  if (!/^https?:\/\//.test(base)) throw new PromhiveError('CONFIG_INVALID', `unknown endpoint '${redactUrl(options.endpoint)}'`)
   const path = options.service === 'vps' ? '/vps' : '/dedicated/server'
   return pollingApi({ ...options, http: cloudHttpClientOptions }, config, ports, async (api) => {
     // a signature is valid for a short time, according to the server's clock

@@ -2,7 +2,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeJsonText, decodeText } from '../../base/text-file.ts'
 import { address, always, duration, field, int, secret, text } from '../../schema/schema.ts'
-import { parseGoUrl } from '../../model/net/url.ts'
+import { parseGoUrl, redactUrl } from '../../model/net/url.ts'
 import type { HttpClientOptions } from '../../model/http-options.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import { httpSection, type OptionsOf, withHttp } from '../section.ts'
@@ -30,7 +30,7 @@ const section = httpSection('stackit', {
   check: (value, report) => {
     if (value.endpoint === '' && value.region === '') report('endpoint', 'stackit_sd: endpoint and region missing')
     const { problem } = parseGoUrl(value.endpoint)
-    if (problem !== null) report('endpoint', `stackit_sd: invalid endpoint ${quote(value.endpoint)}: ${problem}`)
+    if (problem !== null) report('endpoint', `stackit_sd: invalid endpoint ${quote(redactUrl(value.endpoint))}: ${problem}`)
   },
 })
 type StackitDiscovery = OptionsOf<typeof section>

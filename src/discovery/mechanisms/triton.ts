@@ -1,6 +1,6 @@
 // Containers and compute nodes of Triton, from its Container Monitor. Source: prometheus discovery/triton.
 import { tlsConfig, toTlsOptions } from '../../schema/http-client.ts'
-import { always, duration, field, int, list, text } from '../../schema/schema.ts'
+import { address, always, duration, field, int, list, text } from '../../schema/schema.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { listIn } from '../../cloud/api.ts'
 import { pollingApi } from '../polling-api.ts'
@@ -12,7 +12,7 @@ const section = discoverySection('triton', {
     account: always(text()),
     role: always(text(), 'container'),
     dns_suffix: always(text()),
-    endpoint: always(text()),
+    endpoint: always(address()),
     groups: field(list(text())),
     port: always(int(), 9163),
     refresh_interval: field(duration(), 60_000),

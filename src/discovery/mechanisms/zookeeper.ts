@@ -7,7 +7,7 @@
 //          └── the connection is lost: targets are kept until all nodes have been read again
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeJsonText, parseJsonText } from '../../base/text-file.ts'
-import { always, duration, field, list, type Report, text } from '../../schema/schema.ts'
+import { address, always, duration, field, list, text, type Report } from '../../schema/schema.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
@@ -16,7 +16,7 @@ import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { hostPort, keyed, targetLabels } from '../meta-labels.ts'
 import { pause } from '../../ports/pause.ts'
 
-const fields = { servers: always(list(text())), paths: always(list(text())), timeout: field(duration(), 10_000) }
+const fields = { servers: always(list(address())), paths: always(list(text())), timeout: field(duration(), 10_000) }
 const check =
   (kind: string) =>
   (value: Readonly<{ servers: readonly string[]; paths: readonly string[] }>, report: Report): void => {

@@ -4,6 +4,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { turns } from '../../base/turns.ts'
 import { parseAddress, type Address } from '../../model/net/address.ts'
+import { redactUrl } from '../../model/net/url.ts'
 import type { ZookeeperConnection } from './connection.ts'
 
 /** The data of nodes by path; null for deleted nodes. */
@@ -64,8 +65,8 @@ export class ZookeeperTree {
 
 /** Parses `host`, `host:port` or `[::1]:port`. */
 export function serverAddress(server: string): Address {
-  const address = parseAddress(server, 2181)
+  const address = server.includes('@') ? null : parseAddress(server, 2181)
   if (address === null || address.host === '')
-    throw new PromhiveError('CONFIG_INVALID', `cannot use ZooKeeper server "${server}": expected host:port`)
+    throw new PromhiveError('CONFIG_INVALID', `cannot use ZooKeeper server "${redactUrl(server)}": expected host:port`)
   return address
 }

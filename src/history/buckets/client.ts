@@ -2,6 +2,7 @@
 // and turns the errors of all services into the same PromhiveErrors.
 import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError, type ErrorCode } from '../../base/errors.ts'
+import { redactUrl } from '../../model/net/url.ts'
 import type { BucketTransport } from '../../config/objstore/http.ts'
 import type { HttpResponse, HttpClient, HttpRequest } from '../../ports/http.ts'
 import { errorIn, readTimeoutMs, type BucketPorts, type ObjectRequest } from './requests.ts'
@@ -49,7 +50,7 @@ export class BucketClient {
     // headers are not logged, because they have credentials
     const log = (result: Readonly<Record<string, unknown>>): void => {
       const ms = Math.round(clock.monotonicMs() - startedMs)
-      if (trace) logger?.debug({ method: request.method, url: request.url, ms, ...result }, 'request to the bucket')
+      if (trace) logger?.debug({ method: request.method, url: redactUrl(request.url), ms, ...result }, 'request to the bucket')
     }
     try {
       if (request.signal?.aborted === true) throw new PromhiveError('QUERY_CANCELED', 'context canceled')

@@ -69,7 +69,8 @@ function badEscape(text: string): string | null {
 
 /** Divides a URL around its `user:password@`. Null if it has none. The scheme may be missing. */
 function splitAtUserinfo(text: string): Readonly<{ before: string; userinfo: string; after: string }> | null {
-  const before = /^\s*(?:[a-z][a-z0-9+.-]*:)?\/\//i.exec(text)?.[0] ?? ''
+  // A whole URL in a setting for a host becomes `https://http//user:password@host`
+  const before = /^\s*(?:[a-z][a-z0-9+.-]*:)?\/\/(?:[\w.-]+\/\/)?/i.exec(text)?.[0] ?? ''
   const rest = text.slice(before.length)
   const authority = rest.split(/[/?#]/, 1)[0]!
   // An unescaped / ? or # in a password ends the authority early, and makes it invalid
@@ -77,10 +78,11 @@ function splitAtUserinfo(text: string): Readonly<{ before: string; userinfo: str
   return at < 0 ? null : { before, userinfo: rest.slice(0, at), after: rest.slice(at + 1) }
 }
 
-/** Replaces the password in a URL by `xxxxx`. @see Go net/url URL.Redacted */
+/** Replaces the password in a URL, and Azure's shared access signature, by `xxxxx`. @see Go net/url URL.Redacted */
 export function redactUrl(text: string): string {
   const url = splitAtUserinfo(text)
-  return url?.userinfo.includes(':') ? `${url.before}${url.userinfo.split(':', 1)[0]}:xxxxx@${url.after}` : text
+  const shown = url?.userinfo.includes(':') ? `${url.before}${url.userinfo.split(':', 1)[0]}:xxxxx@${url.after}` : text
+  return shown.replace(/(?<=[?&]sig=)[^&#]+/g, 'xxxxx')
 }
 
 /** Removes the user too, which may be a token. */

@@ -1,6 +1,7 @@
 // Settings of an Alertmanager that follow from its command line.
 import { hostname } from 'node:os'
 import { PromhiveError } from '../../base/errors.ts'
+import { redactUrl } from '../../model/net/url.ts'
 import type { AlertmanagerFeature, AlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
 import type { AlertmanagerOptions } from './alertmanager.ts'
@@ -53,9 +54,9 @@ function externalUrlOf(flags: AlertmanagerFlags): string {
   const given = flags['web.external-url']
   const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9093'
   const url = parseHttpUrl(given === '' ? `http://${hostname()}:${port}` : given)
-  if (url === null) throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${given}: it is not a URL`)
+  if (url === null) throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(given)}: it is not a URL`)
   if (url.protocol !== 'http:' && url.protocol !== 'https:') {
-    throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${given}: its scheme is neither http nor https`)
+    throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(given)}: its scheme is neither http nor https`)
   }
   return url.href.replace(/\/+$/, '')
 }

@@ -1,6 +1,7 @@
 // The state of the hive for the API and /metrics, from this node's membership.
 import { PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
+import { withoutCredentials } from '../../model/net/url.ts'
 import type { ClusterBackend } from '../../api/prometheus/cluster-routes.ts'
 import { goneOf } from '../../../cluster/placement/later-logs.ts'
 import { capacityBytes, usedBytes, type DiskSpace } from '../../../cluster/placement/disk-space.ts'
@@ -73,6 +74,7 @@ function clusterStatus(
     gone: goneStatus(table),
     nodes: table.nodes.map(({ number, ...node }) => ({
       ...node,
+      address: withoutCredentials(node.address),
       number,
       alive: membership.isAlive(number),
       silentSeconds: Math.round(membership.sinceHeartbeatMs(number) / 1000),

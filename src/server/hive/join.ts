@@ -6,6 +6,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { isWildcard, printAddress, splitHostPort } from '../../model/net/address.ts'
+import { redactUrl } from '../../model/net/url.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
@@ -138,7 +139,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
 
 function checkFlags(flags: ServeFlags): void {
   const refuse = (name: keyof ServeFlags, why: string): never => {
-    throw new PromhiveError('CONFIG_INVALID', `cannot use --${name}=${String(flags[name])}: ${why}`)
+    throw new PromhiveError('CONFIG_INVALID', `cannot use --${name}=${redactUrl(String(flags[name]))}: ${why}`)
   }
   const shards = flags['cluster.shards']
   if (shards < 1 || shards > 256 || (shards & (shards - 1)) !== 0) refuse('cluster.shards', 'it must be a power of two up to 256')

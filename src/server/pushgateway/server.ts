@@ -15,6 +15,7 @@ import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { labelsFrom } from '../../model/labels.ts'
 import type { Scope } from '../../model/scope.ts'
+import { withoutCredentials } from '../../model/net/url.ts'
 import { groupInScope, readGroupPath, type GroupLabels } from '../../pushgateway/grouping.ts'
 import { Persistence } from '../../pushgateway/persistence.ts'
 import { PushReplication, type PushgatewayPeers } from '../../pushgateway/replication.ts'
@@ -197,7 +198,7 @@ export class PushgatewayServer {
           revision: buildInfo.revision,
           version: buildInfo.version,
         },
-        flags: pushgatewayFlagTexts(flags),
+        flags: pushgatewayFlagTexts({ ...flags, 'web.external-url': withoutCredentials(flags['web.external-url']) }),
         start_time: new Date(this.#startMs).toISOString(),
       }),
       quit: this.#onQuit,

@@ -1,5 +1,5 @@
 // Discord. Source: alertmanager notify/discord.
-import { field, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { address, field, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { filled, hook, post, truncate } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
@@ -14,7 +14,7 @@ const section = struct(
     title: templated('discord.default.title'),
     message: templated('discord.default.message'),
     username: field(text()),
-    avatar_url: field(text()),
+    avatar_url: field(address()),
   },
   webhookGiven,
 )

@@ -1,5 +1,5 @@
 // Mattermost. Source: alertmanager notify/mattermost.
-import { bool, field, list, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { address, bool, field, list, optional, struct, text, type Report, type ValueOf } from '../../../schema/schema.ts'
 import { filled, jsonText, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, secretOrFile, secretUrl, templated } from '../fields.ts'
@@ -21,10 +21,10 @@ const attachment = struct('mattermost.MattermostAttachment', {
   title: field(text()),
   title_link: field(text()),
   fields: field(list(mattermostField, '[]*mattermost.MattermostField')),
-  thumb_url: field(text()),
+  thumb_url: field(address()),
   footer: field(text()),
   footer_icon: field(text()),
-  image_url: field(text()),
+  image_url: field(address()),
 })
 
 type MattermostAttachment = ValueOf<typeof attachment>
@@ -46,11 +46,11 @@ const section = struct(
     title: templated('mattermost.default.title'),
     title_link: templated('mattermost.default.titlelink'),
     fields: field(list(mattermostField, '[]*mattermost.MattermostField')),
-    thumb_url: field(text()),
+    thumb_url: field(address()),
     footer: field(text()),
     footer_icon: field(text()),
-    image_url: field(text()),
-    icon_url: field(text()),
+    image_url: field(address()),
+    icon_url: field(address()),
     icon_emoji: field(text()),
     attachments: field(list(attachment, '[]*mattermost.MattermostAttachment')),
     type: field(text()),

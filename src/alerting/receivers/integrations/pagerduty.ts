@@ -1,5 +1,5 @@
 // PagerDuty. Source: alertmanager notify/pagerduty.
-import { always, anything, field, goDuration, list, map, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { address, always, anything, field, goDuration, list, map, struct, text, type Report, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
 import { filled, groupHash, jsonText, post, secretOf, truncate } from '../exchange.ts'
@@ -27,7 +27,7 @@ const section = struct(
     ...secretOrFile('routing_key'),
     url: field(webUrl()),
     client: templated('pagerduty.default.client'),
-    client_url: templated('pagerduty.default.clientURL'),
+    client_url: templated('pagerduty.default.clientURL', address()),
     description: field(text(), '{{ template "pagerduty.default.description" .}}'),
     details: field(map(anything(true), 'map[string]interface {}')),
     images: field(list(struct('pagerduty.PagerdutyImage', { src: field(text()), alt: field(text()), href: field(text()) }), '[]pagerduty.PagerdutyImage')), // prettier-ignore

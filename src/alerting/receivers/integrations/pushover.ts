@@ -1,6 +1,6 @@
 // Pushover. Source: alertmanager notify/pushover.
 import { escapeQuery } from '../../../base/escapes.ts'
-import { bool, field, goDuration, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { address, bool, field, goDuration, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { post, secretOf, truncate } from '../exchange.ts'
 import { commonFields, oneOfBoth, secretOrFile, templated } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
@@ -14,7 +14,7 @@ const section = struct(
     ...secretOrFile('token'),
     title: templated('pushover.default.title'),
     message: templated('pushover.default.message'),
-    url: templated('pushover.default.url'),
+    url: templated('pushover.default.url', address()),
     url_title: field(text()),
     device: field(text()),
     sound: field(text()),

@@ -1,5 +1,5 @@
 // Rocket.Chat. Source: alertmanager notify/rocketchat.
-import { always, bool, field, list, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { address, always, bool, field, list, optional, struct, text, type Report, type ValueOf } from '../../../schema/schema.ts'
 import { jsonObject } from '../response.ts'
 import { filled, post, secretOf, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
@@ -18,8 +18,8 @@ const rocketchatField = struct('rocketchat.RocketchatAttachmentField', {
 const rocketchatAction = struct('rocketchat.RocketchatAttachmentAction', {
   type: field(text()),
   text: field(text()),
-  url: field(text()),
-  imageurl: field(text()),
+  url: field(address()),
+  imageurl: field(address()),
   iswebview: field(bool()),
   webviewheightratio: field(text()),
   msg: field(text()),
@@ -43,9 +43,9 @@ const section = struct(
     fields: field(list(rocketchatField, '[]*rocketchat.RocketchatAttachmentField')),
     short_fields: always(bool()),
     emoji: templated('rocketchat.default.emoji'),
-    icon_url: templated('rocketchat.default.iconurl'),
-    image_url: field(text()),
-    thumb_url: field(text()),
+    icon_url: templated('rocketchat.default.iconurl', address()),
+    image_url: field(address()),
+    thumb_url: field(address()),
     link_names: always(bool()),
     actions: field(list(rocketchatAction, '[]*rocketchat.RocketchatAttachmentAction')),
   },

@@ -1,6 +1,18 @@
 // Slack. Source: alertmanager notify/slack.
 import { Secret } from '../../../base/secret.ts'
-import { always, bool, field, goDuration, list, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import {
+  address,
+  always,
+  bool,
+  field,
+  goDuration,
+  list,
+  optional,
+  struct,
+  text,
+  type Report,
+  type ValueOf,
+} from '../../../schema/schema.ts'
 import type { ReceiverData } from '../../notification.ts'
 import { type ReceiverResponse, jsonObject } from '../response.ts'
 import { accept, requestedWaitMs, bearer, exchange, filled, secretOf, truncate } from '../exchange.ts'
@@ -26,7 +38,7 @@ const slackAction = struct(
   {
     type: field(text()),
     text: field(text()),
-    url: field(text()),
+    url: field(address()),
     style: field(text()),
     name: field(text()),
     value: field(text()),
@@ -64,9 +76,9 @@ const section = struct(
     fallback: templated('slack.default.fallback'),
     callback_id: templated('slack.default.callbackid'),
     icon_emoji: templated('slack.default.iconemoji'),
-    icon_url: templated('slack.default.iconurl'),
-    image_url: field(text()),
-    thumb_url: field(text()),
+    icon_url: templated('slack.default.iconurl', address()),
+    image_url: field(address()),
+    thumb_url: field(address()),
     link_names: always(bool()),
     mrkdwn_in: field(list(text())),
     actions: field(list(slackAction, '[]*slack.SlackAction')),

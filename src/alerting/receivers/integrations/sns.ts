@@ -1,7 +1,7 @@
 // Amazon SNS: a signed call of Publish. Source: alertmanager notify/sns, AWS' query protocol.
 import { messageOf } from '../../../base/errors.ts'
 import { escapeQuery } from '../../../base/escapes.ts'
-import { always, bool, field, map, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { address, always, bool, field, map, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { sigv4Config, toSigV4Options } from '../../../schema/sigv4.ts'
 import { AwsAccount } from '../../../cloud/aws.ts'
 import { Api } from '../../../cloud/api.ts'
@@ -17,7 +17,7 @@ const section = struct(
   'sns.plain',
   {
     ...commonFields(true),
-    api_url: field(text()),
+    api_url: field(address()),
     sigv4: always(sigv4Config),
     topic_arn: field(text()),
     phone_number: field(text()),

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { withoutCredentials } from '../../../model/net/url.ts'
 import { type ApiResponse, plainError } from '../envelope.ts'
 import { prefixOf, type ApiRequest, type EdgeClock, type Handler, type Route, type Streaming, type Surface } from '../routes.ts'
 import type { WebGuard } from '../web-security.ts'
@@ -30,7 +31,7 @@ export class AccessGuard {
   constructor({ source, surface, web, clock, logger }: GuardDependencies) {
     this.#source = source
     this.#prefix = prefixOf(surface)
-    this.#deps = { web, logger, clock, externalUrl: surface.externalUrl, failures: new FailedLogins(clock) }
+    this.#deps = { web, logger, clock, externalUrl: withoutCredentials(surface.externalUrl), failures: new FailedLogins(clock) }
     this.#audit = logger.child({}, { ignoresLevel: true })
   }
 
