@@ -10,6 +10,7 @@ import { every, type Clock } from '../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../src/ports/disk.ts'
 import { linkBlock } from '../../src/tsdb/block/directory.ts'
 import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
+import { isUlid } from '../../src/tsdb/block/ulid.ts'
 import type { Membership } from '../membership/membership.ts'
 import { transferredFiles } from './replica-fetcher.ts'
 import type { Peers } from './peers.ts'
@@ -74,7 +75,7 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
 async function placeOwn({ disk, dataDirectory, onPlaced }: BroughtBlocksDependencies): Promise<void> {
   const blocks = `${broughtDirectory(dataDirectory)}/blocks`
   const unfinished = `${dataDirectory}/promhive/incoming/own`
-  for (const name of disk.list(blocks)) {
+  for (const name of disk.list(blocks).filter(isUlid)) {
     if (disk.exists(`${dataDirectory}/${name}`)) continue
     disk.remove(unfinished)
     makeDurableDirectory(disk, unfinished)

@@ -62,8 +62,8 @@ export class ReceivedRecords {
     this.#deps = deps
     const { disk, directory } = deps
     makeDurableDirectory(disk, directory)
-    for (const name of disk.list(directory)) {
-      this.#number = Number.parseInt(name, 10)
+    for (const name of disk.list(directory).filter((name) => name.endsWith('.records'))) {
+      this.#number = Math.max(this.#number, Number.parseInt(name, 10) || 0)
       const written = { path: `${directory}/${name}`, lasts: this.#lastsOf(`${directory}/${name}`) }
       for (const [shard, offset] of written.lasts) this.#lasts.set(shard, Math.max(offset, this.#lasts.get(shard) ?? 0))
       this.#files.push(written)

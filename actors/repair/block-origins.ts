@@ -6,6 +6,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
 import type { Disk } from '../../src/ports/disk.ts'
+import { listNumbered } from '../../src/ports/foreign-files.ts'
 import { blockNames, isDamaged } from '../../src/tsdb/block/directory.ts'
 import { makeBlockForeign } from '../../src/tsdb/block/foreign.ts'
 import { isOfOtherStorage, readMeta, writeMeta, type BlockMeta } from '../../src/tsdb/block/meta.ts'
@@ -48,7 +49,7 @@ export class BlockOrigins {
     const own = `${dataDirectory}/promhive`
     if (previous.hive !== hive) {
       if (disk.exists(`${own}/shards`)) claimBlocks(disk, dataDirectory, hive)
-      const hadNoReplicas = previous.hive === undefined && previous.needs !== '' && disk.list(`${own}/shards`).length === 0
+      const hadNoReplicas = previous.hive === undefined && previous.needs !== '' && listNumbered(disk, `${own}/shards`).length === 0
       // The other nodes may not have the blocks yet that this one has brought along
       if (hadNoReplicas && !disk.exists(`${own}/brought`)) setAsideUnreadBlocks(this.#deps)
     }

@@ -32,11 +32,13 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls }
   if ((thrown as NodeJS.ErrnoException | undefined)?.syscall === 'getaddrinfo') return problem('UNAVAILABLE', 'the name cannot be resolved')
   if (thrown instanceof TimeoutError || code === 'ETIMEDOUT') {
     // The alert of a server that wants a client certificate can be lost when it resets the connection.
-    const certificate = tls !== null && tls.cert === undefined ? 'the server may want a client certificate, or ' : ''
-    return problem(
-      'UNAVAILABLE',
-      `no response in time; ${certificate}a firewall may block the connection, or another program uses this port`,
-    )
+    const hint =
+      tls === null
+        ? 'the server may have handshake_first, which needs a tls:// address, or '
+        : tls.cert === undefined
+          ? 'the server may want a client certificate, or '
+          : ''
+    return problem('UNAVAILABLE', `no response in time; ${hint}a firewall may block the connection, or another program uses this port`)
   }
   if (/provided an undefined error/.test(message))
     return problem(

@@ -97,7 +97,9 @@ class Transport extends NodeTransport {
       plain.destroy()
       return secured
     } catch (thrown) {
-      if (await greeted) return plain
+      // A server that was only slow has sent its greeting instead of a handshake.
+      const isTlsFirst = !/^(ERR_SSL_|E[A-Z]+$)/.test((thrown as NodeJS.ErrnoException).code ?? 'EOF')
+      if (!isTlsFirst && (await greeted)) return plain
       throw thrown
     }
   }

@@ -1,4 +1,5 @@
 // Entries that other software leaves in directories. They are neither data nor configuration.
+import type { Disk } from './disk.ts'
 
 const foreign = [
   /^(lost\+found|\.snapshots?|\.zfs|\.nfs[\da-f]+|\.fuse_hidden[\da-f]+|\.Trash-\d+)$/, // file systems
@@ -8,3 +9,6 @@ const foreign = [
 ]
 
 export const isForeignFile = (name: string): boolean => foreign.some((pattern) => pattern.test(name))
+
+/** Lists a directory of shards or chunk segments, without whatever else somebody has put there. */
+export const listNumbered = (disk: Pick<Disk, 'list'>, path: string): string[] => disk.list(path).filter((name) => /^\d+$/.test(name))

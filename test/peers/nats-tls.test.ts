@@ -1,6 +1,7 @@
 // Which names a node accepts in the certificates of real nats-servers, and what it reports when a cluster of them rejects it.
 import { execFileSync } from 'node:child_process'
 import { copyFileSync, writeFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { nkeys } from '@nats-io/transport-node'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { NatsLink } from '../../cluster/nats/link.ts'
@@ -45,6 +46,47 @@ describe.skipIf(missing !== '')(`TLS and rejections of nats-server${missing === 
     const { addresses } = await servers(1, tlsConfig(own))
     expect((await open(addresses, { tls: { ca: own.cert } })).connected).toBe(true)
     await expect(open(addresses.map(byName), { tls: { ca: own.cert } })).rejects.toThrow(/certificate is not good|nothing listens/)
+  })
+
+  // Servers before 2.10.4 lack the setting
+  it.skipIf(missing !== '' || /v2\.9\./.test(String(execFileSync(process.env['NATS_SERVER'] ?? 'nats-server', ['-v']))))(
+    'connects to a server that expects TLS first',
+    async () => {
+      const own = certificate('first', 'IP:127.0.0.1')
+      const { addresses } = await servers(1, tlsConfig(own, ', handshake_first: true'))
+      expect((await open(addresses, { tls: { ca: own.cert } })).connected).toBe(true)
+      await expect(open(addresses, { tls: {} })).rejects.toThrow('certificate is not good')
+    },
+  )
+
+  it('connects to a server whose greeting is late', async () => {
+    const own = certificate('late', 'IP:127.0.0.1')
+    const nats = await servers(1, tlsConfig(own))
+    nats.pause(0)
+    setTimeout(() => nats.resume(0), 900)
+    expect((await open(nats.addresses, { tls: { ca: own.cert } })).connected).toBe(true)
+  })
+
+  it('subscribes again when a revoked permission returns', { timeout: 40_000 }, async () => {
+    const allow = (subject: string) =>
+      writeFileSync(
+        `${directory}/users.conf`,
+        `no_auth_user: u, authorization {users: [{user: u, password: p, permissions: {subscribe: ['${subject}']}}]}`,
+      )
+    allow('>')
+    const nats = await servers(1, `include "../${basename(directory)}/users.conf"`)
+    let refusals = 0
+    const link = await open(nats.addresses, { logger: { ...silentLogger, error: () => void refusals++ } })
+    const heard = new Set<number>()
+    for (const [i, queue] of [undefined, undefined, 'queue'].entries()) link.subscribe('a', () => heard.add(i), queue)
+    await link.connection!.flush()
+    allow('typo')
+    process.kill(nats.pids()[0]!, 'SIGHUP')
+    await until('the subscriptions are revoked', () => refusals > 0)
+    allow('>')
+    process.kill(nats.pids()[0]!, 'SIGHUP')
+    await until('all have returned', () => (link.connection!.publish('a'), heard.size === 3), 20_000)
+    expect(await link.request((manager) => manager.getAccountInfo())).toMatchObject({ streams: 0 })
   })
 
   it('refuses a certificate for localhost at an IP address', async () => {

@@ -7,6 +7,7 @@ import type { Logger } from '../../../src/base/logger.ts'
 import type { Steps } from '../../../src/base/steps.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../../../src/ports/disk.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
+import { listNumbered } from '../../../src/ports/foreign-files.ts'
 import { blockNames, deleteBlock, linkBlock } from '../../../src/tsdb/block/directory.ts'
 import { isOfOtherStorage, readMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
@@ -184,7 +185,7 @@ export function removeSnapshotsAfter(disk: Disk, dataDirectory: string, shard: n
 export function linkShardFiles(disk: Disk, dataDirectory: string, shard: number, directory: string): CopiedFile[] {
   const from = shardDirectory(dataDirectory, shard)
   disk.makeDirectory(`${directory}/shard/chunks`)
-  const chunks = disk.list(`${from}/chunks`).filter((name) => !name.endsWith('.tmp'))
+  const chunks = listNumbered(disk, `${from}/chunks`)
   const decisions = decisionFiles(disk, from).map(({ name }) => name)
   const names = [...snapshotNames(disk, from).slice(0, 1), 'deletions', ...decisions, ...chunks.map((name) => `chunks/${name}`)]
   return names.flatMap((name) => {

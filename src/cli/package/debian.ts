@@ -8,7 +8,7 @@ export type DebianOptions = Readonly<{ version: string; architecture: string; co
 const launcher = `#!/bin/sh
 # Otherwise, root would store compiled code among the files of the package
 export PROMHIVE_KEEP_CODE_WHEN=never
-exec /usr/lib/promhive/node /usr/lib/promhive/src/cli/promhive.js "$@"
+exec /usr/lib/promhive/promhive "$@"
 `
 
 // In Debian's order, only a version with a tilde comes before its release

@@ -15,8 +15,13 @@ type Manifest = Readonly<{
 
 const manifestOf = (directory: string): Manifest => JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest
 
+// Where memory cannot be made executable, Node ends with SIGTRAP (133) before it runs any of our code. systemd sets INVOCATION_ID
 const launcher = `#!/bin/sh
 home=$(dirname "$(readlink -f "$0")")
+if [ -n "$INVOCATION_ID" ] && { "$home/node" -e 0; [ $? = 133 ]; } </dev/null >/dev/null 2>&1; then
+  echo 'promhive: Node cannot start. Remove MemoryDenyWriteExecute=true from the systemd unit: Node compiles code while it runs.' >&2
+  exit 2
+fi
 exec "$home/node" "$home/src/cli/promhive.js" "$@"
 `
 

@@ -4,6 +4,7 @@ import type { Cancellation } from '../../base/cancel.ts'
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { labelsToObject, type Labels } from '../../model/labels.ts'
 import type { Disk } from '../../ports/disk.ts'
+import { listNumbered } from '../../ports/foreign-files.ts'
 import { encodeMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
 import { uploadOf, type Bucket, type UploadSource } from '../buckets/bucket.ts'
 
@@ -25,7 +26,7 @@ export async function uploadBlock(
   as: UploadedAs,
   signal?: Cancellation,
 ): Promise<void> {
-  const segments = disk.list(`${directory}/chunks`).map((name) => `chunks/${name}`)
+  const segments = listNumbered(disk, `${directory}/chunks`).map((name) => `chunks/${name}`)
   const files = [...segments, 'index'].map((path) => ({ rel_path: path, size_bytes: disk.stat(`${directory}/${path}`).sizeBytes }))
   for (const { rel_path: path, size_bytes: sizeBytes } of files) {
     const file = disk.open(`${directory}/${path}`, 'read')

@@ -3,6 +3,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { count, fail, flag, integer, object, text, withDefault } from '../../base/shape.ts'
 import type { Disk } from '../../ports/disk.ts'
+import { listNumbered } from '../../ports/foreign-files.ts'
 import { layoutVersion, neededVersion } from './newer-formats.ts'
 import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
 
@@ -47,8 +48,8 @@ export function openLayout(
   const path = `${own}/layout.json`
   const problem = readLayout(disk, path)
   if (typeof problem !== 'string') return { layout: problem, damaged: false }
-  const found = disk.list(`${own}/shards`)
-  const written = disk.list(`${own}/log`).length > 0
+  const found = listNumbered(disk, `${own}/shards`)
+  const written = disk.list(`${own}/log`).some((name) => name.includes('.log'))
   if (found.length === 0 && !written) return { layout: { ...newLayout, shards: shardsWanted, clean: true }, damaged: false }
   const numbers = new Set(found.map(Number))
   const whole = found.length > 0 && (found.length & (found.length - 1)) === 0 && found.every((_, shard) => numbers.has(shard))

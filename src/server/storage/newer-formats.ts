@@ -7,6 +7,7 @@ import { utf8Text } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { checkSegmentHead, segmentMagic, segmentVersion } from '../../../cluster/embedded/log-format.ts'
+import { listNumbered } from '../../ports/foreign-files.ts'
 import { checkSnapshot, snapshotMagic, snapshotVersion } from '../../tsdb/head/snapshot.ts'
 import { baseMagic } from '../../../actors/remote-write/positions-file.ts'
 
@@ -51,7 +52,8 @@ export function refuseNewerFormats(disk: Disk, own: string): void {
     }
   }
   binary('log', '', segmentMagic, segmentVersion, (bytes, name) => checkSegmentHead(bytes, Number.parseInt(name)))
-  for (const shard of disk.list(`${own}/shards`)) binary(`shards/${shard}`, 'snapshot-', snapshotMagic, snapshotVersion, checkSnapshot)
+  for (const shard of listNumbered(disk, `${own}/shards`))
+    binary(`shards/${shard}`, 'snapshot-', snapshotMagic, snapshotVersion, checkSnapshot)
   // The last letter of their magic number is the version
   for (const name of disk.list(`${own}/remote-write`)) {
     if (!name.startsWith('base-')) continue

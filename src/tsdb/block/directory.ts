@@ -2,6 +2,7 @@
 // removeBestEffortTmpDirs).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Disk } from '../../ports/disk.ts'
+import { listNumbered } from '../../ports/foreign-files.ts'
 import { PageCache } from './pages.ts'
 import { BlockReader } from './reader.ts'
 import { isUlid } from './ulid.ts'
@@ -132,7 +133,7 @@ export function canLink(disk: Disk, block: BlockReader): boolean {
 /** Copies a block by hard links to its files, for snapshots. Throws NOT_FOUND if another thread deletes it meanwhile. */
 export function linkBlock(disk: Disk, from: string, to: string): void {
   disk.makeDirectory(`${to}/chunks`)
-  for (const name of disk.list(`${from}/chunks`)) disk.link(`${from}/chunks/${name}`, `${to}/chunks/${name}`)
+  for (const name of listNumbered(disk, `${from}/chunks`)) disk.link(`${from}/chunks/${name}`, `${to}/chunks/${name}`)
   // meta.json and tombstones are always replaced and never changed in place, so a linked file keeps its present content
   if (disk.exists(`${from}/tombstones`)) disk.link(`${from}/tombstones`, `${to}/tombstones`)
   // The required files come last, because a deleted block looks like one without chunks and tombstones

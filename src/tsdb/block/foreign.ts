@@ -3,6 +3,7 @@
 import type { Steps } from '../../base/steps.ts'
 import { hashBytes } from '../../model/label-bytes.ts'
 import type { Disk } from '../../ports/disk.ts'
+import { listNumbered } from '../../ports/foreign-files.ts'
 import { blockNames, deleteBlock, linkBlock } from './directory.ts'
 import { readMeta, writeMeta } from './meta.ts'
 import { derivedUlid } from './ulid.ts'
@@ -53,6 +54,6 @@ function fingerprint(disk: Disk, block: string): string {
       file.close()
     }
   }
-  const chunks = disk.list(`${block}/chunks`).map((name) => `chunks/${name}`)
+  const chunks = listNumbered(disk, `${block}/chunks`).map((name) => `chunks/${name}`)
   return ['index', ...chunks.sort()].flatMap(ofFile).join()
 }

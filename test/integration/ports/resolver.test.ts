@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { PromhiveError } from '../../../src/base/errors.ts'
+import { decodeResponse, encodeQuery } from '../../../src/ports/node/net/dns-message.ts'
 import { hostLookup } from '../../../src/ports/node/net/lookup.ts'
 import { nodeResolver } from '../../../src/ports/node/resolver.ts'
 import type { RecordType } from '../../../src/ports/resolver.ts'
@@ -13,7 +14,7 @@ let server: DnsServer
 let directory: string
 beforeEach(async () => {
   table = {}
-  server = await dnsServer((question) => table[question])
+  server = await dnsServer((question, hasEdns) => table[`${question}${hasEdns ? '' : ' without EDNS'}`])
   directory = mkdtempSync(join(tmpdir(), 'promhive-dns-'))
 })
 afterEach(async () => {
@@ -129,4 +130,33 @@ it('search domains are read anew when the file changed', async () => {
   expect(await changing.resolve('db', 'A')).toEqual([])
   writeFileSync(join(directory, 'resolv.conf'), 'search a.test b.test')
   expect(await changing.resolve('db', 'A')).toHaveLength(1)
+})
+
+it('offers EDNS, without which Consul returns three records, and does without it for a server that rejects it', async () => {
+  const all = Array.from({ length: 200 }, (_, i) => ({ type: 'A', address: `192.0.2.${i}` }) as const)
+  table['A web.test'] = records({ type: 'CNAME', target: 'other.test' }, ...all)
+  table['A web.test without EDNS'] = records(...all.slice(0, 3))
+  expect(await resolver('', 5_000).resolve('web.test', 'A')).toHaveLength(200)
+  table['A web.test'] = { kind: 'code', code: 1 }
+  expect(await resolver('', 5_000).resolve('web.test', 'A')).toHaveLength(3)
+})
+
+it('takes the name server and the protocol from resolv.conf', async () => {
+  const resolvConf = join(directory, 'resolv.conf')
+  writeFileSync(resolvConf, `nameserver ${server.address} # local\r\noptions use-vc\r\n`)
+  await nodeResolver({ resolvConf }).resolve('bücher.test', 'A')
+  expect(server.asked).toEqual(['tcp A xn--bcher-kva.test'])
+})
+
+it('ignores responses to other questions, cut ones, and names that loop', () => {
+  const question = { id: 7, name: 'a.test', type: 'NS' } as const
+  const response = Buffer.concat([encodeQuery(question, false), Buffer.from('c00c00020001000000000004016ec00e', 'hex')])
+  expect(decodeResponse(response, question)).toBeNull()
+  response.write('818000010001', 2, 'hex')
+  expect(decodeResponse(response, question)?.records).toEqual([{ target: 'n.test.' }])
+  for (const other of [{ id: 8 }, { name: 'b.test' }, { type: 'A' }] as const)
+    expect(decodeResponse(response, { ...question, ...other })).toBeNull()
+  for (let length = 0; length < response.length; length++) expect(decodeResponse(response.subarray(0, length), question)).toBeNull()
+  response[response.length - 1] = response.length - 2
+  expect(decodeResponse(response, question)).toBeNull()
 })

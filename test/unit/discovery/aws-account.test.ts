@@ -229,3 +229,19 @@ it.each([
   await Promise.all([account.credentials(api), clock.advance(1_000)])
   expect(form.get('RoleSessionName')).toBe('mine')
 })
+
+it.each([
+  [200, {}, 'with token'],
+  [403, {}, 'without token'],
+  [403, { AWS_EC2_METADATA_V1_DISABLED: 'true' }, undefined],
+])('simulated instance metadata whose token has status %d, with %j', async (status, environment, key) => {
+  const { network, ports, clock } = discoveryBench()
+  network.serve('169.254.169.254', ({ method, url, headers }) => {
+    const given = { AccessKeyId: headers['x-aws-ec2-metadata-token'] ? 'with token' : 'without token', SecretAccessKey: 's' }
+    return { status: method === 'PUT' ? status : 200, body: Buffer.from(url.pathname.endsWith('/role') ? JSON.stringify(given) : 'role') }
+  })
+  const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
+  const asked = new AwsAccount(section, { ...ports, environment }).credentials(api).catch(() => null)
+  await clock.advance(1_000)
+  expect((await asked)?.accessKey).toBe(key)
+})

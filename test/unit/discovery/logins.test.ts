@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { sendingClient } from '../../../actors/remote-write/signed-client.ts'
+import { googleLogin } from '../../../src/cloud/google.ts'
 import { loadConfig } from '../../../src/config/prometheus-config.ts'
 import { azureTokens } from '../../../src/cloud/azure.ts'
 import { Api } from '../../../src/cloud/api.ts'
@@ -142,4 +143,27 @@ it.each<[section: string, through: Record<string, boolean>]>([
   await sent
   expect(Object.fromEntries(seen)).toEqual(through)
   await client.close()
+})
+
+it.each(['Azure', 'Google'])('%s: while its renewal fails, a token is used until it expires', async (cloud) => {
+  const { network, ports, clock } = discoveryBench()
+  let requests = 0
+  network.serve('service:8080', () => (++requests === 1 ? json({ access_token: 't', expires_in: 3600 }) : { ...json({}), status: 500 }))
+  const environment = { IDENTITY_ENDPOINT: 'http://service:8080/token', IDENTITY_HEADER: 'h', GCE_METADATA_HOST: 'service:8080' }
+  const authorize =
+    cloud === 'Azure'
+      ? azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', { ...ports, environment })
+      : googleLogin({ ...ports, environment }, 'x').authorize
+  const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
+  const after = async (seconds: number) => {
+    await clock.advance(seconds * 1000)
+    const asked = authorize(api).catch(() => null)
+    await clock.advance(10)
+    return [(await asked)?.['authorization'], requests]
+  }
+  expect(await after(0)).toEqual(['Bearer t', 1])
+  expect(await after(3550)).toEqual(['Bearer t', 2])
+  expect(await after(1)).toEqual(['Bearer t', 2])
+  expect(await after(48)).toEqual(['Bearer t', 3])
+  expect(await after(2)).toEqual([undefined, 4])
 })

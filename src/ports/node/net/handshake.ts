@@ -1,6 +1,6 @@
 // The client's side of TLS for all protocols: the name that is sent, and the names for which a certificate is valid.
 // OpenSSL verifies the chain. Sessions are never resumed, because that would skip the check whether the certificate has expired.
-import { isIP, type Socket } from 'node:net'
+import { isIP, SocketAddress, type Socket } from 'node:net'
 import { checkServerIdentity, connect, type ConnectionOptions, type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls'
 import { unmapped } from '../../../model/net/address.ts'
 
@@ -12,8 +12,7 @@ export type TlsConnect = Readonly<{ secureContext: SecureContext; rejectUnauthor
  * @param hosts the certificate must be valid for one of them. The first one is sent to the server.
  */
 export function handshakeOptions({ secureContext, rejectUnauthorized, servername }: TlsConnect, hosts: readonly string[]) {
-  // Brackets, a zone and a final dot only say how to reach the host. Servers written in Go refuse the dot (RFC 6066, section 3)
-  const names = (servername === undefined ? hosts : [servername]).map((name) => unmapped(name.replace(/^\[|\]$|%.*$|\.$/g, '')))
+  const names = (servername === undefined ? hosts : [servername]).map(certifiedName)
   return {
     secureContext,
     rejectUnauthorized,
@@ -23,6 +22,12 @@ export function handshakeOptions({ secureContext, rejectUnauthorized, servername
       return errors.includes(undefined) ? undefined : errors[0]
     },
   } satisfies ConnectionOptions
+}
+
+/** Brackets, a zone and a final dot only say how to reach a host. Servers written in Go refuse the dot (RFC 6066, section 3). */
+function certifiedName(host: string): string {
+  const name = host.replace(/^\[|\]$|%.*$|\.$/g, '')
+  return isIP(name) === 6 ? unmapped(new SocketAddress({ address: name, family: 'ipv6' }).address) : name
 }
 
 /** Node refuses wildcards with a single further label, such as `*.lan`. Go accepts them. */
