@@ -81,6 +81,7 @@ export type HistoryCalls = Readonly<{
   drop: [null, null]
   /** Merges blocks in the bucket, if this is enabled. */
   compact: [null, boolean]
+  emptyCache: [null, null]
   status: [null, HistoryStatus]
   overview: [null, HistoryOverview]
   close: [null, null]

@@ -59,7 +59,9 @@ export class HistoryState {
   }
 
   get coverage(): Coverage {
-    return this.#recorded?.target === this.target ? this.#recorded.coverage : noCoverage
+    // It outlasts a change of labels, because blocks that are no longer this server's count as lost
+    const bucketOf = (target: string): string => target.replace(/ \{.*/s, '')
+    return this.#recorded !== null && bucketOf(this.#recorded.target) === bucketOf(this.target) ? this.#recorded.coverage : noCoverage
   }
 
   get deletions(): readonly Deletion[] {

@@ -54,6 +54,7 @@ export function startHistory(
     uploadDeletions: async () => (await history.uploadDeletions(), null),
     drop: async () => (await history.drop(), null),
     compact: () => history.compact(),
+    emptyCache: () => (history.emptyCache(), null),
     status: () => history.status(),
     overview: () => history.overview(),
     close: async () => (await history.close(), null),

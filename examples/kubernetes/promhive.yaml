@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 ---
@@ -23,7 +23,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 ---
@@ -37,7 +37,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 
@@ -52,7 +52,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 stringData:
@@ -101,7 +101,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
   annotations:
@@ -333,7 +333,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: dashboards
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
     grafana_datasource: "1"
@@ -366,7 +366,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 data:
@@ -3268,6 +3268,45 @@ data:
         expr: increase(promhive_storage_losses_found_total{job="promhive"}[1h]) > 0
         labels:
           severity: warning
+      - alert: PromhiveBucketDown
+        annotations:
+          description: The page History of {{ $labels.namespace }}/{{ $labels.pod }} says
+            why.
+          summary: The bucket cannot be used, so queries lack old samples and the disk
+            fills up.
+        expr: promhive_history_bucket_up{job="promhive"} == 0
+        for: 15m
+        labels:
+          severity: warning
+      - alert: PromhiveBucketUploadsStalled
+        annotations:
+          description: The page History of {{ $labels.namespace }}/{{ $labels.pod }} says
+            why.
+          summary: Blocks do not reach the bucket, so retention keeps them and the disk
+            fills up.
+        expr: promhive_history_uploads_waiting{job="promhive"} > 0
+        for: 3h
+        labels:
+          severity: critical
+      - alert: PromhiveBucketDamaged
+        annotations:
+          description: The page History of {{ $labels.namespace }}/{{ $labels.pod }} names
+            them.
+          summary: Blocks in the bucket cannot be read.
+        expr: promhive_history_blocks_damaged{job="promhive"} > 0
+        for: 30m
+        labels:
+          severity: warning
+      - alert: PromhiveBucketRenameUnconfirmed
+        annotations:
+          description: The page History of {{ $labels.namespace }}/{{ $labels.pod }} says
+            what to do.
+          summary: A server has new external labels, and does not maintain the blocks
+            with its old ones.
+        expr: promhive_history_renames_unconfirmed{job="promhive"} > 0
+        for: 15m
+        labels:
+          severity: warning
       - alert: PromhiveShardsShortOfCopies
         annotations:
           description: '{{ $value }} shards lack a copy. They are made anew as soon as
@@ -3306,7 +3345,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 rules:
@@ -3331,7 +3370,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 rules:
@@ -3381,7 +3420,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 rules:
@@ -3434,7 +3473,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
@@ -3450,7 +3489,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
@@ -3466,7 +3505,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
@@ -3483,7 +3522,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 spec:
@@ -3507,7 +3546,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 spec:
@@ -3532,7 +3571,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 spec:
@@ -3557,7 +3596,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 spec:
@@ -3581,7 +3620,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: node-exporter
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 spec:
@@ -3598,7 +3637,7 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: node-exporter
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
         helm.sh/chart: promhive-0.4.0
     spec:
@@ -3661,7 +3700,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 spec:
@@ -3677,7 +3716,7 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: kube-state-metrics
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
         helm.sh/chart: promhive-0.4.0
     spec:
@@ -3730,7 +3769,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 spec:
@@ -3748,7 +3787,7 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: alertmanager
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
         helm.sh/chart: promhive-0.4.0
       annotations:
@@ -3846,7 +3885,7 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: promhive-0.4.0
 spec:
@@ -3864,7 +3903,7 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: server
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
         helm.sh/chart: promhive-0.4.0
     spec:

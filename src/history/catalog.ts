@@ -12,6 +12,7 @@ import type { KnownBlock } from './catalog-file.ts'
 import { withoutDuplicates } from './duplicates.ts'
 import { inParallel } from './in-parallel.ts'
 import { decodeDeletion, deletionsPrefix, type Deletion } from './deletions.ts'
+import { decodeRename, renamesPrefix, type Rename } from './renames.ts'
 
 /**
  * Blocks that are marked for deletion are read for another day: by then,
@@ -43,11 +44,21 @@ export type Catalog = Readonly<{
   damaged: readonly DamagedBlock[]
   /** Those of all servers. */
   deletions: readonly Deletion[]
+  renames: readonly Rename[]
   /** Why other blocks cannot be used, in sentences. */
   problems: readonly string[]
 }>
 
-export const emptyCatalog: Catalog = { entries: [], blocks: [], partial: [], halfRemoved: [], damaged: [], deletions: [], problems: [] }
+export const emptyCatalog: Catalog = {
+  entries: [],
+  blocks: [],
+  partial: [],
+  halfRemoved: [],
+  damaged: [],
+  deletions: [],
+  renames: [],
+  problems: [],
+}
 
 export class CatalogReader {
   readonly #bucket: Bucket
@@ -59,7 +70,7 @@ export class CatalogReader {
   /** When blocks were marked. A mark is read once while it is listed. */
   readonly #marked = new Map<string, number>()
   /** By key. */
-  #deletions = new Map<string, Deletion>()
+  #records = new Map<string, Deletion | Rename>()
 
   constructor(bucket: Bucket, clock: Pick<Clock, 'nowMs'>, deleteDelayMs = Infinity) {
     this.#readAfterMarkMs = Math.min(readAfterMarkMsMax, deleteDelayMs / 2)
@@ -82,13 +93,13 @@ export class CatalogReader {
    */
   async read(signal?: Cancellation): Promise<Catalog> {
     const found = new Map<string, Files>()
-    const deletionKeys: string[] = []
+    const recordKeys: string[] = []
     for await (const page of this.#bucket.list('', signal))
       for (const { key, sizeBytes } of page) {
-        if (key.startsWith(deletionsPrefix) && key.endsWith('.json')) deletionKeys.push(key)
+        if ((key.startsWith(deletionsPrefix) || key.startsWith(renamesPrefix)) && key.endsWith('.json')) recordKeys.push(key)
         else noteFile(found, key, sizeBytes)
       }
-    const problems = await this.#readDeletions(deletionKeys, signal)
+    const problems = await this.#readRecords(recordKeys, signal)
     const damaged: DamagedBlock[] = []
     const known = new Map<string, KnownBlock>()
     const partial = [...found].filter(([, { metaBytes }]) => metaBytes < 0).map(([ulid]) => ulid)
@@ -134,27 +145,26 @@ export class CatalogReader {
       partial,
       halfRemoved,
       damaged,
-      deletions: [...this.#deletions.values()],
+      deletions: [...this.#records.values()].filter((record) => 'matchers' in record),
+      renames: [...this.#records.values()].filter((record) => 'from' in record),
       problems: problems.sort(),
     }
   }
 
-  /** Reads those that are new. Returns the problems. */
-  async #readDeletions(keys: readonly string[], signal?: Cancellation): Promise<string[]> {
+  /** Reads the deletions and renames that are new. Returns the problems. */
+  async #readRecords(keys: readonly string[], signal?: Cancellation): Promise<string[]> {
     const problems: string[] = []
-    const found = new Map<string, Deletion>()
+    const found = new Map<string, Deletion | Rename>()
     await inParallel(keys, descriptionsAtOnce, async (key) => {
+      const decode = key.startsWith(deletionsPrefix) ? decodeDeletion : decodeRename
       try {
-        found.set(
-          key,
-          this.#deletions.get(key) ?? decodeDeletion(await this.#bucket.get(key, undefined, signal), `${this.#bucket.name}/${key}`),
-        )
+        found.set(key, this.#records.get(key) ?? decode(await this.#bucket.get(key, undefined, signal), `${this.#bucket.name}/${key}`))
       } catch (thrown) {
         if (!isCode(thrown, 'STORAGE_CORRUPT')) throw thrown
         problems.push(messageOf(thrown))
       }
     })
-    this.#deletions = found
+    this.#records = found
     return problems
   }
 

@@ -8,6 +8,7 @@ import { labelsKey, type Labels } from '../model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { marks, type Catalog, type CatalogEntry } from './catalog.ts'
 import { resolutionsMs, type Resolutions } from './downsampling/resolutions.ts'
+import { storedLabelsOf } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
 import { haveSameExemptions } from './deletions.ts'
 import { hasAll } from './duplicates.ts'
@@ -22,22 +23,19 @@ const runsAfterBlockMs = 48 * hourMs
 /** Blocks of one resolution that become one block. If its resolution is coarser, there is a single old block. */
 export type CompactionJob = Readonly<{ parents: readonly CatalogEntry[]; resolutionMs: number; makesPatch?: boolean }>
 
-/** The blocks with one set of external labels, by start: `all` of them, and those that queries `read`. */
+/** The blocks that were uploaded with one set of labels, by start: `all` of them, and those that queries `read`. */
 export type BlockGroup = Readonly<{ labels: Labels; isOwn: boolean; all: readonly CatalogEntry[]; read: readonly CatalogEntry[] }>
 
 /** The blocks of this server, then those of each other one. Blocks without labels are left out, because Thanos could not read new ones. */
 export function blockGroups({ entries, blocks }: Catalog, own: Labels): BlockGroup[] {
   const read = new Set(blocks)
   const ownKey = labelsKey(own)
-  return Array.from(
-    Map.groupBy(entries, ({ block }) => labelsKey(block.labels)),
-    ([key, all]) => ({
-      labels: all[0]!.block.labels,
-      isOwn: key === ownKey,
-      all,
-      read: all.filter(({ block }) => read.has(block)),
-    }),
-  )
+  return Array.from(Map.groupBy(entries, ({ block }) => labelsKey(storedLabelsOf(block))).values(), (all) => ({
+    labels: storedLabelsOf(all[0]!.block),
+    isOwn: labelsKey(all[0]!.block.labels) === ownKey,
+    all,
+    read: all.filter(({ block }) => read.has(block)),
+  }))
     .filter(({ labels, isOwn }) => isOwn || labels.length > 0)
     .sort((a, b) => Number(b.isOwn) - Number(a.isOwn))
 }

@@ -91,6 +91,10 @@ export class FetchedFiles implements PagedFiles {
     }
   }
 
+  emptyUnused(): void {
+    for (const file of this.#files.values()) if (file.users === 0) this.#empty(file)
+  }
+
   close(): void {
     for (const file of this.#files.values()) this.#empty(file)
   }

@@ -3,7 +3,7 @@ import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import { labelsEqual } from '../model/labels.ts'
+import { labelsEqual, type Labels } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { Bucket } from './buckets/bucket.ts'
@@ -19,8 +19,12 @@ import { Uploader } from './uploader.ts'
 import { prepareUpload, type CollectedWindow } from './window.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
-import type { HistoryIdentity, SourceExtent } from './sources.ts'
-import { withPatches } from './blocks/patches.ts'
+import { kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
+import { OwnLabels } from './own-labels.ts'
+import { rangeOf, touches } from './ranges.ts'
+import { putRename, renamed, renameKey, renameQuestion, type Rename } from './renames.ts'
+import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
+import { isPatch, withPatches } from './blocks/patches.ts'
 import { markForDeletion } from './blocks/marks.ts'
 import type { Comparison } from './coverage.ts'
 import type { BucketBlock } from './lost-blocks.ts'
@@ -62,6 +66,7 @@ export type HistoryStatus = Readonly<{
   blocks: number
   partialBlocks: number
   problems: readonly string[]
+  unconfirmedRenames: number
   /** Time up to which this server itself has uploaded samples. */
   uploadedUntilMs: number
   /** This server's blocks and deletions in the bucket. */
@@ -101,9 +106,16 @@ export class History {
   readonly #reader: HistoryReader
   readonly #uploader: Uploader
   #identity: HistoryIdentity
+  readonly #labels: OwnLabels
+  /** The last list: as it is, with the renames that hold for reading, and with the confirmed ones, which hold for changing blocks. */
+  #listed: Catalog = emptyCatalog
   #catalog: Catalog = emptyCatalog
+  #confirmed: Catalog = emptyCatalog
+  /** What the operator has to say about renames. */
+  #questions: readonly string[] = []
   #listedMs: number | null = null
   #servers: KnownServers | null
+  #savedServers = ''
   /** The storage's deletions, which the last list may lack. */
   #deletions: readonly Deletion[] = []
   /** How many of the descriptions read since the start are saved in the file. */
@@ -126,6 +138,8 @@ export class History {
     this.#servers = readServers(disk, this.#serversFile)
     this.#files = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
     this.#identity = options.identity
+    this.#labels = new OwnLabels({ ...deps, directory: options.directory })
+    this.#recordLabels('start')
     this.#maintenance = new Maintenance(options.maintenance ?? { compacts: 'off' }, {
       ...deps,
       bucket: this.#bucket,
@@ -137,6 +151,11 @@ export class History {
       ...deps,
       bucket: this.#bucket,
       directory: waitingDirectory(options.directory),
+      labelsOf: (meta) => {
+        // A patch can only be merged into a block with the same labels
+        const patched = this.#confirmed.blocks.find((block) => this.#isOwn(block) && touches([rangeOf(block)], rangeOf(meta)))
+        return isPatch(meta.ulid) && patched !== undefined ? storedLabelsOf(patched) : this.#identity.externalLabels
+      },
       list: async () => {
         await this.listAgain()
         const raw = this.#ownBlocks().filter(({ resolutionMs, state }) => resolutionMs === 0 && state !== 'damaged')
@@ -149,7 +168,7 @@ export class History {
   /** Uploads the blocks that wait in the directory. Throws as the bucket does; the next call tries again. */
   async upload(): Promise<void> {
     try {
-      await this.#uploader.run(this.#identity.externalLabels)
+      await this.#uploader.run()
       this.#uploadTrouble = ''
     } catch (thrown) {
       this.#uploadTrouble = messageOf(thrown)
@@ -160,7 +179,7 @@ export class History {
   /** Uploads the samples of a window that the last list of the bucket lacks. Throws as the bucket and the disk do. */
   async ship(window: CollectedWindow): Promise<Comparison> {
     const { directory, node = '' } = this.#options
-    const comparison = await prepareUpload(window, waitingDirectory(directory), {
+    const comparison = await prepareUpload({ ...window, deletions: this.#owned(window.deletions) }, waitingDirectory(directory), {
       ...this.#deps,
       catalog: this.#catalog,
       open: (block) => this.#reader.open(block),
@@ -173,6 +192,7 @@ export class History {
 
   /** Marks a damaged block whose samples were all uploaded again. Throws as the bucket does. */
   async discard(ulid: string): Promise<void> {
+    if (!this.#confirmed.damaged.some(({ block }) => block.ulid === ulid && this.#isOwn(block))) return
     await markForDeletion(this.#bucket, ulid, 'it is damaged, and its samples were uploaded again', this.#deps.clock.nowMs())
     this.#deps.logger.info({ ulid }, 'a damaged block in the bucket is replaced')
     await this.listAgain()
@@ -187,21 +207,40 @@ export class History {
 
   /** Applies the storage's deletions to all further reads. */
   hide(deletions: readonly Deletion[]): void {
-    this.#deletions = deletions
+    this.#deletions = this.#owned(deletions)
     this.#reader.deletions = [...this.#catalog.deletions, ...this.#unlistedDeletions()]
   }
 
-  /** Writes those of the storage's deletions to the bucket that it lacks. Throws as the bucket does. */
+  /** Writes those of the storage's renames and deletions to the bucket that it lacks. Throws as the bucket does. */
   async uploadDeletions(): Promise<void> {
+    for (const rename of this.#unlistedRenames()) {
+      await putRename(this.#bucket, rename)
+      this.#listed = { ...this.#listed, renames: [...this.#listed.renames, rename] }
+    }
     for (const deletion of this.#unlistedDeletions()) {
       await putDeletion(this.#bucket, deletion)
       this.#catalog = { ...this.#catalog, deletions: [...this.#catalog.deletions, deletion] }
     }
   }
 
+  /** The storage may have had other labels when it applied these. */
+  #owned(deletions: readonly Deletion[]): Deletion[] {
+    return deletions.map((deletion) => ({ ...deletion, owner: this.#identity.externalLabels }))
+  }
+
+  #unlistedRenames(): Rename[] {
+    const listed = new Set(this.#listed.renames.map(renameKey))
+    return this.#labels.renames.filter((rename) => !listed.has(renameKey(rename)))
+  }
+
   #unlistedDeletions(): Deletion[] {
     const listed = new Set(this.#catalog.deletions.map(({ id }) => id))
     return this.#deletions.filter(({ id }) => !listed.has(id))
+  }
+
+  /** Gives the disk space of the cache to uploads. */
+  emptyCache(): void {
+    this.#files.emptyUnused()
   }
 
   /** Removes the blocks that wait: another node uploads now. */
@@ -213,7 +252,36 @@ export class History {
   identify(identity: HistoryIdentity): void {
     this.#identity = identity
     this.#reader.identity = identity
+    this.#recordLabels('reload')
+    this.#use(this.#listed)
     this.#deps.listed?.(this.status())
+  }
+
+  #recordLabels(at: 'start' | 'reload'): void {
+    const [labels, extents] = [this.#identity.externalLabels, this.#servers?.extents ?? []]
+    const from = this.#labels.set(labels, at, extents)
+    this.#servers &&= { ...this.#servers, extents: extents.map((one) => (labelsEqual(one.labels, from) ? { ...one, labels } : one)) }
+  }
+
+  #use(listed: Catalog): void {
+    const own = this.#identity.externalLabels
+    const isOther = (labels: Labels): boolean => kindOf(labels, this.#identity) === 'other'
+    this.#listed = listed
+    const all = { ...listed, renames: [...listed.renames, ...this.#unlistedRenames()] }
+    this.#confirmed = renamed(all, own)
+    this.#catalog = renamed(all, own, (labels) => !isOther(labels))
+    this.#reader.use(this.#catalog.blocks, this.#catalog.damaged)
+    this.hide(this.#deletions)
+    // A replica label may change with each start, and the old blocks then count as those of a partner
+    const read = new Set(this.#confirmed.blocks.filter((_, i) => this.#isOwn(this.#catalog.blocks[i]!)).map(({ labels }) => labels))
+    const questions = [...read].filter(isOther).map((from) => renameQuestion(from, own))
+    for (const problem of questions)
+      if (!this.#questions.includes(problem)) this.#deps.logger.warn({ problem }, 'the external labels have changed')
+    this.#questions = questions
+  }
+
+  #isOwn({ labels }: HistoryBlock): boolean {
+    return labelsEqual(labels, this.#identity.externalLabels)
   }
 
   /**
@@ -255,7 +323,7 @@ export class History {
    * @returns whether there may be more to do at once.
    */
   async compact(): Promise<boolean> {
-    if (this.#listedMs === null || !(await this.#maintenance.run(this.#catalog, this.#identity.externalLabels))) return false
+    if (this.#listedMs === null || !(await this.#maintenance.run(this.#confirmed, this.#identity.externalLabels))) return false
     await this.listAgain()
     return true
   }
@@ -270,6 +338,7 @@ export class History {
       blocks: blocks.length,
       partialBlocks: partial.length,
       problems,
+      unconfirmedRenames: this.#questions.length,
       uploadedUntilMs: this.#uploadedUntilMs(),
       ownBlocks: this.#ownBlocks(),
       deletions: this.#catalog.deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels)),
@@ -281,7 +350,7 @@ export class History {
       compactions: {
         done: this.#maintenance.done,
         failed: this.#maintenance.failed,
-        halted: this.#maintenance.halted(this.#catalog, this.#identity.externalLabels),
+        halted: this.#maintenance.halted(this.#confirmed, this.#identity.externalLabels),
       },
       traffic: this.#bucket.traffic,
     }
@@ -302,8 +371,9 @@ export class History {
       partialBlocks: partial.length,
       problems: [
         ...failures,
+        ...this.#questions,
         ...problems,
-        ...this.#maintenance.problems(this.#catalog, this.#identity.externalLabels),
+        ...this.#maintenance.problems(this.#confirmed, this.#identity.externalLabels),
         ...overlaps(blocks),
       ],
     }
@@ -320,9 +390,9 @@ export class History {
 
   #ownBlocks(): BucketBlock[] {
     return [...this.#catalog.entries, ...this.#catalog.damaged].flatMap((entry) => {
-      const { labels, ulid, minTime, maxTime, resolutionMs, sources } = entry.block
+      const { ulid, minTime, maxTime, resolutionMs, sources } = entry.block
       const state = 'why' in entry ? 'damaged' : entry.markedForDeletionMs === null ? 'intact' : 'marked'
-      return labelsEqual(labels, this.#identity.externalLabels) ? [{ ulid, minTime, maxTime, resolutionMs, sources, state }] : []
+      return this.#isOwn(entry.block) ? [{ ulid, minTime, maxTime, resolutionMs, sources, state }] : []
     })
   }
 
@@ -361,9 +431,7 @@ export class History {
       const catalog = await this.#catalogs.read()
       for (const problem of catalog.problems)
         if (!this.#catalog.problems.includes(problem)) logger.error({ problem }, 'a block in the bucket is left out')
-      this.#catalog = catalog
-      this.#reader.use(catalog.blocks, catalog.damaged)
-      this.hide(this.#deletions)
+      this.#use(catalog)
       if (this.#listedMs === null || before !== null)
         logger.info({ bucket: this.#bucket.name, blocks: catalog.blocks.length }, 'the bucket is listed')
       this.#listedMs = clock.nowMs()
@@ -378,12 +446,12 @@ export class History {
   /** Saves the servers, and the descriptions of blocks once enough are new; after a restart, the others are read again. */
   #saveCatalog(): void {
     const { disk, logger } = this.#deps
-    const saved = this.#servers
     const bucket = this.#catalog.entries.some(({ markedForDeletionMs }) => markedForDeletionMs === null) ? this.#bucket.name : ''
     this.#servers = { listedMs: Math.round(this.#listedMs!), bucket, extents: this.#reader.extents() }
     try {
-      if (saved?.bucket !== bucket || JSON.stringify(saved.extents) !== JSON.stringify(this.#servers.extents))
-        writeServers(disk, this.#serversFile, this.#servers)
+      const content = JSON.stringify([bucket, this.#servers.extents])
+      if (content !== this.#savedServers) writeServers(disk, this.#serversFile, this.#servers)
+      this.#savedServers = content
       if (this.#catalogs.fetched - this.#savedBlocks < newBlocksToSave) return
       writeCatalog(disk, this.#catalogFile, this.#catalogs.known)
       this.#savedBlocks = this.#catalogs.fetched

@@ -4,7 +4,7 @@
 // A job that fails because of its blocks is tried three times, an hour apart, while other jobs continue. Then the responsible blocks are
 // marked, so that neither this compactor nor that of Thanos tries them again. A failure of the bucket or of the disk pauses everything.
 import { messageOf } from '../base/errors.ts'
-import { labelsKey, printLabels, type Labels } from '../model/labels.ts'
+import { labelsEqual, labelsKey, printLabels, type Labels } from '../model/labels.ts'
 import { marks, type Catalog, type CatalogEntry } from './catalog.ts'
 import {
   abandonedAfterMs,
@@ -20,6 +20,7 @@ import { compactHistory, hasRoomFor, type CompactorDependencies } from './compac
 import { overlaps } from './overview.ts'
 import { removeBlock } from './blocks/remove.ts'
 import { keepAll, Resolutions, type HistoryRetention } from './downsampling/resolutions.ts'
+import { storedLabelsOf } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
 
 const restMs = 3_600_000
@@ -98,7 +99,8 @@ export class Maintenance {
       await cleanUp(group.all, deleteDelayMs, this.#deps)
       const mayDelete = group.isOwn || deletesOthers
       const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
-      const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, nowMs, group.isOwn ? -Infinity : nowMs - retiredAfterMs)
+      const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
+      const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, nowMs, endedMs)
       await markExpired(resolutions, this.#deps)
       planned.push([group, dueJobs(group.read, resolutions, mergesOverlapping && mayDelete)])
     }
@@ -182,7 +184,7 @@ export class Maintenance {
   halted(catalog: Catalog, labels: Labels): HaltedBlocks {
     if (this.#options.compacts === 'off') return { overlapping: 0, marked: 0 }
     const own = this.#readEntries(catalog, labels)
-    const groups = Map.groupBy(own, ({ block }) => `${block.resolutionMs} ${labelsKey(block.labels)}`)
+    const groups = Map.groupBy(own, ({ block }) => `${block.resolutionMs} ${labelsKey(storedLabelsOf(block))}`)
     const overlapping = [...groups.values()].flatMap((group) => overlappingRuns(group.filter(({ block }) => !isPatch(block.ulid))).flat())
     return { overlapping: overlapping.length, marked: own.filter(isMarked).length }
   }

@@ -1,7 +1,7 @@
 // Summary of a bucket by server and resolution, for the status page.
 import type { HistoryGroup } from '../../protocols/http/history-responses.ts'
 import { labelsKey, labelsToObject, printLabels, type Labels } from '../model/labels.ts'
-import type { HistoryBlock } from './blocks/description.ts'
+import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import type { Catalog, CatalogEntry } from './catalog.ts'
 import { isPatch } from './blocks/patches.ts'
 
@@ -32,7 +32,7 @@ function groupOf(group: readonly CatalogEntry[], isOwn: boolean): HistoryGroup {
 /** Thanos' compactor stops where two blocks of one source and resolution have the same time. @param blocks by start. */
 export function overlaps(blocks: readonly HistoryBlock[]): string[] {
   const visible = blocks.filter(({ ulid }) => !isPatch(ulid))
-  const groups = Map.groupBy(visible, ({ labels, resolutionMs }) => `${resolutionMs} ${printLabels(labels)}`)
+  const groups = Map.groupBy(visible, (block) => `${block.resolutionMs} ${printLabels(storedLabelsOf(block))}`)
   return [...groups.values()].flatMap((group) => {
     let last = group[0]!
     return group.slice(1).flatMap((block) => {

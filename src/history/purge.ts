@@ -10,7 +10,7 @@ import type { BlockReader } from '../tsdb/block/reader.ts'
 import { ulidFrom } from '../tsdb/block/ulid.ts'
 import type { ChunkData } from '../tsdb/chunks/encode.ts'
 import { withoutDeleted } from '../tsdb/compact/merge-chunks.ts'
-import type { HistoryBlock } from './blocks/description.ts'
+import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { markForDeletion } from './blocks/marks.ts'
 import { isPatch, patchUlid } from './blocks/patches.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
@@ -68,7 +68,7 @@ export async function purgeBlock(
     const description = { minTime, maxTime, compaction: { ...compaction, sources, hints }, shard: null }
     const ulid = isPatch(block.ulid) ? patchUlid(name) : name
     const meta = finishSteps(writeSeries(disk, directory, ulid, description, remaining(reader, deletedIn(block, deletions)!)))
-    const as = { labels: block.labels, source: 'compactor', resolutionMs: block.resolutionMs, nowMs: clock.nowMs() } as const
+    const as = { labels: storedLabelsOf(block), source: 'compactor', resolutionMs: block.resolutionMs, nowMs: clock.nowMs() } as const
     if (meta !== null) await uploadBlock(bucket, disk, `${directory}/${ulid}`, meta, as)
     await markForDeletion(bucket, block.ulid, 'it has deleted samples', clock.nowMs())
     return meta && ulid

@@ -24,6 +24,7 @@ export type UploaderDependencies = Readonly<{
   directory: string
   /** Lists the bucket again. */
   list: () => Promise<Uploaded>
+  labelsOf: (meta: BlockMeta) => Labels
 }>
 
 export class Uploader {
@@ -54,8 +55,8 @@ export class Uploader {
    * Uploads all waiting blocks, unless an upload is already running.
    * Throws as the bucket does; the remaining blocks wait for the next call.
    */
-  run(labels: Labels): Promise<void> {
-    this.#running ??= this.#run(labels).finally(() => (this.#running = null))
+  run(): Promise<void> {
+    this.#running ??= this.#run().finally(() => (this.#running = null))
     return this.#running
   }
 
@@ -76,8 +77,8 @@ export class Uploader {
     deleteBlock(disk, directory, ulid)
   }
 
-  async #run(labels: Labels): Promise<void> {
-    const { bucket, disk, clock, logger, directory, list } = this.#deps
+  async #run(): Promise<void> {
+    const { bucket, disk, clock, logger, directory, list, labelsOf } = this.#deps
     const names = blockNames(disk, directory) // names begin with the end of their window
     if (names.length === 0) return
     let there = await list()
@@ -86,7 +87,7 @@ export class Uploader {
       const meta = readMeta(disk, path)
       if (!there.names.has(ulid) && !isCovered(meta, there)) {
         try {
-          await uploadBlock(bucket, disk, path, meta, { labels, source: 'sidecar', resolutionMs: 0, nowMs: clock.nowMs() })
+          await uploadBlock(bucket, disk, path, meta, { labels: labelsOf(meta), source: 'sidecar', resolutionMs: 0, nowMs: clock.nowMs() })
         } catch (thrown) {
           this.failed++
           throw thrown

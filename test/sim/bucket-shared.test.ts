@@ -1,6 +1,12 @@
-// Several servers in one bucket.
+// Which blocks of a bucket are a server's own.
 import { describe, expect, it } from 'vitest'
+import { seededRng } from '../../src/base/rng.ts'
+import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
+import { renameServer } from '../../src/cli/tool/bucket-rename.ts'
+import { isPatch } from '../../src/history/blocks/patches.ts'
+import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
+import { reloadLabels } from '../support/buckets/servers.ts'
 
 describe('rules', () => {
   /** The server `eu` with 16 samples, and the number of those that `us` has uploaded. */
@@ -31,5 +37,101 @@ describe('rules', () => {
   it('read all servers with a flag', async () => {
     const { eu, ofUs } = await shared(['--history.rules-read-other-servers'])
     expect(await eu.ruleCount()).toEqual([16 + ofUs])
+  })
+})
+
+describe('new external labels', () => {
+  const [from, to] = [{ cluster: 'eu' }, { cluster: 'eu', env: 'prod' }]
+  const question = expect.stringContaining('bucket rename --from=cluster=eu --to=cluster=eu --to=env=prod')
+
+  async function aged(store = newStore()) {
+    const server = await Scraped.server(store, { retentionMs: 6 * hour, maxBlockMs: 2 * hour })
+    await server.scrape(6)
+    return server
+  }
+  async function restart({ store, system }, labels) {
+    store.labels = labels
+    await system.crash()
+  }
+  async function runTool(server, tool, flags) {
+    const { bucket, disk } = server.store
+    const ports = { disk, clock: server.system.world.clock, temporary: '/tmp' }
+    expect(await server.run(tool({ bucket, catalog: await server.catalog(), ports }, flags, () => {}))).toBe(0)
+    await server.scrape(0.5)
+  }
+  const rawBlocks = async (server) => (await server.catalog()).blocks.filter(({ resolutionMs }) => resolutionMs === 0)
+
+  it('keep one history after a reload, its reversal, and the loss of the disk', async () => {
+    const server = await aged()
+    for (const labels of [to, from]) {
+      await reloadLabels(server.system, labels)
+      expect(await server.count()).toEqual([server.written])
+      await server.append(server.nowMs - 7.1 * hour)
+      await server.scrape(3)
+      expect([await server.count(), await server.ruleCount(), await server.problems()]).toEqual([[server.written], [server.written], []])
+    }
+    const blocks = await rawBlocks(server)
+    const uploaded = blocks.reduce((sum, { samples }) => sum + samples / 2, 0)
+    expect(blocks.filter(({ ulid }) => isPatch(ulid))).toEqual([])
+    await server.delete('b')
+    await server.system.restore([])
+    expect([await server.ruleCount(), await server.count('b')]).toEqual([[uploaded], [0]])
+  })
+
+  it.each(['this release', 'release 0.3'])(
+    'at a start after %s leave the old blocks alone until the operator confirms',
+    async (release) => {
+      const server = await aged()
+      if (release === 'release 0.3') {
+        server.node.disk.remove('/data/promhive/history/labels.json')
+        server.node.disk.syncDirectory('/data/promhive/history')
+      }
+      await restart(server, to)
+      await server.delete('b')
+      expect([await server.count(), await server.count('b'), await server.problems()]).toEqual([[24], [0], [question]])
+      await runTool(server, purgeBucket, {})
+      expect((await rawBlocks(server))[0]).toMatchObject({ series: 2 })
+      await runTool(server, renameServer, { from, to })
+      await runTool(server, purgeBucket, {})
+      expect((await rawBlocks(server))[0]).toMatchObject({ series: 1, labels: ['cluster', 'eu'] })
+      expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
+    },
+  )
+
+  it.each(['the operator', 'an upload'])('of a copy take nothing from the original, and %s tells them apart', async (who) => {
+    const original = await aged()
+    const copy = await Scraped.server(original.store.sharedWith(to), {}, original.nowMs)
+    await copy.system.rollBack(original.node.disk.copy(seededRng(1)))
+    await copy.delete('b')
+    await runTool(copy, purgeBucket, {})
+    if (who === 'the operator') await runTool(copy, renameServer, { from, to, copy: true })
+    await original.scrape(who === 'the operator' ? 0.5 : 3)
+    await copy.scrape(0.5)
+    await original.scrape(0.25)
+    expect([await original.ruleCount('b'), await copy.problems()]).toEqual([[original.written], []])
+    expect((await copy.count('b{cluster="eu",env=""}'))[0]).toBeGreaterThanOrEqual(16)
+    expect((await original.count('a{env="prod"}'))[0]).toBeGreaterThanOrEqual(8)
+  })
+
+  it('of both servers of a pair keep them partners', async () => {
+    const [store, flags, pair] = [newStore(), ['--query.replica-label=replica'], []]
+    for (const replica of ['a', 'b']) pair.push(await aged(store.sharedWith({ ...from, replica }, flags)))
+    for (const server of pair) {
+      await restart(server, { ...server.store.labels, ...to })
+      await server.scrape(1)
+    }
+    expect(await pair[1].count()).toEqual([28])
+  })
+
+  it('that have doubled the history are mended by the tool', async () => {
+    const server = await aged()
+    const backup = await server.system.snapshot()
+    server.store.labels = to
+    await server.system.restore(backup)
+    await server.scrape(5)
+    expect((await server.count())[0]).toBeGreaterThan(server.written)
+    await expect(runTool(server, renameServer, { from: { cluster: 'ue' }, to })).rejects.toThrow('no block has exactly these labels')
+    await runTool(server, renameServer, { from, to })
+    expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
   })
 })

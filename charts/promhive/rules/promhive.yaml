@@ -58,6 +58,34 @@ groups:
         annotations:
           summary: A node has found damaged files.
           description: 'Check the disk of {{ $labels.namespace }}/{{ $labels.pod }}. Its log names the files.'
+      - alert: PromhiveBucketDown
+        expr: promhive_history_bucket_up{job="promhive"} == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The bucket cannot be used, so queries lack old samples and the disk fills up.
+          description: 'The page History of {{ $labels.namespace }}/{{ $labels.pod }} says why.'
+      - alert: PromhiveBucketUploadsStalled
+        expr: promhive_history_uploads_waiting{job="promhive"} > 0
+        for: 3h
+        labels: { severity: critical }
+        annotations:
+          summary: Blocks do not reach the bucket, so retention keeps them and the disk fills up.
+          description: 'The page History of {{ $labels.namespace }}/{{ $labels.pod }} says why.'
+      - alert: PromhiveBucketDamaged
+        expr: promhive_history_blocks_damaged{job="promhive"} > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: Blocks in the bucket cannot be read.
+          description: 'The page History of {{ $labels.namespace }}/{{ $labels.pod }} names them.'
+      - alert: PromhiveBucketRenameUnconfirmed
+        expr: promhive_history_renames_unconfirmed{job="promhive"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: A server has new external labels, and does not maintain the blocks with its old ones.
+          description: 'The page History of {{ $labels.namespace }}/{{ $labels.pod }} says what to do.'
       - alert: PromhiveShardsShortOfCopies
         expr: max(promhive_cluster_shards_short_of_copies{job="promhive"}) > 0
         for: 15m

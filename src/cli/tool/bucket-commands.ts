@@ -4,11 +4,16 @@ import type * as BucketVerbs from './bucket.ts'
 import type { BucketFlags } from './bucket.ts'
 import type { CleanupFlags, MarkFlags } from './bucket-cleanup.ts'
 import type { PurgeFlags } from './bucket-purge.ts'
+import type { RenameFlags } from './bucket-rename.ts'
 import type { UploadFlags } from './bucket-upload.ts'
 import { gatherPairs, readDuration, type Verb } from './command-line.ts'
 import { bucketPorts, progressBar, type ToolIo } from './tool-io.ts'
 
 type BucketTool = BucketVerbs.OpenedBucket & Readonly<{ of: typeof BucketVerbs }>
+
+function labelsOption(name: string, about: string): Option {
+  return new Option(`--${name} <name=value>`, `${about}; may be repeated`).argParser(gatherPairs).default({}, 'none')
+}
 
 export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
   const bucketVerb = (name: string, about: string, run: (tool: BucketTool, flags: never, args: string[]) => Promise<number>): Command =>
@@ -53,9 +58,13 @@ export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
       (await import('./bucket-upload.ts')).uploadDirectory(tool, from!, flags, { print: io.print, progress: progressBar(io) }),
   )
     .argument('<directory>', 'the directory with the blocks')
-    .addOption(
-      new Option('--label <name=value>', 'external label of the server; may be repeated').argParser(gatherPairs).default({}, 'none'),
-    )
+    .addOption(labelsOption('label', 'external label of the server'))
+  bucketVerb('rename', 'Gives a server the blocks that it uploaded with other external labels.', async (tool, flags: RenameFlags) =>
+    (await import('./bucket-rename.ts')).renameServer(tool, flags, io.print),
+  )
+    .addOption(labelsOption('from', 'earlier external label'))
+    .addOption(labelsOption('to', 'present external label'))
+    .option('--copy', 'record that they are different servers instead', false)
   bucketVerb('purge', 'Writes blocks again without the samples that the admin API has deleted.', async (tool, flags: PurgeFlags) =>
     (await import('./bucket-purge.ts')).purgeBucket(tool, flags, io.print),
   )

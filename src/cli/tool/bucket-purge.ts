@@ -6,6 +6,7 @@ import { deletedIn } from '../../history/deletions.ts'
 import { FetchedFiles } from '../../history/fetched-files.ts'
 import { Fetcher } from '../../history/fetcher.ts'
 import { findDeleted, purgeBlock } from '../../history/purge.ts'
+import { renamed } from '../../history/renames.ts'
 import { printLabels } from '../../model/labels.ts'
 import { PageCache } from '../../tsdb/block/pages.ts'
 import type { OpenedBucket } from './bucket.ts'
@@ -15,11 +16,12 @@ export type PurgeFlags = Readonly<{ dryRun: boolean; 'history.deleteOtherServers
 
 /** A block that fails does not hold up the others, but makes the exit code 1. */
 export async function purgeBucket(
-  { bucket, catalog, ports }: OpenedBucket,
+  { bucket, catalog: listed, ports }: OpenedBucket,
   flags: PurgeFlags,
   print: (line: string) => void,
 ): Promise<number> {
   const { disk, temporary } = ports
+  const catalog = renamed(listed)
   const deletions = catalog.deletions.map((one) => ({ ...one, ofAllServers: one.ofAllServers && flags['history.deleteOtherServers'] }))
   const files = new FetchedFiles(disk, `${temporary}/indexes`, Infinity)
   const problems = [...catalog.problems]

@@ -13,6 +13,7 @@ import { FetchedFiles } from '../../history/fetched-files.ts'
 import { Fetcher } from '../../history/fetcher.ts'
 import { rangeOf, touches } from '../../history/ranges.ts'
 import { HistoryReader } from '../../history/reader.ts'
+import { renamed } from '../../history/renames.ts'
 import { prepareUpload } from '../../history/window.ts'
 import { labelsEqual, labelsFrom, printLabels, type Labels } from '../../model/labels.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -29,13 +30,14 @@ export type UploadFlags = Readonly<{ label: Readonly<Record<string, string>> }>
 type Group = { readonly metas: BlockMeta[]; readonly minTime: number; maxTime: number; bytes: number }
 
 export async function uploadDirectory(
-  { bucket, catalog, ports }: OpenedBucket,
+  { bucket, catalog: listed, ports }: OpenedBucket,
   from: string,
   flags: UploadFlags,
   { print, progress }: Readonly<{ print: (line: string) => void; progress: ProgressBar }>,
 ): Promise<number> {
   const { disk, clock, temporary } = ports
-  const labels = externalLabels(flags)
+  const labels = externalLabels(flags.label, 'upload', 'label')
+  const catalog = renamed(listed, labels)
   const groups = groupsIn(disk, from)
   const present = new Set(stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])))
   const files = new FetchedFiles(disk, `${temporary}/fetched`, Infinity)
@@ -78,10 +80,10 @@ export async function uploadDirectory(
 }
 
 /** Thanos' tools want the values in quotes, so these are accepted too. */
-function externalLabels({ label }: UploadFlags): Labels {
-  const pairs = Object.entries(label).map(([name, value]): [string, string] => [name, value.replace(/^"(.*)"$/s, '$1')])
+export function externalLabels(given: UploadFlags['label'], verb: string, flag: string): Labels {
+  const pairs = Object.entries(given).map(([name, value]): [string, string] => [name, value.replace(/^"(.*)"$/s, '$1')])
   if (pairs.length === 0 || pairs.some(([, value]) => value === ''))
-    throw new PromhiveError('CONFIG_INVALID', 'cannot upload without --label=NAME=VALUE for each external label of the server')
+    throw new PromhiveError('CONFIG_INVALID', `cannot ${verb} without --${flag}=NAME=VALUE for each external label of the server`)
   return labelsFrom(pairs)
 }
 

@@ -15,6 +15,8 @@ export type HistoryBlock = Readonly<{
   maxTime: number
   /** The external labels of the server that wrote the block. Blocks with equal labels share one object. */
   labels: Labels
+  /** Those in its meta.json, if the server has been renamed since (../renames.ts). */
+  storedLabels?: Labels
   /** Distance of the points in ms; 0: samples as they were scraped. */
   resolutionMs: number
   level: number
@@ -97,6 +99,10 @@ export function readDescription(
   } catch (thrown) {
     throw new PromhiveError('STORAGE_CORRUPT', `${path} is damaged: ${messageOf(thrown)}`, { path }, thrown)
   }
+}
+
+export function storedLabelsOf({ labels, storedLabels = labels }: HistoryBlock): Labels {
+  return storedLabels
 }
 
 const known = new Map<string, Labels>()

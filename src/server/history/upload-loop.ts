@@ -1,5 +1,5 @@
 // Uploads new blocks to the bucket and compacts it, at regular intervals.
-import { messageOf } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { HistoryClient } from '../../../actors/history/client.ts'
@@ -64,6 +64,7 @@ export function startUploadLoop({
       trouble = ''
       return hasMore
     } catch (thrown) {
+      if (thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL') await client.call('emptyCache', null).catch(() => {})
       const why = messageOf(thrown)
       if (why !== trouble && !closed) logger.warn({ err: why }, 'Blocks cannot be uploaded now: they stay here until they are')
       trouble = why

@@ -4,6 +4,9 @@ import { Cancel } from '../../../src/base/cancel.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { withPatches } from '../../../src/history/blocks/patches.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'
+import { equals } from '../../../src/model/matcher.ts'
+import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { Admin } from '../../../src/server/prometheus/admin.ts'
 import { HiveBucket } from '../hive/bucket.ts'
 import { openSeries } from '../storage/model.ts'
 import { smallWorld } from '../storage/world.ts'
@@ -56,6 +59,20 @@ export class Scraped {
     this.written++
   }
 
+  delete(name) {
+    const { storage, history, disk } = this.node
+    const admin = new Admin({
+      ...storage,
+      disk,
+      dataDirectory: '/data',
+      clock: this.system.world.clock,
+      random: simulatedRandom(this.written),
+      history,
+      onDeleted() {},
+    })
+    return this.run(admin.deleteSeries([[equals('__name__', name)]], 0, this.nowMs - 1))
+  }
+
   async scrape(windows, onRefusal) {
     for (let i = 0; i < windows * 4; i++) {
       await this.append().catch(onRefusal)
@@ -70,7 +87,10 @@ export class Scraped {
     const { data, warnings } = await this.run(
       queries.instant({ ...input, useStartTimestamps: null, bucket: { resolution: 0 } }, new Cancel()),
     )
-    return [Number(JSON.parse(Buffer.concat(data).toString()).result[0]?.value[1] ?? 0), ...warnings.filter((text) => !text.includes('coarser'))]
+    return [
+      Number(JSON.parse(Buffer.concat(data).toString()).result[0]?.value[1] ?? 0),
+      ...warnings.filter((text) => !text.includes('coarser')),
+    ]
   }
 
   /** The same for a rule. */

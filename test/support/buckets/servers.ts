@@ -5,6 +5,7 @@ import { shardsQueryable } from '../../../actors/query/shards-queryable.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng } from '../../../src/base/rng.ts'
+import { labelsFromObject } from '../../../src/model/labels.ts'
 import { makeDurableDirectory, replaceFile } from '../../../src/ports/disk.ts'
 import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
@@ -35,6 +36,11 @@ function restore(disk, files) {
     replaceFile(disk, path, bytes)
   }
   return disk
+}
+
+export async function reloadLabels({ store, world, nodes }, labels) {
+  store.labels = labels
+  for (const { history } of nodes) await world.run(history.identify(labelsFromObject(labels)))
 }
 
 export class BucketServer {

@@ -1,0 +1,29 @@
+// `bucket rename`: records whether two sets of external labels are those of one server (src/history/renames.ts).
+import { PromhiveError } from '../../base/errors.ts'
+import { largest } from '../../base/extremes.ts'
+import { putRename } from '../../history/renames.ts'
+import { labelsEqual, printLabels } from '../../model/labels.ts'
+import { externalLabels } from './bucket-upload.ts'
+import type { OpenedBucket } from './bucket.ts'
+import { exitCodes } from './check/io.ts'
+
+export type RenameFlags = Readonly<Record<'from' | 'to', Readonly<Record<string, string>>> & { copy: boolean }>
+
+export async function renameServer(
+  { bucket, catalog, ports }: OpenedBucket,
+  flags: RenameFlags,
+  print: (line: string) => void,
+): Promise<number> {
+  const [from, to] = [externalLabels(flags.from, 'rename', 'from'), externalLabels(flags.to, 'rename', 'to')]
+  const ends = catalog.entries.flatMap(({ block }) => (labelsEqual(block.labels, from) ? [block.maxTime] : []))
+  if (labelsEqual(from, to)) throw new PromhiveError('CONFIG_INVALID', 'cannot rename: --from and --to are the same labels')
+  if (ends.length === 0 && !catalog.renames.some((rename) => labelsEqual(rename.to, from)))
+    throw new PromhiveError('NOT_FOUND', `cannot rename ${printLabels(from)}: no block has exactly these labels`)
+  // It must be the newest, whatever the clocks of the servers say
+  const atMs = largest([Math.ceil(ports.clock.nowMs()), ...catalog.renames.map((rename) => rename.atMs + 1)])
+  await putRename(bucket, { from, to, kind: flags.copy ? 'copy' : 'same', atMs, untilMs: largest([atMs, ...ends]) })
+  print(
+    `the blocks of ${printLabels(from)} ${flags.copy ? 'do not belong' : 'belong'} to ${printLabels(to)}; servers notice this within five minutes`,
+  )
+  return exitCodes.success
+}
