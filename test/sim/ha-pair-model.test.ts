@@ -163,6 +163,21 @@ it('a backlog that the partner has covered is dropped, after a restart and when 
   expect(await stored(events)).toHaveLength(8 + (14_407 - 112) / 15)
 })
 
+it.each([null, 'election', 'crash'])(
+  'a pair keeps the elected server until it fails, for new targets too; restart: %s',
+  async (restart) => {
+    const added = { series: 'depth p1' }
+    const first = [...scrapes(1, 0, 150), ...scrapes(1, 300, 900), ...scrapes(1, 450, 900, added)]
+    const second = [...scrapes(2, 7, 607), ...scrapes(2, 457, 607, added), ...scrapes(2, 757, 892), ...scrapes(2, 757, 892, added)]
+    const samples = await stored([...first, ...second, ...(restart !== null ? [{ atMs: 400_000, restart }] : [])])
+    const serversIn = (from: number, to: number) =>
+      new Set(
+        samples.filter(({ timeMs }) => timeMs > from * 1000 && timeMs < to * 1000).map(({ timeMs }) => (timeMs % 15_000 === 0 ? 1 : 2)),
+      )
+    expect([serversIn(30, 150), serversIn(150, 607), serversIn(607, 900)]).toEqual([new Set([1]), new Set([2]), new Set([1])])
+  },
+)
+
 it('a series that pauses after its first sample still fails over', async () => {
   const samples = await stored([request(1, 0), request(2, 7), ...scrapes(1, 1_800, 1_830), ...scrapes(2, 1_807, 1_957)])
   expect(flawsOf(samples.filter(({ timeMs }) => timeMs > 1e6)).gapMs).toBeLessThanOrEqual(30_000)

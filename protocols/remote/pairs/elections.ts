@@ -3,15 +3,18 @@
 //
 // Mimir elects one server for each value of a cluster label, and drops everything from the others. That loses data where the label is
 // missing or means something else. Here, servers compete only after they have sent an equal series, and only for targets that both send.
+//
+// A pair prefers the server whose last failure is the older one, and else the lower name. So it does not return to a server that has just
+// restarted, whose rules lack the samples that it missed.
 import { limits } from '../../../src/base/limits.ts'
-import { TargetElection, type Claim } from './target-election.ts'
+import { TargetElection, type Claim, type Pair } from './target-election.ts'
 import type { Timeline } from './terms.ts'
 
 /** Returns a timeline for each claim. Never rejects. */
 export type Elect = (claims: readonly Claim[]) => Promise<readonly Timeline[]>
 
-/** A server's progress at one site. It counts as down while it has sent nothing after `dueMs`. */
-type Progress = { newestMs: number; dueMs: number }
+/** A server's progress at one site. It counts as down while it has sent nothing after `dueMs`. It last failed at `failedMs`. */
+type Progress = { newestMs: number; dueMs: number; failedMs: number }
 
 const partnersMax = 16
 /** A new target does not wait for a server that is so far behind. */
@@ -35,22 +38,46 @@ export class Elections {
   constructor(targetsMax: number = limits.pairTargetsMax) {
     this.#targets = new RecentMap(targetsMax, () => [])
     this.#partners = new RecentMap(targetsMax, () => new Set())
-    this.#progress = new RecentMap(targetsMax, () => ({ newestMs: -Infinity, dueMs: -Infinity }))
+    this.#progress = new RecentMap(targetsMax, () => ({ newestMs: -Infinity, dueMs: -Infinity, failedMs: -Infinity }))
   }
 
   elect(claims: readonly Claim[], nowMs: number): Timeline[] {
     for (const map of [this.#targets, this.#partners, this.#progress]) map.expire(nowMs)
     const lists = claims.map(({ tenant, target }) => this.#targets.get(`${target} ${tenant}`))
     claims.forEach((claim, i) => this.#findPartners(claim, lists[i]!))
-    for (const claim of claims) {
+    for (const [i, claim] of claims.entries()) {
+      if (lists[i]!.length === 0) this.#recallFailure(claim)
       const term = claim.known?.terms.at(-1)
       if (term !== undefined) this.#noteProgress(claim, term.replica, term.toMs)
     }
     return claims.map((claim, i) => {
       this.#noteProgress(claim, claim.replica, claim.times.at(-1)!)
       const election = this.#electionOf(claim, lists[i]!)
-      return election.claim(claim, (replica, dueMs) => (this.#progressOf(claim, replica).dueMs = dueMs))
+      return election.claim(claim, this.#pairOf(claim))
     })
+  }
+
+  #pairOf(claim: Claim): Pair {
+    const failedMs = (replica: string): number => this.#progressOf(claim, replica).failedMs
+    return {
+      fail: (replica, dueMs, wasSending) => {
+        this.#progressOf(claim, replica).dueMs = dueMs
+        if (wasSending) this.#noteFailure(claim, replica, dueMs)
+      },
+      prefers: (replica, other) => (failedMs(replica) === failedMs(other) ? replica < other : failedMs(replica) < failedMs(other)),
+    }
+  }
+
+  #noteFailure(claim: Claim, replica: string, timeMs: number): void {
+    const progress = this.#progressOf(claim, replica)
+    progress.failedMs = Math.max(progress.failedMs, timeMs)
+  }
+
+  /** After a restart, a server counts as failed at the time at which it last lost a target. */
+  #recallFailure(claim: Claim): void {
+    const terms = claim.known?.hasEnded === false ? claim.known.terms : []
+    const lost = terms.findLast(({ replica }) => replica !== terms.at(-1)!.replica)
+    if (lost !== undefined) this.#noteFailure(claim, lost.replica, lost.toMs)
   }
 
   #partnersOf({ tenant }: Claim, replica: string): Set<string> {
@@ -91,7 +118,7 @@ export class Elections {
       return replica === claim.replica || newestMs > Math.max(dueMs, claim.times[0]! - behindMsMax)
     })
     if (elections.length === limits.pairsPerTargetMax) elections.shift()
-    elections.push(new TargetElection(working.sort()[0]!))
+    elections.push(new TargetElection(working.reduce((best, replica) => (this.#pairOf(claim).prefers(replica, best) ? replica : best))))
     return elections.at(-1)!
   }
 }

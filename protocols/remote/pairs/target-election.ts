@@ -2,7 +2,7 @@
 // wait. Another server becomes the leader
 //   - when it is far ahead, because the leader is down or slow. Its term begins with the scrapes that have waited, so there is no gap;
 //   - when it reaches the target and the leader does not;
-//   - when it has the lower name and has caught up, so that all targets of a healthy pair come from one server.
+//   - when the pair prefers it (elections.ts) and it has caught up, so that all targets of a healthy pair come from one server.
 // A time between two terms goes to the first backlog that has it.
 import { limits } from '../../../src/base/limits.ts'
 import { failoverMs, nextStepMs, unknownStepMs } from '../../../src/model/senders/pair-timing.ts'
@@ -27,6 +27,16 @@ export type Claim = Readonly<{
   known?: Timeline | undefined
 }>
 export type Probe = Readonly<{ rank: number; times: number[]; values: number[] }>
+
+/** What an election shares with those for the pair's other targets. */
+export interface Pair {
+  /**
+   * Called with a leader that has failed, and the time at which its next scrape was due.
+   * @param wasSending false if it never had the target, or has dropped it.
+   */
+  fail(replica: string, dueMs: number, wasSending: boolean): void
+  prefers(replica: string, other: string): boolean
+}
 
 /** A rank is a hash of a series' labels. Those below this number belong to `up`, which every scrape has. */
 export const upRanks = 2 ** 29
@@ -80,17 +90,16 @@ export class TargetElection {
     return this.#learnedStepMs || unknownStepMs
   }
 
-  /** @param onFailure called with a leader that has failed, and the time at which its next scrape was due. */
-  claim(claim: Claim, onFailure: (replica: string, dueMs: number) => void): Timeline {
+  claim(claim: Claim, pair: Pair): Timeline {
     // Terms from a clock that was far ahead are given up
     if (claim.known && endOf(claim.known) < claim.times.at(-1)! + limits.backlogMsMax) this.#adopt(claim.known)
     this.#resumedMs ??= claim.sampleMs
     const candidate = this.#note(claim)
     const endMs = this.#terms.at(-1)?.toMs ?? candidate.waiting[0]!
     if (claim.replica !== this.#leader && this.#hasLeaderFailed(claim, candidate, endMs)) {
-      onFailure(this.#leader, endMs + this.#stepMs)
+      pair.fail(this.#leader, endMs + this.#stepMs, this.#terms.length > 0 && this.candidates.get(this.#leader)?.hasEnded !== true)
       this.#leader = claim.replica
-    } else if (this.#isPreferred(claim.replica, candidate, endMs)) this.#leader = claim.replica
+    } else if (this.#isPreferred(claim.replica, candidate, endMs, pair)) this.#leader = claim.replica
     this.#settle(this.#leader)
     for (const [replica, { newestMs }] of this.candidates) {
       if (replica === this.#leader) continue
@@ -162,9 +171,9 @@ export class TargetElection {
     return this.#terms.length === 0 || times.at(-1)! - endMs > afterSteps * this.#stepMs
   }
 
-  #isPreferred(replica: string, candidate: Candidate, endMs: number): boolean {
+  #isPreferred(replica: string, candidate: Candidate, endMs: number, pair: Pair): boolean {
     const isLeaderCutOff = this.candidates.get(this.#leader)?.isCutOff ?? false
-    if (candidate.isCutOff === isLeaderCutOff ? replica >= this.#leader : candidate.isCutOff) return false
+    if (candidate.isCutOff === isLeaderCutOff ? !pair.prefers(replica, this.#leader) : candidate.isCutOff) return false
     // Less than the lag of a failure, so that a server that has only just caught up does not lose the target again at once
     const lagMsMax = ((failoverMs(this.#stepMs) - this.#stepMs) * 2) / 3
     return candidate.steadyFromMs <= endMs && candidate.sampleMs >= endMs - lagMsMax
