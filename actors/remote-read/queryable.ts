@@ -1,6 +1,7 @@
 // Adds the series of the servers in `remote_read` to reads. Like Prometheus, it does not ask them for names and values of labels.
 import { nativeMatchers } from '../../src/promql/native-as-classic.ts'
 import type { Queryable } from '../query/queryable.ts'
+import { hintsOf } from './hints.ts'
 import type { RemoteRead } from './reader.ts'
 
 export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn' | 'read'>): Queryable {
@@ -10,11 +11,12 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
     pushdownFromMs: async (query) => (remote.isOn ? Infinity : inner.pushdownFromMs(query)),
     async leaves(stage, query, read) {
       if (!remote.isOn) return inner.leaves(stage, query, read)
-      const wanted = stage.leaves.map(({ matchers, startMs, endMs, grid, features }) => {
-        const own = { matchers, startMs, endMs, stepMs: grid.stepMs }
+      const wanted = stage.leaves.map((leaf) => {
+        const { matchers, startMs, endMs, features } = leaf
+        const own = { matchers, startMs, endMs, ...hintsOf(leaf) }
         // A leaf also gets the native histograms that it shows as classic ones, unless older nodes would return them unconverted
         const native = features.nativeAsClassic === true && query.plainLeaves !== true ? nativeMatchers(matchers) : null
-        return native === null ? [own] : [own, { ...own, matchers: native }]
+        return native === null ? [own] : [own, { matchers: native, startMs, endMs, stepMs: own.stepMs }]
       })
       const { series, warnings } = await remote.read(wanted.flat(), read.signal, read.span)
       read.note({ warnings })
@@ -24,7 +26,7 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
     async series(selection, read) {
       if (!remote.isOn) return inner.series(selection, read)
       const { startMs, endMs } = selection
-      const wanted = selection.matchers.map((matchers) => ({ matchers, startMs, endMs, stepMs: 0 }))
+      const wanted = selection.matchers.map((matchers) => ({ matchers, startMs, endMs, stepMs: 0, func: 'series' }))
       const [own, { series, warnings }] = await Promise.all([inner.series(selection, read), remote.read(wanted, read.signal)])
       read.note({ warnings })
       return [...own, ...series.flat().map(({ labels }) => labels)]

@@ -11,7 +11,7 @@ import type { Span } from '../../src/base/span.ts'
 import type { RemoteReadOptions } from '../../src/config/remote-config.ts'
 import { redactUrl } from '../../src/model/net/url.ts'
 import { labelPairs, withoutLabels, type Labels } from '../../src/model/labels.ts'
-import { equals, type Matcher } from '../../src/model/matcher.ts'
+import { equals } from '../../src/model/matcher.ts'
 import { SampleColumns } from '../../src/model/samples.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Http, HttpClient } from '../../src/ports/http.ts'
@@ -32,8 +32,6 @@ export type RemoteReadDependencies = Readonly<{
   localStartMs: () => Promise<number>
 }>
 
-/** The series and times that a leaf of a query reads. */
-export type Wanted = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; stepMs: number }>
 export type RemoteSeries = Readonly<{ series: readonly (readonly SeriesColumns[])[]; warnings: readonly string[] }>
 
 /** Limit of the size of a response. */
@@ -93,7 +91,7 @@ export class RemoteRead {
   }
 
   /** Errors become warnings. Throws only if the query's reservation was cancelled, for example to run it again with more memory. */
-  async read(wanted: readonly Wanted[], signal: Cancellation, within?: Span | null): Promise<RemoteSeries> {
+  async read(wanted: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<RemoteSeries> {
     const series = wanted.map((): SeriesColumns[] => [])
     const warnings: string[] = []
     const reads = Promise.all(
@@ -117,7 +115,7 @@ export class RemoteRead {
   }
 
   /** The leaves to request from an endpoint: those that have its `required_matchers`, and need samples that this server may lack. */
-  async #askedOf({ options }: Endpoint, wanted: readonly Wanted[]): Promise<(AskedQuery & { index: number; added: Set<string> })[]> {
+  async #askedOf({ options }: Endpoint, wanted: readonly AskedQuery[]): Promise<(AskedQuery & { index: number; added: Set<string> })[]> {
     const required = Object.entries(options.requiredMatchers)
     const localStartMs = options.readRecent ? Infinity : await this.#localStartMs()
     return wanted.flatMap((leaf, index) => {

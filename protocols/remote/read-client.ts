@@ -11,15 +11,21 @@ import { readHistogram } from './write-histogram.ts'
 
 const kinds: Readonly<Record<MatchKind, number>> = { '=': 0, '!=': 1, '=~': 2, '!~': 3 }
 
-/** `stepMs` is the interval between the samples that are needed: a receiver may omit others. */
-export type AskedQuery = ReadQuery & Readonly<{ stepMs: number }>
+/**
+ * `stepMs` is the interval between the samples that are needed: a receiver may omit others. `func` is the function or aggregation that gets
+ * them, with its `grouping`, which is a list for `by` or else for `without`. `rangeMs` is that of a range selector.
+ */
+export type ReadHints = Readonly<{ stepMs: number; func?: string; grouping?: readonly string[]; by?: boolean; rangeMs?: number }>
+export type AskedQuery = ReadQuery & ReadHints
 
 const requestType = protoFile(`
   message ReadRequest { repeated Query queries = 1; repeated ResponseType accepted_response_types = 2; }
   enum ResponseType { SAMPLES = 0; STREAMED_XOR_CHUNKS = 1; }
   message Query { int64 start_ms = 1; int64 end_ms = 2; repeated Matcher matchers = 3; Hints hints = 4; }
   message Matcher { int32 type = 1; string name = 2; string value = 3; }
-  message Hints { int64 step_ms = 1; int64 start_ms = 3; int64 end_ms = 4; }
+  message Hints {
+    int64 step_ms = 1; string func = 2; int64 start_ms = 3; int64 end_ms = 4; repeated string grouping = 5; bool by = 6; int64 range_ms = 7;
+  }
 `)('ReadRequest')
 
 /** Returns the compressed request, which prefers chunks to samples. */

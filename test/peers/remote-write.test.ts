@@ -83,6 +83,7 @@ remote_write:
     const reader = await start(reading)
     expect(await lines(reader, '{site="here"}[10m]')).toEqual(expected)
     expect(await reader.value('count(hits_total)', time)).toBe(1)
+    expect(await reader.api('series', { 'match[]': '{site="here"}' })).toHaveLength(8)
     await reader.stop()
     reading.remove()
     expect(await ours.stop()).toBe(0)
