@@ -255,7 +255,7 @@ export class ShardSender {
       log: own,
       positions,
       announced: () => this.#announced(),
-      decisions: (_, from) => workers.requestOwner(shard, operations.decisions, { shard, from }),
+      decisions: (_, from) => workers.decisions(shard, from),
       bounds: { ...defaultBounds, bytesMax: defaultBounds.bytesMax / shards, newBaseBytes, newBaseAgeMs },
     })
     this.#state = { kind: 'sending', remoteWrite: sender, positions, log: own }

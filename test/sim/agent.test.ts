@@ -49,7 +49,7 @@ scrape_configs: [{job_name: app, static_configs: [{targets: ['app:80']}]}]
   await clock.advance(30_000)
   await Promise.all(received)
   const exemplars = appender.batches.flatMap((batch) => batch.exemplars ?? [])
-  expect(exemplars[0]).toMatchObject({ labels: ['trace_id', 'abc'], value: 1 })
+  expect(exemplars).toMatchObject([{ labels: ['trace_id', 'abc'], value: 1 }])
   await world.run(roles.stop())
   await world.run(storage.close())
   await roles.close()

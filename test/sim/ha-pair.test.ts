@@ -114,6 +114,8 @@ it.each(seeds)('seed %i, NATS is down for 90 s', async (seed) => {
     await clock.sleep(90_000)
     nats.setDown(false)
   }
-  for (const { stored } of await live(seed, ['a', 'b', 'c'], outage, { failing: false }))
+  for (const { stored, passedOn } of await live(seed, ['a', 'b', 'c'], outage, { failing: false })) {
     expect(flawsOf(stored).gapMs).toBeLessThanOrEqual(6 * stepMs)
+    expect(passedOn.toSorted((a, b) => a - b)).toEqual(stored.map(({ timeMs }) => timeMs))
+  }
 })

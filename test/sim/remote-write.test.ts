@@ -32,6 +32,7 @@ class Life {
   requests = 0
   /** As Prometheus does, the receiver refuses all of a request that has a sample it has, or an older one. */
   isStrict = false
+  addsRejected = false
   answer: (headers: Readonly<Record<string, string>>) => { status: number; headers?: Record<string, string>; delayMs?: number } = () => ({
     status: 204,
   })
@@ -44,9 +45,14 @@ class Life {
   #receiver
   readonly #seed: number
 
-  constructor(seed = 1) {
+  constructor(seed = 1, options = {}) {
     this.#seed = seed
-    this.world = new StorageWorld(simulatedDisk(seededRng(seed)), 1_700_000_000_000, { ...smallWorld, shards: 2, chunkRangeMs: 7_200_000 })
+    this.world = new StorageWorld(simulatedDisk(seededRng(seed)), 1_700_000_000_000, {
+      ...smallWorld,
+      shards: 2,
+      chunkRangeMs: 7_200_000,
+      ...options,
+    })
   }
 
   async start(text: string | null = ''): Promise<void> {
@@ -73,7 +79,7 @@ class Life {
       log: this.#storage.log,
       metadata: async () => [{ family: 'load', type: 'gauge', help: 'How much.' }],
       announced: (shard) => this.#storage.workers.requestOwner(shard, operations.announced, { shard }),
-      decisions: (shard, from) => this.#storage.workers.requestOwner(shard, operations.decisions, { shard, from }),
+      decisions: this.#storage.workers.decisions,
       dataDirectory: '/data', disk, clock, http: this.#network.http('sender'), metrics: this.metrics, logger, userAgent: 'test', flushDeadlineMs: 60_000,
       ...(this.bounds !== undefined && { bounds: this.bounds }),
     }) // prettier-ignore
@@ -87,19 +93,6 @@ class Life {
     const newest = new Map<string, number>()
     for (const line of this.received.samples) newest.set(...timeOf(line))
     return told.samples.map(timeOf).every(([series, time]) => time > (newest.get(series) ?? 0))
-  }
-
-  /** As `kill -9`: what was written stays, synced or not. */
-  async kill(): Promise<void> {
-    const { disk } = this.world
-    const directory = '/data/promhive/remote-write'
-    for (const name of disk.list(directory)) {
-      const file = disk.open(`${directory}/${name}`, 'append')
-      file.syncNow()
-      file.close()
-    }
-    disk.syncDirectory(directory)
-    this.world.crash()
   }
 
   /** @param text more of the entry; null: there is none. */
@@ -121,8 +114,19 @@ class Life {
       this.#handles.forEach((_, series) =>
         this.appended.push(`{__name__="load", host="h${series}", site="x"} ${values[series]} @${timeMs}`),
       )
+      if (this.addsRejected) await this.#appendRejected(timeMs)
       await clock.advance(1000)
     }
+  }
+
+  /** A second value for one time, a sample out of order, and the first sample of a series, which is out of bounds. */
+  async #appendRejected(timeMs: number): Promise<void> {
+    const { appender } = this.#storage
+    const handles = Uint32Array.of(this.#handles[0]!, this.#handles[1]!, appender.open(['__name__', 'old']))
+    const times = Float64Array.of(timeMs, timeMs - 1, timeMs - 7_200_000)
+    const result = await this.world.run(appender.append({ handles, values: new Float64Array(3).fill(-1), times, timeMs, length: 3 }))
+    expect(result).toMatchObject({ duplicate: 1, outOfOrder: 1, outOfBounds: 1 })
+    appender.release(handles[2]!)
   }
 
   async stop(): Promise<void> {
@@ -203,10 +207,10 @@ describe('remote write', () => {
     await life.stop()
   })
 
-  it.each(variants([1, 2, 3, 4, 5, 6], 2))('killed again and again, seed %i: nothing is lost', async (seed) => {
+  it.each(variants([1, 2, 3, 4, 5, 6], 2))('the power fails again and again, seed %i: nothing is lost', async (seed) => {
     const rng = seededRng(seed)
     const life = new Life(seed)
-    life.isStrict = true
+    life.isStrict = life.addsRejected = true
     const options = `, queue_config: {min_shards: ${1 + rng.below(4)}, max_samples_per_send: ${5 + rng.below(40)}, batch_send_deadline: 2s}`
     for (let lives = 0; lives < 5; lives++) {
       await life.start(options)
@@ -214,13 +218,34 @@ describe('remote write', () => {
       life.answer = () => ({ status: isAway || rng.chance(0.2) ? 503 : 204, delayMs: rng.below(1_500) })
       await life.live(3 + rng.below(12))
       await life.world.clock.advance(rng.below(3_000))
-      await life.kill()
+      life.world.crash()
     }
     life.answer = () => ({ status: 204 })
     await life.start(options)
     await life.world.clock.advance(60_000)
     expect(life.errors).toEqual([])
     expect(life.bySeries(life.received.samples)).toEqual(life.bySeries(life.appended))
+    await life.stop()
+  })
+
+  it('a backlog that outlasts snapshots and restarts has no rejected sample, and its decisions go with the log', async () => {
+    const life = new Life(1, { holdLog: true })
+    const files = () => life.world.files().filter((path) => path.includes('decisions-'))
+    life.addsRejected = true
+    life.answer = () => ({ status: 503 })
+    for (const end of ['stop', 'crash', 'stop']) {
+      await life.start()
+      await life.live(20)
+      if (end === 'stop') await life.stop()
+      else life.world.crash()
+    }
+    const kept = files()
+    life.answer = () => ({ status: 204 })
+    await life.start()
+    for (let i = 0; i < 3; i++) await life.live(10).then(() => life.world.clock.advance(5 * minute))
+    expect(life.bySeries(life.received.samples)).toEqual(life.bySeries(life.appended))
+    expect(kept.length).toBeGreaterThan(3)
+    expect(files().filter((path) => kept.includes(path))).toEqual([])
     await life.stop()
   })
 

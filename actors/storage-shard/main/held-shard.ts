@@ -12,6 +12,8 @@ export type HeldShard = {
   state: Readonly<{ kind: 'opening' | 'open' | 'joining' }>
   /** Offset of the last applied record. */
   applied: number
+  /** The records from this offset to `applied` are known to have had all their entries stored in order. */
+  storedFrom: number
   /** First offset of the log that the shard follows; null until the shard is open. */
   log: number | null
   /** The modulus of the shard (protocols/bus/shard-numbers.ts). A lower bound until the shard is open. */
@@ -30,6 +32,7 @@ export function newShard(shard: number, shardsTotal: number): HeldShard {
   return {
     state: { kind: 'opening' },
     applied: 0,
+    storedFrom: Infinity,
     log: null,
     modulus,
     splitsFrom: null,

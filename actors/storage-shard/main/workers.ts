@@ -8,6 +8,7 @@ import { backOffMs, restartDefault } from '../../runtime/back-off.ts'
 import { close, newShard, noteApplied, type HeldShard } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
 import { closeWorker, operations, type Operation, type SeriesHolders } from '../shared/operations.ts'
+import type { DecisionRange } from '../shared/decisions.ts'
 import type { ReplicaPosition } from './other-replicas.ts'
 import { WorkerOutbox } from './worker-outbox.ts'
 import { foreignBlocksWorker, type FromWorker, type WorkerSetup, type ToWorker } from '../shared/worker-protocol.ts'
@@ -263,6 +264,7 @@ export class StorageWorkers {
         if (held !== undefined) {
           held.state = { kind: 'open' }
           held.applied = message.applied
+          held.storedFrom = Infinity
           held.log = message.log
           held.modulus = message.modulus
           held.onOpened()
@@ -277,14 +279,16 @@ export class StorageWorkers {
         running.leaving.delete(message.shard)
         return
       case 'applied': {
-        const { offsets, refusals, recordBytes = 0 } = message
+        const { offsets, refusals, areStored, recordBytes = 0 } = message
         running.outbox.applied(recordBytes)
         for (let i = 0; i < offsets.length; i += 3) {
           const shard = offsets[i]!
           const offset = offsets[i + 1]!
-          noteApplied(running.shards.get(shard), offset)
+          const held = running.shards.get(shard)
+          if (held !== undefined) held.storedFrom = areStored?.[i / 3] === true ? Math.min(held.storedFrom, offset) : Infinity
+          noteApplied(held, offset)
           if (this.replay.done < this.replay.total) this.replay.done++
-          this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!, running.shards.get(shard)?.modulus ?? 1)
+          this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!, held?.modulus ?? 1)
         }
         return
       }
@@ -365,6 +369,13 @@ export class StorageWorkers {
   requestOwner<Q, A>(shard: number, operation: Operation<Q, A>, request: Q): Promise<A> {
     this.sendDeferred([shard])
     return this.request(this.#workerOf(shard).index, operation, request)
+  }
+
+  /** The result of `operations.decisions`. Usually the acks have shown it, which saves waking the worker. */
+  readonly decisions = async (shard: number, from: number): Promise<DecisionRange | null> => {
+    const held = this.#workerOf(shard).shards.get(shard)
+    if (held !== undefined && held.storedFrom <= from && from <= held.applied) return { until: held.applied, records: [] }
+    return this.requestOwner(shard, operations.decisions, { shard, from })
   }
 
   /** Sends a request to every worker. The responses are in the order of the workers. */

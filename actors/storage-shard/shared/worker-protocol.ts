@@ -138,6 +138,8 @@ export type FromWorker =
       kind: 'applied'
       offsets: Float64Array
       refusals: ReadonlyMap<number, Uint32Array> | null
+      /** For each record, whether all its entries were stored in order. */
+      areStored?: readonly boolean[]
       headBytes?: number
       recordBytes?: number
     }>

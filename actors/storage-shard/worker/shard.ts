@@ -104,11 +104,13 @@ export class Shard {
   /**
    * Applies one record and adds the results of its samples to `counts` (see `counted`). Rejected samples are
    * appended to `refusals`, see readRefusals; histograms are indexed after the floats. A record that is not a batch is counted and skipped.
+   * Returns false if any entry was dropped or late.
    */
-  apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): void {
+  apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): boolean {
     this.#apply(offset, publisherId, sequence, bytes, counts, refusals)
     const decisions = this.ingester.takeDecisions()
     this.decisions?.add(offset, decisions)
+    return decisions === null
   }
 
   #apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): void {
@@ -170,7 +172,7 @@ export class Shard {
       const isTaken = series >= 0 && (replica === 0 || replica === this.head.replicas.active(series))
       const { appended } = ring
       if (isTaken && !ring.add(series, exemplar, batch.appendedMs)) counts[counted.exemplarsOutOfOrder]!++
-      // An agent stores no exemplars, but sends them
+      // Without exemplar storage, remote write passes on all of them
       if (!isTaken || (ring.capacity > 0 && ring.appended === appended))
         this.ingester.decide(batch, batch.length + batch.histograms.length + i, decision.dropped)
     })

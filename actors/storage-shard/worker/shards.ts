@@ -211,6 +211,7 @@ export class WorkerShards {
     let refused: Map<number, Uint32Array> | null = null
     const counts = new Float64Array(countsLength)
     const refusals: number[] = []
+    const areStored: boolean[] = []
     records.forEach((record, i) => {
       const shard = this.#of(record.shard)
       assert(record.offset === shard.applied + 1, `shard ${shard.id}: record ${record.offset} follows ${shard.applied}`)
@@ -218,7 +219,7 @@ export class WorkerShards {
       const before = sum(counts)
       const created = shard.head.seriesCreated
       const { histogramsAppended, replicaDuplicates } = shard.ingester
-      shard.apply(record.offset, record.publisher, record.sequence, record.bytes, counts, refusals)
+      areStored[i] = shard.apply(record.offset, record.publisher, record.sequence, record.bytes, counts, refusals)
       this.counters.histogramsAppended += shard.ingester.histogramsAppended - histogramsAppended
       this.counters.replicaDuplicates += shard.ingester.replicaDuplicates - replicaDuplicates
       schedule.applied(record.shard, sum(counts) - before, shard.head.seriesCreated - created)
@@ -236,7 +237,7 @@ export class WorkerShards {
         cuts.removeUnused(shard, !this.#caughtUp.has(shard.id), [...this.#deps.shards.values()])
     })
     for (let i = 0; i < countsLength; i++) this.counters.totals[i]! += counts[i]!
-    send({ kind: 'applied', offsets, refusals: refused, headBytes: headBytes(this.#deps.head), recordBytes })
+    send({ kind: 'applied', offsets, refusals: refused, areStored, headBytes: headBytes(this.#deps.head), recordBytes })
   }
 }
 

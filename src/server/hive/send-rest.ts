@@ -23,7 +23,7 @@ export async function sendRest({ flags, dataDirectory }: Settings, { config }: L
   const remoteWrite = new RemoteWrite({
     log,
     announced: (shard) => workers.requestOwner(shard, operations.announced, { shard }),
-    decisions: (shard, from) => workers.requestOwner(shard, operations.decisions, { shard, from }),
+    decisions: workers.decisions,
     metadata: () => Promise.resolve([]),
     dataDirectory,
     disk,

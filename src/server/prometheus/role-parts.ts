@@ -248,7 +248,7 @@ export function createScrapes({ settings, storage, ports, runtime, loaded }: Rol
       metadataRelabeling: features.has('metadata-relabeling'),
       zstd: features.has('zstd-scrape'),
       openMetrics2: features.has('openmetrics2'),
-      // An agent stores no exemplars, but sends them
+      // An agent sends exemplars without the feature flag
       exemplarStorage: features.has('exemplar-storage') || settings.isAgent,
       timestampToleranceMs: timestampToleranceOf(settings),
     },
@@ -299,7 +299,7 @@ export function createRemoteWrite(
         ...remoteWrite,
         log: storage.log,
         announced: (shard) => storage.workers.requestOwner(shard, operations.announced, { shard }),
-        decisions: (shard, from) => storage.workers.requestOwner(shard, operations.decisions, { shard, from }),
+        decisions: storage.workers.decisions,
       })
 }
 

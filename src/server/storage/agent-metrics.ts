@@ -20,7 +20,7 @@ const zeros: readonly (readonly [kind: 'gauge' | 'counter', name: string, help: 
   ['counter', 'checkpoint_creations_total', 'Total number of checkpoint creations attempted.'],
 ]
 
-/** @param storage metrics of the same moment. @param exemplarsAppended number of exemplars in the log, because an agent stores none. */
+/** @param storage metrics of the same moment. @param exemplarsAppended number of exemplars in the log. */
 export function agentMetrics(storage: readonly MetricFamily[], exemplarsAppended: number): MetricFamily[] {
   const byName = new Map(storage.map((family) => [family.name, family]))
   const renamed = sameNumbers.flatMap(([agent, own]) => {

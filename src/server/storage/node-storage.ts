@@ -51,7 +51,8 @@ export function openNodeStorage(
       samplesPerChunk: flags['storage.tsdb.samples-per-chunk'],
       chunkRangeMs: isAgent ? agentRangeMs : flags['storage.tsdb.min-block-duration'],
       forgetsChunks: isAgent,
-      exemplarsMax: features.has('exemplar-storage') ? Math.max(0, loaded.config.storage.exemplarsMax) : 0,
+      // An agent keeps exemplars only to recognize repeated ones, which it must not send again
+      exemplarsMax: isAgent || features.has('exemplar-storage') ? Math.max(0, loaded.config.storage.exemplarsMax) : 0,
       wholeBlocksDirectory: flags['storage.whole-blocks.path'],
       holdLog: loaded.config.remoteWrite.length > 0,
       lockFile: !flags[isAgent ? 'storage.agent.no-lockfile' : 'storage.tsdb.no-lockfile'],

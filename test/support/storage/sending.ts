@@ -4,6 +4,7 @@ import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
 import { DecisionJournal } from '../../../actors/storage-shard/worker/ingest/decision-journal.ts'
 import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
 import { markClockCheck, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { unsnappy } from '../../../protocols/remote/snappy.ts'
 import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
@@ -22,7 +23,7 @@ import { RecordingAppender } from '../remote-write.ts'
 export const url = 'http://receiver/'
 
 /** The log has one series, `m`, with ref 0. `more` replaces dependencies of the sender. */
-export function sending(more = {}) {
+export function sending(more = {}, { isAgent = false, windowMs = 0 } = {}) {
   const clock = simulatedClock(1.7e12)
   const records = []
   const received = new RecordingAppender()
@@ -35,7 +36,7 @@ export function sending(more = {}) {
     async *read(_, from) { yield* records.slice(from - 1) },
   } // prettier-ignore
   const disk = simulatedDisk(seededRng(1))
-  const head = new Head(new ChunkStore(disk, () => '', Infinity), { samplesPerChunk: 120, chunkRangeMs: 7_200_000 })
+  const head = new Head(new ChunkStore(disk, () => '', Infinity), { samplesPerChunk: 120, chunkRangeMs: 7_200_000, forgetsChunks: isAgent })
   const shard = new Shard(0, head, new ExemplarRing(10), logger)
   shard.decisions = new DecisionJournal(disk, '/shard', logger)
   const remote = new RemoteWrite({
@@ -52,6 +53,9 @@ export function sending(more = {}) {
     received,
     metrics,
     isDown: (_headers) => false,
+    /** The receiver refuses a whole request that has this text. */
+    refused: null,
+    requests: 0,
     /** Loads a configuration with these entries of `remote_write`. */
     async apply(...entries) {
       const files = memoryFiles({ '/p.yml': JSON.stringify({ remote_write: entries }) })
@@ -62,7 +66,7 @@ export function sending(more = {}) {
     /** Logs a sample that was taken and written at `timeMs`, and leaves time to send it. */
     async append(value: number, timeMs = clock.nowMs()) {
       builder.add(0, timeMs, value)
-      const [offset, bytes] = [records.length + 1, builder.encode(timeMs)]
+      const [offset, bytes] = [records.length + 1, builder.encode(timeMs, windowMs)]
       markClockCheck(bytes)
       records.push({ offset, publisher: 1, sequence: 2 * offset, bytes })
       shard.apply(offset, 1, 2 * offset, bytes, new Float64Array(countsLength), [])
@@ -74,6 +78,8 @@ export function sending(more = {}) {
   }
   network.serve('receiver', async ({ headers, body }) => {
     if (world.isDown(headers)) return { status: 503 }
+    world.requests++
+    if (world.refused !== null && Buffer.from(unsnappy(body, 1 << 24)).includes(world.refused)) return { status: 400 }
     const { status, written } = await receiver.receive(receiver.accept(headers['content-type'], headers['content-encoding']), body)
     return { status, headers: { 'x-prometheus-remote-write-samples-written': String(written?.samples ?? 0) } }
   })

@@ -1,0 +1,78 @@
+// Remote write sends what the shard has accepted, and a sample that the receiver may refuse costs no other one.
+import { expect, it } from 'vitest'
+import { labelBytes } from '../../../src/model/label-bytes.ts'
+import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
+import { resumed, sending, url } from '../../support/storage/sending.ts'
+
+const hourMs = 3_600_000
+const unknown = { decisions: async () => ({ until: Infinity, records: null }) }
+
+/** Logs three records with a current sample of `m`. The second also has samples of `other` with these ages, which are their values. */
+async function withOther(world, agesMs: number[]) {
+  await world.apply({ url })
+  const nowMs = world.clock.nowMs()
+  await world.append(1)
+  world.builder.announce(1, labelBytes(['__name__', 'other']))
+  for (const ageMs of agesMs) world.builder.add(1, nowMs - ageMs, ageMs)
+  await world.append(2)
+  await world.append(3)
+  await world.stop()
+  expect(world.values('"m"')).toEqual([1, 2, 3])
+  return world.values('other')
+}
+
+it.each([
+  [{}, [hourMs + 1, hourMs, 5, 5, 6], [hourMs, 5]],
+  [{ windowMs: 2 * hourMs }, [5, 2 * hourMs + 1, 2 * hourMs, 6, 6], [5, 2 * hourMs, 6]],
+  [{ isAgent: true }, [9 * hourMs], [9 * hourMs]],
+  [{ isAgent: true }, [5, 5, 6], [5]],
+  [{ isAgent: true, windowMs: 10 }, [100, 110, 109], [100, 109]],
+])('a storage with %j and samples of the ages %j', async (storage, agesMs, expected) => {
+  expect(await withOther(sending({}, storage), agesMs)).toEqual(expected)
+})
+
+it.each([
+  ['is late', {}, { windowMs: 3 * hourMs }, 2 * hourMs],
+  ['is old, but in order', {}, {}, hourMs],
+  ['was logged by release 0.3', unknown, {}, 0],
+])('a receiver refuses a sample that %s', async (_, more, storage, ageMs) => {
+  expect(await withOther(Object.assign(sending(more, storage), { refused: 'other' }), [ageMs])).toEqual([])
+})
+
+it.each([
+  ['current samples are not sent again', {}, 100, 1],
+  ['a backlog of release 0.3 is split', unknown, 100, 199],
+])('if the receiver refuses everything, %s', async (_, more, samples, requests) => {
+  const world = Object.assign(sending(more), { refused: '__name__' })
+  await world.apply({ url })
+  for (let i = samples - 1; i > 0; i--) world.builder.add(0, world.clock.nowMs() - i, i)
+  await world.append(0)
+  await world.stop()
+  expect(world.requests).toBe(requests)
+})
+
+it('sends neither a rejected histogram nor a repeated exemplar', async () => {
+  const world = sending()
+  await world.apply({ url, send_exemplars: true, send_native_histograms: true })
+  const nowMs = world.clock.nowMs()
+  world.builder.announce(1, labelBytes(['__name__', 'h']))
+  for (const [ageMs, value] of [[5, 1], [6, 1], [4, 2]]) {
+    world.builder.addHistogram({ ref: 1, timeMs: nowMs - ageMs, startTimeMs: 0, histogram: { ...staleHistogram, sum: 1 } })
+    world.builder.addExemplar({ ref: 0, labels: ['id', 'a'], value, timeMs: 0, hasTime: false })
+    await world.append(0)
+  } // prettier-ignore
+  await world.stop()
+  const all = (kind: string) => world.received.batches.flatMap((batch) => batch[kind] ?? [])
+  expect(all('histograms').map(({ timeMs }) => nowMs - timeMs)).toEqual([5, 4])
+  expect(all('exemplars').map(({ value }) => value)).toEqual([1, 2])
+})
+
+it('an endpoint keeps the position that release 0.3 stored under its unredacted URL', async () => {
+  const secret = 'http://me@corp:pw@receiver/'
+  const positions = resumed([[2, 0]])
+  const world = sending({ positions: { ...positions, read: () => new Map([[secret, positions.read().get(url)]]) } })
+  for (const value of [1, 2, 3]) await world.append(value)
+  await world.apply({ url: secret })
+  await world.stop()
+  expect(world.values()).toEqual([2, 3])
+})
