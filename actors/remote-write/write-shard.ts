@@ -196,9 +196,15 @@ export class WriteShard {
 
   /** Returns false if the write shard ends before the request may be sent. */
   async #mayBegin(): Promise<boolean> {
+    const { clock, metrics, onSend } = this.#deps
     for (;;) {
-      const mayBegin = this.#deps.onSend()
-      if (mayBegin === undefined || (await mayBegin)) return true
+      const startedMs = clock.monotonicMs()
+      const mayBegin = onSend()
+      if (mayBegin === undefined || (await mayBegin)) {
+        // A slow disk calls for more write shards, just as a slow receiver does.
+        metrics.outMs += clock.monotonicMs() - startedMs
+        return true
+      }
       if (this.#stopping) return false
     }
   }

@@ -22,7 +22,7 @@ const log = {
 
 it.each([1, 100])('a second restart does not resend acknowledged samples, with max_samples_per_send: %i', async (size) => {
   const run = async (positions, isDown: boolean): Promise<number[]> => {
-    const world = sending({ log, positions })
+    const world = sending({ log, positions, decisions: async () => ({ until: 1, records: [] }) })
     world.isDown = () => isDown
     await world.apply({ url, queue_config: { max_samples_per_send: size } })
     await world.stop()
@@ -33,4 +33,17 @@ it.each([1, 100])('a second restart does not resend acknowledged samples, with m
   await run(first, true)
   const { done, sending: to } = first.notes.at(-1)
   expect(await run(resumed(done, to), false)).toEqual([0])
+})
+
+it('an endpoint adds write shards if storing its position is too slow for one', async () => {
+  const world = sending({ positions: { ...resumed([[1, 0]]), note: () => world.clock.sleep(500).then(() => true) } })
+  await world.apply({ url, queue_config: { max_samples_per_send: 1 } })
+  for (let ref = 1; ref < 40; ref++) world.builder.announce(ref, labelBytes(['__name__', `m${ref}`]))
+  for (let round = 0; round < 20; round++) {
+    for (let ref = 1; ref < 40; ref++) world.builder.add(ref, world.clock.nowMs(), round)
+    await world.append(round)
+  }
+  await world.stop()
+  // One write shard would have sent 400.
+  expect(world.values().length).toBeGreaterThan(700)
 })
