@@ -35,7 +35,8 @@ export function authenticator(credentials: NatsCredentials): Authenticator | nul
     }
     case 'jwt': {
       const file = rereadable(credentials.file, 'NATS credentials', /BEGIN NATS USER JWT[\s\S]*BEGIN USER NKEY SEED/)
-      return credsAuthenticator(() => Buffer.from(file()))
+      // The client's parser needs every line to end with a bare line feed.
+      return credsAuthenticator(() => Buffer.from(`${file().replaceAll('\r', '')}\n`))
     }
   }
 }

@@ -5,7 +5,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:
 import { text } from 'node:stream/consumers'
 import { expect, it, onTestFinished } from 'vitest'
 import { nodeSockets } from '../../src/ports/node/sockets.ts'
-import { hasIpv6 } from '../support/connections.ts'
+import { hasIpv6 } from '../support/net/connections.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'
 import { node, root, ServerHome } from '../support/server.ts'

@@ -10,7 +10,7 @@ import { nodeHttp } from '../../src/ports/node/http/http.ts'
 import { nodeKafkaProducer } from '../../src/ports/node/kafka.ts'
 import { nodeMail } from '../../src/ports/node/mail.ts'
 import { nodeSockets } from '../../src/ports/node/sockets.ts'
-import { rows, serveRow, writeCertificates, type Greeting, type Row } from '../support/connections.ts'
+import { rows, serveRow, writeCertificates, type Greeting, type Row } from '../support/net/connections.ts'
 import { natsOptions } from '../support/nats/hive.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 

@@ -43,6 +43,7 @@ export const faultTests = [
   'test/{sim,e2e}/secrets.test.ts',
   'test/e2e/{saved-rules,mimirtool-requests}.test.ts',
   'test/sim/hive-sending.test.ts',
+  'test/{e2e/host,peers/connections}.test.ts',
   'test/fuzz/*.test.ts',
   'test/twin/{twin,pair}.test.ts',
   'test/sim/{hive-foreign-blocks,promql-scripts}.test.ts',

@@ -17,7 +17,7 @@ it.each([
   ['a JWT and a seed', block('NATS USER JWT', 'a.b.c') + block('USER NKEY SEED', seed)],
 ])('reads %s, also as Windows saves it', (_, text) => {
   const marked = `\ufeff${text.replaceAll('\n', '\r\n')}`
-  for (const content of [text, marked, Buffer.from(marked, 'utf16le')]) {
+  for (const content of [text, text.trim(), marked, Buffer.from(marked, 'utf16le')]) {
     writeFileSync(`${path}/user`, content)
     expect(authenticator(credentialsOfFile(`${path}/user`))!('nonce')).toMatchObject({ nkey: user.getPublicKey() })
   }
