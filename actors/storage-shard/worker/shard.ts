@@ -171,7 +171,7 @@ export class Shard {
       const replica = publisher.replicas?.[exemplar.ref] ?? 0
       const isTaken = series >= 0 && (replica === 0 || replica === this.head.replicas.active(series))
       const { appended } = ring
-      if (isTaken && !ring.add(series, exemplar, batch.appendedMs)) counts[counted.exemplarsOutOfOrder]!++
+      if (isTaken && !ring.add(series, exemplar, batch.appendedMs, batch.outOfOrderWindowMs)) counts[counted.exemplarsOutOfOrder]!++
       // Without exemplar storage, remote write passes on all of them
       if (!isTaken || (ring.capacity > 0 && ring.appended === appended))
         this.ingester.decide(batch, batch.length + batch.histograms.length + i, decision.dropped)
@@ -257,7 +257,8 @@ export class Shard {
     this.totals.set(state.totals)
     this.limiter.restore(state.limiter, state.maxTime)
     for (const { id, ...publisher } of state.publishers) this.publishers.set(id, publisher)
-    for (const { series, exemplar } of state.exemplars) this.#exemplars.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs)
+    for (const { series, exemplar } of state.exemplars)
+      this.#exemplars.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs, Infinity)
   }
 
   /** The state of the shard, as a snapshot keeps it. */

@@ -8,8 +8,8 @@ export class ExemplarRing {
   #entries: (Entry | undefined)[]
   #next = 0
   #size = 0
-  /** Newest exemplar by series. */
-  readonly #newest = new Map<number, Exemplar>()
+  /** The newest exemplar of each series, and the times of all, by which a repeated late one is recognized. */
+  readonly #bySeries = new Map<number, { newest: Exemplar; readonly times: Set<number> }>()
   appended = 0
   outOfOrder = 0
 
@@ -33,24 +33,35 @@ export class ExemplarRing {
   }
 
   get series(): number {
-    return this.#newest.size
+    return this.#bySeries.size
   }
 
   /**
-   * Returns false if the exemplar is older than the newest one of its series. Accepts a repeated exemplar without storing it, and likewise
-   * one with a repeated label name.
+   * Returns false if the exemplar is older than the newest one of its series by `windowMs` or more. Accepts a repeated exemplar without
+   * storing it, and likewise one with a repeated label name.
    */
-  add(series: number, given: Readonly<{ labels: Labels; value: number; timeMs: number; hasTime: boolean }>, nowMs: number): boolean {
+  add(
+    series: number,
+    given: Readonly<{ labels: Labels; value: number; timeMs: number; hasTime: boolean }>,
+    nowMs: number,
+    windowMs = 0,
+  ): boolean {
     if (this.#entries.length === 0) return true
     const exemplar: Exemplar = { labels: given.labels, value: given.value, timeMs: given.hasTime ? given.timeMs : given.timeMs || nowMs }
-    const newest = this.#newest.get(series)
-    if (newest !== undefined) {
+    const known = this.#bySeries.get(series)
+    if (known !== undefined) {
+      const { newest, times } = known
       if (newest.timeMs === exemplar.timeMs && Object.is(newest.value, exemplar.value) && labelsEqual(newest.labels, exemplar.labels))
         return true
       // An exemplar without a time is scraped again and again until its value changes
       if (!given.hasTime && Object.is(newest.value, exemplar.value) && labelsEqual(newest.labels, exemplar.labels)) return true
+      const isLate = exemplar.timeMs < newest.timeMs && exemplar.timeMs > newest.timeMs - windowMs
+      if (isLate && times.has(exemplar.timeMs)) return true
       // Those of one millisecond need an order too, or each scrape of a native histogram would store them all again
-      if ((exemplar.timeMs - newest.timeMs || exemplar.value - newest.value || compareLabels(exemplar.labels, newest.labels)) < 0) {
+      if (
+        !isLate &&
+        (exemplar.timeMs - newest.timeMs || exemplar.value - newest.value || compareLabels(exemplar.labels, newest.labels)) < 0
+      ) {
         this.outOfOrder++
         return false
       }
@@ -58,12 +69,24 @@ export class ExemplarRing {
     if (hasRepeatedName(exemplar.labels)) return true
     const replaced = this.#entries[this.#next]
     if (replaced === undefined) this.#size++
-    else if (this.#newest.get(replaced.series) === replaced.exemplar) this.#newest.delete(replaced.series)
-    this.#entries[this.#next] = { series, exemplar }
-    this.#newest.set(series, exemplar)
-    this.#next = (this.#next + 1) % this.#entries.length
+    else {
+      const ofReplaced = this.#bySeries.get(replaced.series)
+      if (ofReplaced?.newest === replaced.exemplar) this.#bySeries.delete(replaced.series)
+      else ofReplaced?.times.delete(replaced.exemplar.timeMs)
+    }
+    this.#push({ series, exemplar })
     this.appended++
     return true
+  }
+
+  #push(entry: Entry): void {
+    const { series, exemplar } = entry
+    this.#entries[this.#next] = entry
+    this.#next = (this.#next + 1) % this.#entries.length
+    const known = this.#bySeries.get(series) ?? { newest: exemplar, times: new Set<number>() }
+    if (exemplar.timeMs >= known.newest.timeMs) known.newest = exemplar
+    known.times.add(exemplar.timeMs)
+    this.#bySeries.set(series, known)
   }
 
   /** Exemplars of the wanted series in [startMs, endMs], by series, oldest first. */
@@ -79,10 +102,11 @@ export class ExemplarRing {
       if (list === undefined) out.set(entry.series, [exemplar])
       else list.push(exemplar)
     }
+    for (const list of out.values()) list.sort((a, b) => a.timeMs - b.timeMs)
     return out
   }
 
-  /** All exemplars with their series, oldest first, for snapshots. */
+  /** All exemplars with their series, in the order of their arrival, for snapshots. */
   *entries(): Generator<Entry> {
     const n = this.#entries.length
     for (let i = 0; i < n; i++) {
@@ -99,7 +123,7 @@ export class ExemplarRing {
       this.#entries[i] = undefined
       this.#size--
     }
-    for (const one of series) this.#newest.delete(one)
+    for (const one of series) this.#bySeries.delete(one)
   }
 
   /** Keeps as many of the newest exemplars as fit. */
@@ -108,12 +132,8 @@ export class ExemplarRing {
     this.#entries = new Array<Entry | undefined>(Math.max(0, capacity))
     this.#next = 0
     this.#size = entries.length
-    this.#newest.clear()
+    this.#bySeries.clear()
     if (capacity <= 0) return
-    for (const entry of entries) {
-      this.#entries[this.#next] = entry
-      this.#newest.set(entry.series, entry.exemplar)
-      this.#next = (this.#next + 1) % this.#entries.length
-    }
+    for (const entry of entries) this.#push(entry)
   }
 }

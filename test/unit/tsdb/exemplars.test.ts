@@ -14,3 +14,10 @@ it('stores exemplars of one millisecond once, however often they are scraped', (
     for (const [id, value] of [1, 2, 2].entries()) ring.add(1, { labels: ['id', String(id)], value, timeMs: 5, hasTime: true }, 0)
   expect(ring.size).toBe(3)
 })
+
+it('keeps a late exemplar within the out-of-order window, once and in the order of time', () => {
+  const ring = new ExemplarRing(10)
+  const add = (timeMs: number): boolean => ring.add(1, { labels: [], value: 1, timeMs, hasTime: true }, 0, 10)
+  expect([100, 91, 90, 91, 105, 100].map(add)).toEqual([true, true, false, true, true, true])
+  expect(ring.select(new Set([1]), 0, 200).get(1)).toMatchObject([{ timeMs: 91 }, { timeMs: 100 }, { timeMs: 105 }])
+})
