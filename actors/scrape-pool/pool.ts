@@ -11,7 +11,7 @@ import type { TargetGroup } from '../../src/model/target-group.ts'
 import { labelOfInterval } from '../../src/scrape/metrics.ts'
 import type { JobSupplies, ScrapeSupplies } from '../../src/scrape/supplies.ts'
 import { TargetScrape } from '../../src/scrape/target-scrape.ts'
-import { keyWithoutTiming, slotOffset, type Target } from '../../src/scrape/target.ts'
+import { keyWithoutOptions, slotOffset, type Target } from '../../src/scrape/target.ts'
 import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
@@ -299,16 +299,16 @@ export class ScrapePool {
   }
 
   /**
-   * Continues the targets whose key has changed only by interval or timeout. If they were replaced, the staleness markers of the old
-   * target would interrupt the series, and make later samples with lagging timestamps out of order.
+   * Continues the targets whose key has changed only by options, such as the interval. If they were replaced, the staleness markers of
+   * the old target would interrupt the series, and make later samples with lagging timestamps out of order.
    */
   #keepRescheduled(): void {
     if (this.#unstarted.size === 0) return
     const missing = new Map<string, Member>()
-    for (const member of this.#active.values()) if (!member.present) missing.set(keyWithoutTiming(member.scrape.target), member)
+    for (const member of this.#active.values()) if (!member.present) missing.set(keyWithoutOptions(member.scrape.target), member)
     if (missing.size === 0) return
     for (const target of this.#unstarted.values()) {
-      const member = missing.get(keyWithoutTiming(target))
+      const member = missing.get(keyWithoutOptions(target))
       if (member === undefined || member.present) continue
       this.#unstarted.delete(target.key)
       this.#active.delete(member.scrape.target.key)

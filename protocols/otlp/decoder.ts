@@ -370,7 +370,7 @@ export class OtlpDecoder extends WriteDecoder {
   }
 
   #exemplars(): readonly PointExemplar[] {
-    if (this.#point.exemplars === 0) return none
+    if (this.#point.exemplars === 0 || this.#point.isEnd) return none
     return readExemplars(this.reader, this.#start, this.#end, pointTags[dataFields.get(this.#metric.field)!].exemplar)
   }
 

@@ -73,7 +73,7 @@ export class ReplicaAppender implements Appender {
   isRefused: Appender['isRefused'] = (handle) => this.#appender.isRefused(handle)
   release: Appender['release'] = (handle) => (this.#sources.of(handle) === null ? this.#appender : this.#writer).release(handle)
   append: Appender['append'] = (batch) => {
-    const isElecting = this.#isTagging && batch.origin !== origin.startZero && this.#options.isElecting()
+    const isElecting = this.#isTagging && batch.origin !== origin.synthetic && this.#options.isElecting()
     return (isElecting ? this.#writer : this.#appender).append(batch)
   }
 

@@ -14,6 +14,7 @@ export class StartZeros {
   /** The number of zeros where a series restarted between two samples of the request. They are written among the samples. */
   between = 0
   histogramsBetween = 0
+  readonly #timesBetween = new Map<number, Set<number>>()
   /** The time of each series' newest sample in the request. */
   readonly #newest = new Map<number, number>()
 
@@ -23,7 +24,12 @@ export class StartZeros {
     this.#first.histograms = []
     this.between = 0
     this.histogramsBetween = 0
+    this.#timesBetween.clear()
     this.#newest.clear()
+  }
+
+  #noteBetween(handle: number, timeMs: number): void {
+    this.#timesBetween.set(handle, (this.#timesBetween.get(handle) ?? new Set<number>()).add(timeMs))
   }
 
   /** Must be called before a sample is added. `startMs` is 0 if unknown. */
@@ -36,6 +42,7 @@ export class StartZeros {
         this.#first.times.push(startMs)
       } else if (startMs > newest) {
         this.between++
+        this.#noteBetween(handle, startMs)
         columns.add(handle, startMs, 0)
       }
     }
@@ -53,6 +60,7 @@ export class StartZeros {
       if (newest === undefined) this.#first.histograms.push(zero)
       else if (startTimeMs > newest) {
         this.histogramsBetween++
+        this.#noteBetween(handle, startTimeMs)
         histograms.splice(-1, 0, zero)
       }
     }
@@ -73,10 +81,12 @@ export class StartZeros {
             values: new Float64Array(length),
             times: Float64Array.from(times),
             timeMs: 0,
-            origin: origin.startZero,
+            origin: origin.synthetic,
             ...(histograms.length > 0 && { histograms }),
           })
-    const samples = columns.isEmpty ? null : appender.append(columns.batch())
+    const samples = columns.isEmpty
+      ? null
+      : appender.append({ ...columns.batch(), ...(this.#timesBetween.size > 0 && { zeros: this.#timesBetween }) })
     return (await Promise.all([samples, zeros]))[0]
   }
 }

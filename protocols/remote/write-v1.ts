@@ -8,7 +8,8 @@
 // contiguous, then samples. A known series then takes one memory comparison, and a few loads per sample.
 // All other forms that protobuf allows (fields in another order, labels in several places) take the slow path and fill the same columns.
 import { viewOf } from '../../src/base/byte-ranges.ts'
-import { hasRepeatedName, labelsFrom, type Labels } from '../../src/model/labels.ts'
+import { exemplarFits } from '../../src/model/exemplar.ts'
+import { labelsFrom, type Labels } from '../../src/model/labels.ts'
 import { metricTypes } from '../../src/model/metadata.ts'
 import { tooFarAhead, WriteDecoder } from './write-decoder.ts'
 import { usualLabels } from './series-labels.ts'
@@ -301,7 +302,7 @@ export class WriteV1Decoder extends WriteDecoder {
     }
     reader.end = outer
     // invalid exemplars never fail a request of version 1
-    if (timeMs > this.timeMaxMs || hasRepeatedName(pairs.flat())) return
+    if (timeMs > this.timeMaxMs || !exemplarFits(pairs.flat())) return
     const labels: Labels = labelsFrom(pairs)
     this.columns.exemplars.push({ handle, labels, value, timeMs, hasTime: timeMs !== 0 })
   }

@@ -9,7 +9,8 @@
 // to request, so the key of a series consists of the texts that its references stand for, each preceded by its length.
 import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
 import type { Appender } from '../../src/model/appender.ts'
-import { hasRepeatedName, labelsFrom, metricNameLabel } from '../../src/model/labels.ts'
+import { exemplarFits } from '../../src/model/exemplar.ts'
+import { labelsFrom, metricNameLabel } from '../../src/model/labels.ts'
 import { metricTypes, type MetricType } from '../../src/model/metadata.ts'
 import type { SeriesCacheOptions } from './series-cache.ts'
 import { textOf } from './series-labels.ts'
@@ -219,7 +220,7 @@ export class WriteV2Decoder extends WriteDecoder {
     this.#refs = refs
     this.#refCount = count
     if (bad !== '') this.refuse(`parsing exemplar for series ${this.#printSeries()}: ${bad}`)
-    else if (timeMs <= this.timeMaxMs && !hasRepeatedName(pairs.flat())) {
+    else if (timeMs <= this.timeMaxMs && exemplarFits(pairs.flat())) {
       this.columns.exemplars.push({ handle, labels: labelsFrom(pairs), value, timeMs, hasTime: timeMs !== 0 })
     }
   }

@@ -48,6 +48,8 @@ export type SampleBatch = Readonly<{
   lateMs?: number
   /** Default: plain. */
   origin?: Origin
+  /** The times of start zeros among the samples. They have the origin `synthetic`, and their refusal is not reported. */
+  zeros?: ReadonlyMap<SeriesHandle, ReadonlySet<number>>
   /** Default: the batch becomes visible on its own. */
   transaction?: Transaction | undefined
 }>

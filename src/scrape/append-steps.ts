@@ -1,7 +1,6 @@
 // Appends large batches in parts, because dividing a batch between the shards and packing it takes time on the main thread.
 import type { Steps } from '../base/steps.ts'
-import { Transaction, type AppendResult, type Appender } from '../model/appender.ts'
-import type { BatchBuilder } from './batch.ts'
+import { Transaction, type AppendResult, type Appender, type SampleBatch } from '../model/appender.ts'
 
 /** Samples that are appended in one step, which takes one or two milliseconds. */
 const partLength = 1 << 15
@@ -10,24 +9,23 @@ const partLength = 1 << 15
  * Appends the batch, and adds a promise for each part to `appends`. A batch with native histograms is not divided, because their order
  * among the floats matters.
  */
-export function* appendSteps(appender: Appender, builder: BatchBuilder, appends: Promise<AppendResult>[]): Steps {
-  const whole = builder.batch()
+export function* appendSteps(appender: Appender, whole: SampleBatch, appends: Promise<AppendResult>[]): Steps {
   if (whole.length <= partLength || whole.histograms !== undefined) {
     appends.push(appender.append(whole))
     return
   }
-  const { handles, values, times, timeMs, startTimes = null, exemplars, length } = whole
+  const { handles, values, times, startTimes = null, exemplars, length, ...common } = whole
   const transaction = new Transaction()
   try {
     for (let from = 0; from < length; from += partLength) {
       const to = Math.min(from + partLength, length)
       appends.push(
         appender.append({
+          ...common,
           length: to - from,
           handles: handles.subarray(from, to),
           values: values.subarray(from, to),
           times: times === null ? null : times.subarray(from, to),
-          timeMs,
           transaction,
           startTimes: startTimes === null ? null : startTimes.subarray(from, to),
           ...(to === length && exemplars !== undefined && { exemplars }),

@@ -35,7 +35,6 @@ export function cacheRulesText(kind: CacheKind, target: Target, options: ScrapeO
     options.honorLabels,
     options.honorTimestamps,
     options.trackTimestampsStaleness,
-    options.sampleLimit,
     options.labelLimit,
     options.labelNameLengthLimit,
     options.labelValueLengthLimit,

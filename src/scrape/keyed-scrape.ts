@@ -5,6 +5,7 @@ import { PromhiveError } from '../base/errors.ts'
 import type { Steps } from '../base/steps.ts'
 import type { Appender, SeriesHandle } from '../model/appender.ts'
 import { unpooled } from '../model/bucket-pool.ts'
+import { exemplarFits } from '../model/exemplar.ts'
 import type { Histogram } from '../model/histogram.ts'
 import { checkHistogram } from '../model/histogram-check.ts'
 import { labelValue } from '../model/labels.ts'
@@ -25,7 +26,6 @@ import { isCumulative, StartSynthesis } from './start-synthesis.ts'
 import {
   aheadMsMax,
   countedBeyondLimit,
-  exemplarFits,
   type FamilyMetadata,
   type MetadataSize,
   type ScrapeCounts,
@@ -99,7 +99,7 @@ export class KeyedScrape implements SeriesCache {
   readonly #labels: SampleLabels
   readonly #described: DescribedSeries | null
   readonly #appender: Appender
-  readonly #rules: KeyedRules
+  #rules: KeyedRules
   /** Samples of value 0 at start times, of the current scrape. */
   #starts: BatchBuilder | null = null
   readonly #series = new KeyedSeries<Extra>()
@@ -207,6 +207,10 @@ export class KeyedScrape implements SeriesCache {
       if ((flags[row]! & flag.dropped) === 0) this.#appender.release(handles[row]!)
       return false
     })
+  }
+
+  limitSamples(sampleLimit: number): void {
+    this.#rules = { ...this.#rules, sampleLimit }
   }
 
   markStale(batch: BatchBuilder): void {
@@ -323,14 +327,14 @@ export class KeyedScrape implements SeriesCache {
   #pushHistogram(batch: BatchBuilder, row: number, cursor: ExpositionCursor, synthesis: StartSynthesis | null, timeMs: number): void {
     const problem = checkHistogram(cursor.histogram!)
     if (problem !== null) throw new PromhiveError('SCRAPE', problem)
-    const limited = limitHistogram(cursor.histogram!, this.#rules.schemaMax, this.#rules.bucketLimit)
-    this.#exceedsBucketLimit ||= limited === null
-    if (limited === null) return
     const { flags, handles } = this.#series
+    const counted = synthesis === null ? cursor.histogram : synthesis.histogram(unpooled(cursor.histogram!), timeMs)
+    if (counted === null) return
+    const histogram = limitHistogram(counted, this.#rules.schemaMax, this.#rules.bucketLimit)
+    this.#exceedsBucketLimit ||= histogram === null
+    if (histogram === null) return
     flags[row]! |= flag.histogram
-    const histogram = synthesis === null ? limited : synthesis.histogram(unpooled(limited), timeMs)
-    if (histogram !== null)
-      batch.histograms.push({ handle: handles[row]!, timeMs, histogram, startTimeMs: (synthesis ?? cursor).startTimeMs })
+    batch.histograms.push({ handle: handles[row]!, timeMs, histogram, startTimeMs: (synthesis ?? cursor).startTimeMs })
   }
 
   #synthesisOf(cursor: ExpositionCursor, extra: Extra): StartSynthesis | null {

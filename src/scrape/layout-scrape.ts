@@ -28,7 +28,7 @@ export class LayoutScrape implements SeriesCache {
   #layoutDialect: Dialect = 'text'
   readonly #labels: SampleLabels
   readonly #appender: Appender
-  readonly #rules: LayoutRules
+  #rules: LayoutRules
   #layout: Layout = emptyLayout
   /** False after a failed scrape, when all series have their staleness marker already. */
   #live = false
@@ -97,6 +97,10 @@ export class LayoutScrape implements SeriesCache {
     this.#metadataSize = metadataSize
     // Until here, the old layout owns the series that end
     this.#vanished = this.#vanished.concat(scan.vanished)
+  }
+
+  limitSamples(sampleLimit: number): void {
+    this.#rules = { ...this.#rules, sampleLimit }
   }
 
   markStale(batch: BatchBuilder): void {

@@ -1,7 +1,6 @@
 // What Promhive remembers about the series of a target between scrapes. LayoutScrape does this for plain text and OpenMetrics, and is
 // faster; KeyedScrape for everything else.
 import type { Steps } from '../base/steps.ts'
-import { hasRepeatedName, type Labels } from '../model/labels.ts'
 import type { Metadata } from '../model/metadata.ts'
 import type { ExpositionFormat } from '../../protocols/exposition/formats.ts'
 import type { BatchBuilder } from './batch.ts'
@@ -14,6 +13,8 @@ export interface SeriesCache {
    * @param seriesMax the number of series for which KeyedScrape has memory.
    */
   ingest(body: Uint8Array, format: ExpositionFormat, buffers: ScrapeBuffers, nowMs: number, counts: ScrapeCounts, seriesMax?: number): Steps
+  /** Changes `sample_limit` between two scrapes. The cache stays, so synthesized counters do not start again. */
+  limitSamples(sampleLimit: number): void
   /** Adds staleness markers for all series, once: after a failed or empty scrape, and at the end. */
   markStale(batch: BatchBuilder): void
   /** Releases the handles of series that ended in the last ingest. To be called after the batch was appended. */
@@ -52,10 +53,3 @@ export const countedBeyondLimit = 100_000
 
 /** How far in the future a sample may be. */
 export const aheadMsMax = 10 * 60_000
-
-/** Whether an exemplar respects the limits of OpenMetrics: the number of characters, and unique label names. */
-export function exemplarFits(labels: Labels): boolean {
-  let characters = 0
-  for (const text of labels) for (const _ of text) characters++
-  return characters <= 128 && !hasRepeatedName(labels)
-}

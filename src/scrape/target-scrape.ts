@@ -110,6 +110,7 @@ export class TargetScrape {
 
   #followRules(): void {
     if (cacheRulesText(this.#cacheKind, this.#target, this.#job.options) !== this.#cacheRules) this.#replaceCache(this.#cacheKind)
+    else this.#cache.limitSamples(this.#job.options.sampleLimit)
   }
 
   metadata(): readonly FamilyMetadata[] {
@@ -228,8 +229,10 @@ export class TargetScrape {
     this.#isEnding = true
     try {
       const appends: Promise<AppendResult>[] = []
+      // Another target may have continued the series meanwhile
+      const markers = { ...batch.batch(), origin: origin.synthetic }
       if (batch.length > 0 || batch.histograms.length > 0)
-        await takeSlices(appendSteps(appender, batch, appends), this.#supplies.clock, () => !this.#released)
+        await takeSlices(appendSteps(appender, markers, appends), this.#supplies.clock, () => !this.#released)
       await Promise.all(appends)
     } catch (thrown) {
       this.#job.logger.warn({ target: this.#target.url, err: messageOf(thrown) }, 'Stale append failed')
@@ -355,12 +358,12 @@ export class TargetScrape {
     // Samples at start times come first, because they are older.
     // The storage may refuse them although nothing is wrong, so refusals are not counted
     if (starts.length > 0 || starts.histograms.length > 0) {
-      appender.append({ ...starts.batch(), origin: origin.startZero }).catch((thrown: unknown) => {
+      appender.append({ ...starts.batch(), origin: origin.synthetic }).catch((thrown: unknown) => {
         logger.debug({ target: this.#target.url, err: messageOf(thrown) }, 'Append of start zeros failed')
       })
     }
     const appends: Promise<AppendResult>[] = []
-    yield* appendSteps(appender, batch, appends)
+    yield* appendSteps(appender, batch.batch(), appends)
     // The append is not awaited, because the next scrape must not wait for a storage that is busy with a query.
     // The appender limits the number of unfinished appends
     const { duplicates, outOfBounds } = this.#counts

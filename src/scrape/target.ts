@@ -2,7 +2,7 @@
 // Source: prometheus scrape/target.go (PopulateLabels, Target.URL, Target.offset).
 import { fnv1a } from '../model/label-bytes.ts'
 import { escapeQuery } from '../base/escapes.ts'
-import { compareText, labelsFrom, labelsKey, labelValue, mergeLabels, quote, withoutLabels, type Labels } from '../model/labels.ts'
+import { compareText, labelsFrom, labelsKey, labelValue, mergeLabels, quote, type Labels } from '../model/labels.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
 import type { TargetGroup } from '../model/target-group.ts'
 import type { Relabeling } from '../relabel/relabel.ts'
@@ -199,9 +199,7 @@ export function slotOffset(target: Target, seed: bigint): number {
   return Number((fnv1a64(target.key) ^ seed) % BigInt(Math.max(1, Math.round(target.intervalMs))))
 }
 
-/** Equal for targets that differ only in their scrape interval or timeout, and therefore have the same series. */
-export function keyWithoutTiming({ url, allLabels }: Target): string {
-  return labelsKey([url, ...withoutLabels(allLabels, timingLabels)])
+/** Equal for targets that differ only in options of their scrapes, and therefore have the same series. */
+export function keyWithoutOptions({ url, labels }: Target): string {
+  return labelsKey([url, ...labels])
 }
-
-const timingLabels: ReadonlySet<string> = new Set(['__scrape_interval__', '__scrape_timeout__'])

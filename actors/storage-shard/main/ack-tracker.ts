@@ -234,9 +234,7 @@ export class AckTracker {
 function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array, limits: WriterLimits): void {
   readRefusals(refusals, (index, reason, why) => {
     const histogram = index - waiter.floats
-    const part = waiter.parts.find((p) =>
-      histogram >= 0 ? histogram >= p.histogramFrom && histogram < p.histogramTo : index >= p.from && index < p.to,
-    )
+    const part = histogram >= 0 ? partOf(waiter, 'histogramTo', histogram) : partOf(waiter, 'to', index)
     if (reason === overLimit) limits.refused(shard, why().limited!, waiter.sequence, part?.owner, histogram >= 0)
     else if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
     else if (part !== undefined)
@@ -245,4 +243,15 @@ function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array
         'cannot append: a replica does not know all series yet, which the next append announces',
       )
   })
+}
+
+/** The part with an entry. Start zeros can divide a record into as many parts as it has samples, so this is a binary search. */
+function partOf({ parts }: RecordWaiter, end: 'to' | 'histogramTo', index: number): RecordWaiter['parts'][number] | undefined {
+  let [low, high] = [0, parts.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (parts[middle]![end] > index) high = middle
+    else low = middle + 1
+  }
+  return parts[low]
 }

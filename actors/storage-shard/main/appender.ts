@@ -11,6 +11,7 @@ import type { AppendResult, Appender, HistogramSample, SampleBatch, SeriesHandle
 import { encodeLabels, placementHash } from '../../../src/model/label-bytes.ts'
 import type { Labels } from '../../../src/model/labels.ts'
 import type { Matcher } from '../../../src/model/matcher.ts'
+import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { hiveShardsMax, shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
 import { AckTracker } from './ack-tracker.ts'
 import type { AppenderOptions, RecordLog } from './appender-options.ts'
@@ -256,18 +257,25 @@ export class LogAppender implements Appender {
   /** Floats and histograms in any order, with their own times and start times. */
   #splitRuns(batch: SampleBatch, startTimes: Float64Array | null, pending: PendingAppend): void {
     const bits = this.#shardBits
-    const { handles, values, times, timeMs, length, histograms = [] } = batch
-    const addHistogram = (index: number): void => this.#addHistogram(histograms[index]!, pending)
+    const { handles, values, times, timeMs, length, histograms = [], zeros } = batch
+    const ofZeros = zeros === undefined ? pending : syntheticAppend(pending)
+    const ownerOf = (handle: SeriesHandle, atMs: number): PendingAppend => (zeros?.get(handle)?.has(atMs) ? ofZeros : pending)
+    const addHistogram = (index: number): void => {
+      const sample = histograms[index]!
+      this.#addHistogram(sample, ownerOf(sample.handle, sample.timeMs))
+    }
     // a large append is split into several records, and the older samples of a series must be in the earlier ones
     const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (index) => histograms[index]!.handle)
     for (let i = 0; i < length;) {
       const handle = handles[i]!
       // remote write sends many samples of one series after each other
       let end = i + 1
-      if (order === null && startTimes === null) while (end < length && end - i < runMax && handles[end] === handle) end++
+      if (order === null && startTimes === null && zeros === undefined)
+        while (end < length && end - i < runMax && handles[end] === handle) end++
       else if (order !== null) order.before(handle, times === null ? timeMs : times[i]!, addHistogram)
       const outbox = this.#outboxOf(handle)
-      if (outbox.owner !== pending) beginPart(outbox, pending)
+      const owner = zeros === undefined ? pending : ownerOf(handle, times?.[i] ?? timeMs)
+      if (outbox.owner !== owner) beginPart(outbox, owner)
       if (times !== null && times[i]! < pending.oldestMs) pending.oldestMs = times[i]!
       const { builder } = outbox
       const before = builder.length
@@ -336,4 +344,10 @@ export class LogAppender implements Appender {
   drain(): Promise<void> {
     return this.#sender.drain()
   }
+}
+
+/** Owns the start zeros among the samples of an append. Nobody waits for its result, because a sample follows each zero. */
+function syntheticAppend({ lingers }: PendingAppend): PendingAppend {
+  const ignore = (): void => {}
+  return Object.assign(new PendingAppend(ignore, ignore, lingers, ignore), { origin: origin.synthetic, sealed: true })
 }

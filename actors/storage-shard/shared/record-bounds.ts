@@ -36,7 +36,7 @@ export function mayHaveLate(batch: WriteBatch, { setBackToMs }: Bounds): boolean
 
 /** Whether an entry may be part of the backlog of a tenant or an HA pair. The bound follows the clock, which other senders cannot move. */
 export function mayBeBacklog({ origins, appendedMs }: WriteBatch, entry: number, timeMs: number, { minValidMs }: Bounds): boolean {
-  if (origins === null || origins[entry] === origin.plain || origins[entry] === origin.startZero) return false
+  if (origins === null || origins[entry] === origin.plain || origins[entry] === origin.synthetic) return false
   return timeMs >= Math.min(minValidMs, appendedMs - limits.backlogMsMax)
 }
 

@@ -33,7 +33,7 @@ export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: Publis
     const replica = replicas[ref] ?? 0
     const series = (known[ref] ?? 0) - 1
     const role = origins?.[entry] ?? origin.plain
-    if (replica === 0 || series < 0 || role === origin.startZero) return
+    if (replica === 0 || series < 0 || role === origin.synthetic) return
     const result =
       role === origin.plain
         ? judgeWithoutElection(choice, series, replica, timeMs, isMarker)

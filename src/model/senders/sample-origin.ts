@@ -9,7 +9,10 @@ export const origin = {
   elected: 2,
   /** From another server of an HA pair. Stored only where the elected one does not send the series. */
   standby: 3,
-  /** A zero at a series' start time, which is repeated with every request. It is no scrape, and is never stored out of order. */
-  startZero: 4,
+  /**
+   * Added by Promhive: a zero at a series' start time, or a staleness marker of a removed target. It is no scrape, and is never stored
+   * before a newer sample of its series, where it would be a false counter reset or gap.
+   */
+  synthetic: 4,
 } as const
 export type Origin = (typeof origin)[keyof typeof origin]

@@ -401,6 +401,13 @@ describe('remote write 1.x', () => {
     })
   }
 
+  it.each([v1, v2])('keeps exemplars with labels of up to 128 characters: %s', async (message) => {
+    const { receiver, appender } = openReceiver()
+    const exemplars = [128, 129].map((value) => ({ labels: [['a', 'é'.repeat(value - 1)]], value, timeMs: nowMs }))
+    await receiver.receive(message, compressed((message === v1 ? encodeV1 : encodeV2)([{ ...up, samples: [[1, nowMs]], exemplars }])))
+    expect(appender.batches[0]!.exemplars).toMatchObject([{ value: 128 }])
+  })
+
   it('hands exemplars over; faulty ones never fail the request', async () => {
     const { receiver, appender } = openReceiver()
     const exemplars = [

@@ -13,6 +13,6 @@ it('a large append that is cancelled closes its transaction, and leaves no rejec
   }
   let nowMs = 0
   const clock = { monotonicMs: () => (nowMs += 10), sleep: () => new Promise((resolve) => setImmediate(resolve)) }
-  expect(await takeSlices(appendSteps({ append }, batch, []), clock, () => false)).toBe(null)
+  expect(await takeSlices(appendSteps({ append }, batch.batch(), []), clock, () => false)).toBe(null)
   expect(parts.map(({ transaction }) => transaction.isOpen)).toEqual([false, false])
 })

@@ -479,6 +479,7 @@ it.each([
   [{ intervalMs: 60_000 }, 2],
   [{ intervalMs: 5_000 }, 24],
   [{ timeoutMs: 1_000 }, 12],
+  [{ alwaysScrapeClassicHistograms: true }, 12],
 ])('a target keeps its series when a reload sets %j', async (change, scrapes) => {
   const rig = new Rig()
   rig.manager.applyConfig([rig.job()])

@@ -113,7 +113,7 @@ it('samples keep their timestamps when a batch is appended in parts', () => {
   const handle = appender.open([])
   const batch = new BatchBuilder()
   for (let i = 0; i <= 32_768; i++) batch.pushAt(handle, i, i)
-  Array.from(appendSteps(appender, batch, []))
+  Array.from(appendSteps(appender, batch.batch(), []))
   expect(appender.batches[1]).toMatchObject([{ value: 32_768, timeMs: 32_768 }])
 })
 
@@ -142,5 +142,7 @@ it('st-synthesis: a first sample is not stored, so it needs no marker and does n
   const rig = rigOf({ sampleLimit: 1 }, { synthesizesStarts: true })
   expect(await rig.scrape('# TYPE a counter\na 5\n# TYPE b counter\nb 5\n')).toEqual([])
   expect(await rig.scrape('# TYPE a counter\na 7\n')).toEqual(['a 2@2000'])
-  expect(await rig.scrape('')).toEqual(['a stale@3000'])
+  rig.reload({ sampleLimit: 2 })
+  expect(await rig.scrape('# TYPE a counter\na 8\ng 1\n')).toEqual(['a 3@3000', 'g 1@3000'])
+  expect(await rig.scrape('')).toEqual(['a stale@4000', 'g stale@4000'])
 })

@@ -235,8 +235,11 @@ export class SampleIngester {
     if (isResumed) this.#shard.limiter.usage.resume(series, time, given)
     if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax)) return refused
     const { head } = this.#shard
-    // Between older samples, a start zero would look like a counter reset
-    if (batch.origins?.[entry] === origin.startZero && !isResumed) return refused
+    if (batch.origins?.[entry] === origin.synthetic && !isResumed) {
+      // A marker may have waited in a spool, or the clock may have been set back
+      const isMarker = given.histogram === null ? isStaleAt(batch.bits, entry) : isStale(given.histogram.sum)
+      if (!isMarker || !(time > head.xor.times[series]! || this.#isInTime(series, time, bounds))) return refused
+    }
     const isMissing = isReturning || time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
     const newestMs = head.xor.times[series]!
     const isAgent = head.options.forgetsChunks === true
