@@ -1,11 +1,12 @@
 // Whatever the tenant `bank` does, `shop` gets the same responses and notifications.
 //
 // Two real servers get the same random requests of shop. One of them also gets those of bank, which uses the same names and often claims to
-// be shop. Only times, addresses, random ids and the order of lists may differ.
-import { expect, it, onTestFinished } from 'vitest'
+// be shop, and has careless rules. Only times, addresses, random ids and the order of lists may differ. With LONG=1, also two hives.
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
-import { allRoutes, bearer, isOfHive, silenceOf, startGuarded, tokenLine } from '../support/access/guarded.ts'
+import { allRoutes, bearer, isOfHive, shapes, silenceOf, startGuarded, tokenLine } from '../support/access/guarded.ts'
 import { startWebhooks } from '../support/access/webhooks.ts'
+import { carelessRules } from '../support/careless-rules.ts'
 import { variants } from '../support/long-tests.ts'
 import { until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
@@ -25,6 +26,8 @@ const flags = [
   '--scrape.discovery-reload-interval=100ms',
   '--enable-feature=exemplar-storage,search-api,promql-experimental-functions',
 ]
+/** Unless bank's alerts keep to its limit, they soon leave no room for shop. */
+const limits = '{ max_series: 2500, limits: [{ by: team, max_series: 1000 }] }'
 const inhibitRules = [{ source_matchers: ['severity=page'], target_matchers: ['severity!=page'] }]
 const [metrics, names] = [
   ['orders', 'load', 'target_info'],
@@ -133,14 +136,20 @@ function comparable(text, isJson) {
   return keyOf(JSON.parse(text, (_, value) => (Array.isArray(value) ? value.sort((a, b) => keyOf(a).localeCompare(keyOf(b))) : value)))
 }
 
-async function startServer() {
+async function startServer(nodes) {
   const hooks = await startWebhooks()
   onTestFinished(() => hooks.stop())
-  const guarded = await startGuarded({ access, workers: 2, flags: [...flags, `--alertmanager.allowed-destination=${hooks.url}`] })
+  const guarded = await startGuarded({
+    access,
+    nodes,
+    workers: 2 / nodes,
+    files: { 'limits.yml': limits },
+    flags: [...flags, `--alertmanager.allowed-destination=${hooks.url}`],
+  })
   onTestFinished(() => guarded.stop())
   const [node] = guarded.nodes
-  const send = async (token, [program, method, path, body, headers]) => {
-    const response = await fetch(node[program] + path, {
+  const send = async (token, [program, method, path, body, headers], to = node) => {
+    const response = await fetch(to[program] + path, {
       method,
       body: typeof body === 'function' ? body(hooks) : body,
       headers: { ...bearer(token), ...headers },
@@ -148,14 +157,18 @@ async function startServer() {
     return `${response.status} ${comparable(await response.text(), response.headers.get('content-type') === 'application/json')}`
   }
   const reload = async (program, file, text) => {
-    node.write(file, text)
-    expect(await send('admin', [program, 'POST', '/-/reload'])).toBe('200 ')
+    for (const one of guarded.nodes) {
+      one.write(file, text)
+      expect(await send('admin', [program, 'POST', '/-/reload'], one)).toBe('200 ')
+    }
   }
   await reload('alertmanager', 'am.yml', hooks.config('/shared', {}, { inhibit_rules: inhibitRules }))
   const job = { job_name: 'pushed', honor_labels: true, scrape_interval: '500ms', authorization: { credentials: 'secret-of-admin' } }
   const ofShop = (path) => hooks.at(path).filter(({ alerts }) => path === '/shop' || alerts.some(({ labels }) => labels.team === 'shop'))
   return {
     send,
+    hooks,
+    node,
     scrape: () =>
       reload(
         'server',
@@ -182,8 +195,37 @@ async function allReads(startMs) {
   return routes.flatMap(({ program, url }) => ['', `?${parameters}`].map((query) => [program, 'GET', url.replace(/:\w+/g, 'a') + query]))
 }
 
-it.each(variants([1, 2, 3]))('shop cannot tell what bank does: seed %i', { timeout: 240_000 }, async (seed) => {
-  const [alone, shared] = await Promise.all([startServer(), startServer()])
+/** Resolves when bank's rules have reached their limits, and its sound rule has paged nevertheless. */
+async function startCarelessRules({ send, hooks, node }) {
+  const pods = Array.from({ length: 250 }, (_, i) => ({ labels: [['__name__', 'pods'], ['pod', String(i).padEnd(100, 'x')]], samples: [[1, Date.now()]] })) // prettier-ignore
+  expect(await send('bank', ['server', 'POST', '/api/v1/write', compressed(encodeV1(pods))])).toBe('204 ')
+  const save = async (name, rules) => {
+    const group = JSON.stringify({ name, interval: '2s', rules })
+    expect(await send('bank', ['server', 'POST', '/config/v1/rules/careless', group])).toMatch(/^202/)
+  }
+  const status = (name) => () => send('bank', ['server', 'GET', `/api/v1/rules?exclude_alerts=true&rule_name[]=${name}`])
+  await save('careless', carelessRules('pods'))
+  await expect.poll(status('Aging'), { timeout: 60_000, interval: 500 }).toContain('contains the value')
+  await expect.poll(status('Listing'), { timeout: 60_000, interval: 500 }).toContain('annotations are shortened')
+  // Nothing that bank has done at random may mute the alert
+  const silences = await (await fetch(`${node.alertmanager}/api/v2/silences`, { headers: bearer('bank') })).json()
+  for (const { id } of silences) await send('bank', ['alertmanager', 'DELETE', `/api/v2/silence/${id}`])
+  await save('sound', [{ alert: 'Sound', expr: 'count(pods)', labels: { severity: 'page' } }])
+  await until(
+    'the sound rule pages',
+    () => hooks.at('/shared').find(({ groupLabels }) => groupLabels.alertname === 'Sound') ?? null,
+    90_000,
+  )
+  for (const path of ['/api/v1/alerts', '/api/v1/rules'])
+    expect((await send('bank', ['server', 'GET', path])).match(/\[shortened to fit/g)).toHaveLength(250)
+}
+
+const runs = shapes.flatMap(([shape, nodes]) => variants(nodes === 1 ? [1, 2, 3] : [1]).map((seed) => [shape, seed, nodes]))
+
+it.each(runs)('shop cannot tell what bank does on %s: seed %i', { timeout: 480_000 }, async (_, seed, nodes) => {
+  vi.stubEnv('GOMEMLIMIT', '512MiB')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const [alone, shared] = await Promise.all([startServer(nodes), startServer(nodes)])
   const rng = seededRng(seed)
   const startMs = Date.now() - 70_000
   const [shop, bank] = tenants.map((tenant) => requestsOf(tenant, rng, startMs))
@@ -206,6 +248,7 @@ it.each(variants([1, 2, 3]))('shop cannot tell what bank does: seed %i', { timeo
   }
   // Scrapes and rules begin when their inputs are final, so that both servers reach the same state.
   await act(['write', 'write', 'push', 'push', 'silence', 'dashboard', 'routes'])
+  await startCarelessRules(shared)
   await Promise.all([alone.scrape(), shared.scrape()])
   await act(['rules', 'alerts'])
   expect(accepted).toEqual(new Set(Object.keys(bank)))
