@@ -1,20 +1,15 @@
 // Keeps the deletions of the storage and of the bucket (src/history/deletions.ts) equal.
 //
-//   delete_series ─▶ storage ─▶ this node's state ─▶ other nodes ─▶ bucket          after a restore: bucket ─▶ storage
+//   delete_series ─▶ ledger ─▶ this node's state ─▶ other nodes ─▶ bucket          after a restore: bucket ─▶ storage
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { doubted } from '../../src/history/coverage.ts'
 import type { Deletion } from '../../src/history/deletions.ts'
 import type { HistoryStatus } from '../../src/history/history.ts'
-import type { Matcher } from '../../src/model/matcher.ts'
-import type { Clock } from '../../src/ports/clock.ts'
-import type { Random } from '../../src/ports/random.ts'
-import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
 import type { HistoryState } from './state.ts'
+import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
 
 export type DeletingDependencies = Readonly<{
-  clock: Pick<Clock, 'nowMs'>
-  random: Random
   logger: Logger
   state: HistoryState
   /** --history.delete-other-servers */
@@ -24,6 +19,7 @@ export type DeletingDependencies = Readonly<{
   announce: () => Promise<unknown>
   /** Writes the state's deletions to the bucket. */
   upload: () => Promise<unknown>
+  ledger: () => Promise<readonly BatchDeletion[]>
   deleteLocally: (deletion: Deletion) => Promise<unknown>
 }>
 
@@ -36,24 +32,26 @@ export class Deleting {
     this.#deps = deps
   }
 
-  /** Extends a deletion that the storage has applied to the bucket. Throws UNAVAILABLE if it would not survive the loss of the storage. */
-  async add(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void> {
-    const { clock, random, state, ofAllServers, status, announce, upload } = this.#deps
-    const nowMs = Math.ceil(clock.nowMs())
-    const range = {
-      startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER),
-      // A request without an end does not mean the samples that are yet to come
-      endMs: Math.min(endMs, Math.max(nowMs, status().uploadedUntilMs - 1)),
-    }
-    if (range.startMs > range.endMs) return
-    const deletions = selectors.map((matchers): Deletion => ({
-      id: ulidFrom(nowMs, random.bytes(16).join()),
-      owner: status().identity.externalLabels,
-      ofAllServers,
-      matchers: matchers.map(({ name, kind, value }) => ({ name, kind, value })),
-      ...range,
-    }))
-    await state.noteApplied(deletions)
+  /** How far a deletion reaches in the bucket. */
+  scope(): Readonly<{ newestMs: number; ofAllServers: boolean }> {
+    return { newestMs: this.#deps.status().uploadedUntilMs - 1, ofAllServers: this.#deps.ofAllServers }
+  }
+
+  /** Applies deletions of the ledger to reads of the bucket, and to the next upload. */
+  async adopt(ledger: readonly BatchDeletion[]): Promise<void> {
+    const owner = this.#deps.status().identity.externalLabels
+    const deletions = ledger.flatMap(({ matchers: given, startMs, request }): Deletion[] => {
+      if (request === undefined || startMs > request.endMs) return []
+      const matchers = given.map(({ name, kind, value }) => ({ name, kind, value }))
+      return [{ ...request, owner, matchers, startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER) }]
+    })
+    await this.#deps.state.noteApplied(deletions)
+  }
+
+  /** Extends new deletions to the bucket at once. Throws UNAVAILABLE if they would not survive the loss of the storage. */
+  async publish(deletions: readonly BatchDeletion[]): Promise<void> {
+    const { announce, upload } = this.#deps
+    await this.adopt(deletions)
     await announce()
     await upload().catch((thrown: unknown) => {
       const message = `the samples are deleted here, but the bucket learns of it only when it is back: ${messageOf(thrown)}`
@@ -70,8 +68,10 @@ export class Deleting {
     return missed
   }
 
+  /** Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket. */
   async repeatMissed(): Promise<void> {
-    const { state, logger, announce, deleteLocally } = this.#deps
+    const { state, logger, announce, ledger, deleteLocally } = this.#deps
+    await this.adopt(await ledger())
     const missed = this.missed()
     if (missed.length === 0) return
     // The storage also loses samples that were written after a deletion, which only the bucket can tell apart

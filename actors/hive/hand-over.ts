@@ -3,16 +3,19 @@
 //
 // The storage does not know which record a sample came from, only the oldest timestamp among the samples that arrived after an offset. So
 // all samples from that timestamp on are appended, including those that the other replicas already have. Duplicates have no effect.
+// Samples that the hive has deleted in the meantime are left out.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../src/model/appender.ts'
 import { labelsKey } from '../../src/model/labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { operations, type SeriesColumns } from '../storage-shard/shared/operations.ts'
+import { operations, type SeriesColumns, type SeriesHolders } from '../storage-shard/shared/operations.ts'
 import type { StorageWorkers } from '../storage-shard/main/workers.ts'
 import { retryMs } from '../membership/timers.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
+import { readLedgers } from '../storage-shard/shared/ledger.ts'
+import { seriesTest, type DeletedTimes } from '../../src/history/deletions.ts'
 
-export type HandOverDependencies = Readonly<{ workers: StorageWorkers; appender: Appender; clock: Clock }>
+export type HandOverDependencies = Readonly<{ workers: StorageWorkers; holders: SeriesHolders; appender: Appender; clock: Clock }>
 
 /** The length of the time range that one request reads. It limits memory, because a request reads all series of the shard. */
 const spanMs = 60_000
@@ -27,18 +30,24 @@ export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: numbe
  * Resolves when all are durable. Retries failed appends, and stops early once `isWanted` returns false.
  */
 export async function handOver(
-  { workers, appender, clock }: HandOverDependencies,
+  { workers, holders, appender, clock }: HandOverDependencies,
   shard: ShardId,
   offset: Offset,
   isWanted: () => boolean,
 ): Promise<HandedOver> {
   const span = await workers.requestOwner(shard, operations.since, { shard, offset })
+  const own = await workers.requestAbout([shard], operations.status, { withLedger: true })
+  const applied = new Set(own.flatMap(({ ledger = [] }) => ledger.map(({ request }) => request?.id)))
+  const missed = (await readLedgers(holders)).flatMap(({ matchers, startMs, request }) =>
+    request === undefined || applied.has(request.id) ? [] : [{ matches: seriesTest({ matchers }), startMs, endMs: request.endMs }],
+  )
+  const deleted: DeletedTimes = (labels) => missed.filter(({ matches }) => matches(labels))
   const handles = new Map<string, SeriesHandle>()
   let samples = 0
   const write = async (series: readonly SeriesColumns[]): Promise<void> => {
     for (let tries = 0; isWanted(); tries++) {
       try {
-        await append(appender, handles, series, clock.nowMs() - span.fromMs + spanMs)
+        await append(appender, handles, series, deleted, clock.nowMs() - span.fromMs + spanMs)
         return
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
@@ -74,6 +83,7 @@ async function append(
   appender: Appender,
   known: Map<string, SeriesHandle>,
   series: readonly SeriesColumns[],
+  deleted: DeletedTimes,
   lateMs: number,
 ): Promise<void> {
   const length = series.reduce(
@@ -90,9 +100,11 @@ async function append(
     const key = labelsKey(one.labels)
     let handle = known.get(key)
     if (handle === undefined) known.set(key, (handle = appender.open(one.labels)))
+    const ranges = deleted(one.labels)
     for (let i = 0; i < one.times.length; i++) {
       const histogram = one.histograms?.[i] ?? null
       const timeMs = one.times[i]!
+      if (includes(ranges, timeMs)) continue
       const startTimeMs = one.startTimes?.[i] ?? 0
       if (histogram !== null) histograms.push({ handle, timeMs, histogram, startTimeMs })
       else {
@@ -103,5 +115,10 @@ async function append(
       }
     }
   }
-  await appender.append({ length, handles, values, times, timeMs: 0, startTimes, histograms, lateMs })
+  await appender.append({ length: at, handles, values, times, timeMs: 0, startTimes, histograms, lateMs })
+}
+
+function includes(ranges: ReturnType<DeletedTimes>, timeMs: number): boolean {
+  for (const { startMs, endMs } of ranges) if (startMs <= timeMs && timeMs <= endMs) return true
+  return false
 }

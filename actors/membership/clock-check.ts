@@ -13,7 +13,7 @@ import { busyPollMs, heartbeatDueMs, unresponsiveMs } from './timers.ts'
 const heartbeatsKept = 30
 const skewHeartbeatsMin = 5
 /** Clocks that are closer than this agree. */
-const toleranceMs = 10_000
+export const toleranceMs = 10_000
 /** The same without a majority. Beyond it, one node would reject the other's samples as too far ahead. */
 const tieToleranceMs = 600_000
 /** How long a wrong clock stays in doubt when no node is left to compare it with. */

@@ -15,6 +15,7 @@ import { operations } from '../storage-shard/shared/operations.ts'
 import { repairOperations } from '../storage-shard/shared/repair-operations.ts'
 import { foreignBlocksWorker } from '../storage-shard/shared/worker-protocol.ts'
 import { modulusOf } from '../../protocols/bus/shard-numbers.ts'
+import { toleranceMs } from '../membership/clock-check.ts'
 
 export type BlockImportsDependencies = Readonly<{
   membership: Membership
@@ -36,6 +37,8 @@ const idleMs = 60_000
 const growingMs = 15 * 60_000
 /** Leaves room for the head to grow until the shards have moved. */
 const limitShare = 0.9
+/** The backup of a full hive is a little larger than its limit, because its heads have become blocks with an index. */
+const excessShare = 1.05
 const nothing = { blocks: [], deletions: [] }
 
 export class BlockImports {
@@ -50,6 +53,8 @@ export class BlockImports {
   #waitMs = 0
   /** The keys of the blocks that an operator wants imported although they do not fit. */
   readonly #accepted = new Set<string>()
+  /** The share of this node's foreign blocks that is no duplicate, and the keys of the blocks for which it is measured. */
+  #distinct = { share: 1, keys: new Set<string>(), isBusy: false }
 
   constructor(deps: BlockImportsDependencies) {
     this.#deps = deps
@@ -131,15 +136,16 @@ export class BlockImports {
     const isMoving = rows.some(({ learning, verified }) => learning.length > 0 || verified !== undefined)
     const share = isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
     const roomBytes = limitBytes() / Math.max(1, (share * rows.length) / sizes.length)
-    if (addedBytes > roomBytes) return Infinity
+    if (addedBytes > excessShare * roomBytes) return Infinity
     return ownBytes + addedBytes > limitShare * roomBytes ? this.#grown.atMs + growingMs - clock.monotonicMs() : 0
   }
 
-  /** The keys that a deletion must name: those of all foreign blocks that a live node knows, even if their own node is down. */
-  async knownKeys(): Promise<string[]> {
+  /** The foreign blocks to which a deletion applies: all that a live node knows, and others that have arrived before, by any clock. */
+  async presentBlocks(): Promise<Required<Pick<BatchDeletion, 'imports' | 'arrivedBeforeMs'>>> {
+    const arrivedBeforeMs = Math.floor(this.#deps.clock.nowMs()) - toleranceMs
     const states = await this.#exchangeWithLive([])
     const held = this.#others.flatMap((node) => this.#states.get(node)?.blocks.map(({ key }) => key) ?? [])
-    return [...new Set([...states.flatMap(keysOf), ...held])].filter((key) => !this.isGone(key))
+    return { imports: [...new Set([...states.flatMap(keysOf), ...held])].filter((key) => !this.isGone(key)), arrivedBeforeMs }
   }
 
   /** Passes deletions to the live nodes, so that their backups have them at once, even if they follow no log. */
@@ -194,6 +200,7 @@ export class BlockImports {
     if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
     const isDue = this.#idleUntilMs === -Infinity
     const state = await this.#update(nothing)
+    void this.#measure(state.blocks)
     const keys = new Set(keysOf(state))
     this.#idleUntilMs = keys.size === 0 ? clock.monotonicMs() + idleMs : -Infinity
     if (keys.size === 0 && !isDue) return
@@ -205,8 +212,17 @@ export class BlockImports {
       const held = new Set([membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks.map(({ key }) => key)))
       await this.#forget([...keys].filter((key) => !held.has(key)))
     }
-    // A block that left the hive with its node would miss deletions, and undo them when the node returns.
+    // A drain must not wait for a member that is down.
     if (haveAllResponded || this.#isAboutToLeave) await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
+  }
+
+  /** Reads all foreign blocks, so it runs beside the polls. Until it ends, new blocks count with their full size. */
+  async #measure(blocks: readonly ForeignBlock[]): Promise<void> {
+    const { workers, limitBytes } = this.#deps
+    if (limitBytes() === 0 || this.#distinct.isBusy || blocks.every(({ key }) => this.#distinct.keys.has(key))) return
+    this.#distinct.isBusy = true
+    const share = await workers.request(foreignBlocksWorker, repairOperations.distinctShare, null).catch(() => null)
+    this.#distinct = { share: share ?? 1, keys: new Set(share === null ? [] : blocks.map(({ key }) => key)), isBusy: false }
   }
 
   get #isAboutToLeave(): boolean {
@@ -240,8 +256,9 @@ export class BlockImports {
   async #update({ blocks, deletions }: Pick<ImportState, 'blocks' | 'deletions'>, gone: readonly string[] = []): Promise<ImportState> {
     const { workers, membership } = this.#deps
     const responses = await workers.requestAll(repairOperations.imports, { blocks, deletions, gone })
+    const { keys, share } = this.#distinct
     const state = {
-      blocks: responses.flatMap((one) => one.blocks),
+      blocks: responses.flatMap((one) => one.blocks).map((block) => ({ ...block, bytes: block.bytes * (keys.has(block.key) ? share : 1) })),
       imported: responses.flatMap((one) => one.imported),
       pending: responses.flatMap((one) => one.pending),
       deletions: responses.flatMap((one) => one.deletions),

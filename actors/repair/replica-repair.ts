@@ -233,6 +233,8 @@ export class ReplicaRepair {
     const moves = replicas.movesOf(shard)
     const span = { startMs, endMs }
     const directory = `${this.#root}/${shard}`
+    // Waits for the end of the log, whose deletions would otherwise apply to a block that arrived after them
+    if (key !== undefined) await this.#comparison.summary(shard, membership.number)
     const about = { shard, total: membership.table.rows.length, offset: workers.appliedTo(shard) }
     makeDurableDirectory(disk, this.#root)
     try {

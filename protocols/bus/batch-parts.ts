@@ -14,8 +14,12 @@ export type BatchDeletion = Readonly<{
   matchers: readonly Matcher[]
   startMs: number
   endMs: number
-  /** The keys of the foreign blocks that the hive had at that time. Releases before 0.3 ignore them. */
+  /** The keys of the foreign blocks that the live nodes knew at that time. Releases before 0.3 ignore them. */
   imports?: readonly string[]
+  /** It also applies to the foreign blocks that a node had before this time. Releases before 0.4 ignore this and `request`. */
+  arrivedBeforeMs?: number
+  /** Identifies it outside the log, where `endMs` spares the samples that were yet to come. Missing if it repeats one of the bucket. */
+  request?: Readonly<{ id: string; endMs: number; ofAllServers: boolean }>
 }>
 /** The limits for the series that a record announces. `exempt` has a bit for each announcement, lowest first: it is never refused. */
 export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>

@@ -31,8 +31,9 @@ export type ReplicaSummary = Readonly<{
   deletions: number
 }>
 
-/** `key` identifies a foreign block and its copies on other nodes, whatever tombstones they have. */
-export type ForeignBlock = TimeSpan & Readonly<{ key: string; ulid: string; bytes: number; isDamaged: boolean }>
+/** `key` identifies a foreign block and its copies on other nodes, whatever tombstones they have. Release 0.3 sends no `arrivedMs`. */
+export type ForeignBlock = TimeSpan &
+  Readonly<{ key: string; ulid: string; bytes: number; isDamaged: boolean; arrivedMs?: number | undefined }>
 
 /** The foreign blocks on a node, and for each of its replicas the keys of those that it has imported. */
 export type ImportState = Readonly<{

@@ -22,6 +22,8 @@ import { decodeParts, downsampledEncoding } from './downsampling/downsampled.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { patchUlid } from './blocks/patches.ts'
 import { printExemption } from './blocks/exemptions.ts'
+import { mergedExemptions } from './deletions.ts'
+import { rangeOf } from './ranges.ts'
 
 const copiedAtOnceBytes = 8 << 20
 const cacheBytes = 8 << 20
@@ -84,7 +86,8 @@ export async function compactHistory(job: CompactionJob, labels: Labels, deps: C
     // what two nodes make of the same blocks may differ in bytes
     const name = node === undefined ? meta.ulid : ulidFrom(meta.maxTime, `${meta.ulid} ${node}`)
     const ulid = job.makesPatch === true ? patchUlid(name) : name
-    const hints = new Set([...meta.compaction.hints, ...parents.flatMap(({ block }) => block.exemptions ?? []).map(printExemption)])
+    const blocks = parents.map(({ block }) => block)
+    const hints = new Set([...meta.compaction.hints, ...mergedExemptions(blocks, rangeOf(meta)).map(printExemption)])
     await uploadBlock(
       bucket,
       disk,

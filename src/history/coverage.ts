@@ -9,6 +9,7 @@
 //   a local source appears       cut, late samples, backfill         pending
 //   an idle head changes         late samples that are never cut     pending
 //   a local source disappears    retention, damage, an old backup    uncovered, and pending
+//   … but its shard has the time a repair, another replica           pending
 //   a bucket's source appears    another program, a crash            uncovered, and pending
 //   a bucket's block is lost     damage, removal without a mark      lost, and pending
 //   a deletion appears           one of release 0.2 is repeated      pending, if it is uncovered
@@ -16,7 +17,6 @@
 // The record lies beside the blocks and not in the bucket, so that it is lost or restored with them. Shards name blocks by their window, so
 // a new disk has sources of the same names with fewer samples. Without a record all sources are new, which costs time but no samples.
 import { largest } from '../base/extremes.ts'
-import { isLateUlid } from '../tsdb/block/ulid.ts'
 import type { TimeRange } from './cover.ts'
 import { expectedOf, lostTimes, type BucketBlock, type ExpectedBlock } from './lost-blocks.ts'
 import { before, difference, intersection, rangeOf, touches, union } from './ranges.ts'
@@ -26,9 +26,11 @@ type Times = Readonly<{ minTime: number; maxTime: number }>
 export type LocalBlock = Times &
   Readonly<{
     ulid: string
+    promhive?: Readonly<{ shard: number; hive?: string | undefined }>
     compaction: Readonly<{ sources?: readonly string[]; parents?: readonly (Times & Readonly<{ ulid: string }>)[] }>
   }>
-type LocalSource = readonly [name: string, startMs: number, endMs: number]
+/** `shard`: only in a hive, and not before release 0.4. */
+type LocalSource = readonly [name: string, startMs: number, endMs: number, shard?: number | null]
 
 /** Plain JSON, so all times are finite. */
 export type Coverage = Readonly<{
@@ -92,7 +94,7 @@ export type Observation = Readonly<{
 export function uncoveredBy(coverage: Coverage, local: readonly LocalBlock[], bucket: readonly BucketBlock[]): TimeRange[] {
   const untilMs = Math.max(coverage.uploadedUntilMs, largest(bucket.map(({ maxTime }) => maxTime)))
   const { lost } = splitSources(coverage, local)
-  return intersection([...coverage.uncovered, ...lost.map(timeOf), ...unknownIn(bucket, coverage)], before(untilMs))
+  return intersection([...coverage.uncovered, ...unreplaced(lost, local), ...unknownIn(bucket, coverage)], before(untilMs))
 }
 
 /** The times at which the bucket has lost a block that has not been uploaded again. Without a record of its blocks, each gap may be one. */
@@ -123,6 +125,7 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
     ...intersection([heads], [{ startMs: coverage.headsUntilMs, endMs: headsUntilMs - 1 }]),
     ...lostInBucket,
   ]
+  const expired = intersection(lost.map(timeOf), before(leavingUntilMs))
   const next: Coverage = {
     ...coverage,
     localSources: [...kept, ...added],
@@ -131,7 +134,7 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
     bucketSources: [...new Set(bucket.flatMap(({ sources }) => [...sources]))].sort((a, b) => a - b),
     uploadedUntilMs,
     headsUntilMs,
-    uncovered: intersection([...uncoveredBy(coverage, local, bucket), ...headLosses], bucket.map(rangeOf)),
+    uncovered: intersection([...uncoveredBy(coverage, local, bucket), ...expired, ...headLosses], bucket.map(rangeOf)),
     pending: intersection(pending, stored),
     expected: expectedOf(bucket).filter((block) => touches(stored, block)),
     lost: lostInBucket,
@@ -183,20 +186,37 @@ function sourcesOf(block: LocalBlock): LocalSource[] {
   return (sources.length === 0 ? [block.ulid] : sources).map((name) => {
     // Late samples are merged into a long block at once, but only their own window has changed
     const { minTime, maxTime } = parents.find(({ ulid }) => ulid === name) ?? block
-    return [name, minTime, maxTime - 1]
+    return [name, minTime, maxTime - 1, shardOf(block)]
   })
 }
 
 /** Divides the recorded sources into those that the storage still has, and the rest. */
 function splitSources({ localSources }: Coverage, local: readonly LocalBlock[]): Record<'kept' | 'lost', LocalSource[]> {
-  const present = Map.groupBy(local.flatMap(sourcesOf), ([name]) => replicatedName(name))
-  const isKept = (source: LocalSource): boolean => touches(present.get(replicatedName(source[0]))?.map(timeOf) ?? [], timeOf(source))
-  return { kept: [], lost: [], ...Object.groupBy(localSources, (source) => (isKept(source) ? 'kept' : 'lost')) }
+  const present = Map.groupBy(local.flatMap(sourcesOf), ([name]) => name)
+  const split: Record<'kept' | 'lost', LocalSource[]> = { kept: [], lost: [] }
+  for (const source of localSources) {
+    const [name, startMs, endMs] = source
+    const found = present.get(name)?.find((one) => touches([timeOf(one)], timeOf(source)))
+    if (found === undefined) split.lost.push(source)
+    else split.kept.push([name, startMs, endMs, found[3] ?? null])
+  }
+  return split
 }
 
-/** Replicas cut the same late samples at different offsets of the log, which are part of the names. */
-function replicatedName(source: string): string {
-  return isLateUlid(source) ? source.slice(0, 10) + source.slice(20) : source
+/**
+ * The times of lost sources for which their shards have no other blocks. After late samples, repairs and splits, the replicas of a hive
+ * have equal samples under different names, and a replica that lacks some says so itself (docs/internals/repair.md).
+ */
+function unreplaced(lost: readonly LocalSource[], local: readonly LocalBlock[]): TimeRange[] {
+  // What is left of a damaged block has a parent, but is its own source
+  const whole = local.filter(({ ulid, compaction: { sources = [], parents = [] } }) => parents.length === 0 || sources[0] !== ulid)
+  return [...Map.groupBy(lost, (source) => source[3] ?? null)].flatMap(([shard, sources]) =>
+    difference(sources.map(timeOf), whole.filter((block) => shard !== null && shardOf(block) === shard).map(rangeOf)),
+  )
+}
+
+function shardOf({ promhive }: LocalBlock): number | null {
+  return promhive?.hive === undefined ? null : promhive.shard
 }
 
 function unknownIn(bucket: readonly BucketBlock[], { bucketSources }: Coverage): TimeRange[] {

@@ -16,6 +16,7 @@ import { overlap, type TimeRange } from './cover.ts'
 import { beforeWindow } from './points.ts'
 import { difference, rangeOf } from './ranges.ts'
 import type { Exemption } from './blocks/exemptions.ts'
+import { withoutSeams } from './blocks/older-exemptions.ts'
 
 /** `owner`: the external labels of the server that got the request. */
 export type Deletion = TimeRange & Readonly<{ id: string; owner: Labels; ofAllServers: boolean; matchers: readonly Matcher[] }>
@@ -53,7 +54,7 @@ export function decodeDeletion(bytes: Uint8Array, path: string): Deletion {
 const compiledMatchers = new WeakMap<readonly Matcher[], readonly CompiledMatcher[]>()
 
 /** @param external labels that count as those of each series. */
-export function seriesTest({ matchers }: Deletion, external: Labels = []): (labels: Labels) => boolean {
+export function seriesTest({ matchers }: Pick<Deletion, 'matchers'>, external: Labels = []): (labels: Labels) => boolean {
   const compiled = compiledMatchers.get(matchers) ?? compileMatchers(matchers)
   compiledMatchers.set(matchers, compiled)
   return (labels) => compiled.every((matcher) => matcher.matches(labelValue(external, matcher.name) || labelValue(labels, matcher.name)))
@@ -73,7 +74,8 @@ export function deletedIn(block: HistoryBlock, deletions: readonly Deletion[], s
     const range = overlap(deletion, rangeOf(block))
     const isOwn = labelsEqual(deletion.owner, block.labels) || labelsEqual(deletion.owner, shownAs)
     if (range === null || !(isOwn || deletion.ofAllServers)) return []
-    const ranges = difference([range], exemptionsFrom(deletion.id, block))
+    const exempt = exemptionsFrom(deletion.id, block)
+    const ranges = difference([range], resolutionMs === 0 ? exempt : withoutSeams(exempt))
     return [{ matches: seriesTest(deletion, isOwn ? [] : block.labels), ranges: resolutionMs === 0 ? ranges : ranges.map(widened) }]
   })
   return applying.length === 0 ? null : (labels) => applying.flatMap(({ matches, ranges }) => (matches(labels) ? ranges : []))
@@ -86,6 +88,15 @@ export function haveSameExemptions(blocks: readonly HistoryBlock[]): boolean {
     return common === null || difference([common], exemptionsFrom(exemption.id, block)).length === 0
   }
   return blocks.every(({ exemptions = [] }) => exemptions.every((exemption) => blocks.every((block) => isShared(exemption, block))))
+}
+
+/** The exemptions of a merged block. They include the gaps between its parents, or points that reach into a gap would count as deleted. */
+export function mergedExemptions(parents: readonly HistoryBlock[], range: TimeRange): Exemption[] {
+  const ids = new Set(parents.flatMap(({ exemptions = [] }) => exemptions.map(({ id }) => id)))
+  return [...ids].flatMap((id) => {
+    const affected = parents.flatMap((block) => difference([rangeOf(block)], exemptionsFrom(id, block)))
+    return difference([range], affected).map((exempt) => ({ id, ...exempt }))
+  })
 }
 
 function exemptionsFrom(id: string, { exemptions = [] }: HistoryBlock): Exemption[] {

@@ -114,7 +114,9 @@ async function writeAdded(
       writer.add(labels, joinChunks(inCommonEncodings(added)))
       bounds.startMs = Math.min(bounds.startMs, added[0]!.minTime)
       bounds.endMs = Math.max(bounds.endMs, added.at(-1)!.maxTime)
-      for (const { deletion, matches } of tests) if (matches(labels) && hasSampleIn(added, deletion)) exempt.add(deletion.id)
+      // A window's first block also claims those that it needs once it is downsampled, when points reach into the deleted time
+      for (const { deletion, matches } of tests)
+        if (matches(labels) && (present.length === 0 || hasSampleIn(added, deletion))) exempt.add(deletion.id)
     }
     const compaction = newCompaction(
       writer.ulid,

@@ -9,7 +9,7 @@ import { StorageVerification } from '../../src/server/storage/verification.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { hour } from '../support/buckets/history.ts'
-import { BucketServer } from '../support/buckets/servers.ts'
+import { BucketServer, deleteSeries } from '../support/buckets/servers.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { StoredHive } from '../support/hive/stored-hive.ts'
 import { openSeries, readAll } from '../support/storage/model.ts'
@@ -96,8 +96,7 @@ describe('a single server', () => {
       nowMs: 0,
     })
     await world.clock.advance(hour)
-    await world.run(node().storage.appender.deleteSeries(everything, 0, timeMs))
-    await world.run(node().history.deleteSeries([everything], 0, timeMs))
+    await deleteSeries(world, node(), everything, 0, timeMs)
     const before = await local()
     const block = blockAt(timeMs, shard)
     flip(`/data/${block}/${file}`)
@@ -133,7 +132,7 @@ describe('a single server', () => {
     forgetBucketState(world.disk)
     await server.crash()
     await world.clock.advance(hour)
-    if (isRepeated) await world.run(node().history.deleteSeries([everything], 0, startMs + 1))
+    if (isRepeated) await deleteSeries(world, node(), everything, 0, startMs + 1)
     await world.clock.advance(hour)
     const before = await local()
     flip(`/data/${blockAt(startMs + hour, 1)}/chunks/000001`)
@@ -155,7 +154,7 @@ describe('a single server', () => {
     await write(11)
     const block = blockAt(removed.minTime, 1)
     expect(block).not.toBe(uncompacted)
-    if (deletes) await world.run(node().history.deleteSeries([[{ name: 'job', kind: '=', value: 'none' }]], 0, Infinity))
+    if (deletes) await deleteSeries(world, node(), [{ name: 'job', kind: '=', value: 'none' }], 0, Infinity)
     flip(`/data/${block}/chunks/000001`)
     await scrub()
     await world.clock.advance(hour)

@@ -12,7 +12,7 @@ import { smallWorld } from '../../src/server/simulation/small-storage.ts'
 import { newCompaction } from '../../src/tsdb/block/meta.ts'
 import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
 import { HistoryWorld, hour, readText } from '../support/buckets/history.ts'
-import { BucketHive, BucketServer } from '../support/buckets/servers.ts'
+import { BucketHive, BucketServer, deleteSeries } from '../support/buckets/servers.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { openSeries } from '../support/storage/model.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
@@ -105,10 +105,8 @@ class Life {
       const names = this.rng.chance(0.2) ? [...scraped, 'mrule'] : [this.pick(changed)]
       const startMs = this.anyTime()
       const endMs = this.rng.chance(0.2) ? Number.MAX_SAFE_INTEGER : startMs + this.rng.below(3 * this.rangeMs)
-      const { storage, history } = this.pick(this.system.nodes)
       const matchers = [names.length > 1 ? selector : equals('__name__', names[0])]
-      await this.run(storage.appender.deleteSeries(matchers, startMs, endMs))
-      await this.run(history.deleteSeries([matchers], startMs, endMs)).catch(async (thrown) => {
+      await deleteSeries(this.system.world, this.pick(this.system.nodes), matchers, startMs, endMs).catch(async (thrown) => {
         expect(thrown.message).toContain('the bucket learns of it only when it is back')
         this.store.isAway = false
         await this.system.world.clock.advance(2 * this.store.everyMs)

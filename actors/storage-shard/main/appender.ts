@@ -24,6 +24,7 @@ import { hiddenAppends } from './unfinished-appends.ts'
 import type { HiddenAppends } from '../shared/isolation.ts'
 import { isOwnMetric, isOwnMetricBytes, WriterLimits } from './writer-limits.ts'
 import type { LimitsOf } from '../../../protocols/bus/write-batch.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 
 export type { RecordLog }
 
@@ -165,8 +166,8 @@ export class LogAppender implements Appender {
   }
 
   /** Deletes samples of matching series on every shard; resolves when all shards have done so, unless the result is `pending`. */
-  deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number, imports: readonly string[] = []): Promise<AppendResult> {
-    return this.#broadcast(({ builder }) => builder.addDeletion({ matchers, startMs, endMs, ...(imports.length > 0 && { imports }) }))
+  deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number, about: Partial<BatchDeletion> = {}): Promise<AppendResult> {
+    return this.#broadcast(({ builder }) => builder.addDeletion({ ...about, matchers, startMs, endMs }))
   }
 
   /** Sends every shard a record, which may be empty. Unless the result is `pending`, all earlier records have been applied. */

@@ -297,8 +297,7 @@ export class StorageWorkers {
         void this.#feeder.trim(running, message.shard, message.trimBefore)
         return
       case 'foreignDeletions':
-        // Outside a hive, that worker has shard 0, and finds the deletions in its log.
-        if (this.#options.others !== undefined) this.#send(this.#running[foreignBlocksWorker]!, message)
+        this.#send(this.#running[foreignBlocksWorker]!, message)
         return
       case 'answer':
         this.#requests.resolve(message.id, message.body)

@@ -13,6 +13,7 @@ export const repairOperations = {
   scrub: operation<Readonly<{ shard: number | null }>, null>('scrub'),
   summary: operation<OfShard, ReplicaSummary | null>('summary'),
   countSamples: operation<OfShard & Readonly<{ span: TimeSpan }>, number | null>('countSamples'),
+  distinctShare: operation<null, number>('distinctShare'),
   addLoss: operation<OfShard & Readonly<{ id?: string; span: TimeSpan; cause: string }>, null>('addLoss'),
   /** Both write a block to the directory, and return the times in which it may be incomplete. */
   extract: operation<Extraction, readonly TimeSpan[] | null>('extract'),

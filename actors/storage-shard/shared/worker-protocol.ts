@@ -182,6 +182,8 @@ export type WorkerStatus = Readonly<{
   exemplarsFromMs: number
   /** On request, for the idle shards. Earlier releases do not send it. */
   uncut?: readonly UncutSamples[]
+  /** On request. Releases before 0.4 do not send it. */
+  ledger?: readonly BatchDeletion[]
   applied: readonly Readonly<{ shard: number; applied: number }>[]
   /** The number of damaged files without a metric of their own. */
   filesDamaged: number

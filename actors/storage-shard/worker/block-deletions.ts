@@ -11,7 +11,7 @@
 // A replay may cut a block that the first run did not, before it reaches deletions that the file covers. Such a block names its offset in a
 // hint, so that it gets them after another crash too.
 //
-// A deletion is in the log of every shard. A node of a hive has only some shards, so each of them applies it to the foreign blocks too.
+// The foreign blocks of a hive get their deletions from the ledger instead (../shared/ledger.ts).
 import { messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { count, object } from '../../../src/base/shape.ts'
@@ -25,14 +25,19 @@ import type { Manifests } from './repair/manifests.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
 import { damagedFileOf } from '../../../src/tsdb/block/corrupt.ts'
 import { readState, writeState, type StateFormat } from '../../../src/ports/state-file.ts'
+import type { Clock } from '../../../src/ports/clock.ts'
 
 export type BlockDeletionsDependencies = Readonly<{
   disk: Disk
   dataDirectory: string
+  isInHive: boolean
+  clock: Pick<Clock, 'nowMs'>
   log: Logger
-  blocks: Pick<WorkerBlocks, 'of' | 'foreign'>
+  blocks: Pick<WorkerBlocks, 'of' | 'foreign' | 'hide'>
   manifests: Manifests
   damage: BlockDamage
+  /** Passes deletions to the worker that manages the foreign blocks, which in a hive may have no shard. */
+  passOn: (deletions: readonly BatchDeletion[]) => void
   /** Whether stale series, or a window that ends by `closedMs`, are still waiting to be cut into blocks. */
   hasCutsAhead: (shard: number, closedMs: number) => boolean
 }>
@@ -56,9 +61,6 @@ export class BlockDeletions {
   /** By shard: the deletions that its `deletions` file does not cover yet, in order. They are already hidden from queries. */
   readonly #waiting = new Map<number, Waiting[]>()
 
-  /** Deletions from the shards of other workers whose tombstones in foreign blocks are not durable yet. */
-  #ofOthers: readonly BatchDeletion[] = []
-
   filesDamaged = 0
 
   constructor(deps: BlockDeletionsDependencies) {
@@ -73,28 +75,26 @@ export class BlockDeletions {
   /**
    * Adds the deletions of a record to the blocks that lack them. Tombstones that cannot be written are tried again by `retry`.
    * @param closedMs later records have no in-order samples before this time.
-   * @returns false if the record is replayed, and the blocks already had its deletions.
    */
-  apply(shard: number, offset: number, deletions: readonly BatchDeletion[], closedMs: number): boolean {
+  apply(shard: number, offset: number, deletions: readonly BatchDeletion[], closedMs: number): void {
     const waiting = this.#waiting.get(shard) ?? []
     const isNew = offset >= this.#offset(shard)
     waiting.push({ offset, deletions, closedMs, isNew, isWritten: false })
     this.#waiting.set(shard, waiting)
-    if (isNew) this.#deps.manifests.addDeletions(shard, deletions)
+    if (isNew) this.#record(shard, deletions)
     this.retry(shard)
-    return isNew
   }
 
-  /** Adds deletions from the shards of other workers to the foreign blocks, and retries those that could not be written before. */
-  applyToForeign(deletions: readonly BatchDeletion[] = []): void {
-    const { blocks } = this.#deps
-    const hasFailed = (deletion: BatchDeletion): boolean =>
-      blocks
-        .foreign()
-        .map((block) => this.#delete(block, deletion))
-        .some(Boolean)
-    this.#ofOthers = [...this.#ofOthers, ...deletions].filter(hasFailed)
-    if (this.#ofOthers.length > 0) this.#deps.log.error({}, 'cannot write tombstones of foreign blocks: it is tried again in a minute')
+  /** Adds deletions to the ledger, and hides their samples in foreign blocks. */
+  #record(shard: number, given: readonly BatchDeletion[]): void {
+    const { clock, isInHive, manifests, blocks, damage, passOn } = this.#deps
+    // A writer's clock may be ahead, and earlier releases give no time
+    const latestMs = Math.floor(clock.nowMs()) + 1
+    const deletions = given.map((one) => ({ ...one, arrivedBeforeMs: Math.min(one.arrivedBeforeMs ?? Infinity, latestMs) }))
+    manifests.change(shard, { ledger: [...manifests.of(shard).ledger, ...deletions] })
+    if (!isInHive) return blocks.hide(deletions)
+    damage.deleteInForeign(deletions)
+    passOn(deletions)
   }
 
   /** Whether a replay at this offset has yet to reach deletions that count as done. */
@@ -109,7 +109,7 @@ export class BlockDeletions {
 
   /** Whether the tombstones of all deletions are durable. */
   get areWritten(): boolean {
-    return this.#ofOthers.length === 0 && [...this.#waiting.values()].every((waiting) => waiting.every(({ isWritten }) => isWritten))
+    return [...this.#waiting.values()].every((waiting) => waiting.every(({ isWritten }) => isWritten))
   }
 
   /** Writes outstanding tombstones and updates the `deletions` file. Returns true if nothing is left to do. */
@@ -156,7 +156,7 @@ export class BlockDeletions {
     for (const block of new Set([...this.#deps.blocks.of(shard), ...this.#deps.blocks.foreign()])) {
       const cutAt = this.#cutAt.get(block)
       const isLacking = cutAt === undefined ? one.isNew || replayedUntil(block) < one.offset : cutAt < one.offset
-      if (!isLacking) continue
+      if (!isLacking || (this.#deps.isInHive && isForeign(block.meta))) continue
       for (const deletion of one.deletions) failure = this.#delete(block, deletion) ?? failure
     }
     one.isWritten = failure === null

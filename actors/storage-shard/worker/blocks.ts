@@ -181,9 +181,9 @@ export class WorkerBlocks {
     return Math.ceil((block.sizeBytes * Math.max(this.#setup.shardsTotal, block.meta.shard!.generation)) / owner.modulus)
   }
 
-  /** Hides deleted samples in foreign blocks until the worker that manages them has written the tombstones. False if it reads none. */
-  hide(deletions: readonly BatchDeletion[]): boolean {
-    return this.#foreign.hide(deletions)
+  /** Hides deleted samples in foreign blocks until the worker that manages them has written the tombstones. */
+  hide(deletions: readonly BatchDeletion[]): void {
+    this.#foreign.hide(deletions)
   }
 
   /** Hard-links the files of a shard's blocks and of the foreign blocks that it reads. Returns them with their sizes. */

@@ -60,8 +60,8 @@ export class ForeignBlocks {
     return gone.length > 0
   }
 
-  /** Hides deleted samples until the tombstones are in the blocks' files. Returns whether there are any blocks. */
-  hide(deletions: readonly BatchDeletion[]): boolean {
+  /** Hides deleted samples until the tombstones are in the blocks' files. */
+  hide(deletions: readonly BatchDeletion[]): void {
     for (const [ulid, { block }] of this.#open) {
       try {
         for (const { matchers, startMs, endMs } of deletions) block.hide(matchers, startMs, endMs)
@@ -70,7 +70,6 @@ export class ForeignBlocks {
         this.#deps.log.error({ block: ulid, err: thrown.message }, 'cannot delete in a damaged block')
       }
     }
-    return this.#open.size > 0
   }
 
   close(): void {

@@ -229,7 +229,8 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       const isIdle = ({ id, maxTime }: Shard): boolean =>
         maxTime < (request?.idleBeforeMs ?? -Infinity) && (asked === null || asked[id] === 1)
       const uncut = [...shards.values()].filter(isIdle).flatMap(uncutSamples)
-      return { body: { ...status(state), ...(asked !== null && sizeOf(head, asked)), uncut } }
+      const ledger = request?.withLedger === true && { ledger: state.manifests.ledger(asked) }
+      return { body: { ...status(state), ...(asked !== null && sizeOf(head, asked)), ...ledger, uncut } }
     },
     cardinality: count,
     scopedCardinality: count,
@@ -291,7 +292,6 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       blocks.reload()
       state.scrub.recheck()
       for (const shard of shards.keys()) deletions.retry(shard)
-      deletions.applyToForeign()
       compaction.start()
       const response: MaintainResponse = {
         blocks: blocks.inOrder().map((block) => ({ meta: block.meta, sizeBytes: blocks.sizeOf(block) })),

@@ -22,6 +22,7 @@ import type { FromWorker, ToWorker, WorkerRecord, WorkerSetup } from '../shared/
 import type { WorkerSnapshots } from './snapshots.ts'
 import type { Manifests } from './repair/manifests.ts'
 import type { RecentSamples } from './recent-samples.ts'
+import type { BlockDamage } from './repair/block-damage.ts'
 
 export type WorkerShardsDependencies = Readonly<{
   head: Head
@@ -35,6 +36,7 @@ export type WorkerShardsDependencies = Readonly<{
   blocks: WorkerBlocks
   cuts: HeadCuts
   deletions: BlockDeletions
+  damage: BlockDamage
   manifests: Manifests
   snapshots: WorkerSnapshots
   schedule: SnapshotSchedule
@@ -127,7 +129,7 @@ export class WorkerShards {
       case 'abandon':
         return this.#abandon(given.shard, given.keepsBlocks)
       case 'foreignDeletions':
-        return deletions.applyToForeign(given.deletions)
+        return this.#deps.damage.deleteInForeign(given.deletions)
     }
   }
 
@@ -155,8 +157,7 @@ export class WorkerShards {
     snapshots.opened(id, shard.applied)
     shard.ingester.onLate = (behindMs) => late.observe(behindMs / 1000)
     shard.onDeletions = (offset, given) => {
-      if (deletions.apply(id, offset, given, shard.minValidMs) && blocks.hide(given))
-        this.#deps.send({ kind: 'foreignDeletions', deletions: given })
+      deletions.apply(id, offset, given, shard.minValidMs)
       this.#deps.hinted.delete(id, given)
     }
     const onlyThis = new Uint8Array(id + 1).fill(1, id)

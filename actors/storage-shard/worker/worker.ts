@@ -13,7 +13,7 @@ import { headBytes } from '../../../src/tsdb/head/series-usage.ts'
 import { ActorRuntime } from '../../runtime/runtime.ts'
 import { RequestDispatcher } from './request-dispatch.ts'
 import { BlockCompaction } from './block-compaction.ts'
-import { BlockDeletions } from './block-deletions.ts'
+import { BlockDeletions, type BlockDeletionsDependencies } from './block-deletions.ts'
 import { BlockMetrics } from './block-metrics.ts'
 import { HintedRecords } from './hinted-records.ts'
 import { awaitsCut, HeadCuts } from './head-cuts.ts'
@@ -72,7 +72,9 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const scrub = new Scrub({ ...ofBlocks, shards, blocks, damage, manifests })
   blocks.reload()
   const hasCutsAhead = (id: number, closedMs: number): boolean => awaitsCut(shards.get(id)!, closedMs)
-  const deletions = new BlockDeletions({ disk, dataDirectory, log, blocks, manifests, damage, hasCutsAhead })
+  const passOn: BlockDeletionsDependencies['passOn'] = (given) => send({ kind: 'foreignDeletions', deletions: given })
+  const isInHive = setup.hive !== undefined
+  const deletions = new BlockDeletions({ ...ofBlocks, dataDirectory, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
   const compaction = new BlockCompaction({ ...ofBlocks, blocks, deletions, damage, isReplaying: () => open.isReplaying })
   const cuts = new HeadCuts({ ...ofBlocks, blocks, deletions, onCut: () => compaction.start() })
   const snapshots = new WorkerSnapshots({ disk, dataDirectory, clock, jobs, chunks, deletions, manifests, schedule, log, send })
@@ -81,23 +83,21 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const hinted = new HintedRecords(disk, head.options)
   const recent = new RecentSamples(head, clock, setup.hive !== undefined)
   const open = new WorkerShards({
+    ...ofBlocks,
     head,
     shards,
     load: (id, modulus) => loader.add(id, modulus),
     runtime: new ActorRuntime({ clock, random, logger: log, metrics }),
-    setup,
-    disk,
-    clock,
     blocks,
     cuts,
     deletions,
+    damage,
     manifests,
     snapshots,
     schedule,
     hinted,
     recent,
     late: lateHistogram(metrics),
-    log,
     send,
   })
 

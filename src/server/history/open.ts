@@ -21,7 +21,7 @@ import { collectingBytes } from '../../../actors/hive/window-collector.ts'
 import { printSpan } from '../../../actors/storage-shard/shared/losses.ts'
 import { HistoryClient } from '../../../actors/history/client.ts'
 import { HiveShipping, type HiveShippingDependencies } from '../../../actors/history/hive-shipping.ts'
-import { Deleting } from '../../../actors/history/deleting.ts'
+import { Deleting, type DeletingDependencies } from '../../../actors/history/deleting.ts'
 import { Shipping } from '../../../actors/history/shipping.ts'
 import { HistoryState } from '../../../actors/history/state.ts'
 import { StateExchange } from '../../../actors/history/state-exchange.ts'
@@ -40,6 +40,7 @@ import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { connectStorage, type HiveWindows } from './shipped-storage.ts'
 import { BucketRepair } from '../../../actors/repair/bucket-repair.ts'
 import type { MaintenanceOptions } from '../../history/maintenance.ts'
+import { readLedgers } from '../../../actors/storage-shard/shared/ledger.ts'
 
 export type HistoryPorts = Readonly<{
   compute: Compute
@@ -64,7 +65,7 @@ export type HistoryOfHive = Readonly<{
 
 export type ServerHistory = Readonly<{
   queries: HistoryQueries
-  deleteSeries: Deleting['add']
+  deleting: Deleting
   /** Repairs damaged blocks from the bucket now, as far as that is possible. Returns what the bucket itself has lost. */
   repair: () => Promise<readonly string[]>
   /** The data for the history page. @param works the work of all nodes, if this server is in a hive. */
@@ -196,15 +197,13 @@ export async function openHistory(
   }
   const deleting = new Deleting({
     ...shared,
+    ...localDeletions(storage, member, clock),
     ofAllServers: flags['history.delete-other-servers'],
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),
-    async deleteLocally({ matchers, startMs, endMs }) {
-      const imports = await member?.storage.repair?.imports.knownKeys()
-      if ((await storage.appender.deleteSeries(matchers, startMs, endMs, imports)).pending) await awaitDeletions(storage.appender, clock)
-    },
   })
   try {
+    await deleting.adopt(await readLedgers(storage.workers))
     if (hive !== null) await hive.exchange.pull()
     else if (status().listedMs !== null) await shipping.observe().then(() => deleting.repeatMissed())
   } catch (thrown) {
@@ -226,7 +225,7 @@ export async function openHistory(
     return historyMetrics({ ...now, uploads: { ...now.uploads, waiting: shipping.waiting().length } })
   })
   return {
-    deleteSeries: (...deletion) => deleting.add(...deletion),
+    deleting,
     async repair() {
       await repair.run(true)
       await shared.list().catch(() => {})
@@ -244,8 +243,7 @@ export async function openHistory(
     }),
     async overview(works) {
       const found = await client.call('overview', null)
-      if (works.length === 0) return { ...found, waiting: shipping.waiting(), problems: withTrouble(found.problems) }
-      return withWorks(found, works)
+      return works.length > 0 ? withWorks(found, works) : { ...found, waiting: shipping.waiting(), problems: withTrouble(found.problems) }
     },
     async work() {
       if (membership === null) return []
@@ -270,6 +268,20 @@ function bucketLosses({ ownBlocks, trouble }: HistoryStatus, { coverage }: Histo
     ),
     ...lostBy(coverage, ownBlocks).map((range) => `the bucket has lost samples ${printSpan(range)}: the local ones are uploaded again`),
   ]
+}
+
+function localDeletions(
+  storage: Storage,
+  member: HistoryOfHive | null,
+  clock: Clock,
+): Pick<DeletingDependencies, 'ledger' | 'deleteLocally'> {
+  return {
+    ledger: () => readLedgers(storage.holders),
+    async deleteLocally({ matchers, startMs, endMs }) {
+      const blocks = await member?.storage.repair?.imports.presentBlocks()
+      if ((await storage.appender.deleteSeries(matchers, startMs, endMs, blocks)).pending) await awaitDeletions(storage.appender, clock)
+    },
+  }
 }
 
 /** Adds what the nodes of a hive report to this node's overview. */

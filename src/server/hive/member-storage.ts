@@ -401,10 +401,11 @@ export class MemberStorage implements HivePart {
       fetcher,
       peers,
       isTorn: (...replica) => this.#isTorn(...replica),
-      handOver: (...given) => handOver({ workers, appender, clock }, ...given),
+      handOver: (...given) => handOver({ workers, holders, appender, clock }, ...given),
     })
     this.#replicas = replicas
     const own = new ReplicaResponder({ ...this.#deps, replicas, workers, hiveLog: this.#log, hasCrashed: !hasEnded })
+    const holders: SeriesHolders = new HiveHolders({ membership, own, peers, clock })
     membership.findOthersBy?.(() => this.#findOthers())
     // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
     membership.onChange(() => workers.sendDeferred(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
@@ -451,7 +452,7 @@ export class MemberStorage implements HivePart {
     const activeSeries = (shard: ShardId): Promise<number> => workers.requestOwner(shard, operations.activeSeries, { shard })
     if (this.#deps.autoSplit === true) this.#autoSplit = new AutoSplit({ ...this.#deps, activeSeries })
     this.#fenced.resolve(fencedExit({ ...this.#deps, appender, workers, hiveLog: this.#log }))
-    return new HiveHolders({ membership, own, peers, clock })
+    return holders
   }
 
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): HiveRemoteWrite {

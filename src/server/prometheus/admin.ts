@@ -20,6 +20,8 @@ import { StorageVerification } from '../storage/verification.ts'
 import type { NodeVerification, Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
 import type { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
 import { printLoss } from '../../../actors/storage-shard/shared/losses.ts'
+import type { Deleting } from '../../../actors/history/deleting.ts'
+import { ulidFrom } from '../../tsdb/block/ulid.ts'
 
 /** Sends an order to the other nodes of a hive, or only to the one with this name. See actors/hive/admin-orders.ts. */
 export type OrderOthers = (order: AdminOrder, only?: string, own?: Promise<unknown>) => Promise<ReadonlyMap<string, unknown>>
@@ -39,7 +41,7 @@ export type AdminDependencies = Readonly<{
   /** In a hive: resolves when this node's replicas have applied all acknowledged records. */
   catchUp?: (() => Promise<void>) | undefined
   /** Null without a bucket. */
-  history: (Pick<AdminBackend, 'deleteSeries'> & Readonly<{ repair: () => Promise<readonly string[]> }>) | null
+  history: Readonly<{ deleting: Deleting; repair: () => Promise<readonly string[]> }> | null
   /** Null on a node that is alone. */
   orderOthers: OrderOthers | null
   repair?: ReplicaRepair | null | undefined
@@ -61,19 +63,21 @@ export class Admin implements AdminBackend {
   }
 
   async deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void> {
-    const { appender, clock, onDeleted, history, repair } = this.#deps
-    const imports = (await repair?.imports.knownKeys()) ?? []
+    const { appender, clock, random, onDeleted, history, repair } = this.#deps
+    const blocks = await repair?.imports.presentBlocks()
+    const nowMs = Math.ceil(clock.nowMs())
+    const { newestMs = nowMs, ofAllServers = false } = history?.deleting.scope() ?? {}
+    const deletions = selectors.map((matchers) => {
+      const request = { id: ulidFrom(nowMs, random.bytes(16).join()), endMs: Math.min(endMs, Math.max(nowMs, newestMs)), ofAllServers }
+      return { matchers, startMs, endMs, ...blocks, request }
+    })
     let isPending = false
-    for (const matchers of selectors) {
-      if ((await appender.deleteSeries(matchers, startMs, endMs, imports)).pending) isPending = true
+    for (const deletion of deletions) {
+      if ((await appender.deleteSeries(deletion.matchers, startMs, endMs, deletion)).pending) isPending = true
       onDeleted()
     }
-    try {
-      await history?.deleteSeries(selectors, startMs, endMs)
-    } finally {
-      // The deletion is in force even while the bucket is down
-      if (imports.length > 0) await repair!.imports.announce(selectors.map((matchers) => ({ matchers, startMs, endMs, imports })))
-    }
+    if (blocks !== undefined && blocks.imports.length > 0) await repair!.imports.announce(deletions)
+    await history?.deleting.publish(deletions)
     if (isPending) await awaitDeletions(appender, clock).then(onDeleted)
   }
 

@@ -20,7 +20,7 @@ export const blockHints = {
   staleSeries: 'from-stale-series',
   selectedSeries: 'from-selected-series',
 } as const
-/** Marks a block from another replica, which repeats samples of the blocks that it overlaps until compaction has merged them. */
+/** Marks a repaired or imported block, which may repeat samples of the blocks that it overlaps until compaction has merged them. */
 export const repairHint = 'from-repair'
 
 export type BlockStats = Readonly<{

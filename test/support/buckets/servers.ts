@@ -15,6 +15,8 @@ import { HiveWorld } from '../../../src/server/simulation/hive-world.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { makeForeign } from '../../../src/tsdb/block/foreign.ts'
 import { smallWorld, StorageWorld } from '../storage/world.ts'
+import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { Admin } from '../../../src/server/prometheus/admin.ts'
 
 /** The files of a snapshot, by their paths in the data directory. */
 async function snapshotOf(world, { disk, storage }, isOfHive) {
@@ -28,6 +30,23 @@ async function snapshotOf(world, { disk, storage }, isOfHive) {
   const files = below('/snapshot')
   disk.remove('/snapshot')
   return files
+}
+
+const random = simulatedRandom(2)
+
+/** Deletes as the admin API does. */
+export function deleteSeries(world, { disk, storage, history }, matchers, startMs, endMs) {
+  const admin = new Admin({
+    ...storage,
+    disk,
+    clock: world.clock,
+    random,
+    dataDirectory: '/data',
+    history,
+    repair: storage.hive?.repair,
+    onDeleted() {},
+  })
+  return world.run(admin.deleteSeries([matchers], startMs, endMs))
 }
 
 function restore(disk, files) {

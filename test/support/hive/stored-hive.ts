@@ -11,6 +11,7 @@ import { Admin } from '../../../src/server/prometheus/admin.ts'
 import { blockNames } from '../../../src/tsdb/block/directory.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { writeBlock } from '../tsdb/blocks.ts'
+import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 
 export const windowMs = 240_000
 const stepMs = 10_000
@@ -26,6 +27,7 @@ export class StoredHive {
   readonly startMs: number
   nextMs: number
   #backfills = 0
+  readonly #random = simulatedRandom(1)
 
   constructor(seed: number, { shards = 2, storage = {}, ...options } = {}) {
     const small = { workers: 2, headResidentBytes: 512, headSegmentBytes: 256, ...storage }
@@ -84,7 +86,7 @@ export class StoredHive {
   }
 
   async delete(id: string, startMs = 0, endMs = this.nextMs - 1, { name, storage, member, history } = this.world.nodes[0]) {
-    const ports = { disk: this.world.disk(name), clock: this.world.clock, dataDirectory: '/data' }
+    const ports = { disk: this.world.disk(name), clock: this.world.clock, random: this.#random, dataDirectory: '/data' }
     const admin = new Admin({ ...storage, ...ports, history, repair: member.repair, onDeleted() {} })
     const applied = admin.deleteSeries([[named, { name: 'id', kind: '=', value: id }]], startMs, endMs)
     const isDone = await this.world.run(applied.then(() => true)).catch(() => false)

@@ -67,17 +67,18 @@ async function writeFiles(disk, record) {
   shard.apply(1, 1, 1, record, new Float64Array(countsLength), [])
   // Not compressed, because the output of Zstandard may differ between versions of Node
   finishSteps(writeSnapshot(disk, '/data', { ...shard.state(), packs: false }))
-  const blocks = { of: () => [], foreign: () => [] }
+  const blocks = { of: () => [], foreign: () => [], hide() {} }
   const manifests = new Manifests({ disk, setup: { dataDirectory: '/data' }, log: logger, onLosses() {} })
   manifests.open(0)
   manifests.addLoss(0, { id: 'a', startMs, endMs: startMs, cause: 'b' })
-  new BlockDeletions({ disk, dataDirectory: '/data', log: logger, blocks, manifests, hasCutsAhead: () => false }).apply(0, 1, [], 0)
+  const clock = simulatedClock(startMs)
+  new BlockDeletions({ disk, clock, dataDirectory: '/data', log: logger, blocks, manifests, hasCutsAhead: () => false }).apply(0, 1, [], 0)
 
   const places = new PositionsFile(disk, '/data', logger)
   await places.write(endpoints)
   await places.writeBase(0, { offset: 1, publishers: [{ publisher: 1, sequence: 1, records: [record] }] }, startMs)
 
-  const received = new ReceivedRecords({ disk, directory: `${own}/received`, clock: simulatedClock(startMs), logger })
+  const received = new ReceivedRecords({ disk, directory: `${own}/received`, clock, logger })
   received.take(0, { offset: 1, publisher: 1, sequence: 1, bytes: record })
   await received.close()
 }

@@ -5,7 +5,7 @@ import { purgeBucket } from '../../../src/cli/tool/bucket-purge.ts'
 import { uploadDirectory } from '../../../src/cli/tool/bucket-upload.ts'
 import { isPatch, withPatches } from '../../../src/history/blocks/patches.ts'
 import { CatalogReader, stayingBlocks } from '../../../src/history/catalog.ts'
-import { putDeletion } from '../../../src/history/deletions.ts'
+import { deletedIn, putDeletion } from '../../../src/history/deletions.ts'
 import { Maintenance } from '../../../src/history/maintenance.ts'
 import { overlaps } from '../../../src/history/overview.ts'
 import { equals } from '../../../src/model/matcher.ts'
@@ -41,10 +41,10 @@ class World extends QueryWorld {
     return lines.at(-1)
   }
 
-  ship(rows, deletions = []) {
+  ship(rows, deletions = [], startMs = 0, endMs = 4 * hour) {
     this.disk.makeDirectory('/collected')
     const { ulid } = writeBlock(this.disk, '/collected', rows)
-    return this.history.ship({ startMs: 0, endMs: 4 * hour, directory: '/collected', parts: [ulid], deletions })
+    return this.history.ship({ startMs, endMs, directory: '/collected', parts: [ulid], deletions })
   }
 
   /** Returns the resolutions of the blocks of the first hours. */
@@ -207,4 +207,45 @@ it('purged blocks that listed no sources do not replace each other', async () =>
   await putDeletion(world.bucket, { ...deletion, startMs: 0, endMs: 4 * hour })
   await world.purge()
   expect(stayingBlocks((await world.opened()).catalog.entries)).toHaveLength(2)
+})
+
+/** A raw block after the others, so that these are downsampled to hours. */
+async function endHistory(world) {
+  for (const startMs of [400 * hour, 500 * hour])
+    await world.upload('eu a', [{ ...kept, samples: [[startMs, 1]] }], startMs, startMs + 2 * hour)
+  await world.compact()
+}
+
+it.each([1, 20])('samples every %i minutes that replace deleted hours all count once they are downsampled', async (minutes) => {
+  const world = new World()
+  const all = { ...deletion, startMs: 0, endMs: 4 * hour - 1 }
+  const corrected = [kept, { ...gone, samples: gone.samples.filter((_, i) => i % minutes === 0) }]
+  await world.upload('eu a', [gone, kept], 0, 4 * hour)
+  await putDeletion(world.bucket, all)
+  for (const startMs of [0, 2 * hour]) await world.ship(corrected, [all], startMs, startMs + 2 * hour)
+  await endHistory(world)
+  await world.expectSame(corrected)
+})
+
+it('the points of a window that was uploaded after a deletion all count', async () => {
+  const world = new World()
+  const short = { ...deletion, startMs: 62 * minute, endMs: 63 * minute - 1 }
+  const left = outside([gone], 62 * minute, 63 * minute)
+  await putDeletion(world.bucket, short)
+  await world.ship(left, [short])
+  await endHistory(world)
+  await world.expectSame(left)
+})
+
+it.each([
+  ['no samples', 119, 120, []],
+  ['a deleted patch', 100, 120, [{ startMs: hour, endMs: 3 * hour - 1 }]],
+  ['a deleted sample', 70, 72, [{ startMs: hour, endMs: 2 * hour - 1 }]],
+])('points of merged patches with %s between their exemptions', (_, end, start, deleted) => {
+  const exemptions = [
+    { id: 'one', startMs: 0, endMs: end * minute + 7 },
+    { id: 'one', startMs: start * minute + 7, endMs: 4 * hour },
+  ]
+  const block = { labels: own, minTime: 0, maxTime: 4 * hour, resolutionMs: hour, exemptions }
+  expect(deletedIn(block, [{ ...deletion, endMs: 4 * hour }])(['name', 'gone'])).toEqual(deleted)
 })

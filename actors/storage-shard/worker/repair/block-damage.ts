@@ -5,26 +5,33 @@ import { messageOf, PromhiveError } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
 import type { Disk } from '../../../../src/ports/disk.ts'
 import { damagedFileOf } from '../../../../src/tsdb/block/corrupt.ts'
-import { readMeta } from '../../../../src/tsdb/block/meta.ts'
+import { readMeta, type BlockMeta } from '../../../../src/tsdb/block/meta.ts'
 import type { BlockReader } from '../../../../src/tsdb/block/reader.ts'
 import { ulidTimeMs } from '../../../../src/tsdb/block/ulid.ts'
 import { spanOf } from '../../shared/losses.ts'
 import type { ListedBlock } from '../../shared/manifest-file.ts'
-import type { WorkerSetup } from '../../shared/worker-protocol.ts'
+import { foreignBlocksWorker, type WorkerSetup } from '../../shared/worker-protocol.ts'
 import { importKey, isForeign, shardOf } from '../block-owners.ts'
 import type { WorkerBlocks } from '../blocks.ts'
 import type { Manifests } from './manifests.ts'
 import type { Shard } from '../shard.ts'
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import { deletionsFor, precedes } from '../../shared/ledger.ts'
+import { integer, object, text } from '../../../../src/base/shape.ts'
+import type { Clock } from '../../../../src/ports/clock.ts'
+import { readState, writeState } from '../../../../src/ports/state-file.ts'
 
 export type BlockDamageDependencies = Readonly<{
   disk: Disk
-  setup: Pick<WorkerSetup, 'dataDirectory' | 'hive'>
+  clock: Pick<Clock, 'nowMs'>
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'hive' | 'worker'>
   log: Logger
   shards: ReadonlyMap<number, Shard>
   blocks: WorkerBlocks
   manifests: Manifests
 }>
+
+const arrivalFormat = { shape: object({ hive: text, arrivedMs: integer }) }
 
 export class BlockDamage {
   readonly #deps: BlockDamageDependencies
@@ -32,6 +39,7 @@ export class BlockDamage {
   found = 0
   /** For each foreign block, the deletions that `deleteInForeign` has applied, as JSON. */
   readonly #applied = new WeakMap<BlockReader, Set<string>>()
+  readonly #arrivals = new WeakMap<BlockMeta, number>()
 
   constructor(deps: BlockDamageDependencies) {
     this.#deps = deps
@@ -91,7 +99,7 @@ export class BlockDamage {
       else this.#distrust(shard, block)
     }
     if (setup.hive !== undefined) for (const shard of shards.keys()) this.expect(shard, this.foreignBlocks())
-    this.deleteInForeign(manifests.importDeletions)
+    this.deleteInForeign(manifests.ledger())
     this.#save()
   }
 
@@ -110,22 +118,44 @@ export class BlockDamage {
     }
   }
 
-  /** Applies deletions to the foreign blocks that they name. They are passed again and again, which also retries a failed write. */
+  /** Applies deletions to a hive's earlier foreign blocks. They are passed again and again, which also retries a failed write. */
   deleteInForeign(deletions: readonly BatchDeletion[]): void {
-    const { blocks, log } = this.#deps
-    for (const { imports, ...deletion } of deletions) {
-      const [keys, text] = [new Set(imports), JSON.stringify(deletion)]
-      for (const block of blocks.all().filter(({ meta }) => isForeign(meta) && keys.has(importKey(meta)))) {
-        const applied = this.#applied.get(block) ?? new Set()
+    const { blocks, setup, log } = this.#deps
+    for (const block of blocks.all().filter(({ meta }) => isForeign(meta) && setup.hive !== undefined)) {
+      const foreign = { key: importKey(block.meta), arrivedMs: this.#arrivedMs(block.meta) }
+      const applied = this.#applied.get(block) ?? new Set()
+      for (const deletion of deletions) {
+        if (!precedes(foreign, deletion) || !blocks.isOpen(block)) continue
+        const json = JSON.stringify([deletion.matchers, deletion.startMs, deletion.endMs])
         try {
-          if (!applied.has(text)) this.#delete(block, deletion)
-          this.#applied.set(block, applied.add(text))
+          if (!applied.has(json)) this.#delete(block, deletion)
+          this.#applied.set(block, applied.add(json))
         } catch (thrown) {
           if (damagedFileOf(thrown) !== null) this.discard(block, thrown)
           else log.debug({ block: block.meta.ulid, err: messageOf(thrown) }, 'cannot write tombstones of a foreign block')
         }
       }
     }
+  }
+
+  /** When this node first saw a foreign block. The time is stored in the block's directory, so that it lasts as long as this copy. */
+  #arrivedMs(meta: BlockMeta): number {
+    const { disk, clock, setup, manifests, log } = this.#deps
+    if (this.#arrivals.has(meta)) return this.#arrivals.get(meta)!
+    const [path, hive] = [`${setup.dataDirectory}/${meta.ulid}/arrival.json`, setup.hive ?? '']
+    const stored = readState(disk, path, arrivalFormat)
+    const isStored = typeof stored !== 'string' && stored?.hive === hive
+    // It follows all known deletions, even if the clock has been set back
+    const arrivedMs = isStored
+      ? stored.arrivedMs
+      : manifests.ledger().reduce((ms, one) => Math.max(ms, one.arrivedBeforeMs ?? ms), Math.floor(clock.nowMs()))
+    try {
+      if (!isStored && setup.worker === foreignBlocksWorker) writeState(disk, path, arrivalFormat, { hive, arrivedMs })
+    } catch (thrown) {
+      log.warn({ path, err: messageOf(thrown) }, 'cannot note the arrival of a foreign block: it counts as new after a restart')
+    }
+    this.#arrivals.set(meta, arrivedMs)
+    return arrivedMs
   }
 
   /** Only the worker that manages a block writes its tombstones. */
@@ -147,13 +177,15 @@ export class BlockDamage {
         ulid: meta.ulid,
         bytes: blocks.get(meta.ulid)?.sizeBytes ?? 0,
         isDamaged,
+        arrivedMs: this.#arrivedMs(meta),
       }))
   }
 
   /** Notes that a replica must import its series from these blocks, unless it has done so. */
   expect(shard: number, foreign: readonly ForeignBlock[]): void {
-    for (const { key, ulid, startMs, endMs } of foreign)
-      this.#deps.manifests.addLoss(shard, { id: key, startMs, endMs, isImport: true, cause: `block ${ulid} has yet to be imported` })
+    const { manifests } = this.#deps
+    for (const { key, ulid, startMs, endMs, arrivedMs } of foreign)
+      manifests.addLoss(shard, { id: key, startMs, endMs, arrivedMs, isImport: true, cause: `block ${ulid} has yet to be imported` })
   }
 
   /** Called when a damaged block has passed a scrub, because its files were restored or have now been copied completely. */
@@ -193,7 +225,9 @@ export class BlockDamage {
     if (block === undefined || block.isDamaged) return
     block.isDamaged = true
     try {
-      for (const deletion of manifests.of(shard).losses.find((loss) => loss.block === ulid)?.deletions ?? []) this.#delete(block, deletion)
+      const { losses, ledger } = manifests.of(shard)
+      for (const deletion of losses.flatMap((loss) => (loss.block === ulid ? deletionsFor(loss, ledger) : [])))
+        this.#delete(block, deletion)
     } catch (thrown) {
       this.discard(block, thrown)
     }

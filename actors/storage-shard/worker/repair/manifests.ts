@@ -7,10 +7,11 @@ import type { Logger } from '../../../../src/base/logger.ts'
 import type { Disk } from '../../../../src/ports/disk.ts'
 import { damagedFileOf } from '../../../../src/tsdb/block/corrupt.ts'
 import type { BlockMeta } from '../../../../src/tsdb/block/meta.ts'
-import { overlaps, spanOf } from '../../shared/losses.ts'
+import { spanOf } from '../../shared/losses.ts'
 import { emptyManifest, readManifest, writeManifest, type Manifest, type StoredLoss } from '../../shared/manifest-file.ts'
 import { shardDirectory } from '../../shared/shard-files.ts'
 import type { WorkerSetup } from '../../shared/worker-protocol.ts'
+import { distinct } from '../../shared/ledger.ts'
 
 export type ManifestsDependencies = Readonly<{
   disk: Disk
@@ -98,10 +99,10 @@ export class Manifests {
   }
 
   /** Returns false if the loss is known, or is that of a foreign block that has been imported. */
-  addLoss(shard: number, loss: Omit<StoredLoss, 'deletions'>): boolean {
-    const { losses, imported } = this.of(shard)
+  addLoss(shard: number, loss: Omit<StoredLoss, 'ledgerLength' | 'deletions'>): boolean {
+    const { losses, imported, ledger } = this.of(shard)
     if (imported.includes(loss.id) || losses.some(({ id }) => id === loss.id)) return false
-    this.change(shard, { losses: [...losses, { ...loss, deletions: [] }] })
+    this.change(shard, { losses: [...losses, { ...loss, ledgerLength: ledger.length, deletions: [] }] })
     return true
   }
 
@@ -109,31 +110,18 @@ export class Manifests {
     this.change(shard, { losses: this.of(shard).losses.filter((loss) => loss.id !== id) })
   }
 
-  addDeletions(shard: number, given: readonly BatchDeletion[]): void {
-    const naming = given.filter(({ imports }) => imports !== undefined)
-    if (naming.length > 0) this.change(shard, { importDeletions: [...this.of(shard).importDeletions, ...naming] })
-    const deletions = given.map(({ imports: _, ...deletion }) => deletion)
-    const losses = this.of(shard).losses.map((loss) => ({
-      ...loss,
-      // A partial repair narrows the range, but the damaged block may still come back whole.
-      deletions: [...loss.deletions, ...deletions.filter((deletion) => loss.block !== undefined || overlaps(deletion, loss))],
-    }))
-    if (losses.length > 0) this.change(shard, { losses })
-  }
-
   /** Forgets foreign blocks that no node has any more. */
   forgetImports(shard: number, keys: readonly string[]): void {
-    const { imported, importDeletions } = this.of(shard)
+    const { imported, ledger } = this.of(shard)
     const isKept = (key: string): boolean => !keys.includes(key)
-    if (imported.every(isKept) && importDeletions.every(({ imports }) => imports!.every(isKept))) return
-    const narrowed = importDeletions.map((deletion) => ({ ...deletion, imports: deletion.imports!.filter(isKept) }))
-    this.change(shard, { imported: imported.filter(isKept), importDeletions: narrowed.filter(({ imports }) => imports.length > 0) })
+    if (imported.every(isKept) && ledger.every(({ imports = [] }) => imports.every(isKept))) return
+    const narrowed = ledger.map(({ imports = [], ...deletion }) => ({ ...deletion, imports: imports.filter(isKept) }))
+    this.change(shard, { imported: imported.filter(isKept), ledger: narrowed })
   }
 
-  /** Those of all shards, each once. */
-  get importDeletions(): BatchDeletion[] {
-    const all = [...this.#manifests.values()].flatMap(({ importDeletions }) => importDeletions)
-    return [...new Map(all.map((deletion) => [JSON.stringify(deletion), deletion])).values()]
+  /** The deletions of some shards, each once. @param shards 1 for each shard that is meant; null: all. */
+  ledger(shards: Uint8Array | null = null): BatchDeletion[] {
+    return distinct([...this.#manifests].flatMap(([shard, { ledger }]) => (shards === null || shards[shard] === 1 ? ledger : [])))
   }
 
   /** Sets the keys of the intact foreign blocks that this worker reads. */
@@ -145,7 +133,7 @@ export class Manifests {
   #publish(): void {
     const before = this.losses
     this.losses = [...this.#manifests].flatMap(([shard, { losses }]) =>
-      losses.map(({ deletions: _, ...loss }) => ({ ...loss, shard, isCovered: this.#covered.has(loss.id) })),
+      losses.map(({ deletions: _, ledgerLength: __, ...loss }) => ({ ...loss, shard, isCovered: this.#covered.has(loss.id) })),
     )
     if (before.length + this.losses.length > 0) this.#deps.onLosses(this.losses)
   }

@@ -15,10 +15,11 @@ import { mergedSeries } from '../../../../src/tsdb/compact/merge.ts'
 import { overlaps, spanOf } from '../../shared/losses.ts'
 import type { StoredLoss } from '../../shared/manifest-file.ts'
 import type { Extraction, Installation } from '../../shared/repair-operations.ts'
-import { importKey, isForeign } from '../block-owners.ts'
+import { byStart, importKey, isForeign } from '../block-owners.ts'
 import { hashFilterOf, passes } from '../foreign-blocks.ts'
 import type { Shard } from '../shard.ts'
 import type { WorkerState } from '../state.ts'
+import { deletionsFor } from '../../shared/ledger.ts'
 
 const cacheBytes = 1 << 20
 const seriesPerStep = 64
@@ -61,22 +62,39 @@ export function* extractFromForeign(state: WorkerState, key: string, request: Ex
 /** The number of samples in a shard's blocks, without duplicates and deleted ones. It does not depend on how they were compacted. */
 export function countSamples(state: WorkerState, shard: Shard, span: TimeSpan): Steps<number> {
   const find = (): BlockReader[] => blocksIn(state, shard, span)
+  return withBlocks(state, find, (blocks) => countSteps(blocks, span, seriesOf(state, shard)))
+}
+
+/** The share of the foreign blocks' samples that an import keeps. A backup has the heads and the repaired blocks of all replicas. */
+export function distinctShare(state: WorkerState): Steps<number> {
+  const find = (): BlockReader[] => state.blocks.foreign()
   return withBlocks(state, find, function* (blocks) {
     let samples = 0
-    let series = 0
-    for (const { chunks } of mergedSeries(blocks, span.startMs, span.endMs + 1, seriesOf(state, shard))) {
-      for (const { encoding, bytes } of chunks) samples += sampleCount(encoding, bytes)
-      if (++series % seriesPerStep === 0) yield
-    }
-    return samples
+    // Only blocks that overlap are read at once
+    const runs: BlockReader[][] = []
+    for (const block of blocks.toSorted(byStart))
+      if (runs.at(-1)?.some(({ meta }) => meta.maxTime > block.meta.minTime) === true) runs.at(-1)!.push(block)
+      else runs.push([block])
+    for (const run of runs) samples += yield* countSteps(run, { startMs: -Infinity, endMs: Infinity })
+    return Math.min(1, samples / blocks.reduce((sum, { meta }) => sum + meta.stats.numSamples, 0) || 1)
   })
+}
+
+function* countSteps(blocks: readonly BlockReader[], span: TimeSpan, keeps?: (labels: Labels) => boolean): Steps<number> {
+  let samples = 0
+  let series = 0
+  for (const { chunks } of mergedSeries(blocks, span.startMs, span.endMs + 1, keeps)) {
+    for (const { encoding, bytes } of chunks) samples += sampleCount(encoding, bytes)
+    if (++series % seriesPerStep === 0) yield
+  }
+  return samples
 }
 
 /** Adds a downloaded block to a replica, and narrows or ends the loss for which it was requested. */
 export function* install(state: WorkerState, shard: Shard, { id, path, rest }: Installation): Steps {
   const { ports, shards, manifests, damage, compaction } = state
   if (path !== null) yield* verifyBlock(ports.disk, path)
-  // There is no pause from here on, so each deletion is either in the loss or finds the new block.
+  // There is no pause from here on, so each deletion is either in the ledger or finds the new block.
   const { losses } = manifests.of(shard.id)
   const loss = losses.find((one) => one.id === id)
   if (loss === undefined || shards.get(shard.id) !== shard) return
@@ -87,11 +105,15 @@ export function* install(state: WorkerState, shard: Shard, { id, path, rest }: I
   compaction.start()
 }
 
-function addBlock({ ports: { disk }, setup, blocks, manifests }: WorkerState, shard: Shard, path: string, loss: StoredLoss): void {
+function addBlock(
+  { ports: { disk }, setup, blocks, manifests, compaction }: WorkerState,
+  shard: Shard,
+  path: string,
+  loss: StoredLoss,
+): void {
   const block = BlockReader.open(disk, new PageCache(cacheBytes), path)
-  const naming = manifests.of(shard.id).importDeletions.filter(({ imports }) => imports!.includes(loss.id))
   try {
-    for (const { matchers, startMs, endMs } of [...naming, ...loss.deletions]) block.delete(matchers, startMs, endMs)
+    for (const { matchers, startMs, endMs } of deletionsFor(loss, manifests.of(shard.id).ledger)) block.delete(matchers, startMs, endMs)
   } finally {
     block.close()
   }
@@ -101,8 +123,9 @@ function addBlock({ ports: { disk }, setup, blocks, manifests }: WorkerState, sh
   const taken = new Set([...blocks.of(shard.id)].flatMap((one) => one.meta.compaction.sources))
   for (const { source } of manifests.of(shard.id).blocks) taken.add(source)
   while (taken.has(ulid) || disk.exists(`${setup.dataDirectory}/${ulid}`)) ulid = derivedUlid(ulid, '')
-  // Like a block of late samples, it may overlap the head and other blocks.
-  const hints = loss.isImport === true ? [blockHints.outOfOrder] : [blockHints.outOfOrder, repairHint]
+  // Like a block of late samples, it may overlap the head and other blocks. Retention must not count duplicates that are about to go.
+  const hints =
+    loss.isImport === true && !compaction.options.mergeOverlapping ? [blockHints.outOfOrder] : [blockHints.outOfOrder, repairHint]
   writeMeta(disk, path, { ...meta, ulid, shard: { ...meta.shard!, hive: setup.hive }, compaction: newCompaction(ulid, hints) })
   disk.rename(path, `${setup.dataDirectory}/${ulid}`)
   blocks.addWritten(ulid)

@@ -5,9 +5,10 @@ import type { RequestOf, ResponseOf } from '../../shared/operations.ts'
 import type { repairOperations } from '../../shared/repair-operations.ts'
 import { foreignBlocksWorker } from '../../shared/worker-protocol.ts'
 import { isForeign } from '../block-owners.ts'
-import { countSamples, extractFromForeign, extractFromReplica, headFromMs, install } from './repair-blocks.ts'
+import { countSamples, distinctShare, extractFromForeign, extractFromReplica, headFromMs, install } from './repair-blocks.ts'
 import type { Shard } from '../shard.ts'
 import type { RequestHandler, WorkerState } from '../state.ts'
+import { precedes } from '../../shared/ledger.ts'
 
 type Operations = typeof repairOperations
 export type RepairHandlers = {
@@ -25,6 +26,7 @@ export function repairRequests(state: WorkerState): RepairHandlers {
     scrub: ({ shard }) => scrub.now(shard).then(() => done),
     summary: ({ shard }) => ifHere(shard, (found) => summaryOf(state, found)),
     countSamples: ({ shard, span }) => ifHere(shard, (found) => scrub.run(countSamples(state, found, span))),
+    distinctShare: async () => ({ body: await scrub.run(distinctShare(state)) }),
     addLoss({ shard, span, cause, id = `${span.startMs} ${span.endMs}` }) {
       manifests.addLoss(shard, { ...span, id, cause })
       manifests.save(shard)
@@ -57,7 +59,12 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       const imported = Array.from(shards.keys(), (shard) => [shard, manifests.save(shard) ? manifests.of(shard).imported : []] as const)
       const pending = [...new Set(manifests.losses.filter(({ isImport }) => isImport).map(({ id }) => id))]
       const held = setup.worker === foreignBlocksWorker ? damage.foreignBlocks() : []
-      return { body: { blocks: held, imported, pending, deletions: manifests.importDeletions } }
+      const naming = manifests.ledger().flatMap((deletion) => {
+        const earlier = expected.filter((block) => precedes(block, deletion)).map(({ key }) => key)
+        const imports = [...new Set([...(deletion.imports ?? []), ...earlier])]
+        return imports.length === 0 ? [] : [{ ...deletion, imports }]
+      })
+      return { body: { blocks: held, imported, pending, deletions: naming } }
     },
     dropImported(imported) {
       for (const { ulid } of imported) {

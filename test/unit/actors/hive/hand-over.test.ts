@@ -13,13 +13,14 @@ const series = [
   { labels: ['__name__', 'a'], times: [nowMs], values: [1], histograms: null },
   { labels: ['__name__', 'b'], times: [nowMs, nowMs + 1], values: [2, 0], histograms: [null, histogram], startTimes: [5, 7] },
 ]
+const holders = { requestAll: async () => [] }
 const startsOf = ({ startTimes, histograms }) => [[...(startTimes ?? [])], histograms.map(({ startTimeMs }) => startTimeMs)]
 
 it('in the log, after a replica has diverged', async () => {
   const batches = []
   const appender = { open: () => 0, release: () => {}, append: async (batch) => batches.push(batch) }
   const workers = { requestOwner: async () => span, requestAbout: async () => [series] }
-  await handOver({ workers, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true)
+  await handOver({ workers, holders, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true)
   expect(batches.map(startsOf)).toEqual([[[0, 5], [7]]])
 })
 
@@ -32,8 +33,11 @@ it('in remote write, after a log was lost', async () => {
 it('releases the series that it has opened if the replica fails', async () => {
   const [open, released] = [new Set(), []]
   const appender = { open: (labels) => open.add(labels).size, release: (handle) => released.push(handle), append: async () => {} }
-  const requestAbout = async (_, __, { startMs }) => (startMs === nowMs ? [series] : Promise.reject(new Error('the worker has failed')))
+  const requestAbout = async (_, __, { startMs = nowMs }) =>
+    startMs === nowMs ? [series] : Promise.reject(new Error('the worker has failed'))
   const workers = { requestOwner: async () => ({ fromMs: nowMs, toMs: nowMs + 3_600_000 }), requestAbout }
-  await expect(handOver({ workers, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true)).rejects.toThrow('the worker has failed')
+  await expect(handOver({ workers, holders, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true)).rejects.toThrow(
+    'the worker has failed',
+  )
   expect(released).toEqual([1, 2])
 })

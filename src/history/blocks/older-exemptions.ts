@@ -1,0 +1,16 @@
+// When release 0.3 merged the patches of consecutive windows, it did not exempt the time between the last sample of one and the first
+// sample of the next. The downsampled points on both sides would count as deleted.
+import type { TimeRange } from '../cover.ts'
+import { union } from '../ranges.ts'
+
+const windowMs = 2 * 3_600_000
+/** The longest usual interval between samples. A longer gap may be a patch with deleted samples. */
+const seamMsMax = 5 * 60_000
+
+export function withoutSeams(exemptions: readonly TimeRange[]): TimeRange[] {
+  return union(exemptions).map(({ startMs, endMs }, i, all) => {
+    const nextMs = all[i + 1]?.startMs ?? Infinity
+    const isSeam = nextMs - endMs <= seamMsMax && Math.floor(nextMs / windowMs) > Math.floor(endMs / windowMs)
+    return { startMs, endMs: isSeam ? nextMs : endMs }
+  })
+}

@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest'
+import { deletionsFor } from '../../../actors/storage-shard/shared/ledger.ts'
+import { olderFields, withLedger } from '../../../actors/storage-shard/shared/older-manifests.ts'
+
+it('the losses in a manifest of release 0.3 keep exactly their deletions, and get later ones', () => {
+  const [collected, naming, later] = [{ startMs: 1 }, { startMs: 2, imports: ['key'] }, { startMs: 3 }]
+  const read = withLedger({
+    losses: [
+      { id: 'block', deletions: [collected] },
+      { id: 'key', deletions: [] },
+    ],
+    importDeletions: [naming],
+  })
+  const { losses, ledger } = withLedger({ ...read, ...olderFields, ledger: [...read.ledger, later] })
+  expect(losses.map((loss) => deletionsFor(loss, ledger))).toEqual([
+    [collected, later],
+    [naming, later],
+  ])
+})
