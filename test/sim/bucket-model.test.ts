@@ -4,15 +4,17 @@ import { expect, it } from 'vitest'
 import { operations } from '../../actors/storage-shard/shared/operations.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
+import { markForDeletion } from '../../src/history/blocks/marks.ts'
 import { withPatches } from '../../src/history/blocks/patches.ts'
 import { CatalogReader } from '../../src/history/catalog.ts'
 import { overlaps } from '../../src/history/overview.ts'
+import { labelsFromObject } from '../../src/model/labels.ts'
 import { equals } from '../../src/model/matcher.ts'
 import { smallWorld } from '../../src/server/simulation/small-storage.ts'
 import { newCompaction } from '../../src/tsdb/block/meta.ts'
 import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
 import { HistoryWorld, hour, readText } from '../support/buckets/history.ts'
-import { BucketHive, BucketServer, deleteSeries } from '../support/buckets/servers.ts'
+import { BucketHive, BucketServer, deleteSeries, reloadLabels } from '../support/buckets/servers.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { openSeries } from '../support/storage/model.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
@@ -21,6 +23,11 @@ const seeds = (runs) => Array.from({ length: Number(process.env['RUNS'] ?? runs)
 const scraped = Array.from({ length: 12 }, (_, i) => `m${i}`)
 const changed = ['m0', 'm1', 'm2', 'mrule']
 const selector = { name: '__name__', kind: '=~', value: 'm[0-9]+|mrule' }
+const labelSets = [{ cluster: 'eu' }, { cluster: 'eu', env: 'prod' }, { cluster: 'west' }]
+const pointMs = 300_000
+const samplesOf = (name, samples) =>
+  [...samples].flatMap(([key, value]) => (key.startsWith(`${name} `) ? [[Number(key.split(' ')[1]), value]] : []))
+const sumOf = (samples) => samples.reduce((sum, [, value]) => sum + value, 0)
 
 class Life {
   /** Values by `series time`. Each value is used once. */
@@ -35,6 +42,12 @@ class Life {
   handles = new WeakMap()
   backup = null
   scraped = scraped
+  /** The number of samples that another server has uploaded. */
+  ofNeighbour = 0
+  /** The storage may lack earlier samples that the bucket has. */
+  restoredMs = 0
+  /** Downsampled points around these times may be deleted as a whole. */
+  deletionBounds = []
 
   constructor(system, store, rng, rangeMs) {
     Object.assign(this, { system, store, rng, rangeMs, startMs: system.world.clock.nowMs() })
@@ -46,6 +59,8 @@ class Life {
   pick = (list) => list[this.rng.below(list.length)]
   run = (work) => this.system.world.run(work)
   ago = (windows) => this.nowMs - 1 - this.rng.below(Math.floor(windows * this.rangeMs))
+  catalog = () => new CatalogReader(withPatches(this.store.bucket), this.system.world.clock).read()
+  retainedFromMs = () => this.nowMs - this.system.nodes[0].storage.settings.blocks.retentionMs
   anyTime = () => this.ago((this.nowMs - this.startMs) / this.rangeMs + 2)
 
   async write(names, timeMs) {
@@ -71,20 +86,29 @@ class Life {
 
   async inBucket() {
     const reader = await new HistoryWorld(undefined, withPatches(this.store.bucket)).reader(
-      { externalLabels: ['cluster', 'eu'], replicaLabels: [] },
+      { externalLabels: labelsFromObject(this.store.labels), replicaLabels: [] },
       this.nowMs,
     )
-    const { series } = await readText(reader, { matchers: [selector] })
+    const { series } = await readText(reader, { matchers: [selector, equals('cluster', '')] })
     const entry = (name, [time, value]) => [`${name.split('{')[0]} ${time}`, Number(value)]
     return new Map(Object.entries(series).flatMap(([name, text]) => text.split(' ').map((one) => entry(name, one.split(':')))))
   }
 
   /** Loses all disks. Of the samples in the backup, those are safe that no earlier deletion matches. */
   async loseDisks({ safe, restore }) {
-    this.store.isAway = false
-    const uploaded = await this.inBucket()
-    for (const [key, value] of this.samples) if (!uploaded.has(key) && !safe.has(value)) this.optional.add(value)
+    await this.risk((_, value) => !safe.has(value))
     await restore()
+    this.restoredMs = this.nowMs
+  }
+
+  /** Notes that the storage is about to lose some samples. */
+  async risk(isLost) {
+    this.store.isAway = false
+    // A rename or a repair that has not reached the bucket would need an operator
+    if (this.isUnsettled) await this.system.world.clock.advance(3 * this.store.everyMs)
+    this.isUnsettled = false
+    const uploaded = await this.inBucket()
+    for (const [key, value] of this.samples) if (!uploaded.has(key) && isLost(Number(key.split(' ')[1]), value)) this.optional.add(value)
   }
 
   deletions = []
@@ -114,6 +138,7 @@ class Life {
       const untilMs = Math.min(endMs, this.nowMs + 1)
       const matches = ([name, time]) => names.includes(name) && time >= startMs && time <= untilMs
       this.deletions.push(matches)
+      this.deletionBounds.push(startMs, untilMs)
       for (const key of this.samples.keys()) if (matches(key.split(' ')) && this.samples.delete(key)) this.deleted.push(key.split(' '))
     },
     clean: async () => {
@@ -123,6 +148,47 @@ class Life {
     churn: () => (this.scraped = this.rng.chance(0.6) ? scraped.slice(-1) : scraped),
     outage: () => (this.store.isAway = true),
     crash: () => this.system.crash(),
+    relabel: async () => {
+      const { system, store, rng } = this
+      store.labels = this.pick(labelSets)
+      this.isUnsettled = true
+      await (system instanceof BucketServer && rng.chance(0.3) ? system.crash() : reloadLabels(system, store.labels))
+    },
+    neighbour: async () => {
+      const ulid = ulidFrom(this.nowMs, 'neighbour')
+      const rows = [{ labels: { __name__: this.pick(changed), job: 'test' }, samples: [[this.nowMs - this.rangeMs, -1]] }]
+      await new HistoryWorld(undefined, this.store.bucket).put(rows, { cluster: 'us' }, { ulid, compaction: newCompaction(ulid) })
+      this.ofNeighbour++
+    },
+    damage: async () => {
+      const fromMs = Math.max(this.restoredMs, this.retainedFromMs())
+      const stored = (await this.catalog()).blocks.filter(
+        ({ labels, minTime, resolutionMs }) => labels[1] !== 'us' && minTime > fromMs && resolutionMs === 0,
+      )
+      if (stored.length === 0) return
+      const [{ ulid }, files] = [this.pick(stored), ['index', 'chunks/000001', 'meta.json']]
+      for (const file of this.rng.chance(0.3) ? files : [this.pick(files)]) await withPatches(this.store.bucket).remove(`${ulid}/${file}`)
+      this.isUnsettled = true
+    },
+    fullDisk: async () => {
+      const { disk } = this.pick(this.system.nodes)
+      disk.setFree(this.rng.below(2_000))
+      await this.system.world.clock.advance(this.rangeMs / 2)
+      disk.setFree(2 ** 40)
+    },
+    withoutBucket: async () => {
+      const { system } = this
+      if (!(system instanceof BucketServer)) return
+      // Retention no longer waits for uploads
+      await this.risk((time) => time < this.retainedFromMs() + this.rangeMs)
+      system.hasBucket = false
+      await system.crash()
+      await this.scrape()
+      await this.events.delete()
+      await this.write([this.pick(changed)], this.ago(2))
+      system.hasBucket = true
+      await system.crash()
+    },
     backup: async () => {
       const { system, rng } = this
       const safe = new Set(
@@ -166,7 +232,11 @@ class Life {
   /** Reads raw samples, and then sums at steps, of which storage and bucket evaluate some each. Returns the warnings. */
   async check(startMs) {
     const { nowMs } = this
-    const { result, warnings } = await this.query(`{__name__=~"${selector.value}"}[${nowMs - startMs}ms]`, { timeMs: nowMs })
+    const { result, warnings } = await this.query(`{__name__=~"${selector.value}",cluster!="us"}[${nowMs - startMs}ms]`, { timeMs: nowMs })
+    expect(
+      result.filter(({ metric }) => 'cluster' in metric),
+      this.story.join('\n'),
+    ).toEqual([])
     const points = ({ values }) => values.map(([seconds, value]) => [Math.round(seconds * 1000), Number(value)])
     const found = new Map(result.flatMap((series) => points(series).map(([time, value]) => [`${series.metric.__name__} ${time}`, value])))
     this.compare(found, startMs, nowMs, warnings.length > 0)
@@ -177,10 +247,34 @@ class Life {
       const step = startMs + Math.ceil((time - startMs) / stepMs) * stepMs
       if (step <= nowMs) sums.set(step, (sums.get(step) ?? 0) + value)
     }
-    const graph = await this.query(`sum(sum_over_time(${name}[${stepMs}ms]))`, { startMs: startMs + stepMs, endMs: nowMs, stepMs })
+    const graph = await this.query(`sum(sum_over_time(${name}{cluster=""}[${stepMs}ms]))`, {
+      startMs: startMs + stepMs,
+      endMs: nowMs,
+      stepMs,
+    })
     if (graph.warnings.length === 0) expect(graph.result.flatMap(points), this.story.join('\n')).toEqual([...sums])
+    const rule = await this.run(
+      this.pick(this.system.nodes).queries.ruleQuery(`sum(sum_over_time(${name}[${nowMs - startMs}ms]))`, nowMs, new Cancel()),
+    )
+    if (rule.warnings.length === 0) expect(rule.values[0] ?? 0, this.story.join('\n')).toBe(sumOf(samplesOf(name, found)))
     this.exact++
     return graph.warnings
+  }
+
+  /** Downsampled points have all samples, except perhaps those that share a point with another one or with the bound of a deletion. */
+  async checkPoints() {
+    for (const name of changed) {
+      const samples = samplesOf(name, this.samples)
+      const times = [...samples.map(([time]) => time), ...this.deletionBounds]
+      const certain = samples.filter(
+        ([time, value]) => !this.optional.has(value) && times.filter((one) => Math.abs(one - time) < pointMs).length === 1,
+      )
+      const { result } = await this.query(`${name}{cluster=""}[30d]`, { timeMs: this.nowMs, bucket: { resolution: pointMs } })
+      const points = result.flatMap(({ values }) => values.map(([seconds, value]) => [seconds * 1000, Number(value)]))
+      const missing = certain.filter(([, value]) => !points.some((point) => point[1] === value))
+      const wrong = points.filter(([time]) => !samples.some((sample) => Math.abs(sample[0] - time) <= pointMs))
+      expect({ missing, wrong }, this.story.join('\n')).toEqual({ missing: [], wrong: [] })
+    }
   }
 
   async live(rounds) {
@@ -188,7 +282,7 @@ class Life {
     for (let round = 0; round < rounds; round++) {
       await this.scrape()
       if (rng.chance(0.2)) store.isAway = false
-      if (rng.chance(0.5)) {
+      if (rng.chance(0.65)) {
         const event = this.pick(['late', 'delete', ...Object.keys(this.events)])
         this.story.push(`${this.nowMs} ${event}, after value ${this.written}`)
         await this.events[event]()
@@ -198,8 +292,14 @@ class Life {
     store.isAway = false
     const endMs = this.nowMs
     for (let round = 0; round < 18; round++) await this.scrape()
+    // The server leaves a damaged block to the operator if it cannot prove that it has replaced all its samples, or that it owns it
+    for (const { block } of (await this.catalog()).damaged) await markForDeletion(withPatches(store.bucket), block.ulid, '', this.nowMs)
+    await this.system.world.clock.advance(2 * store.everyMs)
     expect(await this.check(this.startMs - 7 * this.rangeMs)).toEqual([])
     this.compare(await this.inBucket(), 0, endMs, false)
+    await this.checkPoints()
+    const { result } = await this.query('{cluster="us"}[30d]', { timeMs: this.nowMs })
+    expect(result.flatMap(({ values }) => values)).toHaveLength(this.ofNeighbour)
     expect(this.exact).toBeGreaterThan(rounds / 3)
     // Thanos' compactor would halt
     expect(overlaps((await new CatalogReader(store.bucket, this.system.world.clock).read()).blocks)).toEqual([])

@@ -37,7 +37,7 @@ export const faultTests = [
   'test/e2e/{alertmanager-storage,bad-input,chaos,disk-full,history-access,hive-fencing,hostile-query,kill}.test.ts',
   'test/bench/neighbours.test.ts',
   'test/e2e/{non-interference,team-routes}.test.ts',
-  'test/sim/{bucket-model,isolation}.test.ts',
+  'test/sim/{bucket-full-disk,bucket-losses,bucket-model,bucket-shared,isolation}.test.ts',
   'test/e2e/many-senders.test.ts',
   'test/e2e/hive-pushgateway.test.ts',
   'test/{sim,e2e}/secrets.test.ts',

@@ -5,13 +5,11 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { withPatches } from '../../../src/history/blocks/patches.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'
 import { equals } from '../../../src/model/matcher.ts'
-import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
-import { Admin } from '../../../src/server/prometheus/admin.ts'
 import { HiveBucket } from '../hive/bucket.ts'
 import { openSeries } from '../storage/model.ts'
 import { smallWorld } from '../storage/world.ts'
 import { hour } from './history.ts'
-import { BucketHive, BucketServer } from './servers.ts'
+import { BucketHive, BucketServer, deleteSeries } from './servers.ts'
 
 export const newStore = (flags = []) => new HiveBucket(flags, hour / 3)
 
@@ -60,17 +58,7 @@ export class Scraped {
   }
 
   delete(name) {
-    const { storage, history, disk } = this.node
-    const admin = new Admin({
-      ...storage,
-      disk,
-      dataDirectory: '/data',
-      clock: this.system.world.clock,
-      random: simulatedRandom(this.written),
-      history,
-      onDeleted() {},
-    })
-    return this.run(admin.deleteSeries([[equals('__name__', name)]], 0, this.nowMs - 1))
+    return deleteSeries(this.system.world, this.node, [equals('__name__', name)], 0, this.nowMs - 1)
   }
 
   async scrape(windows, onRefusal) {

@@ -29,6 +29,7 @@ async function snapshotOf(world, { disk, storage }, isOfHive) {
       : [[path.replace('/snapshot', '/data'), disk.read(path)]]
   const files = below('/snapshot')
   disk.remove('/snapshot')
+  disk.syncDirectory('/')
   return files
 }
 
@@ -62,9 +63,15 @@ export async function reloadLabels({ store, world, nodes }, labels) {
   for (const { history } of nodes) await world.run(history.identify(labelsFromObject(labels)))
 }
 
+function unlessFull(thrown) {
+  if (thrown.code !== 'STORAGE_FULL') throw thrown
+}
+
 export class BucketServer {
   nodes = []
   log = []
+  /** Whether the next start has the bucket's flags. */
+  hasBucket = true
   #machine
 
   constructor(store, startMs, options) {
@@ -79,15 +86,17 @@ export class BucketServer {
     const storage = await world.open()
     const say = (fields, message) => this.log.push(`${message} ${JSON.stringify(fields)}`)
     this.#machine = { disk, clock, isDead: false }
-    await world.run(store.open({ machine: this.#machine, storage, logger: { ...silentLogger, info: say, warn: say, error: say } }))
-    const history = store.histories.get(storage)
+    if (this.hasBucket)
+      await world.run(store.open({ machine: this.#machine, storage, logger: { ...silentLogger, info: say, warn: say, error: say } }))
+    const history = store.histories.get(storage) ?? null
+    const local = shardsQueryable(storage)
     const queries = new QueryService({
-      workers: storage.workers, queryable: withBucket(shardsQueryable(storage), history.queries, storage.holders),
+      workers: storage.workers, queryable: history === null ? local : withBucket(local, history.queries, storage.holders),
       clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: stableFeatures,
       log: { isOn: false }, active: { insert: () => 0, remove: () => {} }, timeoutMs: 60_000, concurrencyMax: 1,
       samplesMax: 5e7, lookbackMs: 300_000, evaluationIntervalMs: () => 60_000, costLimits: () => null,
     }) // prettier-ignore
-    const maintain = () => clock.after(storage.chunkRangeMs / 4, () => void storage.maintain().then(maintain))
+    const maintain = () => clock.after(storage.chunkRangeMs / 4, () => void storage.maintain().catch(unlessFull).then(maintain))
     maintain()
     this.nodes = [{ disk, storage, history, queries }]
   }
