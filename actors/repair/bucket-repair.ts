@@ -139,7 +139,7 @@ export class BucketRepair {
   }
 
   /**
-   * A block that is removed from the bucket is not uploaded again, and its gap looks like a time without samples. The number of samples
+   * A block that is marked and removed is not uploaded again, and its gap looks like a time without samples. The number of samples
    * tells them apart, unless a deletion or a split has lowered it.
    */
   #isComplete({ shard, ranges, hasGaps, samples, deletions }: UploadedBlock, copied: number): boolean {
