@@ -453,7 +453,8 @@ export class GroupState {
   async #restoreEnded(rule: Rule, timeMs: number): Promise<void> {
     const { intervalMs } = this
     const isPartial = this.#lackedLately(rule, timeMs)
-    const evaluation = { ...this.#alertEvaluation(rule, timeMs), intervalMs, isPartial, evaluatedMs: this.#slotMs }
+    const resumes = this.#environment.resumption !== undefined
+    const evaluation = { ...this.#alertEvaluation(rule, timeMs), intervalMs, isPartial, evaluatedMs: this.#slotMs, resumes }
     rule.lacksAlerts = true
     rule.lacksAlerts = !(await restoreEnded(rule.alerting!, evaluation, rule.query, this.#environment.selectLast))
   }

@@ -101,7 +101,7 @@ const firingLabels: ReadonlySet<string> = new Set([...metadataLabels, 'alertstat
  */
 export async function restoreEnded(
   rule: AlertingRule,
-  evaluation: AlertEvaluation & Readonly<{ intervalMs: number; isPartial: boolean; evaluatedMs: number }>,
+  evaluation: AlertEvaluation & Readonly<{ intervalMs: number; isPartial: boolean; evaluatedMs: number; resumes: boolean }>,
   expr: string,
   select: SelectLastFunction,
 ): Promise<boolean> {
@@ -120,7 +120,8 @@ export async function restoreEnded(
       continue
     }
     if (!isMarked && (isPartial || times[i]! + queryOffsetMs > evaluatedMs)) {
-      await rule.continueFiring(alertLabels, times[i]! + queryOffsetMs, evaluation)
+      // The series may be from another rule of this name. A rule that resumes what it has sent (resume.ts) would later resolve that alert
+      if (!evaluation.resumes) await rule.continueFiring(alertLabels, times[i]! + queryOffsetMs, evaluation)
       continue
     }
     const slotMs = times[i]! + queryOffsetMs - (isMarked ? intervalMs : 0)

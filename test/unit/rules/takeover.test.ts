@@ -14,7 +14,7 @@ const intervalMs = 10_000
 const alert = (expr, forMs = 0) => ({ kind: 'alert', name: 'Down', expr, forMs, keepFiringForMs: 0, labels: [], annotations: [] })
 
 /** @param holds whether an expression has a result in a slot. Slots are counted from 0. */
-function hive(rules, holds) {
+function hive(rules, holds, resumption) {
   /** The last sample of each series. */
   const stored = new Map()
   const store = (labels, timeMs, value) => stored.set(printSeries(labels), { labels, timeMs, value })
@@ -49,6 +49,7 @@ function hive(rules, holds) {
     flags: defaultRuleFlags,
     features: allFeatures,
     settings: ruleSettings([], 0),
+    resumption,
     isMoving: () => move.isUnderWay,
     places: new EvaluationPlaces(0),
   }
@@ -139,4 +140,10 @@ it('the end of an alert is sent as soon as the series of alerts can be read', as
   away.alerts = false
   expect(await goOn(2)).toEqual(['inactive'])
   expect(markers()).toHaveLength(2)
+})
+
+it('with an embedded Alertmanager, a rule does not send the alert of a rule with the same name in another group', async () => {
+  const { takeOver, store } = hive([alert('a')], () => false, { firing: () => [], lacksAlerts: false, ruleKey: (_, rule) => rule })
+  store(labelsFromObject({ __name__: 'ALERTS', alertname: 'Down', alertstate: 'firing', job: 'other' }), 11_234, 1)
+  expect(await takeOver(4)).toEqual([])
 })
