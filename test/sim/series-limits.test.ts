@@ -87,8 +87,9 @@ it.each([
   const world = worldOf({ snapshotTailUs: 1e9, snapshotEveryMs: 1e9 })
   let storage = await world.open()
   await world.run(write(storage.appender, 'good', names('good', 10), startMs))
-  await world.run(write(storage.appender, 'bad', names('bad', 500), startMs))
-  await world.run(write(storage.appender, 'bad', names('bad', 500), startMs + 1, haveEnded ? staleNaN : 2))
+  // Each shard alone has too many, because a start after a crash loads the remaining shard if it fits
+  await world.run(write(storage.appender, 'bad', names('bad', 800), startMs))
+  await world.run(write(storage.appender, 'bad', names('bad', 800), startMs + 1, haveEnded ? staleNaN : 2))
   const expected = await world.run(readAll(storage))
   if (isClosed) await world.run(storage.close())
   world.options.memory = withHead(20_000)
