@@ -54,7 +54,7 @@ describe.skipIf(!process.env.LONG || missingPrograms('chromium') !== '').each(sh
 
   it('says that the provider is down, and recovers when it is up', async () => {
     const response = await fetch(`${first}/login`, { redirect: 'manual' })
-    expect([response.status, await response.text()]).toEqual([503, expect.stringContaining('ECONNREFUSED')])
+    expect([response.status, await response.text()]).toEqual([503, expect.stringContaining('connection refused')])
     provider = await startProvider(providerPort, [`${first}/login/callback`], users)
     const location = (await fetch(`${first}/login`, { redirect: 'manual' })).headers.get('location')
     expect(new URL(location).searchParams.get('code_challenge_method')).toBe('S256')
