@@ -6,11 +6,14 @@ import { BodyWatch, type ScrapeMemory } from './scrape-memory.ts'
 
 /** In a rollout, room appears a few scrapes after the first refusal, when the old targets have ended. So the wait begins short. */
 const firstRetryMs = 1_000
+/** A scrape replaces its series if more than half of them, and more than this many, are new. */
+const replacedSeriesMin = 1_000
 
 export class TargetLimits {
   readonly #memory: ScrapeMemory
   #provenBytes = 0
   #refusedSeries = 0
+  #replacingScrapes = 0
   #retryMs = Infinity
   #waitMs = firstRetryMs
   /** Why series of the last scrape were refused; '' if none were. */
@@ -24,6 +27,16 @@ export class TargetLimits {
     const watch = new BodyWatch(this.#memory, body, { provenBytes: this.#provenBytes, sampleLimit })
     body.accepts = watch.accepts
     return watch
+  }
+
+  /** Takes the counts of a response that was read. */
+  read({ kept, added }: Readonly<{ kept: number; added: number }>): void {
+    this.#replacingScrapes = added > Math.max(replacedSeriesMin, kept / 2) ? this.#replacingScrapes + 1 : 0
+  }
+
+  /** Whether the last two scrapes have replaced their series. One does so after every start. */
+  get isFlooding(): boolean {
+    return this.#replacingScrapes >= 2
   }
 
   /** Takes the result of a scrape's append. @param watchedBytes the size of a watched response that was read successfully, or 0. */

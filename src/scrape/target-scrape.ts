@@ -336,10 +336,13 @@ export class TargetScrape {
       return fetchError
     }
     try {
+      // New series cost the storage far more than samples, so a flood would keep it from catching up
+      if (this.#limits.isFlooding) this.#supplies.appender.admit?.()
       const format = this.#formatOf(response.headers['content-type'] ?? '')
       const kind = cacheKindFor(format, this.#target, this.#supplies.features)
       if (kind !== this.#cacheKind) this.#replaceCache(kind)
       yield* this.#cache.ingest(response.body, format, buffers, clock.nowMs(), counts, watch.keyedSeriesMax)
+      this.#limits.read(counts)
       return fetchError
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown

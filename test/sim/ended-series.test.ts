@@ -257,11 +257,11 @@ it.each([
   expect(world.errors).toEqual([])
 })
 
-it('a receiver refuses requests before it opens their series, while half of its share waits for the log', async () => {
+it('a receiver refuses requests before it opens their series, while too much waits for the log', async () => {
   const world = worldOf({ memory: { ...memoryBudget(Infinity), scrapeBytes: 100_000 } })
   const storage = await world.open()
   const sender = new Sender(world, storage)
-  storage.appender.open(['__name__', 'x'.repeat(60_000)])
+  storage.appender.open(['__name__', 'x'.repeat(110_000)])
   const drained = storage.appender.drain()
   const open = vi.spyOn(storage.appender, 'openBytes')
   expect([await sender.send(0, 1), open.mock.calls.length]).toEqual([503, 0])

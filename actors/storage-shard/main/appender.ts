@@ -19,6 +19,7 @@ import { HistogramOrder } from '../shared/histogram-order.ts'
 import type { OpenSeries } from './open-series.ts'
 import { PendingAppend } from './pending-append.ts'
 import { RecordSender } from './record-sender.ts'
+import { unappliedBytesMax } from './worker-outbox.ts'
 import { beginPart, takeRef, type ShardOutbox } from './shard-outbox.ts'
 import { hiddenAppends } from './unfinished-appends.ts'
 import type { HiddenAppends } from '../shared/isolation.ts'
@@ -152,8 +153,9 @@ export class LogAppender implements Appender {
     return {
       admit: () => {
         const bytes = this.#sender.bytes + this.#acks.bytes
-        // The other half is for the requests that are admitted
-        if (bytes <= (this.#options.receivedBytesMax ?? Infinity) / 2) return
+        // Waiting records take about twice their size, and the admitted requests need room too
+        const { receivedBytesMax = Infinity } = this.#options
+        if (bytes <= Math.min(receivedBytesMax, Math.max(unappliedBytesMax, receivedBytesMax / 4))) return
         this.appendsRefused++
         throw new PromhiveError('UNAVAILABLE', `cannot append samples: ${bytes} bytes are waiting for the log`)
       },

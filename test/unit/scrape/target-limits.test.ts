@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { memoryBudget } from '../../../src/base/memory-budget.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { labelValue } from '../../../src/model/labels.ts'
@@ -71,6 +72,24 @@ it.each([{}, { typeAndUnitLabels: true }])(
     expect(await rig.scrape()).toEqual({ opened: 0, error: '' })
   },
 )
+
+it.each([
+  [1_000, ''],
+  [1_001, 'behind'],
+])('while the storage is behind, the third scrape with %i new series has the error %j', async (count, error) => {
+  const rig = rigOf({})
+  const errorOf = async (turn) => {
+    rig.body = Array.from({ length: count }, (_, i) => `m{id="${turn}-${i}"} 1\n`).join('')
+    return (await rig.scrape()).error
+  }
+  rig.appender.admit = () => {
+    throw new PromhiveError('UNAVAILABLE', 'behind')
+  }
+  for (const turn of [1, 1, 1, 2, 3]) expect(await errorOf(turn)).toBe('')
+  expect(await errorOf(4)).toBe(error)
+  rig.appender.admit = () => {}
+  expect(await errorOf(5)).toBe('')
+})
 
 it('refused series are forgotten at once if they take too much memory', async () => {
   const rig = rigOf({ memory: new ScrapeMemory({ ...memoryBudget(2 ** 30), scrapeBytes: 400 }) })
