@@ -1,0 +1,156 @@
+// Deletions of earlier releases hold after an upgrade, on the disk and in the bucket. LONG=1, in a checkout that has their commits.
+import { mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { nodeDisk } from '../../src/ports/node/disk.ts'
+import { hour } from '../support/buckets/history.ts'
+import { isLong } from '../support/long-tests.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
+import { freePort, temporaryDirectory, until } from '../support/processes.ts'
+import { launcherOf, releases } from '../support/releases.ts'
+import { compressed, encodeV1 } from '../support/remote-write.ts'
+import { program, ServerHome } from '../support/server.ts'
+import { writeBlock } from '../support/tsdb/blocks.ts'
+
+const { path, remove } = temporaryDirectory()
+afterAll(remove)
+const launchers = releases.map((commit) => (isLong ? launcherOf(commit, path) : ''))
+const oldMs = Math.floor(Date.now() / (2 * hour)) * 2 * hour - 12 * hour
+const waitMs = 180_000
+
+async function nodeOf(launcher, flags = []) {
+  const home = new ServerHome({
+    config: 'global: { external_labels: { cluster: eu } }\n',
+    launcher,
+    listen: `127.0.0.1:${await freePort()}`,
+    flags: ['--web.enable-remote-write-receiver', '--web.enable-admin-api', ...flags],
+  })
+  const node = {
+    home,
+    server: null,
+    async start(...extra) {
+      await node.server?.stop('SIGTERM', waitMs)
+      node.server = await home.start(...extra)
+    },
+    async delete(id) {
+      const response = await fetch(`${node.server.url}/api/v1/admin/tsdb/delete_series?match[]=old{id="${id}"}`, { method: 'POST' })
+      expect([response.status, await response.text()]).toEqual([204, ''])
+    },
+    ids: async () =>
+      (await node.server.query('old', oldMs + 1_000))
+        .map(({ metric }) => metric.id)
+        .sort()
+        .join(''),
+    write: (timeMs) =>
+      fetch(`${node.server.url}/api/v1/write`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' },
+        body: compressed(encodeV1([{ labels: [['__name__', 'live']], samples: [[1, timeMs]] }])),
+      }).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+  }
+  onTestFinished(async () => {
+    await node.server?.stop('SIGKILL')
+    home.remove()
+  })
+  return node
+}
+
+function backfill({ home }) {
+  mkdirSync(home.dataDirectory, { recursive: true })
+  const rows = 'abcdef'.split('').map((id) => ({ labels: { __name__: 'old', id }, samples: [[oldMs, 1]] }))
+  writeBlock(nodeDisk(), home.dataDirectory, rows, { minTime: oldMs, maxTime: oldMs + 2 * hour })
+}
+
+function bucketOf(name) {
+  const directory = join(path, `bucket-${name}`)
+  mkdirSync(directory)
+  const hasBlock = async () => readdirSync(directory, { recursive: true }).some((file) => file.endsWith('meta.json'))
+  return {
+    flag: `--objstore.config={ type: FILESYSTEM, config: { directory: ${directory} } }`,
+    uploaded: () => until('a block is uploaded', hasBlock, waitMs),
+  }
+}
+
+describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () => {
+  it.each(releases.map((commit, i) => [commit, i]))('of a server of %s', async (commit, i) => {
+    const [node, bucket] = [await nodeOf(launchers[i]), bucketOf(commit)]
+    const [hasBuckets, deletesInBuckets] = ['80019cb', '1d5db78'].map((first) => i >= releases.indexOf(first))
+    backfill(node)
+    await node.start()
+    await node.write(Date.now())
+    await node.delete('a')
+    if (hasBuckets) await node.start(bucket.flag).then(bucket.uploaded)
+    if (deletesInBuckets) await node.delete('b')
+    node.home.launcher = program
+    await node.start()
+    expect(await node.ids()).toBe(deletesInBuckets ? 'cdef' : 'bcdef')
+    await node.delete('c')
+    await node.start(bucket.flag).then(bucket.uploaded)
+    expect(await node.ids()).toBe(deletesInBuckets ? 'def' : 'bdef')
+    await node.delete('d')
+    await node.server.stop()
+    rmSync(node.home.dataDirectory, { recursive: true })
+    await node.start(bucket.flag)
+    expect(await node.ids()).toBe(deletesInBuckets ? 'ef' : 'bef')
+  })
+
+  it.skipIf(natsMissing)('of a hive that is upgraded under writes', async () => {
+    const [nats, bucket, nodes] = [await startNats(), bucketOf('hive'), []]
+    onTestFinished(() => nats.close())
+    for (const name of 'abc')
+      nodes.push(
+        await nodeOf(launchers.at(-1), [`--cluster.nats=${nats.url}`, `--cluster.name=${name}`, '--cluster.shards=2', bucket.flag]),
+      )
+    const [a, b, c] = nodes
+    const replicated = (node) =>
+      until(
+        'all shards have their replicas',
+        async () => (await node.server.metric('promhive_cluster_shards_short_of_copies')) === 0,
+        waitMs,
+      )
+    const upgrade = async (node) => {
+      node.home.launcher = program
+      await node.start()
+      await replicated(node)
+    }
+    backfill(a)
+    for (const node of [a, b]) await node.start()
+    await Promise.all([bucket.uploaded(), replicated(b)])
+    const acknowledged = []
+    const writing = new AbortController()
+    onTestFinished(() => writing.abort())
+    const written = (async () => {
+      for (let i = 0; !writing.signal.aborted; i++, await sleep(100)) {
+        const timeMs = Date.now()
+        if (await nodes[i % 2].write(timeMs)) acknowledged.push(timeMs)
+      }
+    })()
+    await a.delete('a')
+    await upgrade(a)
+    await a.delete('b')
+    await b.delete('c')
+    for (const node of [a, b]) expect(await node.ids()).toBe('def')
+    await upgrade(b)
+    // A node of the old release copies a replica with a ledger
+    await c.start()
+    await until('c has a replica', async () => (await c.server.metric('promhive_cluster_shards{state="ready"}')) > 0, waitMs)
+    await c.delete('d')
+    expect(await c.ids()).toBe('ef')
+    await upgrade(c)
+    writing.abort()
+    await written
+    expect(acknowledged.length).toBeGreaterThan(10)
+    for (const node of nodes) {
+      expect(await node.ids()).toBe('ef')
+      const [{ values }] = await node.server.samples('live[1h]')
+      expect(values.map(([timeMs]) => timeMs)).toEqual(expect.arrayContaining(acknowledged))
+    }
+    const reader = await nodeOf(program)
+    await reader.start(bucket.flag)
+    expect(await reader.ids()).toBe('ef')
+  })
+})
