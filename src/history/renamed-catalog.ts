@@ -1,0 +1,52 @@
+// Applies changes of external labels (renames.ts) to a list of the bucket.
+import { largest } from '../base/extremes.ts'
+import { labelsEqual, type Labels } from '../model/labels.ts'
+import { ulidTimeMs } from '../tsdb/block/ulid.ts'
+import { interned, type HistoryBlock } from './blocks/description.ts'
+import type { Catalog } from './catalog.ts'
+import type { Rename } from './renames.ts'
+
+/**
+ * Gives the blocks and deletions of a list the present labels of their servers.
+ * @param own labels that are known to be in use. @param trusts whether the unconfirmed renames of a server count.
+ */
+export function renamed(catalog: Catalog, own: Labels = [], trusts: (labels: Labels) => boolean = () => false): Catalog {
+  if (catalog.renames.length === 0) return catalog
+  const present = new Map([[interned(own), interned(own)]])
+  const presentOf = (given: Labels): Labels => {
+    const labels = interned(given)
+    if (!present.has(labels)) {
+      present.set(labels, labels)
+      const renames = renamesOf(labels, catalog)
+      const isDenied = ({ kind, to, atMs }: Rename): boolean =>
+        renames.some((one) => one.kind === 'copy' && presentOf(one.to) === presentOf(to) && (kind !== 'same' || one.atMs >= atMs))
+      const valid = renames.filter((rename) => !isDenied(rename))
+      const chosen = valid.findLast(({ kind }) => kind === 'same') ?? valid.findLast(({ to }) => trusts(presentOf(to)))
+      if (chosen !== undefined) present.set(labels, presentOf(chosen.to))
+    }
+    return present.get(labels)!
+  }
+  const shown = new Map<HistoryBlock, HistoryBlock>()
+  for (const { block } of [...catalog.entries, ...catalog.damaged]) {
+    const labels = presentOf(block.labels)
+    shown.set(block, labels === block.labels ? block : { ...block, labels, storedLabels: block.labels })
+  }
+  return {
+    ...catalog,
+    entries: catalog.entries.map((entry) => ({ ...entry, block: shown.get(entry.block)! })),
+    blocks: catalog.blocks.map((block) => shown.get(block)!),
+    damaged: catalog.damaged.map((entry) => ({ ...entry, block: shown.get(entry.block)! })),
+    deletions: catalog.deletions.map((deletion) => ({ ...deletion, owner: presentOf(deletion.owner) })),
+  }
+}
+
+/** The renames of these labels since a server last took them, oldest first; none if they were used after the last one. */
+function renamesOf(labels: Labels, { renames, entries, deletions }: Catalog): Rename[] {
+  const takenMs = largest(renames.filter(({ to, kind }) => kind !== 'copy' && labelsEqual(to, labels)).map(({ atMs }) => atMs))
+  const found = renames.filter(({ from, atMs }) => atMs > takenMs && labelsEqual(from, labels)).sort((a, b) => a.atMs - b.atMs)
+  const untilMs = largest(found.flatMap((rename) => (rename.kind === 'copy' ? [] : [rename.untilMs])))
+  const isInUse =
+    entries.some(({ block }) => block.labels === labels && block.maxTime > untilMs) ||
+    deletions.some(({ owner, id }) => labelsEqual(owner, labels) && ulidTimeMs(id) > untilMs)
+  return isInUse ? [] : found
+}
