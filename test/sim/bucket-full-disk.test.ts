@@ -1,5 +1,6 @@
 // An outage of the bucket that lasts until the disks are full.
 import { expect, it } from 'vitest'
+import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
 import { variants } from '../support/long-tests.ts'
@@ -23,11 +24,12 @@ it.each(variants(['server', 'hive']))('a %s recovers by itself', { timeout: 600_
   let refused = 0
   for (let i = 0; i < 100 && refused < 8; i++) await server.scrape(1, () => refused++)
   expect(refused).toBeGreaterThanOrEqual(8)
+  const oldest = server.system.nodes.map(({ disk }) => blockNames(disk, '/data')[0])
   server.store.isAway = false
   await server.scrape(7, () => {})
   await server.scrape(2)
   for (const { disk } of server.system.nodes) {
-    expect(disk.space().freeBytes).toBeGreaterThan(disk.space().totalBytes / 4)
+    expect(oldest).not.toContain(blockNames(disk, '/data')[0])
     disk.setFree(1e9) // for the indexes of all time
   }
   expect(await server.count()).toEqual([server.written])
