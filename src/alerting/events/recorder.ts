@@ -68,7 +68,8 @@ export class EventRecorder {
         const shown = `file:${name || path}`
         opened.push(new FileOutput(shown, path, this.#deps, (count, why) => this.#lose(shown, count, why)))
       }
-      for (const webhook of options.webhooks) opened.push(new WebhookOutput(webhook, this.#deps, (name, count, why) => this.#lose(name, count, why)))
+      for (const webhook of options.webhooks)
+        opened.push(new WebhookOutput(webhook, this.#deps, (name, count, why) => this.#lose(name, count, why), opened))
       for (const kafka of options.kafkas) opened.push(this.#kafka(kafka))
     } catch (thrown) {
       this.#deps.logger.error({ err: messageOf(thrown) }, 'The outputs of event_recorder cannot be opened; those in use stay')

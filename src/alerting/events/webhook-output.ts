@@ -33,9 +33,17 @@ export class WebhookOutput implements EventOutput {
   #isBatchDue = false
   #closed: (() => void) | null = null
 
-  constructor(options: WebhookOutputOptions, deps: Dependencies, onLost: (name: string, count: number, why: string) => void) {
+  /** @param earlier the outputs whose names this one must not have. */
+  constructor(
+    options: WebhookOutputOptions,
+    deps: Dependencies,
+    onLost: (name: string, count: number, why: string) => void,
+    earlier: readonly EventOutput[] = [],
+  ) {
     // only scheme and host, because the rest of the URL may be secret
-    this.name = `webhook:${options.name || withoutCredentials(options.url).split(/[/?#]/, 3).join('/')}`
+    const name = `webhook:${options.name || withoutCredentials(options.url).split(/[/?#]/, 3).join('/')}`
+    this.name = name
+    for (let number = 2; earlier.some((other) => other.name === this.name); number++) this.name = `${name}#${number}`
     this.#options = options
     this.#deps = deps
     this.#client = deps.http.client(options.http)

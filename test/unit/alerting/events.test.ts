@@ -161,3 +161,13 @@ it.each([0, 1])('peer %i reports a silenced alert once per flush', async (positi
   await world.clock.advance(60_000)
   expect(printed.map(kindOf)).toEqual(['alertGrouped', 'alertGrouped', 'silenceMutedAlert', 'notification'])
 })
+
+it('counts unnamed webhooks on one host separately, without showing their paths', () => {
+  const { clock, parts } = serviceWorld([{ status: 200 }], ['a', 'b'])
+  const { events, metrics } = recorder(clock, parts.http)
+  const common = { name: '', http: defaultHttpClientOptions, timeoutMs: 1000, workers: 1, attemptsMax: 1, retryMs: 50, batch: null }
+  events.apply({ ...noEventOutputs, webhooks: ['http://a/x', 'http://b/x', 'http://me:pw@a/y'].map((url) => ({ ...common, url })) })
+  events.record({ one: {} })
+  const { samples } = metrics.families().find(({ name }) => name === 'alertmanager_events_recorded_total')!
+  expect(samples.map(({ labels }) => labels[3]).sort()).toEqual(['webhook:http://a', 'webhook:http://a#2', 'webhook:http://b'])
+})
