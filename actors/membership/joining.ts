@@ -35,6 +35,7 @@ export type MembershipOptions = Readonly<{
   /** Number of slots that targets and rule groups are hashed into. The default is enough for 64 nodes. */
   workSlots?: number
 }>
+export type Joined = Readonly<{ number: NodeId; localTable: LocalTable; wasDrained: boolean }>
 export type ReachedBy = Required<Pick<ClusterNode, 'address' | 'certificate'>>
 export type MembershipDependencies = Readonly<{ table: Table; bus: Bus; clock: Clock; random: Random; disk: Disk; logger: Logger }>
 
@@ -44,16 +45,16 @@ const joinDeadlineMs = 60_000
 const nodesMax = 64
 
 /** Founds a hive if NATS has none, joins the existing one, or rejoins it as the same node. Throws with the reason if it cannot. */
-export async function join(
-  options: MembershipOptions,
-  deps: MembershipDependencies,
-): Promise<Readonly<{ number: NodeId; localTable: LocalTable }>> {
+export async function join(options: MembershipOptions, deps: MembershipDependencies): Promise<Joined> {
   const { directory } = options
   makeDurableDirectory(deps.disk, directory)
   const known = readIdentity(deps.disk, directory)
   const localTable = new LocalTable({ ...deps, path: `${directory}/table.json` }, known !== null)
   if (known !== null && known.called !== options.hive)
     throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${options.hive}: ${directory} belongs to hive ${known.called}`)
+  const hasLeft = (table: ClusterTable | null): boolean => known !== null && table !== null && nodeOf(table, known.number)?.state === 'left'
+  // Only the table on the disk shows a drain that was undone while this node was down
+  const wasDrained = hasLeft(localTable.table)
   let found: ClusterTable | null
   try {
     found = await untilAvailable(deps, () => localTable.refresh(), known !== null && localTable.table !== null ? 0 : joinDeadlineMs)
@@ -61,7 +62,7 @@ export async function join(
     // A returning member can start without NATS, from the table on its disk.
     if (known === null || localTable.table === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
     deps.logger.warn({ err: messageOf(thrown) }, 'NATS is down: this node starts with the table it has kept')
-    return { number: known.number, localTable }
+    return { number: known.number, localTable, wasDrained }
   }
   // Two hives of one name merge by themselves, unless this node has lost its table, or both use the same streams.
   const other = localTable.foreign ?? found
@@ -73,7 +74,7 @@ export async function join(
         'If a new node has founded that hive, see "A new node on empty servers" in docs/runbook.md',
     )
   // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts finds out.
-  if (found === null && known !== null && localTable.table !== null) return { number: known.number, localTable }
+  if (found === null && known !== null && localTable.table !== null) return { number: known.number, localTable, wasDrained }
   if (found === null && (await isAnybodyHere(deps))) {
     deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until a member gives it back')
     found = await untilAvailable(
@@ -98,7 +99,7 @@ export async function join(
   writeIdentity(deps.disk, directory, { hive: localTable.table!.hive, called: options.hive, number })
   const name = nodeOf(localTable.table!, number)?.name ?? options.name
   if (name !== options.name) deps.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
-  return { number, localTable }
+  return { number, localTable, wasDrained: wasDrained || hasLeft(found) }
 }
 
 function firstTable(

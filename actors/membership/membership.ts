@@ -55,6 +55,8 @@ export function diskSpaceOf(membership: Pick<Membership, 'table' | 'diskOf'>, ta
 export interface Membership {
   /** This node's number in the hive. */
   readonly number: NodeId
+  /** Whether this node had left the hive before this start. The others have then not kept the deletions that it has missed. */
+  readonly wasDrained: boolean
   readonly table: ClusterTable
   readonly work: WorkShare
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>

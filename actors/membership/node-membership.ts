@@ -29,6 +29,7 @@ import {
   join,
   randomHex,
   reachedBy,
+  type Joined,
   type MembershipOptions,
   type MembershipDependencies,
   type ReachedBy,
@@ -53,6 +54,7 @@ const skewMaxMs = 1_000
 
 export class NodeMembership implements Membership {
   readonly number: NodeId
+  readonly wasDrained: boolean
   readonly work: OwnWork
   readonly clocks: Liveness['clocks']
   /** Reaches the nodes of this hive, and not those of another one with the same name. */
@@ -92,8 +94,9 @@ export class NodeMembership implements Membership {
   readonly #unreached: UnreachedNodes
   #stopped = false
 
-  private constructor(number: NodeId, localTable: LocalTable, options: MembershipOptions, deps: MembershipDependencies) {
+  private constructor({ number, localTable, wasDrained }: Joined, options: MembershipOptions, deps: MembershipDependencies) {
     this.number = number
+    this.wasDrained = wasDrained
     this.#headBytes = headBytesOf(options)
     this.#reachedBy = () => reachedBy(options)
     this.#deps = deps
@@ -135,8 +138,7 @@ export class NodeMembership implements Membership {
 
   /** Throws as `join` does. */
   static async open(options: MembershipOptions, deps: MembershipDependencies): Promise<NodeMembership> {
-    const { number, localTable } = await join(options, deps)
-    const membership = new NodeMembership(number, localTable, options, deps)
+    const membership = new NodeMembership(await join(options, deps), options, deps)
     for (let waitedMs = 0; membership.#life.state === 'joining' && waitedMs < admissionWaitMs; waitedMs += busyPollMs)
       await deps.clock.sleep(busyPollMs)
     if (membership.#life.state === 'joining')

@@ -19,6 +19,7 @@ export type GossipHive = Readonly<{
   membership: Readonly<{
     number: NodeId
     table: ClusterTable
+    wasDrained: boolean
     isPartitioned: boolean
     fence: object | null
     isAlive(node: NodeId): boolean

@@ -17,7 +17,7 @@ type Type =
   | Readonly<{ kind: 'struct'; fields: readonly Readonly<{ name: string; type: number }>[] }>
 
 const depthMax = 100
-const utf8 = new TextDecoder('utf-8')
+const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 const builtIn: readonly (readonly [number, Type])[] = [
   [1, { kind: 'bool' }],
   [2, { kind: 'int' }],

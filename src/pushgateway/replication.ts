@@ -15,9 +15,9 @@ import { readGroups, writeGroups, type Persistence } from './persistence.ts'
 import type { PushStore } from './store.ts'
 import {
   initialVersions,
+  lastChangeMs,
   mergeGroups,
   noVersions,
-  timeOfVersion,
   versionsAfter,
   type GroupChange,
   type GroupVersions,
@@ -26,6 +26,8 @@ import {
 
 export type PushgatewayPeers = Readonly<{
   number: number
+  /** Whether this node was no member before its start, so that no tombstones were kept for it. */
+  wasDrained: boolean
   /** The other members, including those that are down. */
   others(): readonly Readonly<{ number: number; name: string }>[]
   request(node: number, request: PushgatewayRequest, timeoutMs: number): Promise<unknown>
@@ -37,7 +39,7 @@ export type ReplicationDependencies = Readonly<{
   clock: Clock
   logger: Logger
 }>
-/** `groups` is null if the digests are equal, or the node runs no Pushgateway. */
+/** `groups` is null if the digests are equal, the node runs no Pushgateway, or its groups may be outdated. */
 type Digests = Readonly<{ groups: readonly (readonly [key: string, digest: number])[] | null }>
 
 const pollEveryMs = 5_000
@@ -53,6 +55,8 @@ export class PushReplication {
   readonly #versions: Map<string, GroupVersions>
   readonly #digestCache = new WeakMap<GroupVersions, number>()
   readonly #unreachable = new Set<number>()
+  /** The keys of the replicated groups that a drained node has loaded, until it has reached another Pushgateway. */
+  #fromBeforeDrain: string[] = []
   #timer: Timer | null = null
   #isRunning = false
 
@@ -64,6 +68,7 @@ export class PushReplication {
   /** Call it once the persistence file is open. Resolves when this node has the groups of all nodes that respond. */
   start(): Promise<void> {
     const { store, peers } = this.#deps
+    if (peers.wasDrained) this.#fromBeforeDrain = [...this.#versions.keys()]
     for (const group of store.groups) {
       const key = groupKey(group.labels)
       if (!this.#versions.has(key)) this.#versions.set(key, initialVersions(group, peers.number))
@@ -98,7 +103,7 @@ export class PushReplication {
         // A node that has just started must be offered every change after this response
         this.#unreachable.delete(request.from)
         const digests = this.#digests()
-        return { groups: totalOf(digests) === request.total ? null : [...digests] }
+        return { groups: this.#fromBeforeDrain.length > 0 || totalOf(digests) === request.total ? null : [...digests] }
       }
       case 'read': {
         const versions = request.keys.flatMap((key) => this.#versions.get(key) ?? [])
@@ -114,7 +119,9 @@ export class PushReplication {
   async #poll(): Promise<void> {
     const { peers, clock } = this.#deps
     const expired = [...this.#versions].filter(([, versions]) => this.#isExpired(versions))
-    const request = { kind: 'pushgateway', step: 'digests', from: peers.number, total: totalOf(this.#digests()) } as const
+    // No sum is negative, so a drained node gets a list from every Pushgateway
+    const total = this.#fromBeforeDrain.length > 0 ? -1 : totalOf(this.#digests())
+    const request = { kind: 'pushgateway', step: 'digests', from: peers.number, total } as const
     // Transfers take turns, so that a new node fetches each group only once
     const transfers = new Serial()
     const compare = async (node: number): Promise<void> => {
@@ -124,14 +131,33 @@ export class PushReplication {
       if (response.groups === null) return
       const theirs = new Map(response.groups)
       await transfers.run(async () => {
+        await this.#dropOutdated(theirs)
         await this.#pull(node, this.#differing(theirs))
         await this.#offer(node, this.#differing(theirs), transferDeadlineMs)
       })
     }
     const compared = await Promise.all(peers.others().map((node) => this.#attempt(node, () => compare(node.number))))
-    if (!compared.includes(false))
+    if (!compared.includes(false)) {
+      this.#fromBeforeDrain = []
       for (const [key, versions] of expired) if (this.#versions.get(key) === versions) this.#versions.delete(key)
+    }
     if (this.#isRunning) this.#timer = clock.after(pollEveryMs, () => void this.#poll())
+  }
+
+  /** Drops the groups from before a drain that differ on a member, and are so old that their tombstones may be gone. */
+  async #dropOutdated(theirs: ReadonlyMap<string, number>): Promise<void> {
+    const { store, persistence } = this.#deps
+    this.#checkRunning()
+    const own = this.#digests()
+    const dropped = this.#fromBeforeDrain.splice(0).map(async (key) => {
+      const versions = this.#versions.get(key)!
+      if (own.get(key) === theirs.get(key) || !this.#isOld(versions)) return
+      const labels = new Map(versions.labels)
+      this.#versions.delete(key)
+      store.delete(labels)
+      await persistence.changed(labels, null).catch(() => {})
+    })
+    await Promise.all(dropped)
   }
 
   /** Returns whether an exchange with a node has succeeded. */
@@ -198,8 +224,12 @@ export class PushReplication {
     return [...new Set([...own.keys(), ...theirs.keys()])].filter((key) => own.get(key) !== theirs.get(key))
   }
 
-  #isExpired({ names, deleted }: GroupVersions): boolean {
-    return names.length === 0 && timeOfVersion(deleted) + tombstoneMs < this.#deps.clock.nowMs()
+  #isExpired(versions: GroupVersions): boolean {
+    return versions.names.length === 0 && this.#isOld(versions)
+  }
+
+  #isOld(versions: GroupVersions): boolean {
+    return lastChangeMs(versions) + tombstoneMs < this.#deps.clock.nowMs()
   }
 
   #checkRunning(): void {

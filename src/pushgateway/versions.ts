@@ -19,7 +19,10 @@ export type GroupChange = Readonly<{ kind: 'added' | 'replaced'; names: readonly
 /** A version is a time in milliseconds, with the number of the node in its low bits to break ties. */
 const nodeFactor = 1024
 const versionAt = (timeMs: number, node: number): number => Math.floor(timeMs) * nodeFactor + (node % nodeFactor)
-export const timeOfVersion = (version: number): number => Math.floor(version / nodeFactor)
+
+export function lastChangeMs({ names, replaced }: GroupVersions): number {
+  return Math.floor(names.reduce((most, [, version]) => Math.max(most, version), replaced) / nodeFactor)
+}
 
 /** Derives versions from the push times of a group that was not replicated so far. */
 export function initialVersions({ labels, families, pushedMs, failedMs }: Group, node: number): GroupVersions {
@@ -34,8 +37,7 @@ export const noVersions = (labels: GroupLabels): GroupVersions => ({ labels: [..
 
 /** The change wins over all earlier ones that this node knows, even if they came from a node whose clock is ahead. */
 export function versionsAfter(before: GroupVersions, change: GroupChange, nowMs: number, node: number): GroupVersions {
-  const latest = before.names.reduce((most, [, version]) => Math.max(most, version), before.replaced)
-  const version = versionAt(Math.max(nowMs, timeOfVersion(latest) + 1), node)
+  const version = versionAt(Math.max(nowMs, lastChangeMs(before) + 1), node)
   const names = 'names' in change ? [...change.names, pushTimeName] : change.kind === 'refused' ? [pushFailureName] : []
   return mergeVersions(before, {
     names: names.map((name) => [name, version]),

@@ -87,3 +87,22 @@ it.each(['node is cut off from everyone', 'node stands still', 'NATS is away', '
     expect(await pagesWithin(70)).toEqual(all('resolved'))
   },
 )
+
+it.each(['drained', 'drained and restored'])('a node that was %s starts without its old alerts', async (how) => {
+  const { world, host, pagesWithin } = await paged(['a', 'b'])
+  const { number } = world.node('a').membership
+  void world.node('b').membership.drain(number)
+  await pagesWithin(40)
+  world.crash('a')
+  host.broken = 0
+  expect(await pagesWithin(60)).toEqual(all('resolved'))
+  // Stands for the half hour after which the other node has forgotten the resolutions
+  world.crash('b')
+  world.disk('b').write('/alertmanager/alerts', new Uint8Array())
+  world.startNode('b')
+  await pagesWithin(10)
+  if (how !== 'drained') void world.node('b').membership.restore(number)
+  await pagesWithin(2)
+  world.startNode('a')
+  expect(await pagesWithin(60)).toEqual([])
+})

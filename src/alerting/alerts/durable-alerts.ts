@@ -22,6 +22,15 @@ export type AlertHolder = Readonly<{
   replace(alerts: readonly Alert[]): readonly Alert[]
 }>
 
+export type DurableAlertsOptions = Pick<StateOptions, 'clock' | 'logger'> &
+  Readonly<{
+    file: NonNullable<StateOptions['file']>
+    /** A drained node discards its file, because the others may have forgotten that these alerts were resolved. */
+    wasDrained: boolean
+    /** Alerts that were resolved until this time may be swept. */
+    sweepUntilMs: () => number
+  }>
+
 /** Resolved alerts are kept at least this long, so that they replace older versions on all nodes. */
 export const resolvedKeptMs = 15 * 60_000
 /** Senders repeat an alert before half of its lifetime is over, so one with this share left needs no renewal. */
@@ -34,21 +43,21 @@ export class DurableAlerts implements GossipedState {
   broadcast: (data: Uint8Array) => void = () => {}
   readonly #holder: AlertHolder
   readonly #clock: StateOptions['clock']
+  readonly #sweepUntilMs: () => number
   readonly #file: StateFile
   /** Alerts that were read from the file and are yet to be routed. If the disk fails at the start, they arrive later. */
   readonly #loaded = new Map<string, Alert>()
 
-  constructor(
-    holder: AlertHolder,
-    { clock, logger, file }: Pick<StateOptions, 'clock' | 'logger'> & { file: NonNullable<StateOptions['file']> },
-  ) {
+  constructor(holder: AlertHolder, { clock, logger, file, wasDrained, sweepUntilMs }: DurableAlertsOptions) {
     this.#holder = holder
     this.#clock = clock
+    this.#sweepUntilMs = sweepUntilMs
     this.#file = new StateFile(
       { ...file, clock, logger },
-      ({ message }) => this.#collect(message, this.#loaded),
+      wasDrained ? () => {} : ({ message }) => this.#collect(message, this.#loaded),
       () => [...this.#loaded.values(), ...holder.retained()].map(encodeAlert),
     )
+    if (wasDrained) void this.compact()
     this.#routeLoaded()
   }
 
@@ -73,7 +82,7 @@ export class DurableAlerts implements GossipedState {
     const received = new Map<string, Alert>()
     splitDelimited(data, ({ message }) => this.#collect(message, received))
     // Nodes sweep at different times, and would otherwise give each other old resolutions for ever
-    const sweptMs = this.#clock.nowMs() - resolvedKeptMs
+    const sweptMs = this.#sweepUntilMs()
     const isSwept = (alert: Alert): boolean => hasEnded(alert) && isResolved(alert, sweptMs) && !this.#holder.store.get(alert.identity)
     const stored = this.#adopt([...received.values()].filter((alert) => !isSwept(alert)))
     if (stored.length > 0) void this.#file.append(Buffer.concat(stored.map(encodeAlert)))

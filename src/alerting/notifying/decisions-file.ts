@@ -39,9 +39,12 @@ export function encodeDecisions(decisions: Pick<Decisions, 'groups'>): Uint8Arra
 }
 
 /** Throws if the bytes are not a file of decisions. */
-export function decodeDecisions(bytes: Uint8Array): readonly (readonly [string, Decision[]])[] {
+export function decodeDecisions(
+  bytes: Uint8Array,
+  identityOf = (labels: readonly string[]) => new AlertIdentity(labels),
+): readonly (readonly [string, Decision[]])[] {
   const { alerts, groups } = JSON.parse(new TextDecoder().decode(bytes)) as Written
-  const identities = alerts.map((labels) => new AlertIdentity(labels))
+  const identities = alerts.map(identityOf)
   return groups.map(([group, all]) => [group, all.map((one) => ({ ...one, alerts: one.alerts.map((number) => identities[number]!) }))])
 }
 

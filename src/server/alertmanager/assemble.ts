@@ -125,6 +125,8 @@ export async function openAlertmanager(
     logger.warn({}, 'event_recorder of the configuration has no effect without --enable-feature=event-recorder')
   }
   const runtime = new ActorRuntime({ clock, random, logger, metrics })
+  // A node that is down has older versions of the alerts that are resolved meanwhile
+  const sweepUntilMs = (): number => (embeddedPeer!.hasAllNodes ? clock.nowMs() - resolvedKeptMs : -Infinity)
   const alertmanager: Alertmanager = new Alertmanager(options, {
     clock,
     random,
@@ -140,8 +142,7 @@ export async function openAlertmanager(
     ...(embeddedPeer && {
       durability: {
         save: (changed) => alerts!.save(changed),
-        // A node that is down has older versions of the alerts that are resolved meanwhile
-        sweepUntilMs: () => (embeddedPeer.hasAllNodes ? clock.nowMs() - resolvedKeptMs : -Infinity),
+        sweepUntilMs,
         onSwept: () => void alerts!.compact(),
       },
     }),
@@ -158,8 +159,9 @@ export async function openAlertmanager(
     alertmanager.decisions,
   )
   alertmanager.apply(config)
-  const alerts = embedded && new DurableAlerts(alertmanager, stateOptions('alerts'))
-  embeddedPeer?.start(alerts!, embedded?.hive ? [silenceStore, log, sharedDecisions(alertmanager.decisions)] : [])
+  const wasDrained = embedded?.hive?.membership.wasDrained === true
+  const alerts = embedded && new DurableAlerts(alertmanager, { ...stateOptions('alerts'), wasDrained, sweepUntilMs })
+  embeddedPeer?.start(alerts!, embedded?.hive ? [silenceStore, log, sharedDecisions(alertmanager.decisions, alertmanager.store)] : [])
   events?.record(started(alertmanagerVersion, `(promhive ${buildInfo.version})`))
   return {
     alertmanager,

@@ -28,6 +28,7 @@ export function embeddedPushgateway(
   const { membership } = member.hive
   const server = new PushgatewayServer(parsed.flags, logger, () => {}, access, {
     number: membership.number,
+    wasDrained: membership.wasDrained,
     others: () => membership.table.nodes.filter(({ number, state }) => number !== membership.number && state !== 'left'),
     request: member.storage.requestPeer,
   })

@@ -41,11 +41,19 @@ async function hiveOf(count) {
     disk: simulatedDisk(random),
   }))
   const notices = new Map()
-  const start = async (node) => {
+  const start = async (node, wasDrained = false) => {
     const machine = (node.machine = new Machine(clock, node.disk))
     const isAlive = (other) => nodes[other].respond !== undefined
     const hive = {
-      membership: { number: node.number, table: { nodes }, isPartitioned: false, fence: null, isAlive, sinceHeartbeatMs: () => 0 },
+      membership: {
+        number: node.number,
+        table: { nodes },
+        isPartitioned: false,
+        fence: null,
+        wasDrained,
+        isAlive,
+        sinceHeartbeatMs: () => 0,
+      },
       request: async (to, request) => copy(nodes[to].respond(copy(request))),
       serve: (handler) => (node.respond = handler),
     }
@@ -95,6 +103,39 @@ it('does not revive an alert that has expired', async () => {
   for (const node of nodes) await start(node)
   expect(await pagesWithin(2_000)).toEqual([])
   expect(nodes.map(({ alertmanager }) => alertmanager.store.size)).toEqual([0, 0])
+})
+
+it('does not page for the old alerts of a drained node that starts again', async () => {
+  const { nodes, post, pagesWithin, crash, start } = await hiveOf(2)
+  post(nodes[1], 90)
+  expect(await pagesWithin(30)).toEqual(firing)
+  nodes[0].state = 'left'
+  crash(nodes[0])
+  expect(await pagesWithin(1_900)).toEqual(resolved)
+  nodes[0].state = 'member'
+  await start(nodes[0], true)
+  expect(await pagesWithin(200)).toEqual([])
+})
+
+it('gives a new node the resolutions that a node which is down has missed', async () => {
+  const { nodes, post, pagesWithin, crash, start } = await hiveOf(3)
+  crash(nodes[0])
+  post(nodes[1], 90)
+  expect(await pagesWithin(30)).toEqual(firing)
+  crash(nodes[2])
+  expect(await pagesWithin(1_200)).toEqual(resolved)
+  await start(nodes[0])
+  await pagesWithin(20)
+  await start(nodes[2])
+  expect(await pagesWithin(200)).toEqual([])
+})
+
+it('keeps no copy of the labels for each notification of another node', async () => {
+  const { nodes, post, pagesWithin } = await hiveOf(2)
+  post(nodes[0], 90)
+  await pagesWithin(5)
+  const { decisions, store } = nodes[1].alertmanager
+  expect(decisions.ofGroup('{}:{}').find(({ kind }) => kind === 'sent').alerts[0]).toBe([...store.all()][0].identity)
 })
 
 it('sends a resolution that was due at a crash, even weeks later', async () => {

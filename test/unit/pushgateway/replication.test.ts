@@ -30,6 +30,7 @@ async function startHive(skewsMs = [0, 0, 0]) {
   const disks = numbers.map((number) => simulatedDisk(seededRng(number + 1)))
   const nodes = []
   const partitioned = new Set()
+  const drained = new Set()
   const single = newStore()
   async function restart(number) {
     nodes[number]?.replication.stop()
@@ -38,7 +39,9 @@ async function startHive(skewsMs = [0, 0, 0]) {
     const persistence = new Persistence(store, { disk: disks[number], path: '/d/f', logger, isReplicated: true })
     const peers = {
       number,
-      others: () => numbers.filter((other) => other !== number).map((other) => ({ number: other, name: String(other) })),
+      wasDrained: drained.delete(number),
+      others: () =>
+        numbers.filter((other) => other !== number && !drained.has(other)).map((other) => ({ number: other, name: String(other) })),
       async request(other, request) {
         if (partitioned.has(number) || partitioned.has(other)) throw new Error('unreachable')
         return nodes[other].replication.respond(request)
@@ -59,7 +62,7 @@ async function startHive(skewsMs = [0, 0, 0]) {
   }
   for (const number of numbers) await restart(number)
   const expectEqual = () => expect(nodes.map(({ store }) => exposition(store))).toEqual(nodes.map(() => exposition(single)))
-  return { clock, nodes, partitioned, restart, request, expectEqual }
+  return { clock, nodes, partitioned, drained, restart, request, expectEqual }
 }
 
 const pickerOf = (rng) => (items) => items[Math.floor(rng.next() * items.length)]
@@ -124,5 +127,43 @@ it('a node that returns fetches more groups than one transfer holds', async () =
   for (let job = 0; job < 101; job++) await request(0, 'added', String(job))
   partitioned.clear()
   await restart(2)
+  expectEqual()
+})
+
+it.each([true, false])('a drained node brings nothing deleted back; it reaches the others at its start: %s', async (reachesOthers) => {
+  const { clock, nodes, partitioned, drained, request, restart, expectEqual } = await startHive()
+  for (const job of ['deleted', 'reused', 'kept']) await request(0, 'added', job)
+  drained.add(2)
+  nodes[2].replication.stop()
+  for (const job of ['deleted', 'reused']) await request(0, 'deleted', job)
+  clock.jumpWall(hourMs)
+  await clock.advance(20_000)
+  await request(0, 'added', 'reused', 'b')
+  if (!reachesOthers) partitioned.add(2)
+  await restart(2)
+  await request(2, 'added', 'new')
+  partitioned.clear()
+  await clock.advance(10_000)
+  expectEqual()
+  await restart(2)
+  expectEqual()
+})
+
+it('a drained node keeps its groups if no other node runs a Pushgateway', async () => {
+  const { clock, nodes, drained, request, restart, expectEqual } = await startHive()
+  for (const { replication } of nodes.slice(1)) {
+    replication.stop()
+    replication.respond = async () => ({ groups: null })
+  }
+  await request(0, 'added', 'x')
+  drained.add(0)
+  clock.jumpWall(2 * hourMs)
+  for (const number of numbers) await restart(number)
+  expectEqual()
+})
+
+it('replicates a group whose label begins with a byte order mark', async () => {
+  const { request, expectEqual } = await startHive()
+  await request(0, 'added', '\uFEFFx')
   expectEqual()
 })
