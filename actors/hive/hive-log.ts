@@ -88,6 +88,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
    * which are other publishers. Whenever the publisher changes, its own open series are announced before its record.
    */
   readonly #announced = new Map<ShardId, number>()
+  /** By shard, the appender's sequence of the last record that was sent for an earlier run of this node. */
+  readonly #earlierSequences: number[] = []
 
   /** When NATS last rejected a record because the log was full. */
   #fullMs = -Infinity
@@ -410,6 +412,12 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const startMs = this.#clock.monotonicMs()
     const isOwn = id.publisher === this.#announcer?.publisher
     const publisher = isOwn ? (this.#alias ?? id.publisher) : id.publisher
+    if (!isOwn) {
+      // The spool lacks the records that went straight to NATS. They may have announced series, and have been lost with the log.
+      const sequence = Math.floor(id.sequence / 2)
+      if (sequence > (this.#earlierSequences[shard] ?? Infinity) + 1) this.announceAgain(shard)
+      this.#earlierSequences[shard] = sequence
+    }
     const failed = this.#announced.get(shard) === id.publisher ? null : await this.#announce(shard, id, publisher)
     const outcome = failed ?? (await this.#log.append(shard, record, { publisher, sequence: id.sequence }))
     const isAnswered = outcome.kind === 'ok' || outcome.kind === 'full'
