@@ -6,7 +6,15 @@ import { faultTests, longTests } from './test/support/long-tests.ts'
 const long = Object.keys(longTests)
 
 /** Files that take long, the longest first. A clean clone has no durations of an earlier run to go by. */
-const longest = ['twin/twin', 'e2e/web-application', 'sim/hive-scripts', 'twin/pair', 'sim/hive', 'compatibility/interface']
+const longest = [
+  'twin/twin',
+  'twin/notifications',
+  'e2e/web-application',
+  'sim/hive-scripts',
+  'twin/pair',
+  'sim/hive',
+  'compatibility/interface',
+]
 
 /** Files that mostly wait for other programs come before those that only compute, so that no core is idle at the end. */
 class LongestFirst extends BaseSequencer {
