@@ -1,6 +1,7 @@
 // Scenarios with faults between an alert and the people who are notified.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onPath } from '../hive/nats-server.ts'
+import { hasSilence, silenceHost } from './alertmanager-api.ts'
 import { whole } from './node-scenarios.ts'
 import { until } from './catch-up.ts'
 import type { Scenario } from './scenario.ts'
@@ -20,26 +21,12 @@ export const alertScenarios: readonly Scenario[] = [
     async run({ installation: { network, alertmanagers }, timeline, wait }) {
       const over = timeline.begin('network', 'a1 and a2 are apart')
       const mend = network.split(['a1'], ['a2'])
-      const [one, other] = alertmanagers.map(({ url }) => `${url}/api/v2/silences`)
-      const response = await fetch(one!, {
-        method: 'POST',
-        headers: { 'Content-Type': 'application/json' },
-        body: JSON.stringify({
-          matchers: [{ name: 'instance', value: 'h7', isRegex: false }],
-          startsAt: new Date().toISOString(),
-          endsAt: new Date(Date.now() + 3_600_000).toISOString(),
-          createdBy: 'chaos',
-          comment: 'while they are apart',
-        }),
-      })
-      const { silenceID } = (await response.json()) as { silenceID: string }
+      const silence = await silenceHost(alertmanagers[0]!.url, 'h7')
       await wait()
       mend()
       over()
       const heard = timeline.begin('a2', 'hears of the silence')
-      await until('the other Alertmanager has the silence', heardMsMax, async () =>
-        (await (await fetch(other!)).text()).includes(silenceID),
-      )
+      await until('the other Alertmanager has the silence', heardMsMax, () => hasSilence(alertmanagers[1]!.url, silence))
       heard()
     },
   },

@@ -11,6 +11,11 @@ export const scrapeMs = 2_000
 export const evaluationMs = 3_000
 export const ruleSeries = 'hosts:up:sum'
 
+/** The tenant that owns the hosts with odd numbers. */
+export const team = 'shop'
+/** Only there to name the label of tenants. */
+export const accessFile = 'scope_label: team\ngrants: [{everyone: true, may: [admin]}]\n'
+
 export const rules = `groups:
 - name: sums
   rules: [{record: '${ruleSeries}', expr: sum(up)}]
@@ -38,6 +43,7 @@ scrape_configs:
   relabel_configs:
   - {source_labels: [__address__], target_label: __param_host}
   - {source_labels: [__address__], target_label: instance}
+  - {source_labels: [__address__], regex: 'h[1357]', target_label: team, replacement: ${team}}
   - {target_label: __address__, replacement: '127.0.0.1:${hosts}'}
 `
 }
@@ -45,10 +51,12 @@ scrape_configs:
 /**
  * Each host has its own group, so that a notification is about one host. The interval of groups is longer than one Alertmanager waits for
  * the other; otherwise both might notify at the same moment.
+ * @param skipsTeam leaves the team's alerts to the routes that it has saved.
  */
-export function alertmanagerConfiguration(pager: number): string {
-  return `route: {receiver: pager, group_by: [alertname, instance], group_wait: 1s, group_interval: 5s, repeat_interval: 4h}
-receivers: [{name: pager, webhook_configs: [{url: 'http://127.0.0.1:${pager}/'}]}]
+export function alertmanagerConfiguration(pager: number, skipsTeam = false): string {
+  const routes = skipsTeam ? `{matchers: [team=${team}], receiver: nobody}` : ''
+  return `route: {receiver: pager, group_by: [alertname, instance], group_wait: 1s, group_interval: 5s, repeat_interval: 4h, routes: [${routes}]}
+receivers: [{name: nobody}, {name: pager, webhook_configs: [{url: 'http://127.0.0.1:${pager}/'}]}]
 `
 }
 

@@ -9,7 +9,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { onPath } from '../hive/nats-server.ts'
-import { alertmanagerConfiguration, natsConfiguration, prometheusConfiguration, rules } from './configuration.ts'
+import { saveRoutes } from './alertmanager-api.ts'
+import { accessFile, alertmanagerConfiguration, natsConfiguration, prometheusConfiguration, rules, team } from './configuration.ts'
 import { freePort } from '../free-port.ts'
 import { Hosts } from './hosts.ts'
 import { Network } from './network.ts'
@@ -25,6 +26,8 @@ export type Needs = Readonly<{
   natsServers: number
   nodes: number
   alertmanagers: number
+  /** Whether each node runs its embedded Alertmanager, in which a team has saved routes. */
+  embedsAlertmanagers?: true
   /** Another program that replaces the last Alertmanager. */
   stockAlertmanager?: string
   /** The command that starts the first node. It gets the data directory, and executes the node. */
@@ -55,6 +58,7 @@ export class Installation {
   readonly #timeline: Timeline
   readonly #needs: Needs
   #natsDoors: readonly number[] = []
+  #pagerDoor = 0
   #oldNatsServers: readonly Program[] = []
   /** Number of nodes that have a name, including those that are still starting. */
   #named = 0
@@ -85,6 +89,9 @@ export class Installation {
   }
   get natsAddresses(): readonly string[] {
     return this.#natsDoors.map((door) => `127.0.0.1:${door}`)
+  }
+  get notifies(): boolean {
+    return this.alertmanagers.length > 0 || this.#needs.embedsAlertmanagers === true
   }
   dataDirectory(node: Program): string {
     return join(this.directory, node.name, 'data')
@@ -123,6 +130,7 @@ export class Installation {
         '--web.enable-admin-api',
         '--rules.alert.resend-delay=5s',
         '--rules.alert.for-grace-period=1s',
+        ...(this.#needs.embedsAlertmanagers === true ? this.#embeddedFlags() : []),
       ],
     })
     this.nodes.push(node)
@@ -163,17 +171,30 @@ export class Installation {
   }
 
   async #open(): Promise<void> {
-    const { nodes, stockAlertmanager, hasDiscovery } = this.#needs
+    const { nodes, stockAlertmanager, hasDiscovery, embedsAlertmanagers = false } = this.#needs
     await this.#startNats()
     const doors = await this.#startAlertmanagers(stockAlertmanager)
-    const [hosts, pager] = [await this.network.door('hosts', this.hosts.port), await this.network.door('pager', this.pager.port)]
-    this.#write('alertmanager.yml', alertmanagerConfiguration(pager))
+    const hosts = await this.network.door('hosts', this.hosts.port)
+    this.#pagerDoor = await this.network.door('pager', this.pager.port)
+    this.#write('alertmanager.yml', alertmanagerConfiguration(this.#pagerDoor, embedsAlertmanagers))
+    if (embedsAlertmanagers) this.#write('access.yml', accessFile)
     const discovery = hasDiscovery === true ? await this.network.door('discovery', this.hosts.port) : null
     this.#write('prometheus.yml', prometheusConfiguration(hosts, doors, discovery))
     this.#write('rules.yml', rules)
     // The first node has to found the hive before others can join it
-    await this.addNode()
+    const founder = await this.addNode()
+    if (embedsAlertmanagers) await saveRoutes(founder.url, team, alertmanagerConfiguration(this.#pagerDoor))
     await Promise.all([...Array.from({ length: nodes - 1 }, () => this.addNode()), ...this.alertmanagers.map((one) => one.start())])
+  }
+
+  #embeddedFlags(): string[] {
+    return [
+      `--alertmanager.config.file=${join(this.directory, 'alertmanager.yml')}`,
+      '--alertmanager.web.listen-address=127.0.0.1:0',
+      `--alertmanager.allowed-destination=http://127.0.0.1:${this.#pagerDoor}`,
+      `--web.access.file=${join(this.directory, 'access.yml')}`,
+      '--web.enable-config-api',
+    ]
   }
 
   async #startNats(): Promise<void> {

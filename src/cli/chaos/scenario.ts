@@ -6,6 +6,7 @@ import { askEveryMs, catchUp, isSettled, until } from './catch-up.ts'
 import { Asker } from './asker.ts'
 import { Client, seriesOfClient } from './client.ts'
 import { checkPages, checkSamples, checkSlots, judge, usualLimits, type Figures, type Limits } from './findings.ts'
+import { hostNames } from './hosts.ts'
 import { Installation, type Needs } from './installation.ts'
 import { values } from './node-api.ts'
 import { Timeline, type Happening } from './timeline.ts'
@@ -76,7 +77,7 @@ export async function runScenario(
     for (const client of clients) client.start()
     hosts.down.add(downBefore)
     await warmUp(installation, clients)
-    if (needs.alertmanagers > 1) await sleep(passedOnMs)
+    if (needs.alertmanagers > 1 || needs.embedsAlertmanagers === true) await sleep(passedOnMs)
     started()
     const sinceMs = Date.now()
     asker = new Asker(nodes, clients, timeline)
@@ -91,8 +92,8 @@ export async function runScenario(
     await asker.stop()
     await Promise.all(clients.map((client) => client.stop()))
     const expected = new Map<string, 'firing' | 'resolved'>()
-    if (needs.alertmanagers > 0) expected.set(downBefore, 'firing')
-    if (needs.alertmanagers > 0 && downMs > notifiedMsMax) expected.set(downMeanwhile, 'resolved')
+    if (installation.notifies) expected.set(downBefore, 'firing')
+    if (installation.notifies && downMs > notifiedMsMax) expected.set(downMeanwhile, 'resolved')
     const range = `${Math.ceil((Date.now() - timeline.startMs) / 1000) + 5}s`
     const checked = []
     for (const node of nodes) if (node.isRunning) checked.push(await checkSamples(node, clients, range, report))
@@ -133,10 +134,11 @@ export async function runScenario(
 }
 
 /** Waits until every host is scraped, all replicas are complete, and the first notification has arrived. */
-async function warmUp({ nodes, pager, alertmanagers }: Installation, clients: readonly Client[]): Promise<void> {
+async function warmUp({ nodes, pager, notifies }: Installation, clients: readonly Client[]): Promise<void> {
   await until('the hive works', warmUpMsMax, async () => {
     if (!(await isSettled(nodes))) return false
     if ((await values(nodes[0]!.url, 'count(up)'))[0] !== 8 || clients.some(({ acknowledged }) => acknowledged.length === 0)) return false
-    return alertmanagers.length === 0 || pager.last(downBefore) === 'firing'
+    // On a busy machine the first scrapes may time out, and the pages for that must be resolved before the faults begin
+    return !notifies || hostNames.every((host) => (pager.last(host) === 'firing') === (host === downBefore))
   })
 }

@@ -1,5 +1,6 @@
 // All scenarios, in the order in which they run.
 import { alertScenarios } from './alert-scenarios.ts'
+import { embeddedScenarios } from './embedded-scenarios.ts'
 import { movedNatsScenarios } from './moved-nats-scenarios.ts'
 import { natsScenarios } from './nats-scenarios.ts'
 import { nodeScenarios } from './node-scenarios.ts'
@@ -21,4 +22,5 @@ export const scenarios: readonly Scenario[] = [
   ...natsScenarios,
   ...movedNatsScenarios,
   ...alertScenarios,
+  ...embeddedScenarios,
 ]

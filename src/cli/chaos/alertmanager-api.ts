@@ -1,0 +1,31 @@
+// Requests to an Alertmanager from outside. Throws if a request is refused, or its response does not come in time.
+const responseMsMax = 10_000
+
+async function request(url: string, body?: object, headers: Readonly<Record<string, string>> = {}): Promise<string> {
+  const response = await fetch(url, {
+    headers: { 'Content-Type': 'application/json', ...headers },
+    signal: AbortSignal.timeout(responseMsMax),
+    ...(body !== undefined && { method: 'POST', body: JSON.stringify(body) }),
+  })
+  const text = await response.text()
+  if (!response.ok) throw new Error(`${url}: ${response.status} ${text}`)
+  return text
+}
+
+/** Silences a host for a day. @returns the ID of the silence. */
+export async function silenceHost(url: string, host: string): Promise<string> {
+  const text = await request(`${url}/api/v2/silences`, {
+    matchers: [{ name: 'instance', value: host, isRegex: false }],
+    startsAt: new Date().toISOString(),
+    endsAt: new Date(Date.now() + 86_400_000).toISOString(),
+    createdBy: 'chaos',
+    comment: 'must reach all peers',
+  })
+  return (JSON.parse(text) as { silenceID: string }).silenceID
+}
+
+export const hasSilence = async (url: string, id: string): Promise<boolean> => (await request(`${url}/api/v2/silences`)).includes(id)
+
+export async function saveRoutes(nodeUrl: string, tenant: string, configuration: string): Promise<void> {
+  await request(`${nodeUrl}/mimir/api/v1/alerts`, { alertmanager_config: configuration }, { 'X-Scope-OrgID': tenant })
+}

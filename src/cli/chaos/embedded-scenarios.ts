@@ -1,0 +1,37 @@
+// Repeats some scenarios with the nodes' embedded Alertmanagers in place of separate ones.
+// Hosts with odd numbers are paged by the saved routes of a team, the others by the configuration file.
+import { hasSilence, silenceHost } from './alertmanager-api.ts'
+import { until } from './catch-up.ts'
+import { natsScenarios } from './nats-scenarios.ts'
+import { nodeScenarios } from './node-scenarios.ts'
+import type { Scenario } from './scenario.ts'
+
+const repeated = ['node-killed', 'node-paused', 'join-and-drain', 'nats-minority', 'one-way']
+const silencedHost = 'h3'
+const silenceMsMax = 30_000
+
+function embedded(scenario: Scenario): Scenario {
+  return {
+    ...scenario,
+    name: `own-${scenario.name}`,
+    about: `${scenario.name}, with the nodes' own Alertmanagers and the routes of a team`,
+    needs: { ...scenario.needs, alertmanagers: 0, embedsAlertmanagers: true },
+    async run(stage) {
+      const { nodes, hosts, pager } = stage.installation
+      const urls = nodes.map(({ url }) => `${url}/alertmanager`)
+      const silence = await silenceHost(urls.at(-1)!, silencedHost)
+      for (const url of urls) await until('every node has the silence', silenceMsMax, () => hasSilence(url, silence))
+      hosts.down.add(silencedHost)
+      const earlier = pager.pages.length
+      await scenario.run(stage)
+      const pages = pager.pages.slice(earlier)
+      if (pages.some(({ host }) => host === silencedHost)) stage.report(`${silencedHost} was paged although it is silenced`)
+      for (const { host, status } of pages)
+        if (status === 'resolved' && hosts.down.has(host)) stage.report(`${host} was resolved although it is down`)
+    },
+  }
+}
+
+export const embeddedScenarios: readonly Scenario[] = [...nodeScenarios, ...natsScenarios]
+  .filter(({ name }) => repeated.includes(name))
+  .map(embedded)
