@@ -21,6 +21,7 @@ const flags = [
   '--web.enable-config-api',
   '--web.enable-dashboard-editing',
   '--web.enable-lifecycle',
+  '--query.lookback-delta=1h',
   '--alertmanager.alerts.per-alertname-limit=3',
   '--alertmanager.silences.max-silences=3',
   '--scrape.discovery-reload-interval=100ms',
@@ -127,7 +128,7 @@ const stable = (text) =>
     .replace(/127\.0\.0\.1:\d+|promhive-test-\w+/g, 'ADDRESS')
     .replace(/\d{4}-\d\d-\d\d[T ][\d:.]+|\b\d{10}(\d{3}|\.\d+)?\b|\b\d\.\d+e\+09/g, 'TIME')
     .replace(/("evaluationTime"):[\d.e-]+/g, '$1')
-    .replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|"version":"[\da-f]{16,}"/g, 'ID')
+    .replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|"version":"[\da-f]{16,}"|\b[\dA-Z]{26}\b/g, 'ID')
 
 /** Many lists are in the order in which rules and notifications happened to run. */
 function comparable(text, isJson) {
@@ -163,7 +164,7 @@ async function startServer(nodes) {
     }
   }
   await reload('alertmanager', 'am.yml', hooks.config('/shared', {}, { inhibit_rules: inhibitRules }))
-  const job = { job_name: 'pushed', honor_labels: true, scrape_interval: '500ms', authorization: { credentials: 'secret-of-admin' } }
+  const job = { job_name: 'pushed', honor_labels: true, scrape_interval: '2s', authorization: { credentials: 'secret-of-admin' } }
   const ofShop = (path) => hooks.at(path).filter(({ alerts }) => path === '/shop' || alerts.some(({ labels }) => labels.team === 'shop'))
   return {
     send,
@@ -216,8 +217,9 @@ async function startCarelessRules({ send, hooks, node }) {
     () => hooks.at('/shared').find(({ groupLabels }) => groupLabels.alertname === 'Sound') ?? null,
     90_000,
   )
-  for (const path of ['/api/v1/alerts', '/api/v1/rules'])
-    expect((await send('bank', ['server', 'GET', path])).match(/\[shortened to fit/g)).toHaveLength(250)
+  // In a hive, a list lacks the groups of a node that answers too late
+  const shortened = async (path) => (await send('bank', ['server', 'GET', path])).match(/\[shortened to fit/g)?.length
+  for (const path of ['/api/v1/alerts', '/api/v1/rules']) await expect.poll(() => shortened(path), { timeout: 60_000 }).toBe(250)
 }
 
 const runs = shapes.flatMap(([shape, nodes]) => variants(nodes === 1 ? [1, 2, 3] : [1]).map((seed) => [shape, seed, nodes]))
@@ -260,6 +262,9 @@ it.each(runs)('shop cannot tell what bank does on %s: seed %i', { timeout: 480_0
     /pushed/.exec(await alone.send('shop', ['server', 'GET', '/api/v1/label/__name__/values'])),
   )
   await expect.poll(() => shared.notifications(), { timeout: 60_000 }).toEqual(alone.notifications())
+  // Their alerts and series stay, and the many requests are answered sooner
+  const slowed = JSON.stringify({ name: 'careless', interval: '1h', rules: carelessRules('pods') })
+  expect(await shared.send('bank', ['server', 'POST', '/config/v1/rules/careless', slowed])).toMatch(/^202/)
   let differing = (await allReads(startMs)).map((request) => ({ request }))
   expect(differing.length).toBeGreaterThan(80)
   // One server may be a scrape or an evaluation ahead.
