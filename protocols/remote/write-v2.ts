@@ -8,8 +8,7 @@
 // Source: prometheus prompb/io/prometheus/write/v2/types.proto and the remote-write 2.0 specification. Symbol numbers differ from request
 // to request, so the key of a series consists of the texts that its references stand for, each preceded by its length.
 import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
-import type { Appender } from '../../src/model/appender.ts'
-import { exemplarFits } from '../../src/model/exemplar.ts'
+import { exemplarFits, type Appender } from '../../src/model/appender.ts'
 import { labelsFrom, metricNameLabel } from '../../src/model/labels.ts'
 import { metricTypes, type MetricType } from '../../src/model/metadata.ts'
 import type { SeriesCacheOptions } from './series-cache.ts'

@@ -1,5 +1,5 @@
 import type { Histogram } from './histogram.ts'
-import type { Labels } from './labels.ts'
+import { hasRepeatedName, type Labels } from './labels.ts'
 import type { Origin } from './senders/sample-origin.ts'
 import type { LimitCause } from './series-limits.ts'
 
@@ -92,3 +92,10 @@ export type AppendResult = Readonly<{
 
 /** Writers try a refused series again after this time at most. */
 export const refusedRetryMs = 30_000
+
+/** Whether an exemplar respects the limits of OpenMetrics: the number of characters, and unique label names. */
+export function exemplarFits(labels: Labels): boolean {
+  let characters = 0
+  for (const text of labels) for (const _ of text) characters++
+  return characters <= 128 && !hasRepeatedName(labels)
+}

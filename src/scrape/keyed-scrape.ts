@@ -3,9 +3,8 @@
 // type and unit labels). LayoutScrape reads plain formats faster.
 import { PromhiveError } from '../base/errors.ts'
 import type { Steps } from '../base/steps.ts'
-import type { Appender, SeriesHandle } from '../model/appender.ts'
+import { exemplarFits, type Appender, type SeriesHandle } from '../model/appender.ts'
 import { unpooled } from '../model/bucket-pool.ts'
-import { exemplarFits } from '../model/exemplar.ts'
 import type { Histogram } from '../model/histogram.ts'
 import { checkHistogram } from '../model/histogram-check.ts'
 import { labelValue } from '../model/labels.ts'
@@ -320,8 +319,10 @@ export class KeyedScrape implements SeriesCache {
       else batch.push(handle, value)
       if (rules.keepsStarts && (synthesis ?? cursor).startTimeMs > 0) batch.startedAt((synthesis ?? cursor).startTimeMs)
     } else this.#pushHistogram(batch, row, cursor, synthesis, timeMs)
-    if (this.#starts !== null) pushStart(this.#starts, handle, extras[row]!, cursor, timeMs)
-    if (rules.exemplars && !isBase) pushExemplars(batch, handle, cursor, timeMs)
+    if (isBase) return
+    const histogram = cursor.histogram && (batch.histograms.at(-1)?.histogram ?? null)
+    if (this.#starts !== null) pushStart(this.#starts, handle, extras[row]!, (synthesis ?? cursor).startTimeMs, timeMs, histogram)
+    if (rules.exemplars) pushExemplars(batch, handle, cursor, timeMs)
   }
 
   #pushHistogram(batch: BatchBuilder, row: number, cursor: ExpositionCursor, synthesis: StartSynthesis | null, timeMs: number): void {
@@ -339,7 +340,7 @@ export class KeyedScrape implements SeriesCache {
 
   #synthesisOf(cursor: ExpositionCursor, extra: Extra): StartSynthesis | null {
     const { name, type } = this.#lastType
-    if (cursor.startTimeMs > 0) extra.synthesis = null
+    if (cursor.startTimeMs > 0 && this.#rules.reading.startTimes) extra.synthesis = null
     else if (extra.synthesis === null && isCumulative(labelValue(cursor.labels(), '__name__'), name, type))
       extra.synthesis = new StartSynthesis()
     return extra.synthesis
@@ -364,13 +365,19 @@ export class KeyedScrape implements SeriesCache {
   }
 }
 
-/** Adds a sample of value 0 at the start time of a counter, once for each start time. */
-function pushStart(starts: BatchBuilder, handle: SeriesHandle, extra: Extra, cursor: ExpositionCursor, timeMs: number): void {
-  const { startTimeMs } = cursor
+/** Adds a sample of value 0 at the start time of a counter, once for each start time. @param stored null for a float. */
+function pushStart(
+  starts: BatchBuilder,
+  handle: SeriesHandle,
+  extra: Extra,
+  startTimeMs: number,
+  timeMs: number,
+  stored: Histogram | null,
+): void {
   extra.startTimeMsNow = startTimeMs
   if (startTimeMs <= 0 || startTimeMs >= timeMs || startTimeMs === extra.startTimeMs) return
-  if (cursor.histogram === null) return starts.pushAt(handle, 0, startTimeMs)
-  const { isFloat, schema, zeroThreshold, customBounds, counterReset } = cursor.histogram
+  if (stored === null) return starts.pushAt(handle, 0, startTimeMs)
+  const { isFloat, schema, zeroThreshold, customBounds, counterReset } = stored
   const histogram = { ...staleHistogram, sum: 0, isFloat, schema, zeroThreshold, customBounds, counterReset }
   starts.histograms.push({ handle, timeMs: startTimeMs, histogram })
 }

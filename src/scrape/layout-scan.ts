@@ -1,7 +1,6 @@
 // One response while it is compared with a layout: the position in both, the counts, and how samples get into the batch.
 import { PromhiveError } from '../base/errors.ts'
-import type { SeriesHandle } from '../model/appender.ts'
-import { exemplarFits } from '../model/exemplar.ts'
+import { exemplarFits, type SeriesHandle } from '../model/appender.ts'
 import { readExemplar } from '../../protocols/exposition/entries.ts'
 import { terminated, type Dialect, type LineReader } from '../../protocols/exposition/line-reader.ts'
 import type { BatchBuilder } from './batch.ts'

@@ -222,6 +222,23 @@ it('zero samples at start times, once for each start', async () => {
   expect((await rig.take(om, 'application/openmetrics-text')).samples).toEqual(['c_total 0@700000', 'c_total 5'])
 })
 
+it('a synthesized start gets a zero too, so that the first increase counts', async () => {
+  const rig = new Rig({}, { createdTimestampZeroIngestion: true, synthesizesStarts: true })
+  const take = async (value: number) => (await rig.take(`# TYPE c counter\nc ${value}\n`)).samples
+  expect([await take(5), await take(7), await take(8), await take(1)]).toEqual([
+    [],
+    ['c 0@1001000', 'c 2'],
+    ['c 3'],
+    ['c 0@1003999', 'c 1'],
+  ])
+})
+
+it('st-synthesis alone reads no start times from protobuf, as from OpenMetrics', async () => {
+  const rig = new Rig({}, { synthesizesStarts: true })
+  const counter = (value: number) => [{ name: 'c', type: protoTypes.counter, metrics: [{ value, startMs: 600_000 }] }]
+  expect([(await rig.take(counter(5))).samples, (await rig.take(counter(7))).samples]).toEqual([[], ['c 2']])
+})
+
 it('start times go with the samples', async () => {
   const rig = new Rig({}, { startTimes: true })
   const om = '# TYPE c counter\nc_total 5\nc_created 700\n# TYPE g gauge\ng 1\n# EOF\n'
