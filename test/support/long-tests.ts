@@ -47,7 +47,7 @@ export const faultTests = [
   'test/{e2e/host,peers/connections}.test.ts',
   'test/twin/notifications.test.ts',
   'test/fuzz/*.test.ts',
-  'test/twin/{twin,pair}.test.ts',
+  'test/twin/{twin,ingestion,pair}.test.ts',
   'test/sim/{hive-foreign-blocks,promql-scripts}.test.ts',
   'test/e2e/{build,reload,tool-dump}.test.ts',
 ]

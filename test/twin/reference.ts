@@ -6,10 +6,11 @@ import { join } from 'node:path'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { Server } from '../support/server.ts'
 
-const program = process.env['PROMETHEUS'] ?? 'prometheus'
-export const referenceMissing = missingPrograms(program)
+export const referenceProgram = process.env['PROMETHEUS'] ?? 'prometheus'
+export const referenceMissing = missingPrograms(referenceProgram)
 /** A build may not know its version, but this flag came with 3. */
-export const isVersion3 = referenceMissing === '' && /--(\[no-\])?auto-gomaxprocs\s/.test(spawnSync(program, ['--help']).output.join(''))
+export const isVersion3 =
+  referenceMissing === '' && /--(\[no-\])?auto-gomaxprocs\s/.test(spawnSync(referenceProgram, ['--help']).output.join(''))
 
 /** Flags that Prometheus and Promhive both get. */
 export const commonFlags = [
@@ -28,7 +29,7 @@ export async function startReference(files: Readonly<Record<string, string>>, fl
   }
   write(files)
   const address = `127.0.0.1:${await freePort()}`
-  const child = new Process(program, [
+  const child = new Process(referenceProgram, [
     `--config.file=${join(directory.path, 'prometheus.yml')}`,
     `--storage.tsdb.path=${join(directory.path, 'data')}`,
     `--web.listen-address=${address}`,

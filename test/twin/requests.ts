@@ -99,7 +99,7 @@ function within({ labels, times, values, histograms }, { startMs, endMs }: Range
 }
 
 /** A chunk may begin before the range, and end after it. */
-function decoded({ labels, chunks }, { startMs, endMs }: Range) {
+export function decoded({ labels, chunks }, { startMs, endMs }: Range) {
   const columns = new SampleColumns()
   for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, startMs, endMs, columns)
   return { labels, times: columns.times.subarray(0, columns.length), values: columns.values, histograms: columns.histograms }

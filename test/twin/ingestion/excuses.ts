@@ -1,0 +1,251 @@
+// The differences from Prometheus that are accepted, each with its reason. A condition looks at the input of the series and step at hand.
+import { isDeepStrictEqual } from 'node:util'
+import { protoTypes } from '../../support/metric-family.ts'
+import { isVersion3 } from '../reference.ts'
+import type { Difference } from './differences.ts'
+import { minute, times, type Settings } from './draws.ts'
+import { lastStep, reloadStep, type Job } from './jobs.ts'
+import type { Sequence } from './requests.ts'
+import type { Fact } from './run.ts'
+
+/** The value of a fact of the same job, which by default has the same view, subject and time. */
+type Lookup = (other?: Partial<Fact>) => string
+export type Context = Difference &
+  Partial<Job & Sequence> &
+  Readonly<{ settings: Settings; baseMs: number; isReference: boolean; theirs: Lookup; ours: Lookup; series: (view: string) => Fact[] }>
+
+const has = (c: Context, feature: string): boolean => c.settings.features.includes(feature)
+/** The view that is compared with Prometheus. */
+const mainView = (c: Context): string => (c.settings.isAgent ? 'forwarded' : 'stored')
+const isSample = (c: Context): boolean => c.view === mainView(c)
+const isExemplar = (c: Context): boolean => c.view === `${mainView(c)} exemplars`
+const isExposed = (c: Context): boolean => c.steps !== undefined && c.view.startsWith(mainView(c)) && c.subject.startsWith('m')
+const isAddedCount = (c: Context): boolean => isSample(c) && c.subject.startsWith('scrape_series_added')
+const withoutMarkers = (values: string): string => [...new Set(values.split(' → '))].filter((value) => value !== 'stale').join()
+const isMarker = (c: Context): boolean => isSample(c) && withoutMarkers(c.expected) === withoutMarkers(c.actual)
+const timeOf = ({ at, baseMs }: Context): number => (at.startsWith('@epoch+') ? Number(at.slice(7)) : baseMs + Number(at.slice(1)))
+const stepOf = ({ at }: Context): number => (at.startsWith('#') ? Number(at.slice(1)) : lastStep)
+const nowOrBefore = (c: Context, holds: (c: Context, step: number) => boolean): boolean => holds(c, stepOf(c)) || holds(c, stepOf(c) - 1)
+const soFar = (c: Context, holds: (c: Context, step: number) => boolean): boolean => times(stepOf(c) + 1, (i) => holds(c, i)).includes(true)
+const changedOptions = ({ options: [before, after] }: Context): string[] =>
+  Object.keys(after).filter((name) => !isDeepStrictEqual(before[name], after[name]))
+const isMerging = (c: Context): boolean => JSON.stringify(c.options).includes('id|text')
+const hasOption = (c: Context, name: string): boolean => c.options.some((options) => options[name])
+
+const tracksTimes = (c: Context): boolean => hasOption(c, 'track_timestamps_staleness') || has(c, 'st-synthesis')
+const upAt = (c: Context, step: number): string => c.theirs({ view: mainView(c), subject: 'up{"instance":"target"}', at: `#${step}` })
+
+/** What a step exposes for the series at hand, or for all if that is a report series. */
+function metricsAt({ steps, subject }: Context, step: number) {
+  const [family, id] = [/^m\d/.exec(subject)?.[0] ?? '', /"id":"(\d)"/.exec(subject)?.[1]]
+  return (steps[step]?.families ?? [])
+    .flatMap(({ name, type, metrics }) => metrics.map((metric) => ({ ...metric, type, series: name.slice(0, 2) + metric.labels.id })))
+    .filter(({ series, labels }) => series.startsWith(family) && (id ?? labels.id) === labels.id)
+}
+
+/** Whether a scrape has failed after it had read the series. */
+const failsMidway = (c: Context, step: number): boolean => metricsAt(c, step).length > 0 && upAt(c, step).includes('0')
+
+/** Whether a step has a timestamp that is out of order or out of bounds. */
+function isUntimely(c: Context, step: number): boolean {
+  const all = times(step + 1, (i) => metricsAt(c, i)).flat()
+  return all.some(({ series, timeMs }, i) => {
+    if (i < all.length - metricsAt(c, step).length || timeMs === undefined) return false
+    const isStored = (at: number): boolean => upAt(c, at) === '1' && metricsAt(c, at).some((other) => other.series === series)
+    // A marker has the time of a scrape, which is after all drawn ones
+    if (tracksTimes(c) && times(step, (at) => isStored(at - 1) && !isStored(at)).includes(true)) return true
+    const isNewer = (other): boolean => (isMerging(c) || other.series === series) && !(other.timeMs < timeMs)
+    return Math.abs(timeMs - c.baseMs) > minute || c.options[0].honor_timestamps === false || all.slice(0, i).some(isNewer)
+  })
+}
+
+function isRepeated(c: Context, step: number): boolean {
+  const all = metricsAt(c, step).map(({ series }) => (isMerging(c) ? series.slice(0, 2) : series))
+  return new Set(all).size < all.length
+}
+
+const isCumulative = (c: Context, step: number): boolean =>
+  metricsAt(c, step).some(({ type }) => type !== protoTypes.gauge && type !== protoTypes.untyped)
+function changesType(c: Context): boolean {
+  const all = times(stepOf(c) + 1, (i) => metricsAt(c, i)).flat()
+  return all.some((one) => all.some(({ series, type }) => series === one.series && type !== one.type))
+}
+
+const switchesFormat = ({ steps }: Context, step: number): boolean => step > 1 && steps[step].format !== steps[step - 1].format
+const isReloaded = (c: Context, step: number): boolean => step === reloadStep && changedOptions(c).some((name) => name !== 'sample_limit')
+const reordersProtobuf = (c: Context, step: number): boolean =>
+  c.steps[step].format === 'protobuf' && metricsAt(c, step).some(({ labels }) => Object.keys(labels)[0] !== 'id')
+/** Whether only one of the servers may remember the line of a series after this step. */
+const cachesDiffer = (c: Context, step: number): boolean =>
+  failsMidway(c, step) || isUntimely(c, step) || switchesFormat(c, step) || isReloaded(c, step) || reordersProtobuf(c, step)
+
+/** Whether the caches have come to differ since the last scrape that has renewed them. */
+function cachesStillDiffer(c: Context): boolean {
+  // Prometheus 2.42 counts the lines of a failed scrape as part of the next one
+  let renewals = isVersion3 ? 1 : 2
+  for (let step = stepOf(c); step > 0; step--) {
+    if (cachesDiffer(c, step)) return true
+    if (step < stepOf(c) && upAt(c, step) === '1' && c.steps[step].body.length > 0) renewals--
+    if (renewals === 0) return false
+  }
+  return false
+}
+
+/** How often the input of the case has the time at hand. */
+const uses = (c: Context): number =>
+  JSON.stringify(c.requests?.map(({ content }) => content) ?? c.steps.map((_, i) => metricsAt(c, i))).split(String(timeOf(c))).length - 1
+
+/** Whether the time at hand is a start time that is not before its own sample. OpenMetrics may lose a millisecond. */
+const isMisplacedStart = (c: Context, step: number): boolean =>
+  metricsAt(c, step).some(({ startMs, timeMs }) => Math.abs(startMs - timeOf(c)) <= 1 && timeMs <= startMs)
+
+/** Whether the written series at hand has custom buckets, and is forwarded by a protocol without them. */
+function losesCustomBuckets({ settings, requests = [], subject }: Context): boolean {
+  const own = requests
+    .flatMap(({ content }) => content)
+    .filter((one) => /\d/.exec(one.name ?? one.labels.find(([name]) => name === '__name__'))?.[0] === /\d/.exec(subject)?.[0])
+  return (
+    settings.forwarding === 1 &&
+    own.some((one) => one.histograms?.[0].customValues || (one.histogram && settings.otlp.convert_histograms_to_nhcb))
+  )
+}
+
+export const excuses: Record<string, (c: Context) => boolean> = {
+  // Faults and accidents of Prometheus
+  'Prometheus counts the lines before the error of a failed scrape as seen, so it ends their series late or never': (c) =>
+    isExposed(c) && isMarker(c) && nowOrBefore(c, failsMidway),
+  'such a marker of Prometheus makes later timestamps out of order, and so does its absence': (c) =>
+    isExposed(c) &&
+    c.at.startsWith('@') &&
+    (c.expected === '' || c.actual === '') &&
+    c.steps.some(
+      (_, i) =>
+        c.theirs({ view: mainView(c), at: `#${i}` }).includes('stale') !== c.ours({ view: mainView(c), at: `#${i}` }).includes('stale'),
+    ),
+  'Prometheus loses exemplars of converted histograms, and of all but the first native one in a family': (c) =>
+    isExposed(c) &&
+    isExemplar(c) &&
+    c.expected === '' &&
+    (/^m\d(_seconds)?\{/.test(c.subject) || (c.subject.includes('_bucket') && hasOption(c, 'convert_classic_histograms_to_nhcb'))),
+  'Prometheus stores the start zero of a sample after that sample': (c) =>
+    isSample(c) && c.actual === '' && /^(0$|\{0;0;)/.test(c.expected) && isExposed(c) && soFar(c, isMisplacedStart),
+  'Prometheus finds no series for an exemplar of remote write 1 before its first histogram, or with an empty label': (c) =>
+    c.job.startsWith('write1') &&
+    isExemplar(c) &&
+    c.expected === '' &&
+    (c.theirs({ view: mainView(c) }).startsWith('{') || !c.subject.includes('text')) &&
+    !c.actual.includes('x'.repeat(124)),
+  'Prometheus loses the marker of a histogram if the same request continues with a float': (c) =>
+    c.job.startsWith('write') &&
+    (c.view === 'stored' ? c.expected === '' : c.view === 'forwarded') &&
+    c.expected + c.actual === 'stale' &&
+    c
+      .series(mainView(c))
+      .findLast(({ at, value }) => timeOf({ ...c, at }) < timeOf(c) && value !== 'stale')
+      ?.value.startsWith('{'),
+  'Prometheus applies new histogram options a moment after the other options': (c) =>
+    c.at === `#${reloadStep}` &&
+    c.steps !== undefined &&
+    isSample(c) &&
+    changedOptions(c).some((name) => name.includes('histograms')) &&
+    c.actual.split(' → ').every((value) => c.expected.includes(value)) &&
+    c.expected.split(' → ').at(-1) === (c.actual.split(' → ').at(-1) || 'stale'),
+  'with st-synthesis, Prometheus ignores the out-of-order window': (c) =>
+    has(c, 'st-synthesis') &&
+    c.settings.windowMinutes > 0 &&
+    isExposed(c) &&
+    c.at.startsWith('@') &&
+    c.expected === '' &&
+    soFar(c, isUntimely),
+  'a receiver of remote write 1 loses the exemplars that Promhive sends with the first histogram of a series': (c) =>
+    c.view === 'forwarded exemplars' &&
+    c.settings.forwarding === 1 &&
+    c.actual === '' &&
+    c.series(mainView(c)).some(({ value }) => value.startsWith('{')) &&
+    c.series(c.view).every(({ at }) => !(timeOf({ ...c, at }) < timeOf(c))),
+  'Prometheus forwards no sample that is older than its own start': (c) =>
+    c.settings.isAgent && c.at.startsWith('@') && c.expected === '' && timeOf(c) < c.baseMs - minute,
+  'in remote write 2, Prometheus sends exemplars without a sample, which its own receiver refuses': (c) =>
+    c.settings.isAgent && c.settings.forwarding === 2 && isExemplar(c) && c.expected === '',
+  'the start zeros of a Prometheus agent have other, equally empty buckets': (c) =>
+    c.settings.isAgent &&
+    c.at.startsWith('@') &&
+    c.expected.startsWith('{0;0;') &&
+    (c.actual.startsWith('{0;0;') || (c.actual === '' && losesCustomBuckets(c))),
+  'with st-synthesis, Prometheus does not end a series whose only samples had too long an exemplar': (c) =>
+    has(c, 'st-synthesis') && isExposed(c) && isMarker(c) && JSON.stringify(metricsAt(c, stepOf(c) - 1)).includes('x'.repeat(124)),
+  'a Prometheus agent finds no series for any exemplar of remote write 1': (c) =>
+    c.settings.isAgent && c.job.startsWith('write1') && isExemplar(c) && c.expected === '',
+  'a Prometheus agent sends exemplars that are out of order': (c) =>
+    c.settings.isAgent &&
+    isExposed(c) &&
+    isExemplar(c) &&
+    c.at.startsWith('@') &&
+    c.actual === '' &&
+    c.series(c.view).some(({ at }) => at.startsWith('#')),
+  'Prometheus does not forward all that it has stored': (c) => c.isReference && !c.settings.isAgent && c.view.startsWith('forwarded'),
+  'of two late samples with the same time, either may be returned': (c) =>
+    c.settings.windowMinutes > 0 && c.at.startsWith('@') && c.expected !== '' && c.actual !== '' && uses(c) > 1,
+  'markers and exemplars are left out with the custom buckets that they accompany': (c) =>
+    losesCustomBuckets(c) && c.actual === '' && (c.view === 'forwarded exemplars' || (c.view === 'forwarded' && c.expected === 'stale')),
+  'remote write 1 has no custom buckets': (c) =>
+    c.view === 'forwarded' &&
+    c.settings.forwarding === 1 &&
+    c.expected.includes(';-53;') &&
+    withoutMarkers(c.actual) === withoutMarkers(c.theirs()),
+
+  // Changed in Prometheus 3
+  'Prometheus 2.42 takes a repeated line without a timestamp after one with it': (c) =>
+    !isVersion3 &&
+    isExposed(c) &&
+    c.actual === '' &&
+    nowOrBefore(c, (_, step) => isRepeated(c, step) && metricsAt(c, step).some(({ timeMs }) => timeMs !== undefined)),
+  'Prometheus 2.42 reads no unit from protobuf': (c) =>
+    !isVersion3 && c.view === 'metadata' && c.subject.endsWith('unit') && c.steps[stepOf(c)].format === 'protobuf',
+  'Prometheus 2.42 keeps exemplars of native histograms that have no time': (c) =>
+    !isVersion3 && isExemplar(c) && c.at.startsWith('#') && c.actual === '' && /^m\d(_seconds)?\{/.test(c.subject),
+
+  // Intended in Promhive
+  'identifying attributes that are to be kept make a target_info on their own': (c) =>
+    isSample(c) &&
+    c.subject.startsWith('target_info') &&
+    c.settings.otlp.keep_identifying_resource_attributes &&
+    !c.subject.includes('linux'),
+  'a dropped metric has no metadata': (c) =>
+    c.view === 'metadata' &&
+    c.actual === '' &&
+    c.options.some(({ metric_relabel_configs: [rule] = [] }) =>
+      rule?.action === 'keep'
+        ? c.subject.startsWith('m2')
+        : rule?.regex === '1' && metricsAt(c, stepOf(c)).every(({ labels }) => labels.id === '1'),
+    ),
+
+  // Promhive learns only after a scrape which samples were refused, and keeps nothing of a failed one
+  'Prometheus ends a series whose tracked timestamp is refused': (c) =>
+    isExposed(c) && isMarker(c) && hasOption(c, 'track_timestamps_staleness') && nowOrBefore(c, isUntimely),
+  'Promhive keeps the exemplar of a refused sample': (c) =>
+    c.steps !== undefined && c.view.endsWith('exemplars') && (soFar(c, isUntimely) || soFar(c, isRepeated)),
+  'of a series that is exposed twice, either start time may count': (c) =>
+    isExposed(c) && c.at.startsWith('@') && /^(0$|\{0;0;)/.test(c.expected + c.actual) && soFar(c, isRepeated),
+  'a syntax error in OpenMetrics is found before the samples of its family are counted': (c) =>
+    isSample(c) &&
+    c.subject.startsWith('scrape_samples_') &&
+    c.steps[stepOf(c)].fault === 'broken' &&
+    c.steps[stepOf(c)].format === 'openmetrics',
+  'scrape_series_added counts the misses of a cache': (c) =>
+    isAddedCount(c) && (cachesStillDiffer(c) || (hasOption(c, 'convert_classic_histograms_to_nhcb') && changesType(c))),
+  'a cached line keeps its first type and unit': (c) =>
+    has(c, 'type-and-unit-labels') &&
+    isExposed(c) &&
+    soFar(c, cachesDiffer) &&
+    new Set(c.steps.flatMap(({ format }, i) => metricsAt(c, i).map(({ type }) => format + type))).size > 1,
+  'st-synthesis counts from the sample at which a line entered the cache': (c) =>
+    has(c, 'st-synthesis') && isExposed(c) && soFar(c, isCumulative) && (soFar(c, cachesDiffer) || soFar(c, isRepeated)),
+  'Prometheus remembers metadata for ten scrapes': (c) => {
+    if (c.view !== 'metadata') return false
+    const { body, format } = c.steps[stepOf(c)]
+    const [family, field] = c.subject.split(' ')
+    const isDescribed = body.includes(format === 'protobuf' ? `${family}\x12` : `# ${field.toUpperCase()} ${family} `)
+    return !isDescribed || !c.theirs({ view: 'target', subject: 'health' }).startsWith('up')
+  },
+}

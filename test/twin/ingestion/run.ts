@@ -1,0 +1,218 @@
+// Takes one deployment through the cases of a seed, and notes what a user could see, in terms that do not depend on timing.
+//
+//   failing scrapes ─▶ steps up to the reload step ─▶ reload ─▶ steps up to the last ─▶ requests ─▶ fence ─▶ read everything
+import { setTimeout as sleep } from 'node:timers/promises'
+import { until } from '../../support/processes.ts'
+import type { Server } from '../../support/server.ts'
+import { Deployment, type Make } from './deployment.ts'
+import { Draws, tickMs, times, type Settings } from './draws.ts'
+import { exemplarsOf, samplesOf, type Held } from './holdings.ts'
+import { drawJob, lastStep, reloadStep, type Job } from './jobs.ts'
+import { drawSequences, sequenceLength, type Sequence } from './requests.ts'
+import { fenceSeries, Targets } from './targets.ts'
+
+/** `at` is `#‹step›` for a scrape or request, and `@‹ms after the start of the run›` for a drawn timestamp. */
+export type Fact = Readonly<{ job: string; view: string; subject: string; at: string; value: string }>
+export type Observed = Readonly<{
+  isReference: boolean
+  baseMs: number
+  cases: ReadonlyMap<string, Job | Sequence>
+  facts: Map<string, Fact>
+  /** Jobs that the machine has delayed so much that they cannot be judged. */
+  delayed: Set<string>
+  log: string
+}>
+
+/** Timers may fire a little early. */
+const earlyMsMax = 5
+/** After this time, Promhive acknowledges a durable write without knowing whether samples were refused. */
+const ackWaitMs = 5000
+
+export const keyOf = ({ job, view, subject, at }: Omit<Fact, 'value'>): string => `${job} ${view} ${subject} ${at}`
+
+export async function observe(make: Make, settings: Settings, intervalMs: number): Promise<Observed> {
+  const deployment = new Deployment(make, settings)
+  try {
+    await deployment.start()
+    return await new Run(deployment, settings, intervalMs).observe()
+  } catch (cause) {
+    throw new Error(`${String(cause)}\n${deployment.log.slice(-3000)}`, { cause })
+  } finally {
+    await deployment.close()
+  }
+}
+
+class Run {
+  readonly #draws: Draws
+  readonly #intervalMs: number
+  readonly #jobs: Job[]
+  readonly #sequences: Sequence[]
+  readonly #targets: Targets
+  readonly #deployment: Deployment
+  readonly #facts = new Map<string, Fact>()
+  readonly #delayed = new Set<string>()
+  /** The scrapes of each job, from step 0 on. */
+  readonly #scrapes = new Map<string, { timeMs: number; step: number }[]>()
+  /** The time in which a scrape that times out can change a fact. */
+  readonly #judged = { startMs: 0, endMs: 0 }
+
+  constructor(deployment: Deployment, settings: Settings, intervalMs: number) {
+    this.#draws = new Draws(settings, Math.ceil(Date.now() / 1000) * 1000 + 150 * tickMs)
+    this.#intervalMs = intervalMs
+    this.#jobs = times(settings.jobs, (i) => drawJob(this.#draws, `scrape-${i}`))
+    this.#sequences = drawSequences(this.#draws)
+    this.#targets = new Targets(this.#jobs)
+    this.#deployment = deployment
+  }
+
+  async observe(): Promise<Observed> {
+    const [targets, deployment] = [this.#targets, this.#deployment]
+    try {
+      const address = await targets.listen()
+      // The first scrapes of a process are slow
+      await this.#reload(address, 0, [])
+      await this.#fence()
+      await this.#reload(address, 0)
+      await targets.serve(-1, 1)
+      await sleep(Math.max(0, this.#draws.baseMs - Date.now()))
+      this.#judged.startMs = Date.now() - this.#intervalMs
+      await targets.serve(-1, 1)
+      await targets.serve(reloadStep, 3)
+      await this.#noteTargets(reloadStep)
+      await this.#reload(address, 1)
+      // Prometheus ends the series of the old options a little more than two intervals later
+      await targets.serve(reloadStep, 4)
+      await targets.serve(lastStep, 3)
+      await this.#noteTargets(lastStep)
+      this.#judged.endMs = Date.now()
+      await this.#reload(address, 1, [])
+      for (let step = 0; step < sequenceLength; step++) {
+        await Promise.all(this.#sequences.map((sequence) => this.#send(sequence, step)))
+        if (!this.#draws.settings.isAgent) await this.#notePushed(step)
+      }
+      await this.#fence()
+      await this.#noteHoldings()
+    } finally {
+      targets.close()
+    }
+    const cases = new Map([...this.#jobs, ...this.#sequences].map((one) => [one.name, one]))
+    return {
+      isReference: deployment.isReference,
+      baseMs: this.#draws.baseMs,
+      cases,
+      facts: this.#facts,
+      delayed: this.#delayed,
+      log: deployment.log,
+    }
+  }
+
+  #reload(address: string, phase: 0 | 1, jobs = this.#jobs): Promise<void> {
+    const configs = [...jobs, { name: 'fence', options: [] }].map(({ name, options }) => ({
+      job_name: name,
+      metrics_path: `/${name}`,
+      static_configs: [{ targets: [address], labels: { instance: 'target' } }],
+      ...options[phase],
+    }))
+    return this.#deployment.reload(configs, this.#intervalMs)
+  }
+
+  /** Waits until the receiver has everything that was written so far. */
+  async #fence(): Promise<void> {
+    const query = `count(fence == ${++this.#targets.fence})`
+    await until('the receiver has the fence', async () => (await this.#deployment.receiver.value(query)) === fenceSeries, 60_000, 250)
+  }
+
+  /** The values of a repeated step are joined, without repetitions. */
+  #note(fact: Fact): void {
+    const values = this.#facts.get(keyOf(fact))?.value.split(' → ') ?? []
+    if (values.at(-1) !== fact.value) this.#facts.set(keyOf(fact), { ...fact, value: [...values, fact.value].join(' → ') })
+  }
+
+  async #send({ name: job, requests }: Sequence, step: number): Promise<void> {
+    const { nodes, pushgateway } = this.#deployment
+    const url = job.startsWith('push') ? `http://${pushgateway}` : nodes[step % nodes.length].url
+    const startMs = Date.now()
+    const response = await fetch(url + requests[step].path, requests[step])
+    await response.arrayBuffer()
+    if (Date.now() - startMs >= ackWaitMs) this.#delayed.add(job)
+    const fact = { job, view: 'response', at: `#${step}` }
+    this.#note({ ...fact, subject: 'status', value: String(response.status) })
+    for (const subject of job.startsWith('write2') ? ['samples', 'histograms', 'exemplars'] : [])
+      this.#note({ ...fact, subject, value: String(response.headers.get(`X-Prometheus-Remote-Write-${subject}-Written`)) })
+  }
+
+  async #notePushed(step: number): Promise<void> {
+    const url = `http://${this.#deployment.pushgateway}/metrics`
+    // A deletion is acknowledged before it is done, but a push waits for it
+    await (await fetch(`${url}/job/fence`, { method: 'PUT' })).arrayBuffer()
+    for (const [, subject, job, value] of (await (await fetch(url)).text()).matchAll(/^(push.*job="(push-\d+)".*) (\S+)$/gm))
+      this.#note({ job, view: 'pushed', subject, at: `#${step}`, value: subject.startsWith('push_') ? String(value !== '0') : value })
+  }
+
+  async #noteTargets(step: number): Promise<void> {
+    const [server] = this.#deployment.nodes
+    const at = `#${step}`
+    for (const { scrapePool: job, health, lastError } of (await server.api('targets')).activeTargets) {
+      // The texts of syntax errors are Promhive's own
+      const error = /limit exceeded|HTTP status/.test(lastError) ? lastError : lastError && 'invalid'
+      if (job !== 'fence') this.#note({ job, view: 'target', subject: 'health', at, value: `${health} ${error}` })
+    }
+    for (const { target, metric, ...metadata } of await server.api('targets/metadata'))
+      for (const field of ['type', 'help', 'unit'])
+        this.#note({ job: target.job, view: 'metadata', subject: `${metric} ${field}`, at, value: metadata[field] })
+  }
+
+  async #noteHoldings(): Promise<void> {
+    const { nodes, receiver } = this.#deployment
+    const servers: Record<string, Server> = { ...(!this.#draws.settings.isAgent && { stored: nodes.at(-1) }), forwarded: receiver }
+    for (const [view, server] of Object.entries(servers)) {
+      const samples = await samplesOf(server)
+      if (this.#scrapes.size === 0) this.#findScrapes(samples)
+      for (const series of samples) this.#noteSeries(view, series)
+      for (const series of await exemplarsOf(server)) this.#noteSeries(`${view} exemplars`, series)
+    }
+  }
+
+  /** The n-th sample of `up` belongs to the n-th request, unless a scrape has timed out. */
+  #findScrapes(samples: readonly Held[]): void {
+    const byJob = Map.groupBy(samples, ({ labels }) => labels.job)
+    for (const [job, served] of this.#targets.served) {
+      const pointsOf = (name: string) => byJob.get(job)?.find(({ labels }) => labels.__name__ === name)?.points ?? []
+      const [ups, durations] = [pointsOf('up'), new Map(pointsOf('scrape_duration_seconds'))]
+      const first = ups.findIndex(([, value]) => value === '1')
+      const hasTimedOut = ([timeMs, value]): boolean => value === '0' && Number(durations.get(timeMs)) * 1000 > 0.9 * this.#intervalMs
+      // After a reload, all series end if the successor of a target scrapes late. A lone Promhive keeps its targets
+      const isEnded = ([, value]): boolean => value === 'stale' && (this.#deployment.isReference || this.#deployment.nodes.length > 1)
+      const judged = ups.filter(([timeMs]) => timeMs >= this.#judged.startMs && timeMs <= this.#judged.endMs)
+      if (judged.some(hasTimedOut) || judged.some(isEnded)) this.#delayed.add(job)
+      const scrapes = []
+      let next = served.findIndex(({ step }) => step === 0)
+      for (const [timeMs] of ups.slice(first).filter(([, value]) => value !== 'stale')) {
+        // If the reload replaces a target, both may scrape at once, and only one of them is stored
+        while (served[next]?.step === reloadStep && served[next].timeMs < timeMs - earlyMsMax) next++
+        if (next >= served.length || scrapes.at(-2)?.step === lastStep) break
+        // Two nodes of a hive were still scraping it when the next step began
+        if (served[next].timeMs < timeMs - earlyMsMax && this.#deployment.nodes.length > 1) this.#delayed.add(job)
+        scrapes.push({ timeMs, step: served[next++].step })
+      }
+      this.#scrapes.set(job, scrapes)
+    }
+  }
+
+  #noteSeries(view: string, { labels: { __name__: name, job, ...labels }, points }: Held): void {
+    const { baseMs } = this.#draws
+    const scrapes = this.#scrapes.get(job)
+    const subject = name + JSON.stringify(labels)
+    for (const [timeMs, held] of name === 'scrape_duration_seconds' ? [] : points) {
+      let at = Math.abs(timeMs) < baseMs / 2 ? `@epoch+${timeMs}` : `@${timeMs - baseMs}`
+      if (scrapes !== undefined && (timeMs >= baseMs || /^(up|scrape_)/.test(name)) && timeMs <= Date.now()) {
+        // The zero of a synthesized reset is a millisecond before its scrape
+        const scrape = scrapes.findLast((one) => one.timeMs <= timeMs + 1)
+        if (scrape === undefined || timeMs > scrapes.at(-1).timeMs) continue
+        at = `#${scrape.step}`
+      }
+      const value = name.endsWith('_created') && held !== 'stale' ? String(Number(held) - baseMs / 1000) : held
+      this.#note({ job, view, subject, at, value })
+    }
+  }
+}
