@@ -12,7 +12,8 @@ const foreign = ['._a.yml', '.#a.yml', '.a.yml.swp', '.DS_Store', '.gitkeep', '.
 for (const file of [
   'r/a.yml',
   'r/b.yml',
-  'r/.team.yml',
+  'f/.old.yml',
+  'b/[a.yml',
   'r/C.YML',
   'r/[x].yml',
   'o (1)/{a,b}.yml',
@@ -26,27 +27,30 @@ symlinkSync('r', `${path}/l`)
 const inPath = (files: string[]) => files.map((file) => `${path}/${file}`)
 
 const asInGo: [string, string[]][] = [
-  ['r/*.yml', ['r/.team.yml', 'r/[x].yml', 'r/a.yml', 'r/b.yml']],
+  ['r/*.yml', ['r/[x].yml', 'r/a.yml', 'r/b.yml']],
   ['r/../r//?.yml', ['r/a.yml', 'r/b.yml']],
   ['r/[^a].yml', ['r/b.yml']],
   ['r/\\[x\\]*', ['r/[x].yml']],
   ['?/b.yml', ['l/b.yml', 'r/b.yml']],
   ['o (1)/{a,b}.yml', ['o (1)/{a,b}.yml']],
+  ['f/.o*', ['f/.old.yml']],
   ['missing/*.yml', []],
 ]
 
 it.each<[string, string[]]>([
   ...asInGo,
   ['f/*', ['f/a.yml']],
+  ['f/*.yml', ['f/a.yml']],
+  ['f/*\\.yml', ['f/a.yml']],
+  ['f/**/*.yml', ['f/a.yml']],
+  ['f/@eaDir/*', ['f/@eaDir/a.yml']],
+  ['r/[a*.yml', []],
+  ['b/[a*.yml', ['b/[a.yml']],
   ['f/..data/*', ['f/..data/a.yml']],
   ['r/{a,b}.yml', ['r/a.yml', 'r/b.yml']],
   ['r/[!a].yml', ['r/b.yml']],
 ])('%s', (pattern, files) => {
   expect(nodeConfigFiles.glob(`${path}/${pattern}`)).toEqual(inPath(files))
-})
-
-it('names an invalid pattern', () => {
-  expect(() => nodeConfigFiles.glob(`${path}/r/[a*.yml`)).toThrow('r/[a*.yml: syntax error in pattern')
 })
 
 it.skipIf(missingPrograms('promtool') !== '')('promtool finds the same files', () => {

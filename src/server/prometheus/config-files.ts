@@ -1,10 +1,10 @@
 // Reads configuration files and resolves globs on the disk, for src/config.
 import { globSync, readFileSync, statSync } from 'node:fs'
 import { normalize, sep } from 'node:path'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { limits } from '../../base/limits.ts'
 import { glob } from '../../discovery/glob.ts'
+import { isForeignFile } from '../../ports/foreign-files.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 
 export const nodeConfigFiles: ConfigFiles = {
@@ -15,19 +15,27 @@ export const nodeConfigFiles: ConfigFiles = {
   },
   glob(pattern) {
     // Patterns that only shells know, such as `{a,b}`, have always worked here. A plain name also finds a broken link, to report it
-    const asInShells = sep !== '/' || /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/.test(pattern) ? globSync(pattern).sort() : []
-    if (asInShells.length > 0) return asInShells
-    try {
-      return glob(nodeDisk(), pattern)
-        .map(normalize)
-        .filter((path) => !hiddenEntriesOf(path).some((name) => !pattern.includes(name)))
-    } catch (thrown) {
-      throw new PromhiveError('CONFIG_INVALID', `cannot use the pattern ${pattern}: ${messageOf(thrown)}`, { pattern }, thrown)
-    }
+    const [first, second] = sep !== '/' || /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/.test(pattern) ? [asInShells, asInGo] : [asInGo, asInShells]
+    const found = first(pattern)
+    const named = pattern.split('/')
+    const isWanted = (name: string): boolean => !isForeignFile(name) || named.includes(name)
+    return (found.length > 0 ? found : second(pattern)).filter((path) => path.split('/').every(isWanted))
   },
 }
 
-/** As in Go, a wildcard matches hidden files. It skips those that cannot be configuration, such as `.git` and a ConfigMap's `..data`. */
-function hiddenEntriesOf(path: string): string[] {
-  return path.split('/').filter((name) => name.startsWith('.') && !/.\.(ya?ml|json|rules|tmpl|tpl|lib)$/.test(name))
+const asInShells = (pattern: string): string[] => globSync(pattern).sort()
+
+/**
+ * Unlike in Go, wildcards skip hidden files, and an invalid pattern matches nothing:
+ * existing servers rely on both, for example with retired rules in `.old.yml`.
+ */
+function asInGo(pattern: string): string[] {
+  const named = normalize(pattern).split('/')
+  try {
+    return glob(nodeDisk(), pattern)
+      .map(normalize)
+      .filter((path) => path.split('/').every((name, i) => !name.startsWith('.') || named[i]?.startsWith('.')))
+  } catch {
+    return []
+  }
 }
