@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { decodeResponse, encodeQuery } from '../../../src/ports/node/net/dns-message.ts'
 import { hostLookup } from '../../../src/ports/node/net/lookup.ts'
@@ -58,7 +58,7 @@ it.each<[string, DnsAnswer]>([
   ['a server that refuses', { kind: 'code', code: 5 }],
   ['a server that is silent', { kind: 'silence' }],
 ])('%s is an error with the name, soon', async (_, answer) => {
-  table['A dead.example'] = answer
+  table['A dead.example'] = table['A dead.example without EDNS'] = answer
   const started = performance.now()
   const failed = await resolver().resolve('dead.example', 'A').then(() => null, (thrown: unknown) => thrown) // prettier-ignore
   expect(failed).toBeInstanceOf(PromhiveError)
@@ -70,12 +70,12 @@ it.each<[string, DnsAnswer]>([
 it.each<[string, DnsAnswer, asked: string[]]>([
   ['fails', servfail, ['A db.example']],
   ['refuses', { kind: 'code', code: 5 }, ['A db.example']],
-  ['does not do such things', { kind: 'code', code: 4 }, ['A db.example']],
+  ['does not do such things', { kind: 'code', code: 4 }, Array(3).fill('A db.example')],
   ['keeps silent', { kind: 'silence' }, []],
 ])('where the first name server %s, the next one is asked', async (_, answer, askedAgain) => {
   const second = await dnsServer((question) => (question === 'A db.example' ? records({ type: 'A', address: '192.0.2.7' }) : undefined))
   try {
-    table['A db.example'] = answer
+    table['A db.example'] = table['A db.example without EDNS'] = answer
     const both = nodeResolver({ servers: [server.address, second.address], resolvConf: '/no/such/file', timeoutMs: 600 })
     expect(await both.resolve('db.example', 'A')).toEqual([{ address: '192.0.2.7' }])
     expect(await hostLookup(both, '/no/such/file')('db.example')).toEqual(['192.0.2.7'])
@@ -139,6 +139,20 @@ it('offers EDNS, without which Consul returns three records, and does without it
   expect(await resolver('', 5_000).resolve('web.test', 'A')).toHaveLength(200)
   table['A web.test'] = { kind: 'code', code: 1 }
   expect(await resolver('', 5_000).resolve('web.test', 'A')).toHaveLength(3)
+})
+
+it.each<[string, (hasEdns: boolean, isTcp: boolean) => DnsAnswer | false]>([
+  ['a server that has not implemented EDNS', (hasEdns) => hasEdns && { kind: 'code', code: 4 }],
+  ['a firewall that drops EDNS', (hasEdns) => hasEdns && { kind: 'silence' }],
+  [
+    'a network that loses large datagrams',
+    (hasEdns, isTcp) => !isTcp && (hasEdns ? { kind: 'silence' } : { kind: 'truncated', records: [] }),
+  ],
+])('resolves despite %s', async (_, fault) => {
+  const faulty = await dnsServer((_, hasEdns, isTcp) => fault(hasEdns, isTcp) || records({ type: 'A', address: '192.0.2.1' }))
+  onTestFinished(() => faulty.close())
+  const found = await nodeResolver({ servers: [faulty.address], resolvConf: '/no/such/file', timeoutMs: 600 }).resolve('web.test', 'A')
+  expect(found).toEqual([{ address: '192.0.2.1' }])
 })
 
 it('takes the name server and the protocol from resolv.conf', async () => {

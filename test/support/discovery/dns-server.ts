@@ -20,13 +20,13 @@ const typeNames = new Map<number, string>(Object.entries(typeNumbers).map(([name
 export type DnsServer = Readonly<{ address: string; asked: string[]; close(): Promise<void> }>
 
 /** @param answer by `TYPE name`; what is not answered for does not exist. */
-export async function dnsServer(answer: (question: string, hasEdns: boolean) => DnsAnswer | undefined): Promise<DnsServer> {
+export async function dnsServer(answer: (question: string, hasEdns: boolean, isTcp: boolean) => DnsAnswer | undefined): Promise<DnsServer> {
   const asked: string[] = []
   const reply = (query: Buffer, tcp: boolean): Buffer | null => {
     const { name, type, end } = readQuestion(query)
     const question = `${typeNames.get(type) ?? type} ${name}`
     asked.push(tcp ? `tcp ${question}` : question)
-    const found = answer(question, query.readUInt16BE(10) > 0) ?? nxdomain
+    const found = answer(question, query.readUInt16BE(10) > 0, tcp) ?? nxdomain
     if (found.kind === 'silence') return null
     const cut = found.kind === 'truncated' && !tcp
     const records = found.kind === 'code' || cut ? [] : found.records

@@ -9,7 +9,7 @@ import { decodeResponse, dnsName, encodeQuery, type DnsQuestion, type DnsRecord,
 
 /** How long a server that did not answer is asked after the others. */
 const asideMs = 10_000
-const codes = { success: 0, formatError: 1, noSuchName: 3, refused: 5 }
+const codes = { success: 0, formatError: 1, noSuchName: 3, notImplemented: 4, refused: 5 }
 
 type Server = { readonly address: Address; silentUntilMs: number }
 
@@ -65,8 +65,11 @@ export class NameServers {
         close()
       })
     }
-    let response = await send(this.#transport, true)
-    const knowsEdns = response.code !== codes.formatError
+    const sent = [send(this.#transport, true)]
+    // Some networks drop EDNS or fragmented datagrams, so the second attempt also uses TCP, which needs neither for a complete response
+    if (timeoutMs > this.#timeoutMs) sent.push(send(overTcp, false))
+    let response = await Promise.any(sent).catch(() => sent[0]!)
+    const knowsEdns = response.code !== codes.formatError && response.code !== codes.notImplemented
     if (!knowsEdns) response = await send(this.#transport, false)
     if (response.isTruncated) response = await send(overTcp, knowsEdns)
     if (response.code === codes.noSuchName) return null
