@@ -2,6 +2,7 @@
 // separately, so that the addresses can be logged.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { Secret } from '../../src/base/secret.ts'
+import { fromLegacyIpv4 } from '../../src/model/net/legacy-ipv4.ts'
 import { parseHttpUrl } from '../../src/ports/http-url.ts'
 import type { NatsCredentials } from './credentials.ts'
 
@@ -27,12 +28,13 @@ export function parseNatsAddresses(text: string): NatsAddresses {
     const scheme = full.slice(0, full.indexOf(':')).toLowerCase()
     if (scheme !== 'nats' && scheme !== 'tls') throw bad('only nats:// and tls:// are supported')
     if ((url.pathname !== '/' && url.pathname !== '') || url.search !== '') throw bad('nothing may follow the port')
+    const host = fromLegacyIpv4(url.hostname)
     // NATS' client parses the host like a browser, and would send the credentials for 010.0.0.1 to 8.0.0.1.
-    if (URL.parse(`http://${url.hostname}`)?.hostname !== url.hostname)
+    if (URL.parse(`http://${host}`)?.hostname !== host)
       throw bad('the host must be a name, or an IP address without leading zeros or a zone')
     tls ||= scheme === 'tls'
     // Parsing as http drops an explicit port 80, which must not turn into the default 4222.
-    servers.push(`${url.hostname}:${url.port !== '' ? url.port : /:80\/?$/.test(full) ? '80' : '4222'}`)
+    servers.push(`${host}:${url.port !== '' ? url.port : /:80\/?$/.test(full) ? '80' : '4222'}`)
     const decoded = (part: string): string => {
       try {
         return decodeURIComponent(part)

@@ -4,6 +4,7 @@ import type { SMTPConnectionCustomAuthContext, SMTPConnectionSendInfo } from 'no
 import { PromhiveError } from '../../base/errors.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { printAddress } from '../../model/net/address.ts'
+import { fromLegacyIpv4 } from '../../model/net/legacy-ipv4.ts'
 import type { Mail, MailServer, OutgoingMail } from '../mail.ts'
 import { openSocket } from './net/dial.ts'
 import { canceledError, failureReason } from './net/errors.ts'
@@ -35,8 +36,11 @@ export function nodeMail(timeoutMs = 30_000): Mail {
       const message = await write(mail, loaded)
       // Reads certificate files and reports their errors before connecting
       const { options: tls } = new TlsSource(server.tls, files, rootsOf(process.env)).current()
+      const address = { host: fromLegacyIpv4(server.host || 'localhost'), port: server.port }
       // The library would ask DNS before /etc/hosts, and cache the address
-      const socket = await openSocket(server, timeoutMs, signal).catch((thrown: unknown) => Promise.reject(failure(thrown, server, signal)))
+      const socket = await openSocket(address, timeoutMs, signal).catch((thrown: unknown) =>
+        Promise.reject(failure(thrown, server, signal)),
+      )
       const connection = new loaded.SmtpConnection({
         connection: socket,
         host: server.host,
@@ -45,7 +49,7 @@ export function nodeMail(timeoutMs = 30_000): Mail {
         secure: server.implicitTls,
         requireTLS: server.requireTls && !server.implicitTls,
         ignoreTLS: !server.requireTls,
-        tls: handshakeOptions(tls, [server.host || 'localhost']),
+        tls: handshakeOptions(tls, [address.host]),
         connectionTimeout: timeoutMs,
         greetingTimeout: timeoutMs,
         socketTimeout: timeoutMs,
