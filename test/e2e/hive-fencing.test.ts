@@ -104,6 +104,7 @@ it.skipIf(natsMissing)('a second founder joins the older hive with its samples, 
   for (let i = 0; i < 5; i++) for (const node of [member, founder]) await write(node)
   await expectAllOn(member)
   await expectAllOn(founder)
+  expect(founder.log).toContain('This node starts again')
   expect((await founder.api('cluster')).nodes.map(({ name }) => name)).toEqual(['member', 'new'])
   const nats = await natsNode(empty, 'promhive')
   onTestFinished(() => nats.close())

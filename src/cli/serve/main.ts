@@ -11,7 +11,7 @@ import { nodeCompute } from '../../ports/node/compute.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { limitGarbage } from '../../ports/node/garbage-limit.ts'
 import { setHeapFlags, setSmallHeapFlags } from '../../ports/node/heap-flags.js'
-import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
+import { flushLogs, nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
 import { loadMachineZone } from '../../ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
 import { nextTurn } from '../../ports/node/turn.ts'
@@ -175,6 +175,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
 /** Replaces this process by a new one with the same id and arguments. Returns an exit code where the system cannot do that. */
 function startAgain(logger: Logger): number {
   logger.warn({}, 'This node starts again, to join the older hive with its samples')
+  flushLogs()
   if (process.platform !== 'win32')
     process.execve?.(process.execPath, [process.execPath, ...process.execArgv, ...process.argv.slice(1)], process.env)
   return 1

@@ -23,6 +23,11 @@ const pendingCharsMax = 32 << 10
 /** The logger of a program. Its level can be changed while it runs, which also affects its children. */
 export type RootLogger = Logger & Readonly<{ setLevel: (level: LogLevel) => void }>
 
+/** Writes the remaining lines of all loggers. Needed before the process is replaced, which emits no `exit` event. */
+export function flushLogs(): void {
+  for (const flush of flushes) flush()
+}
+
 /** @param destination default: standard error. */
 export function nodeLogger(options: Readonly<{ level: LogLevel; format: LogFormat; destination?: LogDestination }>): RootLogger {
   const standardError = new StandardError((lines) => logger.error({ lines }, 'Dropped log lines, because standard error was not read'))
@@ -33,7 +38,7 @@ export function nodeLogger(options: Readonly<{ level: LogLevel; format: LogForma
     pending = ''
     if (lines !== '') destination.write(lines)
   }
-  if (flushes.length === 0) process.on('exit', () => flushes.forEach((each) => each()))
+  if (flushes.length === 0) process.on('exit', flushLogs)
   flushes.push(flush, () => standardError.finish())
   const write = (line: string, level: LogLevel): void => {
     if (pending === '') setImmediate(flush)
