@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os'
-import { afterEach, expect, it, vi } from 'vitest'
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
 import { cgroupLimit, memoryLimit } from '../../../src/ports/node/memory-limit.ts'
 
 afterEach(() => vi.unstubAllEnvs())
@@ -22,6 +22,14 @@ it('without it: a share of what there is', () => {
   expect(half).toBeLessThanOrEqual(totalmem() / 2)
 })
 
+it('ignores a reservation, which Node reports as a limit', () => {
+  vi.stubEnv('GOMEMLIMIT', '')
+  const without = memoryLimit(1)
+  const reservation = vi.spyOn(process, 'constrainedMemory').mockReturnValue(1 << 20)
+  onTestFinished(() => reservation.mockRestore())
+  expect(memoryLimit(1)).toBe(without)
+})
+
 it.each([
   ['a slice', '0::/a.slice/b.service', { 'a.slice/memory.max': 1000, 'a.slice/b.service/memory.max': 'max' }, 1000],
   ['the lowest of several', '0::/a/b/c', { 'a/memory.max': 3000, 'a/b/memory.high': 1000, 'a/b/c/memory.max': 2000 }, 1000],
@@ -34,6 +42,7 @@ it.each([
     1000,
   ],
   ['a container of version 1', '4:memory:/docker/abc', { 'memory/memory.limit_in_bytes': 1000 }, 1000],
+  ['a reservation', '4:memory:/', { 'memory/memory.limit_in_bytes': 1000, 'memory/memory.soft_limit_in_bytes': 1 }, 1000],
   ['a sibling', '0::/a/b', { 'a/memory.max': 'max', 'a/c/memory.max': 1000 }, Infinity],
   ['a group outside of the namespace', '0::/../a', { 'memory.max': 1000 }, Infinity],
   ['no groups', '', {}, Infinity],
