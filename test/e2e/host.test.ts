@@ -7,7 +7,8 @@ import { expect, it, onTestFinished } from 'vitest'
 import { nodeSockets } from '../../src/ports/node/sockets.ts'
 import { hasIpv6 } from '../support/net/connections.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
-import { until } from '../support/processes.ts'
+import { freePort, until } from '../support/processes.ts'
+import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { node, root, ServerHome } from '../support/server.ts'
 
 const loopbacks = hasIpv6 ? ['127.0.0.1', '::1'] : ['127.0.0.1']
@@ -56,6 +57,42 @@ it.each(natsMissing === '' ? ['a server', 'a node of a hive'] : ['a server'])(
     expect(foreign.filter((file) => !existsSync(file))).toEqual([])
   },
 )
+
+it('makes a snapshot after one of the same head was copied into the data directory', { timeout: 120_000 }, async () => {
+  const home = new ServerHome({
+    config: '{}',
+    flags: [
+      '--web.enable-admin-api',
+      '--web.enable-remote-write-receiver',
+      '--storage.workers=1',
+      '--storage.tsdb.block-reload-interval=1s',
+    ],
+  })
+  onTestFinished(() => home.remove())
+  const server = await home.start()
+  onTestFinished(async () => void (await server.process.stop('SIGKILL')))
+  const body = Buffer.from(compressed(encodeV1([{ labels: [['__name__', 'x']], samples: [[1, Date.now()]] }])))
+  expect((await fetch(`${server.url}/api/v1/write`, { method: 'POST', body })).status).toBe(204)
+  const snapshot = async () =>
+    `${home.dataDirectory}/snapshots/${(await server.api<{ name: string }>('admin/tsdb/snapshot', {}, { method: 'POST' })).name}`
+  const first = await snapshot()
+  cpSync(first, home.dataDirectory, { recursive: true })
+  await until('the block is loaded', async () => (await server.api<{ blocks: unknown[] }>('status/tsdb/blocks')).blocks.length > 0, 30_000)
+  expect(readdirSync(await snapshot())).toEqual(readdirSync(first))
+})
+
+it.skipIf(!hasIpv6)('listens on one port with an address for each family', { timeout: 90_000 }, async () => {
+  const [port, other] = [await freePort(), await freePort()]
+  const isDual = (await nodeSockets().lookUp('localhost')).includes('::1')
+  const more = [`[::1]:${port}`, `${isDual ? 'localhost' : '[::1]'}:${other}`, `127.0.0.1:${other}`]
+  const home = new ServerHome({ config: '{}', listen: `0.0.0.0:${port}`, flags: more.map((address) => `--web.listen-address=${address}`) })
+  onTestFinished(() => home.remove())
+  const server = await home.start()
+  onTestFinished(async () => void (await server.process.stop('SIGKILL')))
+  expect(server.log).toContain(`0.0.0.0:${port}, [::1]:${port}`)
+  for (const host of ['127.0.0.1', '[::1]'])
+    for (const each of [port, other]) expect((await fetch(`http://${host}:${each}/-/ready`)).status).toBe(200)
+})
 
 it.each(['', '0.0.0.0', '::', 'localhost'])('gossip on %j receives streams and packets', async (host) => {
   const sockets = nodeSockets()

@@ -279,8 +279,8 @@ export class HeadCuts {
   }
 
   *#snapshotSteps(directory: string, heads: readonly Shard[]): Steps {
-    yield* this.#cut.whole(heads, directory)
-    const linked = new Set<string>()
+    // A block that was restored from a snapshot of the same head has the same name
+    const linked = new Set([yield* this.#cut.whole(heads, directory)])
     for (;;) {
       const block = this.#deps.blocks.inOrder().find(({ meta }) => !linked.has(meta.ulid))
       if (block === undefined) break

@@ -6,12 +6,13 @@
 import type { IncomingMessage, Server as HttpServer } from 'node:http'
 import type { Http2SecureServer } from 'node:http2'
 import type { Server as HttpsServer } from 'node:https'
+import { isIP } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Tracer } from '../../base/span.ts'
 import { noteWork } from '../../base/work.ts'
-import { parseAddress, printAddress } from '../../model/net/address.ts'
+import { isWildcard, parseAddress, printAddress, splitHostPort } from '../../model/net/address.ts'
 import { trustAnyOf } from '../../model/tls-as-in-go.ts'
 import { listenTcp } from '../../ports/node/net/listen.ts'
 import type { AccessSource } from './access/options.ts'
@@ -100,14 +101,16 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
   const servers: Server[] = []
   try {
     const addresses: string[] = []
-    for (const address of options.listenAddresses) {
+    // Wildcards and names are bound last, so that they leave out what is listed separately
+    const order = [...options.listenAddresses.entries()].sort(([, a], [, b]) => Number(isSingleIp(b)) - Number(isSingleIp(a)))
+    for (const [index, address] of order) {
       const server = makeServer(options, file, onRequest, logger, sessions)
       connections.watch(server)
       const isSecure = 'setSecureContext' in server
       takeBareLines(server, onBareRequest, (socket) => connections.lastResponse(socket), isSecure ? undefined : takeHttp2)
       servers.push(server)
-      addresses.push(await listen(server, address))
-      logger.info({ address: addresses.at(-1), tls: isSecure }, 'Listening on')
+      addresses[index] = await listen(server, address, addresses)
+      logger.info({ address: addresses[index], tls: isSecure }, 'Listening on')
     }
     return {
       addresses,
@@ -204,13 +207,18 @@ function makeServer(
   return server
 }
 
+function isSingleIp(address: string): boolean {
+  const { host } = splitHostPort(address)
+  return isIP(host) !== 0 && !isWildcard(host)
+}
+
 /** Listens on `host:port`, `[v6]:port`, `:port` for all interfaces, or `fd:3` for an open socket. */
-async function listen(server: Server, address: string): Promise<string> {
+async function listen(server: Server, address: string, taken: readonly string[]): Promise<string> {
   const file = /^fd:(\d+)$/.exec(address)
   const at = file === null ? parseAddress(address) : { fd: Number(file[1]) }
   if (at === null) throw new PromhiveError('CONFIG_INVALID', `cannot listen on ${JSON.stringify(address)}: no port`, { address })
   try {
-    return printAddress(await listenTcp(server, at))
+    return printAddress(await listenTcp(server, at, taken))
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot listen on ${address}: ${messageOf(thrown)}`, { address }, thrown)
   }

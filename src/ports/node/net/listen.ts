@@ -4,15 +4,23 @@ import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { isIPv6, type AddressInfo, type Server } from 'node:net'
-import { isWildcard, type Address } from '../../../model/net/address.ts'
+import { isWildcard, printAddress, type Address } from '../../../model/net/address.ts'
 import { addressesOf } from './lookup.ts'
 
-/** @returns the address with the selected port. */
-export async function listenTcp(server: Server, at: Address | Readonly<{ fd: number }>): Promise<Address> {
-  // Without a host, Node binds both families, or IPv4 on a machine without IPv6
-  if ('fd' in at) server.listen(at)
-  else server.listen({ port: at.port, ...(!isWildcard(at.host) && { host: (await addressesOf(at.host))[0] }) })
-  await once(server, 'listening')
+/**
+ * @param taken addresses that the caller listens on already. A name then means another of its addresses.
+ * @returns the address with the selected port.
+ */
+export async function listenTcp(server: Server, at: Address | Readonly<{ fd: number }>, taken: readonly string[] = []): Promise<Address> {
+  const listen = (options: object): Promise<unknown> => once(server.listen(options), 'listening')
+  if ('fd' in at) await listen(at)
+  else if (isWildcard(at.host)) {
+    // Without a host, Node binds both families, or IPv4 on a machine without IPv6. For 0.0.0.0, another socket may have the port on IPv6
+    await listen({ port: at.port }).catch((thrown: unknown) => (at.host === '0.0.0.0' ? listen(at) : Promise.reject(thrown)))
+  } else {
+    const hosts = await addressesOf(at.host)
+    await listen({ port: at.port, host: hosts.find((host) => !taken.includes(printAddress({ ...at, host }))) ?? hosts[0] })
+  }
   const { address, port } = server.address() as AddressInfo
   // Callers connect to the result, and `::` is unreachable where IPv6 is switched off
   return { host: 'host' in at && at.host === '0.0.0.0' ? at.host : address, port }
