@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { silentLogger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import type { Bucket } from '../../src/history/buckets/bucket.ts'
+import { uploadOf, type Bucket } from '../../src/history/buckets/bucket.ts'
 import { CatalogReader } from '../../src/history/catalog.ts'
 import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
 import { History } from '../../src/history/history.ts'
@@ -19,6 +19,8 @@ import { HistoryWorld, hour } from '../support/buckets/history.ts'
 import { freePort, temporaryDirectory } from '../support/processes.ts'
 import { node, program, ServerHome, type Server } from '../support/server.ts'
 import { histogramOf } from '../support/buckets/queries.ts'
+import { newStore, Scraped } from '../support/buckets/scraped.ts'
+import { reloadLabels } from '../support/buckets/servers.ts'
 import { runThanos, startThanos, thanosMissing, type Thanos } from '../support/buckets/thanos.ts'
 import { writeBlock, type Sample } from '../support/tsdb/blocks.ts'
 import { putDeletion } from '../../src/history/deletions.ts'
@@ -180,6 +182,26 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
       const steps = (host) => days(`max_over_time(requests_total{instance="${host}"}[10h] offset 13h)`)
       expect(await steps('host-1')).toHaveLength((await steps('host-0')).length - 1)
     }
+  }, 240_000)
+
+  it('counts each sample once after a damaged block and new external labels', async () => {
+    const scraped = await Scraped.server(newStore(), {}, startMs)
+    await scraped.scrape(4)
+    const written = scraped.store.bucket
+    await written.remove(`${(await scraped.catalog()).blocks[0].ulid}/chunks/000001`)
+    await scraped.scrape(1)
+    await reloadLabels(scraped.system, { cluster: 'eu', env: 'prod' })
+    await scraped.append(startMs + 3.1 * hour)
+    await scraped.scrape(10)
+    const { bucket, config } = newBucket('renamed')
+    for await (const page of written.list('')) for (const { key } of page) await bucket.put(key, uploadOf(await written.get(key)))
+    const flags = [`--data-dir=${join(path, 'compact renamed')}`, `--http-address=127.0.0.1:${await freePort()}`, '--consistency-delay=0s']
+    await runThanos('compact', `--objstore.config-file=${config}`, ...flags)
+    const reader = await startThanos(config, join(path, 'store renamed'))
+    onTestFinished(() => reader.close())
+    const counts = await ask(reader.url, 'sum by (env) (count_over_time(a[1d] offset 10m))', day, { max_source_resolution: '0s' })
+    const [before, after] = Object.values(counts).map((points) => points[1])
+    expect(before + after).toBe(48 + 1)
   }, 240_000)
 
   type Answer = Readonly<{ data: { result: { metric: Record<string, string>; values: [number, string][] }[] } }>
