@@ -30,7 +30,7 @@ export class AlertQueue {
     return alerts.length - fitting.length + over
   }
 
-  /** Drops alerts only of the tenants that have the most, and there of the names that have the most, so that a flood displaces no others. */
+  /** Drops alerts only of the tenants that have the most, and there of the names that have the most, so a flood displaces no others. */
   #addFairly(alerts: readonly OutgoingAlert[]): number {
     const all = this.take(Infinity).concat(alerts)
     const dropped = new Set<number>()

@@ -20,7 +20,7 @@ import type { TargetsBackend } from './target-routes.ts'
 import type { OtlpBackend } from './writes/write-routes.ts'
 import type { CardinalityBackend } from './cardinality-routes.ts'
 import type { RulerBackend } from './rules/ruler-routes.ts'
-import type { DocumentsBackend } from './saved-document-routes.ts'
+import type { DocumentsBackend } from './rules/saved-document-routes.ts'
 
 /** All functions of a server. Parts that are disabled or missing are null; their routes respond as in Prometheus. */
 export interface ApiBackend {

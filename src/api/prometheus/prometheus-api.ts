@@ -35,7 +35,7 @@ import { targetRoutes } from './target-routes.ts'
 import { writeRoutes } from './writes/write-routes.ts'
 import { cardinalityRoutes } from './cardinality-routes.ts'
 import { rulerRoutes } from './rules/ruler-routes.ts'
-import { savedDocumentRoutes } from './saved-document-routes.ts'
+import { savedDocumentRoutes } from './rules/saved-document-routes.ts'
 
 /** The dependencies of the API, besides its options and backend. */
 export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifications: Notifications }>

@@ -1,7 +1,7 @@
 // The documents that users have saved on this node. In a hive, every node shares all kinds, also one that does not allow editing.
 import type { DocumentReplication, ReplicationDependencies } from '../../../actors/documents/replication.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
-import type { DocumentData, DocumentsBackend } from '../../api/prometheus/saved-document-routes.ts'
+import type { DocumentData, DocumentsBackend } from '../../api/prometheus/rules/saved-document-routes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import type { Sharing } from '../../documents/changes.ts'

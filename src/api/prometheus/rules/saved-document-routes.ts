@@ -1,10 +1,10 @@
 // Shows the administrator what each tenant has saved, and removes it. That is never automatic, because grants may come from a provider of
 // logins, and a mistake in the access file must not stop a team's alerts.
-import { PromhiveError } from '../../base/errors.ts'
-import { success } from '../edge/envelope.ts'
-import type { Route } from '../edge/routes.ts'
-import type { EdgeOf } from './prometheus-edge.ts'
-import { demanded } from './target-routes.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import { success } from '../../edge/envelope.ts'
+import type { Route } from '../../edge/routes.ts'
+import type { EdgeOf } from '../prometheus-edge.ts'
+import { demanded } from '../target-routes.ts'
 
 /** `tenant` is '' for none. */
 export type DocumentData = Readonly<{ tenant: string; kind: string; name: string; author: string; timeMs: number }>
