@@ -2,14 +2,14 @@
 // they are dropped, and the next successful request exchanges the whole states instead.
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
-import type { GossipResponse } from '../../protocols/bus/peer-message.ts'
+import type { GossipPull, GossipResponse } from '../../protocols/bus/peer-message.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 
 export type LinkDependencies = Readonly<{
   clock: Clock
   /** Resolves to undefined if the node runs a release that shares nothing. */
-  request: (parts: readonly StatePart[], pull: boolean) => Promise<GossipResponse | undefined>
-  wholeState: () => readonly StatePart[]
+  request: (parts: readonly StatePart[], pull: GossipPull) => Promise<GossipResponse | undefined>
+  ownState: (pull: GossipPull) => readonly StatePart[]
   merge: (parts: readonly StatePart[]) => void
 }>
 
@@ -28,7 +28,7 @@ export class HiveLink {
   readonly #deps: LinkDependencies
   #queue: StatePart[] = []
   #queuedBytes = 0
-  #wantsPull = false
+  #pull: GossipPull = 'none'
   #running: Promise<void> | null = null
 
   constructor(deps: LinkDependencies) {
@@ -42,14 +42,14 @@ export class HiveLink {
 
   push(part: StatePart): void {
     if (this.state !== 'up') return
-    if (this.#queuedBytes > queuedBytesMax) this.#wantsPull = true
+    if (this.#queuedBytes > queuedBytesMax) this.#pull = 'all'
     else this.#enqueue(part)
     void this.flush()
   }
 
-  /** Exchanges the whole states. */
+  /** Repairs what either node has missed because a third one crashed while it pushed. */
   pushPull(): Promise<void> {
-    this.#wantsPull = true
+    if (this.#pull === 'none') this.#pull = 'recent'
     return this.flush()
   }
 
@@ -62,14 +62,14 @@ export class HiveLink {
     // Changes of the same turn of the event loop share a request
     await Promise.resolve()
     do await this.#exchange()
-    while (this.#wantsPull || this.#queue.length > 0)
+    while (this.#pull !== 'none' || this.#queue.length > 0)
     this.#running = null
   }
 
   async #exchange(): Promise<void> {
-    const { clock, request, merge, wholeState } = this.#deps
-    const pull = this.state !== 'up' || (this.#wantsPull && this.#queue.length === 0)
-    if (pull) this.#wantsPull = false
+    const { clock, request, merge, ownState } = this.#deps
+    const pull = this.state !== 'up' ? 'all' : this.#queue.length === 0 ? this.#pull : 'none'
+    if (pull !== 'none') this.#pull = 'none'
     const response = await request(this.#takeBatch(), pull).catch(() => undefined)
     this.triedMs = clock.monotonicMs()
     if (response === undefined || response.name === '') {
@@ -82,7 +82,7 @@ export class HiveLink {
     this.state = 'up'
     this.name = response.name
     this.reachedMs = this.triedMs
-    if (pull) for (const part of wholeState()) this.#enqueue(part)
+    for (const part of ownState(pull)) this.#enqueue(part)
   }
 
   /** Divides a large part between its entries. */

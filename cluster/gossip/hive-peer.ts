@@ -6,7 +6,7 @@
 // Names sort by the start of the process, so a node that restarts becomes the last to notify, and the first one rarely changes.
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
-import type { GossipRequest, GossipResponse } from '../../protocols/bus/peer-message.ts'
+import type { GossipPull, GossipRequest, GossipResponse } from '../../protocols/bus/peer-message.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import { compareText } from '../../src/model/labels.ts'
@@ -34,6 +34,7 @@ const requestTimeoutMs = 10_000
 const probeEveryMs = 5_000
 const lateHeartbeatMs = 2_000
 const pushPullEveryMs = 60_000
+const recentMs = 3 * pushPullEveryMs
 /** By then, other nodes evaluate the rules of a dead one. */
 const takeoverMs = 30_000
 const closeMsMax = 2_000
@@ -139,7 +140,7 @@ export class HivePeer {
           ((await request(node, { kind: 'gossip', from, name: this.name, parts, pull }, requestTimeoutMs)) ?? undefined) as
             GossipResponse | undefined,
         // A node that was removed while it was down has alerts whose resolution the others have forgotten
-        wholeState: () => (this.isMember ? this.#wholeState() : []),
+        ownState: (pull) => (this.isMember ? this.#ownState(pull) : []),
         merge: (parts) => this.#merge(parts),
       })
       this.#links.set(node, link)
@@ -154,11 +155,13 @@ export class HivePeer {
     // The sender is new or back, and needs the changes of this node from now on
     if (link?.state === 'up') link.name = name
     else void link?.flush()
-    return { name: this.name, parts: pull ? this.#wholeState() : [] }
+    return { name: this.name, parts: this.#ownState(pull) }
   }
 
-  #wholeState(): StatePart[] {
-    return this.#states.map((state) => ({ key: state.key, data: state.encode() }))
+  #ownState(pull: GossipPull): StatePart[] {
+    if (pull === 'none') return []
+    const sinceMs = pull === 'all' ? -Infinity : this.#clock.nowMs() - recentMs
+    return this.#states.map((state) => ({ key: state.key, data: state.encode(sinceMs) }))
   }
 
   #merge(parts: readonly StatePart[]): void {

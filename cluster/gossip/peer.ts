@@ -26,7 +26,8 @@ export interface SharedState {
   readonly key: string
   /** Set by `openPeer`. */
   broadcast: (data: Uint8Array) => void
-  encode(): Uint8Array
+  /** @param sinceMs entries that have not changed since then may be left out. */
+  encode(sinceMs?: number): Uint8Array
   merge(data: Uint8Array, passOn: boolean): void
 }
 

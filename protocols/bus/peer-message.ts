@@ -93,8 +93,10 @@ export type PeerView = Readonly<{
   table: Uint8Array | null
 }>
 
-/** Passes changes between embedded Alertmanagers. `pull` requests the whole state. Older versions respond with undefined. */
-export type GossipRequest = Readonly<{ kind: 'gossip'; from: NodeId; name: string; parts: readonly StatePart[]; pull: boolean }>
+/** How much of its state a peer is asked for. `recent` leaves out the alerts that have not changed for some minutes. */
+export type GossipPull = 'none' | 'recent' | 'all'
+/** Passes changes between embedded Alertmanagers. Older versions respond with undefined. */
+export type GossipRequest = Readonly<{ kind: 'gossip'; from: NodeId; name: string; parts: readonly StatePart[]; pull: GossipPull }>
 /** `name` is that of the peer; '' if the node has no Alertmanager. */
 export type GossipResponse = Readonly<{ name: string; parts: readonly StatePart[] }>
 

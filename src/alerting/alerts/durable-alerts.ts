@@ -11,7 +11,7 @@ import type { GossipedState, StateOptions } from '../state-options.ts'
 import { decodeAlert, encodeAlert } from './alert-encoding.ts'
 import type { AlertStore } from './alert-store.ts'
 import { isResolved, type Alert } from './alert.ts'
-import { hasEnded, isNewer } from './versions.ts'
+import { hasEnded, isNewer, versionOf } from './versions.ts'
 
 /** The Alertmanager that has the alerts in memory. */
 export type AlertHolder = Readonly<{
@@ -74,8 +74,9 @@ export class DurableAlerts implements GossipedState {
     await this.#file.append(bytes)
   }
 
-  encode(): Uint8Array {
-    return Buffer.concat(Array.from(this.#holder.store.all(), encodeAlert))
+  /** A rule whose labels keep changing leaves very many resolved alerts, so routine exchanges omit the old ones. */
+  encode(sinceMs = -Infinity): Uint8Array {
+    return Buffer.concat([...this.#holder.store.all()].filter((alert) => versionOf(alert) >= sinceMs).map(encodeAlert))
   }
 
   merge(data: Uint8Array): void {

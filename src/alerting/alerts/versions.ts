@@ -6,7 +6,7 @@ import type { Alert } from './alert.ts'
 /** Whether the alert was over at its last update. Otherwise `endsAt` is only the time at which it expires without further updates. */
 export const hasEnded = ({ endsAt, updatedAtMs }: Alert): boolean => endsAt.ms <= updatedAtMs
 
-const versionOf = ({ version, updatedAtMs }: Alert): number => version ?? updatedAtMs
+export const versionOf = ({ version, updatedAtMs }: Alert): number => version ?? updatedAtMs
 
 function observedAtMs(alert: Alert): number {
   if (alert.origin === undefined) return alert.updatedAtMs

@@ -33,6 +33,8 @@ export type EmbeddedPeerDependencies = Readonly<{
 const pollEveryMs = 1_000
 /** If no poll ran for this long, the process was suspended or its clock was set. */
 const stallMs = 3_000
+/** Exchanging all states can itself stall an overloaded node, so it follows only one stall in this time. */
+const reconnectEveryMs = 60_000
 /** How long notifications wait for nodes that do not respond. */
 const settleMsMax = 15_000
 /** The first peers wait whole turns. All others share one more turn, because they are needed only if all of these fail. */
@@ -51,6 +53,7 @@ export class EmbeddedPeer implements Peer {
   #settlingSinceMs: number
   #notBeforeMs: number
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
+  #reconnectedMs = -Infinity
   #areRulesRunning = false
   #absent = ''
 
@@ -103,9 +106,11 @@ export class EmbeddedPeer implements Peer {
     this.#timer = clock.after(pollEveryMs, () => this.#poll())
     if (!hasStalled) alerts.endExpired()
     if (hasStalled || !this.#areRulesRunning || hive?.mayMissAlerts === true) alerts.renew()
-    if (this.#settling === null && (hasStalled || hive?.isMember === false)) {
+    const mayReconnect = Math.abs(this.#polledMs - this.#reconnectedMs) >= reconnectEveryMs
+    if (this.#settling === null && ((hasStalled && mayReconnect) || hive?.isMember === false)) {
       this.#settling = Promise.withResolvers()
       this.#settlingSinceMs = nowMs
+      this.#reconnectedMs = this.#polledMs
       hive?.reconnect()
     }
     hive?.poll()

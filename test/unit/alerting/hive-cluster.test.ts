@@ -177,3 +177,19 @@ it("gives match_re Alertmanager's group key, once the incident under the legacy 
   post(nodes[0], 100)
   expect(await pagesWithin(30)).toEqual(['firing {}/{alertname=~"^(?:D.*)$"}:{}'])
 })
+
+it('repairs a missed push, and does not exchange unchanged alerts for ever', async () => {
+  const { nodes, post, pagesWithin } = await hiveOf(2)
+  const { respond } = nodes[1]
+  nodes[1].respond = (request) => respond({ ...request, parts: [] })
+  post(nodes[0], 3_600)
+  await pagesWithin(5)
+  expect(nodes[1].alertmanager.store.size).toBe(0)
+  const keys = new Set()
+  nodes[1].respond = (request) => (request.parts.forEach(({ key }) => keys.add(key)), respond(request))
+  await pagesWithin(200)
+  expect(nodes[1].alertmanager.store.size).toBe(1)
+  keys.clear()
+  await pagesWithin(200)
+  expect([...keys]).toEqual(['nfl', 'dec'])
+})
