@@ -183,6 +183,14 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     c.at.startsWith('@') &&
     c.actual === '' &&
     c.series(c.view).some(({ at }) => at.startsWith('#')),
+  'in a converted histogram, Prometheus gives an exemplar without a time that of the previous one': (c) =>
+    isExposed(c) &&
+    isExemplar(c) &&
+    c.actual === '' &&
+    hasOption(c, 'convert_classic_histograms_to_nhcb') &&
+    soFar(c, (_, step) =>
+      metricsAt(c, step).some(({ histogram }) => histogram?.buckets.some(({ exemplar }) => exemplar && !exemplar.timeMs)),
+    ),
   'Prometheus does not forward all that it has stored': (c) => c.isReference && !c.settings.isAgent && c.view.startsWith('forwarded'),
   'of two late samples with the same time, either may be returned': (c) =>
     c.settings.windowMinutes > 0 && c.at.startsWith('@') && c.expected !== '' && c.actual !== '' && uses(c) > 1,
@@ -211,6 +219,8 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     c.subject.startsWith('target_info') &&
     c.settings.otlp.keep_identifying_resource_attributes &&
     !c.subject.includes('linux'),
+  'a pushed text with a negative timestamp is refused as a syntax error, which sets no time of failure': (c) =>
+    c.view === 'pushed' && c.subject.startsWith('push_') && soFar(c, (_, step) => / -1000$/m.test(String(c.requests[step].body))),
   'a dropped metric has no metadata': (c) =>
     c.view === 'metadata' &&
     c.actual === '' &&
@@ -240,7 +250,7 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     soFar(c, cachesDiffer) &&
     new Set(c.steps.flatMap(({ format }, i) => metricsAt(c, i).map(({ type }) => format + type))).size > 1,
   'st-synthesis counts from the sample at which a line entered the cache': (c) =>
-    has(c, 'st-synthesis') && isExposed(c) && soFar(c, isCumulative) && (soFar(c, cachesDiffer) || soFar(c, isRepeated)),
+    has(c, 'st-synthesis') && isExposed(c) && soFar(c, isCumulative) && (soFar(c, cachesDiffer) || soFar(c, isRepeated) || changesType(c)),
   'Prometheus remembers metadata for ten scrapes': (c) => {
     if (c.view !== 'metadata') return false
     const { body, format } = c.steps[stepOf(c)]

@@ -171,12 +171,10 @@ function pushes(draws: Draws, job: string): Request[] {
   return times(sequenceLength, (step) => {
     const path = `/metrics/job/${job}${pick('', '/instance/a', '/instance/b', '/path@base64/L3Zhcg', '/instance/c/path@base64/=')}`
     if (chance(0.15)) return { method: 'DELETE', path, headers: {}, content: [] }
-    const drawn = pick('text', 'protobuf')
+    const format = pick('text', 'protobuf')
     const content = families
       .map((family) => ({ ...family.next(step), help: 'Some help.' }))
       .filter(({ metrics }) => metrics.length > 0 && chance(0.8))
-    // Versions of the text parser differ in whether they merge repeated summaries and histograms
-    const format = content.some(({ metrics }) => new Set(metrics.map(({ labels }) => labels.id)).size < metrics.length) ? 'protobuf' : drawn
     return { method: pick('POST', 'PUT'), path, headers: { 'Content-Type': contentTypes[format] }, body: bodyOf(content, format), content }
   })
 }

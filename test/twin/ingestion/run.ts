@@ -203,7 +203,7 @@ class Run {
     const { baseMs } = this.#draws
     const scrapes = this.#scrapes.get(job)
     const subject = name + JSON.stringify(labels)
-    for (const [timeMs, held] of name === 'scrape_duration_seconds' ? [] : points) {
+    for (const [timeMs, held] of /^scrape_\w+_seconds$/.test(name) ? [] : points) {
       let at = Math.abs(timeMs) < baseMs / 2 ? `@epoch+${timeMs}` : `@${timeMs - baseMs}`
       if (scrapes !== undefined && (timeMs >= baseMs || /^(up|scrape_)/.test(name)) && timeMs <= Date.now()) {
         // The zero of a synthesized reset is a millisecond before its scrape
