@@ -85,8 +85,7 @@ export function makeDurableDirectory(disk: Disk, path: string): void {
 }
 
 /** Replaces or creates a file. After a crash, it has either its old or its new content. */
-export function replaceFile(disk: Disk, path: string, bytes: Uint8Array): void {
-  const temporary = `${path}.tmp`
+export function replaceFile(disk: Disk, path: string, bytes: Uint8Array, temporary = `${path}.tmp`): void {
   disk.write(temporary, bytes)
   const file = disk.open(temporary, 'append')
   file.syncNow()

@@ -45,3 +45,16 @@ it.each([
   journal.add(2, null)
   expect(disk.list('/s')).toEqual(files)
 })
+
+it('a full disk neither loses decisions nor collects temporary files', () => {
+  const { disk, journal } = open()
+  for (const offset of [1, 2]) {
+    disk.setFree(3)
+    journal.add(offset, Uint8Array.of(2))
+    expect(() => journal.save()).toThrow('no space')
+  }
+  disk.setFree(Infinity)
+  journal.save()
+  expect(disk.list('/s')).toEqual(['decisions-1-2'])
+  expect(journal.read(1, 2).records).toHaveLength(2)
+})

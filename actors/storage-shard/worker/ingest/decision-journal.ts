@@ -50,7 +50,8 @@ export class DecisionJournal {
     const out = new ByteWriter(4 + packed.length)
     out.u32(crc32c(packed))
     out.raw(packed)
-    replaceFile(this.#disk, this.#pathOf(from, until), out.written())
+    // The name changes with each record, so every failed attempt would otherwise leave a temporary file.
+    replaceFile(this.#disk, this.#pathOf(from, until), out.written(), `${this.#directory}/decisions.tmp`)
     this.#unsaved = null
   }
 
