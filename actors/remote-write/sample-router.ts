@@ -7,7 +7,7 @@ import type { AnnouncedSeries } from './announced.ts'
 import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { mixedOrder } from './entry-order.ts'
-import type { WriteShard } from './write-shard.ts'
+import type { Timing, WriteShard } from './write-shard.ts'
 import { exemplarsByRef } from './exemplars.ts'
 import { decision, receiverBoundMs } from '../storage-shard/shared/decisions.ts'
 import type { Positions } from './positions.ts'
@@ -132,8 +132,8 @@ export class SampleRouter {
         continue
       }
       const time = times[i]!
-      const decided = this.#decisionOn(taking, i, one, time)
-      if (decided === decision.dropped) continue
+      const timing = this.#timingOf(taking, i, one, time)
+      if (timing === null) continue
       if (time > newestMs) newestMs = time
       if (time < oldestMs) {
         tooOld++
@@ -150,8 +150,8 @@ export class SampleRouter {
       }
       const writeShard = this.#writeShardOf(taking, one, position)
       if (writeShard === null) continue
-      const isLate = decided === decision.late
-      const builder = writeShard.select(isLate, time < doubtfulMs)
+      const isLate = timing === 'late'
+      const builder = writeShard.select(timing, time, time < doubtfulMs)
       at[shard * 2] = offset
       at[shard * 2 + 1] = position + 1
       // A float ends the classic series of a converted histogram: it is a staleness marker, or the series has changed its type.
@@ -179,16 +179,17 @@ export class SampleRouter {
   }
 
   /**
-   * The storage's decision on a sample. One that is in order there is still late for the receiver if newer ones were sent before: from a
-   * clock that was far ahead, or from the rebuilt records of a lost log.
+   * Null if a sample was not stored. One that is in order in the storage is still late for the receiver if newer ones were sent before:
+   * from a clock that was far ahead, or from the rebuilt records of a lost log.
    */
-  #decisionOn({ decisions, isUnchecked, reader }: Taking, entry: number, series: number, timeMs: number): number {
+  #timingOf({ decisions, isUnchecked, doubtfulMs, reader }: Taking, entry: number, series: number, timeMs: number): Timing | null {
     const decided = decisions === null ? decision.stored : decisions[entry]!
-    if (decided === decision.dropped) return decided
+    if (decided === decision.dropped) return null
     const { newest } = reader.series
-    if (timeMs <= newest[series]!) return isUnchecked && timeMs === newest[series] ? decision.dropped : decision.late
+    if (timeMs <= newest[series]!) return isUnchecked && timeMs === newest[series] ? null : 'late'
     newest[series] = timeMs
-    return decided
+    if (decided === decision.stored) return 'inOrder'
+    return timeMs < doubtfulMs ? 'old' : 'late'
   }
 
   #drop(kind: SampleKind, count: number, reason: DropReason): void {
@@ -203,16 +204,16 @@ export class SampleRouter {
     const { series } = reader
     const one = (reader.announced.refs[ref] ?? 0) - 1
     if (one < 0 && !reader.announced.isWide) this.#drop('histograms', 1, 'unintentionally_dropped_series')
-    const decided = one < 0 ? decision.dropped : this.#decisionOn(taking, entry, one, timeMs)
-    if (decided === decision.dropped) return -Infinity
+    const timing = one < 0 ? null : this.#timingOf(taking, entry, one, timeMs)
+    if (timing === null) return -Infinity
     const why = filter.dropsHistogram(one, sample)
     if (why !== null && why !== 'unwanted') this.#drop('histograms', 1, why)
     // A histogram that is not wanted still ends the classic series of its predecessors.
-    const onlyEnds = why === 'unwanted' && decided !== decision.late && this.#classic?.has(one) === true
+    const onlyEnds = why === 'unwanted' && timing !== 'late' && this.#classic?.has(one) === true
     const writeShard = why === null || onlyEnds ? this.#writeShardOf(taking, one, position) : null
     if (writeShard === null) return timeMs
-    const isLate = decided === decision.late
-    const builder = writeShard.select(isLate, timeMs < doubtfulMs)
+    const isLate = timing === 'late'
+    const builder = writeShard.select(timing, timeMs, timeMs < doubtfulMs)
     this.#at[shard * 2] = offset
     this.#at[shard * 2 + 1] = position + 1
     const isConverted = filter.converts(sample)

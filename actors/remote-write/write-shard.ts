@@ -6,7 +6,7 @@
 //                                                                      │ ▲
 //                                5xx, no response, 429 if configured ──┘ │ the same request after a wait, which doubles each time
 //
-// A receiver may refuse a whole request for one sample. So the late samples of a batch follow the others in a request of their own, and a
+// A receiver may refuse a whole request for one sample. So the old and the late samples of a batch go in requests of their own, and a
 // refused request with doubtful samples is sent again in halves.
 import { base64 } from '../../src/base/bytes.ts'
 import { Cancel } from '../../src/base/cancel.ts'
@@ -22,6 +22,13 @@ import { later, type Positions } from './positions.ts'
 import { post } from './post.ts'
 import { Wake } from './wake.ts'
 
+/**
+ * The requests of a batch, in the order in which they are sent. `old` samples are far behind other series, but in order within their own,
+ * which they must stay. `late` ones are older than a sample of their series.
+ */
+const timings = ['old', 'inOrder', 'late'] as const
+export type Timing = (typeof timings)[number]
+
 type Request = Readonly<{
   body: Uint8Array
   bytes: number
@@ -29,12 +36,12 @@ type Request = Readonly<{
   counts: Readonly<Record<SampleKind, number>>
   /** The time of the newest sample. */
   newestMs: number
-  isLate: boolean
+  timing: Timing
   /** Whether there is a known reason why the receiver might refuse only some of the samples. */
   isDoubtful: boolean
 }>
 
-/** One or two requests, and the write shard's positions in the log after them. */
+/** Up to three requests, and the write shard's positions in the log after them. */
 type Batch = Readonly<{ requests: readonly Request[]; after: Positions }>
 
 /** A request that is being built. */
@@ -73,11 +80,12 @@ export class WriteShard {
   positions: Positions
   readonly #deps: WriteShardDependencies
   #queue: Batch[] = []
-  readonly #inOrder: Draft
-  #late: Draft | null = null
+  readonly #drafts: { readonly inOrder: Draft; old: Draft | null; late: Draft | null }
+  /** The time of the oldest sample in the draft `inOrder`. */
+  #inOrderFromMs = Infinity
   /** The draft that gets the next entry. */
   #selected: Draft
-  /** The number of samples and exemplars in both drafts. */
+  /** The number of samples and exemplars in all drafts. */
   #built = 0
   #builtSinceMs = 0
   #splitsLeft = splitsMax
@@ -100,7 +108,8 @@ export class WriteShard {
   constructor(deps: WriteShardDependencies, positions: Positions, isHeld = false) {
     this.#isHeld = isHeld
     this.#deps = deps
-    this.#selected = this.#inOrder = emptyDraft(deps.newBuilder())
+    this.#selected = emptyDraft(deps.newBuilder())
+    this.#drafts = { inOrder: this.#selected, old: null, late: null }
     this.positions = positions
     this.#wake = new Wake(deps.clock)
     this.#hurry = new Wake(deps.clock)
@@ -113,8 +122,12 @@ export class WriteShard {
   }
 
   /** Returns the builder for the next entry. */
-  select(isLate: boolean, isDoubtful: boolean): WriteRequestBuilder {
-    this.#selected = isLate ? (this.#late ??= emptyDraft(this.#deps.newBuilder())) : this.#inOrder
+  select(timing: Timing, timeMs: number, isDoubtful: boolean): WriteRequestBuilder {
+    // An old sample must not overtake an earlier one of its series.
+    if (timing === 'inOrder' || (timing === 'old' && timeMs > this.#inOrderFromMs)) {
+      this.#selected = this.#drafts.inOrder
+      if (timeMs < this.#inOrderFromMs) this.#inOrderFromMs = timeMs
+    } else this.#selected = this.#drafts[timing] ??= emptyDraft(this.#deps.newBuilder())
     if (isDoubtful) this.#selected.isDoubtful = true
     return this.#selected.builder
   }
@@ -150,15 +163,17 @@ export class WriteShard {
 
   #seal(): void {
     const requests: Request[] = []
-    for (const draft of [this.#inOrder, this.#late]) {
+    for (const timing of timings) {
+      const draft = this.#drafts[timing]
       if (draft === null || sum(draft.counts) === 0) continue
       const { builder, counts, newestMs, isDoubtful } = draft
       const { body, bytes, described } = builder.finish()
-      requests.push({ body, bytes, described, counts, newestMs, isDoubtful, isLate: draft === this.#late })
+      requests.push({ body, bytes, described, counts, newestMs, isDoubtful, timing })
       Object.assign(draft, emptyDraft(builder))
     }
     this.#queue.push({ requests, after: later(this.#deps.at, this.positions) })
     this.#built = 0
+    this.#inOrderFromMs = Infinity
   }
 
   async #run(): Promise<void> {
@@ -214,7 +229,7 @@ export class WriteShard {
    * @param mayRepeat the receiver may have any of the samples, because a log was lost.
    */
   async #send(request: Request, mayRepeat: boolean): Promise<boolean> {
-    const { builder } = this.#inOrder
+    const { builder } = this.#drafts.inOrder
     const { body, bytes, described, counts, newestMs } = request
     const { clock, options, metrics, logger } = this.#deps
     const { minBackoffMs, maxBackoffMs, sampleAgeLimitMs } = options.queue
@@ -266,8 +281,8 @@ export class WriteShard {
 
   /** The halves of a refused request; none if it is given up. */
   #split(request: Request, mayRepeat: boolean): Request[] {
-    if (request.isLate || !(mayRepeat || (request.isDoubtful && this.#splitsLeft > 0))) return []
-    const bodies = splitRequest(request.body, this.#inOrder.builder.version)
+    if (request.timing !== 'inOrder' || !(mayRepeat || (request.isDoubtful && this.#splitsLeft > 0))) return []
+    const bodies = splitRequest(request.body, this.#drafts.inOrder.builder.version)
     if (bodies === null) return []
     if (!mayRepeat) this.#splitsLeft--
     // The metadata has already been counted.
@@ -290,7 +305,7 @@ export class WriteShard {
 
   /** Must be called after the write shard has ended: its unsent entries are no longer counted as pending. */
   forget(): void {
-    for (const unsent of [...this.#queue.flatMap(({ requests }) => requests), this.#inOrder, this.#late])
+    for (const unsent of [...this.#queue.flatMap(({ requests }) => requests), ...Object.values(this.#drafts)])
       if (unsent !== null) this.#uncount(unsent.counts)
   }
 

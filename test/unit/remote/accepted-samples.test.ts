@@ -25,6 +25,9 @@ it.each([
   [{}, [hourMs + 1, hourMs, 5, 5, 6], [hourMs, 5]],
   [{ windowMs: 2 * hourMs }, [5, 2 * hourMs + 1, 2 * hourMs, 6, 6], [5, 2 * hourMs, 6]],
   [{ isAgent: true }, [9 * hourMs], [9 * hourMs]],
+  // A backlog arrives in order, although only its first part is late for the storage.
+  [{ windowMs: 3 * hourMs }, [2 * hourMs, hourMs + 1, hourMs, 5], [2 * hourMs, hourMs + 1, hourMs, 5]],
+  [{ isAgent: true }, [2 * hourMs, 5], [2 * hourMs, 5]],
   [{ isAgent: true }, [5, 5, 6], [5]],
   [{ isAgent: true, windowMs: 10 }, [100, 110, 109], [100, 109]],
 ])('a storage with %j and samples of the ages %j', async (storage, agesMs, expected) => {
@@ -50,6 +53,49 @@ it.each([
   await world.stop()
   expect(world.requests).toBe(requests)
 })
+
+it('a series that falls behind by more than an hour stays in order', async () => {
+  const world = sending({}, { isAgent: true })
+  await world.apply({ url, queue_config: { batch_send_deadline: '1m' } })
+  const oldMs = world.clock.nowMs() - hourMs
+  world.builder.announce(1, labelBytes(['__name__', 'other']))
+  for (const value of [1, 2, 3, 4]) {
+    world.builder.add(1, oldMs + value, value)
+    await world.append(0)
+  }
+  await world.stop()
+  expect(world.values('other')).toEqual([1, 2, 3, 4])
+})
+
+it('a refused backlog does not cost the late samples of other series', async () => {
+  const world = Object.assign(sending({}, { windowMs: 3 * hourMs }), { refused: 'other' })
+  await world.apply({ url })
+  await world.append(1)
+  world.builder.announce(1, labelBytes(['__name__', 'other']))
+  world.builder.add(1, world.clock.nowMs() - 2 * hourMs, 0)
+  world.builder.add(0, world.clock.nowMs() - 60_000, 2)
+  await world.append(3)
+  await world.stop()
+  expect(world.values()).toEqual([1, 3, 2])
+})
+
+it('splits are limited while the receiver refuses everything, and resume when it accepts samples', async () => {
+  const world = Object.assign(sending(unknown), { refused: 'other' })
+  await world.apply({ url, queue_config: { max_samples_per_send: 10_000, max_shards: 1 }, metadata_config: { send: false } })
+  world.builder.announce(1, labelBytes(['__name__', 'other']))
+  const requestsFor = async (ref: number, samples: number): Promise<number> => {
+    world.requests = 0
+    for (let i = samples; i > 0; i--) world.builder.add(ref, world.clock.nowMs() - i, i)
+    await world.append(0)
+    await world.clock.advance(600_000)
+    return world.requests
+  }
+  expect(await requestsFor(1, 9_000)).toBe(1 + 2 * 8_192)
+  expect(await requestsFor(1, 100)).toBe(1 + 2 * 8)
+  expect(await requestsFor(0, 100)).toBe(1)
+  expect(await requestsFor(1, 100)).toBe(1 + 2 * 100)
+  await world.stop()
+}, 60_000)
 
 it('sends neither a rejected histogram nor a repeated exemplar', async () => {
   const world = sending()
