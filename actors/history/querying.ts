@@ -227,7 +227,7 @@ function timesOf({ identity, sources, unlisted }: HistoryStatus, scope: ReadScop
 
 function timesOfRule(leaf: Leaf, status: HistoryStatus, scope: ReadScope): readonly TimeRange[] {
   const matchers = compileMatchers(leaf.matchers)
-  const isRead = ({ labels }: SourceExtent): boolean => isReadByRule(labels, matchers, status.identity.externalLabels)
+  const isRead = ({ labels }: SourceExtent): boolean => isReadByRule(labels, matchers, status.identity)
   return timesOf({ ...status, sources: status.sources.filter(isRead), unlisted: status.unlisted.filter(isRead) }, scope).always
 }
 

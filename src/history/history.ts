@@ -202,14 +202,14 @@ export class History {
   /** Writes a shard's samples as a block, without those that this server has deleted. Throws as the bucket and the disk do. */
   extract(request: BucketExtraction): Promise<void> {
     const labels = this.#identity.externalLabels
-    const deletions = [...this.#catalog.deletions.filter(({ owner }) => labelsEqual(owner, labels)), ...this.#deletions]
+    const deletions = [...this.#catalog.deletions.filter(({ owner }) => labelsEqual(owner, labels)), ...this.#owned(this.#deletions)]
     return extractShard(request, { ...this.#deps, catalog: this.#catalog, open: (block) => this.#reader.open(block), labels, deletions })
   }
 
   /** Applies the storage's deletions to all further reads. */
   hide(deletions: readonly Deletion[]): void {
-    this.#deletions = this.#owned(deletions)
-    this.#reader.deletions = [...this.#catalog.deletions, ...this.#unlistedDeletions()]
+    this.#deletions = deletions
+    this.#reader.deletions = [...this.#catalog.deletions, ...this.#owned(this.#unlistedDeletions())]
   }
 
   /** Writes those of the storage's renames and deletions to the bucket that it lacks. Throws as the bucket does. */
@@ -220,11 +220,11 @@ export class History {
     }
     for (const deletion of this.#unlistedDeletions()) {
       await putDeletion(this.#bucket, deletion)
-      this.#catalog = { ...this.#catalog, deletions: [...this.#catalog.deletions, deletion] }
+      this.#catalog = { ...this.#catalog, deletions: [...this.#catalog.deletions, ...this.#owned([deletion])] }
     }
   }
 
-  /** The storage may have had other labels when it applied these. */
+  /** The storage may have had other labels when it applied these. The bucket gets those, as the present ones may be a mistake. */
   #owned(deletions: readonly Deletion[]): Deletion[] {
     return deletions.map((deletion) => ({ ...deletion, owner: this.#identity.externalLabels }))
   }
@@ -255,6 +255,8 @@ export class History {
     this.#reader.identity = identity
     this.#recordLabels('reload')
     this.#use(this.#listed)
+    // The next start must not take the old labels for those of another server
+    if (this.#listedMs !== null) this.#saveCatalog()
     this.#deps.listed?.(this.status())
   }
 

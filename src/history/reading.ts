@@ -216,7 +216,7 @@ export class Reading {
   }
 
   #matchersFor(source: Source, matchers: readonly CompiledMatcher[]): CompiledMatcher[] | null {
-    const isRead = this.scope.isRule !== true || isReadByRule(source.labels, matchers, this.#view.identity.externalLabels)
+    const isRead = this.scope.isRule !== true || isReadByRule(source.labels, matchers, this.#view.identity)
     return isRead ? matchersFor(source, matchers) : null
   }
 

@@ -20,7 +20,7 @@ export function renamed(catalog: Catalog, own: Labels = [], trusts: (labels: Lab
       const renames = renamesOf(labels, catalog)
       const isDenied = ({ kind, to, atMs }: Rename): boolean =>
         renames.some((one) => one.kind === 'copy' && presentOf(one.to) === presentOf(to) && (kind !== 'same' || one.atMs >= atMs))
-      const valid = renames.filter((rename) => !isDenied(rename))
+      const valid = renames.filter((rename) => rename.kind !== 'occupied' && !isDenied(rename))
       const chosen = valid.findLast(({ kind }) => kind === 'same') ?? valid.findLast(({ to }) => trusts(presentOf(to)))
       if (chosen !== undefined) present.set(labels, presentOf(chosen.to))
     }
@@ -40,13 +40,15 @@ export function renamed(catalog: Catalog, own: Labels = [], trusts: (labels: Lab
   }
 }
 
-/** The renames of these labels since a server last took them, oldest first; none if they were used after the last one. */
+/** The renames of these labels since a server last took them, oldest first, without those after which they were still used. */
 function renamesOf(labels: Labels, { renames, entries, deletions }: Catalog): Rename[] {
   const takenMs = largest(renames.filter(({ to, kind }) => kind !== 'copy' && labelsEqual(to, labels)).map(({ atMs }) => atMs))
   const found = renames.filter(({ from, atMs }) => atMs > takenMs && labelsEqual(from, labels)).sort((a, b) => a.atMs - b.atMs)
-  const untilMs = largest(found.flatMap((rename) => (rename.kind === 'copy' ? [] : [rename.untilMs])))
-  const isInUse =
-    entries.some(({ block }) => block.labels === labels && block.maxTime > untilMs) ||
-    deletions.some(({ owner, id }) => labelsEqual(owner, labels) && ulidTimeMs(id) > untilMs)
-  return isInUse ? [] : found
+  const usedMs = largest([
+    ...entries.flatMap(({ block }) => (block.labels === labels ? [block.maxTime] : [])),
+    ...deletions.flatMap(({ owner, id }) => (labelsEqual(owner, labels) ? [ulidTimeMs(id)] : [])),
+  ])
+  // The nodes of a hive record one rename at different times. A later one to other labels must not revive that of a copy.
+  const lasting = found.filter(({ kind, untilMs }) => kind !== 'copy' && untilMs >= usedMs)
+  return found.filter(({ kind, to }) => kind === 'copy' || lasting.some((one) => labelsEqual(one.to, to)))
 }

@@ -11,7 +11,8 @@ import { labelPairs, printLabels, type Labels } from '../model/labels.ts'
 import { ulidFrom } from '../tsdb/block/ulid.ts'
 import { uploadOf, type Bucket } from './buckets/bucket.ts'
 
-const kinds = ['same', 'copy', 'unconfirmed'] as const
+/** `occupied`: another server had blocks with the new labels. This is usually a mistake, so neither blocks nor deletions move. */
+const kinds = ['same', 'copy', 'unconfirmed', 'occupied'] as const
 /** `untilMs`: the server has uploaded no later samples with the old labels. */
 export type Rename = Readonly<{ from: Labels; to: Labels; kind: (typeof kinds)[number]; atMs: number; untilMs: number }>
 

@@ -86,12 +86,14 @@ export function matchersFor({ kind, labels, group }: Source, matchers: readonly 
  * Whether the selector of a rule reads a server's blocks. For another server, it must test an external label in which the two differ.
  * A matcher that also accepts this server and a missing label, such as `env!="test"`, only filters this server's series.
  */
-export function isReadByRule(labels: Labels, matchers: readonly CompiledMatcher[], own: Labels): boolean {
+export function isReadByRule(labels: Labels, matchers: readonly CompiledMatcher[], identity: HistoryIdentity): boolean {
+  const own = identity.externalLabels
   const asks = (matcher: CompiledMatcher): boolean => {
     const [value, ownValue] = [labelValue(labels, matcher.name), labelValue(own, matcher.name)]
     return value !== '' && value !== ownValue && matcher.matches(value) && !(matcher.matches('') && matcher.matches(ownValue))
   }
-  return labelsEqual(labels, own) || matchers.some(asks)
+  // Thanos' compactor may merge the blocks of replicas, and then removes their replica labels
+  return labelsEqual(labels, own) || labelsEqual(labels, withoutLabels(own, new Set(identity.replicaLabels))) || matchers.some(asks)
 }
 
 /** Labels of the source win over those of the series, as in Thanos. */

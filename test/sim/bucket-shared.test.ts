@@ -34,6 +34,17 @@ describe('rules', () => {
     expect(String(await eu.ruleCount('a{cluster="us"}').catch(String))).toContain('the bucket is away')
   })
 
+  it('read the blocks from which a compactor has removed the replica label', async () => {
+    const pair = await Scraped.server()
+    await pair.scrape(3)
+    const store = pair.store.sharedWith({ cluster: 'eu', replica: 'a' }, ['--query.replica-label=replica'])
+    const server = await Scraped.server(store, {}, pair.nowMs)
+    await server.scrape(0.5)
+    const [all] = await server.count()
+    expect(all).toBeGreaterThan(server.written)
+    expect(await server.ruleCount()).toEqual([all])
+  })
+
   it('read all servers with a flag', async () => {
     const { eu, ofUs } = await shared(['--history.rules-read-other-servers'])
     expect(await eu.ruleCount()).toEqual([16 + ofUs])
@@ -111,6 +122,33 @@ describe('new external labels', () => {
     expect([await original.ruleCount('b'), await copy.problems()]).toEqual([[original.written], []])
     expect((await copy.count('b{cluster="eu",env=""}'))[0]).toBeGreaterThanOrEqual(16)
     expect((await original.count('a{env="prod"}'))[0]).toBeGreaterThanOrEqual(8)
+  })
+
+  it('of an original do not give its blocks and deletions to an earlier copy', async () => {
+    const original = await aged()
+    const copy = await Scraped.server(original.store.sharedWith(to), {}, original.nowMs)
+    await copy.system.rollBack(original.node.disk.copy(seededRng(1)))
+    await original.scrape(3)
+    await original.delete('b')
+    await copy.scrape(3)
+    const [before] = await copy.ruleCount('b')
+    await restart(original, { cluster: 'europe' })
+    await original.scrape(0.5)
+    await copy.scrape(0.5)
+    expect([await copy.ruleCount('a'), await copy.ruleCount('b'), await copy.problems()]).toEqual([[before + 2], [before + 2], []])
+  })
+
+  it.each([from, to])('that belong to another server take no deletions there, and no blocks on to %j', async (corrected) => {
+    const us = await aged(Object.assign(newStore(), { labels: { cluster: 'us' } }))
+    const eu = await aged(us.store.sharedWith(from))
+    await eu.delete('b')
+    await reloadLabels(eu.system, us.store.labels)
+    await eu.scrape(0.25)
+    await us.scrape(0.25)
+    await reloadLabels(eu.system, corrected)
+    await eu.scrape(0.25)
+    expect([await us.ruleCount('b'), await eu.ruleCount('b'), await eu.problems()]).toEqual([[us.written], [2], []])
+    expect(await eu.ruleCount()).toEqual([eu.written])
   })
 
   it('of both servers of a pair keep them partners', async () => {
