@@ -105,7 +105,7 @@ it('a scrape that is appended in steps appears with its last step', async () => 
   const { world, appender, readers } = await loneNode(2)
   const batch = batchOf(labelsOf(1, 33_000).map((labels) => appender.open(labels)), world.clock.nowMs(), () => 1) // prettier-ignore
   const appends = []
-  const steps = appendSteps(appender.lingering(), { batch: () => batch }, appends)
+  const steps = appendSteps(appender.lingering(), batch, appends)
   for (const expected of [0, 2]) {
     steps.next()
     await world.run(Promise.all(appends))
