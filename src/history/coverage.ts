@@ -94,14 +94,21 @@ export type Observation = Readonly<{
 export function uncoveredBy(coverage: Coverage, local: readonly LocalBlock[], bucket: readonly BucketBlock[]): TimeRange[] {
   const untilMs = Math.max(coverage.uploadedUntilMs, largest(bucket.map(({ maxTime }) => maxTime)))
   const { lost } = splitSources(coverage, local)
-  return intersection([...coverage.uncovered, ...unreplaced(lost, local), ...unknownIn(bucket, coverage)], before(untilMs))
+  // Another node may have replaced a damaged block since this one listed the bucket
+  const current = bucket.filter((block) => block.state !== 'damaged' || difference([rangeOf(block)], coverage.expected ?? []).length > 0)
+  return intersection([...coverage.uncovered, ...unreplaced(lost, local), ...unknownIn(current, coverage)], before(untilMs))
 }
 
-/** The times at which the bucket has lost a block that has not been uploaded again. Without a record of its blocks, each gap may be one. */
-export function lostBy({ expected, lost = [], uploadedUntilMs }: Coverage, bucket: readonly BucketBlock[]): TimeRange[] {
-  if (expected !== undefined) return union([...lost, ...lostTimes(expected, bucket)])
+/** The times at which the bucket has lost a block that has not been uploaded again. */
+export function knownLosses({ expected = [], lost = [] }: Coverage, bucket: readonly BucketBlock[]): TimeRange[] {
+  return union([...lost, ...lostTimes(expected, bucket)])
+}
+
+/** The times at which it may have lost one. Without a record of its blocks, that is each gap. */
+export function lostBy(coverage: Coverage, bucket: readonly BucketBlock[]): TimeRange[] {
+  if (coverage.expected !== undefined) return knownLosses(coverage, bucket)
   const { damaged = [], intact = [], marked = [] } = Object.groupBy(bucket, ({ state }) => state)
-  return union([...damaged.map(rangeOf), ...difference(before(uploadedUntilMs), [...intact, ...marked].map(rangeOf))])
+  return union([...damaged.map(rangeOf), ...difference(before(coverage.uploadedUntilMs), [...intact, ...marked].map(rangeOf))])
 }
 
 /** Notes all changes of both sides. Returns the same record if there are none. */
@@ -117,11 +124,12 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
   const deleted = deletions.length === coverage.deletions ? [] : intersection(coverage.uncovered, deletions)
   const stored = union([heads, ...uncut, ...local.map(rangeOf)])
   const lostInBucket = intersection(lostBy(coverage, bucket), stored)
+  const unknown = unknownIn(bucket, coverage)
   const pending = [
     ...settled.filter(({ key }) => !noted.has(key)),
     ...coverage.pending,
     ...added.map(timeOf),
-    ...difference([...lost.map(timeOf), ...unknownIn(bucket, coverage), ...deleted], before(leavingUntilMs)),
+    ...difference([...lost.map(timeOf), ...unknown, ...deleted], before(leavingUntilMs)),
     ...intersection([heads], [{ startMs: coverage.headsUntilMs, endMs: headsUntilMs - 1 }]),
     ...lostInBucket,
   ]
@@ -134,7 +142,7 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
     bucketSources: [...new Set(bucket.flatMap(({ sources }) => [...sources]))].sort((a, b) => a - b),
     uploadedUntilMs,
     headsUntilMs,
-    uncovered: intersection([...uncoveredBy(coverage, local, bucket), ...expired, ...headLosses], bucket.map(rangeOf)),
+    uncovered: intersection([...uncoveredBy(coverage, local, bucket), ...unknown, ...expired, ...headLosses], bucket.map(rangeOf)),
     pending: intersection(pending, stored),
     expected: expectedOf(bucket).filter((block) => touches(stored, block)),
     lost: lostInBucket,

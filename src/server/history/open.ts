@@ -3,7 +3,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes } from '../../base/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
-import { lostBy } from '../../history/coverage.ts'
+import { knownLosses } from '../../history/coverage.ts'
 import type { HistoryStatus } from '../../history/history.ts'
 import type { HistoryRetention } from '../../history/downsampling/resolutions.ts'
 import { pageCacheBytesDefault } from '../../history/reader.ts'
@@ -266,7 +266,9 @@ function bucketLosses({ ownBlocks, trouble }: HistoryStatus, { coverage }: Histo
     ...ownBlocks.flatMap(({ ulid, state }) =>
       state === 'damaged' ? [`block ${ulid} in the bucket is damaged: restore it, or mark it for deletion`] : [],
     ),
-    ...lostBy(coverage, ownBlocks).map((range) => `the bucket has lost samples ${printSpan(range)}: the local ones are uploaded again`),
+    ...knownLosses(coverage, ownBlocks).map(
+      (range) => `the bucket has lost samples ${printSpan(range)}: the local ones are uploaded again`,
+    ),
   ]
 }
 
