@@ -23,7 +23,8 @@ async function paged(names) {
   const world = new HiveWorld(seededRng(1), { shards: 2, chunkRangeMs: 7_200_000, configuration, isEmbedded: true })
   onTestFinished(() => world.end())
   calm(world)
-  const [host, pages] = [{ broken: 1 }, []]
+  const host = { broken: 1 }
+  const pages: string[] = []
   world.network.serve('h0', () => ({
     status: 200,
     headers: { 'content-type': 'text/plain' },
