@@ -32,8 +32,8 @@ export function timeZone(name: string): TimeZone | null {
 
 let machineZone: TimeZone | null = null
 
-/** Replaces the runtime's local zone for this thread. */
-export function setLocalZone(zone: TimeZone): void {
+/** Replaces the runtime's local zone for this thread; null restores it. */
+export function setLocalZone(zone: TimeZone | null): void {
   machineZone = zone
 }
 

@@ -21,6 +21,9 @@ export class Pager {
   incidents: Incident[] = []
   notifications: Notification[] = []
   #server: Exporter
+  /** The groups whose last notification lacked some of their open incidents. */
+  readonly #incomplete = new Set<string>()
+  #mayComplete = new Set<string>()
 
   static async start(): Promise<Pager> {
     const pager = new Pager()
@@ -45,12 +48,18 @@ export class Pager {
     return this.notifications.map(({ line }) => `${line}\n`).join('')
   }
 
+  /** The nodes of a 0.3.0 hive each notified of their own part of a group. The first message with the whole group is then news. */
+  expectCompletions(): void {
+    this.#mayComplete = new Set(this.#incomplete)
+  }
+
   stop(): Promise<void> {
     return this.#server.stop()
   }
 
   #receive({ receiver, groupKey, status, alerts, externalURL: sender }): void {
-    let isDuplicate = true
+    const group = `${receiver} ${groupKey}`
+    let isDuplicate = !this.#mayComplete.delete(group)
     for (const { labels, status } of alerts) {
       const alert = printLabels(labels)
       const open = this.open.find((one) => one.receiver === receiver && one.groupKey === groupKey && one.alert === alert)
@@ -59,6 +68,9 @@ export class Pager {
       if (open === undefined) this.incidents.push({ receiver, groupKey, alert, isOpen: true })
       else open.isOpen = false
     }
+    const openCount = this.open.filter((one) => one.receiver === receiver && one.groupKey === groupKey).length
+    if (alerts.filter((alert) => alert.status === 'firing').length < openCount) this.#incomplete.add(group)
+    else this.#incomplete.delete(group)
     const content = alerts.map(printAlert).join(', ')
     const line = `${new Date().toISOString()} ${sender} to ${receiver} ${groupKey}: ${content}`
     this.notifications.push({ sender, status, isDuplicate, line })

@@ -64,6 +64,7 @@ export class Twin {
   forgetMistakesOfRelease(): void {
     this.pager.incidents = this.pager.open
     this.#openedByRelease = new Set(this.pager.open)
+    this.pager.expectCompletions()
     this.#judged = this.pager.notifications.length
   }
 

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { setLocalZone } from '../../../src/base/time-zone.ts'
 import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
 import { alertTemplateData, labelsMap, parseAlertTemplate, templateValue } from '../../../src/template/alert-template.ts'
 import { defaultExpandLimits, expand, expandNow } from '../../../src/template/expand.ts'
@@ -101,6 +102,8 @@ it('months and weekdays can also be used as their names', async () => {
 })
 
 it('.Local is the time zone of the machine', async () => {
+  // A tool in an earlier test may have loaded the zone's file
+  setLocalZone(null)
   const options = { ...new Intl.DateTimeFormat().resolvedOptions(), timeZone: 'Asia/Tokyo' }
   const machine = vi.spyOn(Intl.DateTimeFormat.prototype, 'resolvedOptions').mockReturnValue(options)
   onTestFinished(() => machine.mockRestore())
