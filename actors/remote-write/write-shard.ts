@@ -7,7 +7,7 @@
 //                                5xx, no response, 429 if configured ──┘ │ the same request after a wait, which doubles each time
 //
 // A receiver may refuse a whole request for one sample. So the old and the late samples of a batch go in requests of their own, and a
-// refused request with doubtful samples is sent again in halves.
+// refused request with such samples, or doubtful ones, is sent again in halves.
 import { base64 } from '../../src/base/bytes.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -48,10 +48,11 @@ type Batch = Readonly<{ requests: readonly Request[]; after: Positions }>
 type Draft = { readonly builder: WriteRequestBuilder; counts: Record<SampleKind, number>; newestMs: number; isDoubtful: boolean }
 
 /**
- * A receiver may refuse a whole backlog, which must not take a request for each sample. So splits are limited: the allowance grows by
- * `splitsPerBatch`, and by each sample that is accepted, up to `splitsMax`.
+ * A receiver may refuse a whole backlog, which must not take a request for each sample. So each timing has an allowance of splits, which
+ * grows by each sample that is accepted, up to `splitsMax`. That for samples in order also grows by `splitsPerBatch`. The others start
+ * small, because many receivers accept no old or late sample at all.
  */
-const [splitsMax, splitsPerBatch] = [8_192, 8]
+const [splitsMax, splitsPerBatch, lateSplitsAtStart] = [8_192, 8, 32]
 /** The statuses with which receivers refuse samples. Thanos uses the second. */
 const sampleRefusals = [400, 409]
 
@@ -88,7 +89,7 @@ export class WriteShard {
   /** The number of samples and exemplars in all drafts. */
   #built = 0
   #builtSinceMs = 0
-  #splitsLeft = splitsMax
+  readonly #splitsLeft: Record<Timing, number> = { old: lateSplitsAtStart, inOrder: splitsMax, late: lateSplitsAtStart }
   /** The number of samples and exemplars in the queue and in the request that is being built. */
   pending = 0
   readonly #wake: Wake
@@ -128,7 +129,7 @@ export class WriteShard {
       this.#selected = this.#drafts.inOrder
       if (timeMs < this.#inOrderFromMs) this.#inOrderFromMs = timeMs
     } else this.#selected = this.#drafts[timing] ??= emptyDraft(this.#deps.newBuilder())
-    if (isDoubtful) this.#selected.isDoubtful = true
+    if (isDoubtful || timing !== 'inOrder') this.#selected.isDoubtful = true
     return this.#selected.builder
   }
 
@@ -195,7 +196,7 @@ export class WriteShard {
       const { requests, after } = this.#queue[0]!
       this.sendingTo = after
       if (!(await this.#mayBegin())) return
-      this.#splitsLeft = Math.min(splitsMax, this.#splitsLeft + splitsPerBatch)
+      this.#allowSplits('inOrder', splitsPerBatch)
       const mayRepeat = this.positions[0]! <= (this.#deps.log.repeatedUntil ?? 0)
       for (const request of requests) if (!(await this.#send(request, mayRepeat))) return
       this.#queue.shift()
@@ -250,7 +251,7 @@ export class WriteShard {
         logger.debug({ err: outcome.why, request: base64(body) }, 'Failed to send remote write request')
       }
       if (outcome.kind === 'taken') {
-        this.#splitsLeft += sum(counts)
+        this.#allowSplits(request.timing, sum(counts))
         metrics.succeeded(counts, newestMs, tookMs)
         return true
       }
@@ -279,12 +280,18 @@ export class WriteShard {
     return false
   }
 
+  #allowSplits(timing: Timing, count: number): void {
+    this.#splitsLeft[timing] = Math.min(splitsMax, this.#splitsLeft[timing] + count)
+  }
+
   /** The halves of a refused request; none if it is given up. */
   #split(request: Request, mayRepeat: boolean): Request[] {
-    if (request.timing !== 'inOrder' || !(mayRepeat || (request.isDoubtful && this.#splitsLeft > 0))) return []
+    const { timing, isDoubtful } = request
+    const isUnlimited = mayRepeat && timing === 'inOrder'
+    if (!isUnlimited && !(isDoubtful && this.#splitsLeft[timing] > 0)) return []
     const bodies = splitRequest(request.body, this.#drafts.inOrder.builder.version)
     if (bodies === null) return []
-    if (!mayRepeat) this.#splitsLeft--
+    if (!isUnlimited) this.#splitsLeft[timing]--
     // The metadata has already been counted.
     const described = new Uint32Array(request.described.length)
     return bodies.map((body, i) => ({ ...request, body, bytes: request.bytes >> 1, described, counts: halfOf(request.counts, i) }))

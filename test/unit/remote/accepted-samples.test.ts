@@ -79,6 +79,32 @@ it('a refused backlog does not cost the late samples of other series', async () 
   expect(world.values()).toEqual([1, 3, 2])
 })
 
+it.each([
+  ['late', 60_000],
+  ['old', 2 * hourMs],
+])('a refused %s sample costs no other one, but a receiver that takes none is not asked for each', async (timing, ageMs) => {
+  const world = sending({}, { windowMs: 3 * hourMs })
+  await world.apply({ url, queue_config: { max_shards: 1 }, metadata_config: { send: false } })
+  for (const [ref, name] of [[1, 'bad'], [2, 'good']]) {
+    world.builder.announce(ref, labelBytes(['__name__', name]))
+    if (timing === 'late') world.builder.add(ref, world.clock.nowMs(), 0)
+  } // prettier-ignore
+  await world.append(0)
+  world.refused = 'bad'
+  const requestsFor = async (refs: number[]): Promise<number> => {
+    world.requests = 0
+    refs.forEach((ref, i) => world.builder.add(ref, startMs++, i + 1))
+    await world.append(0)
+    return world.requests - 1
+  }
+  let startMs = world.clock.nowMs() - ageMs
+  await requestsFor([2, 2, 1, 2, 2])
+  expect(world.values('good').filter(Boolean)).toEqual([1, 2, 4, 5])
+  expect(await requestsFor(Array(100).fill(1))).toBeLessThan(80)
+  expect(await requestsFor(Array(100).fill(1))).toBe(1)
+  await world.stop()
+})
+
 it('splits are limited while the receiver refuses everything, and resume when it accepts samples', async () => {
   const world = Object.assign(sending(unknown), { refused: 'other' })
   await world.apply({ url, queue_config: { max_samples_per_send: 10_000, max_shards: 1 }, metadata_config: { send: false } })
