@@ -25,7 +25,7 @@ export interface WriteRequestBuilder {
   labelsOf(series: SeriesForm): Labels
   /** `low` and `high` are the bits of the value, which distinguish stale markers from other NaNs. */
   sample(series: SeriesForm, timeMs: number, low: number, high: number): void
-  /** Adds a float, given by its bits, or a histogram, together with exemplars, because receivers reject series that have only exemplars. */
+  /** Adds a float, given by its bits, or a histogram, together with exemplars, because version 2 forbids series that have only exemplars. */
   sampleWith(
     series: SeriesForm,
     timeMs: number,
@@ -150,10 +150,17 @@ export class WriteRequestV1 implements WriteRequestBuilder {
     exemplars: readonly SentExemplar[],
   ): void {
     const out = this.#out
+    // Prometheus reads the exemplars of an entry before its histograms, and drops those of a series that does not exist yet.
+    if ('schema' in value) {
+      out.message(1, () => {
+        copy(out, series)
+        out.message(4, () => putHistogram(out, value, timeMs))
+      })
+      if (exemplars.length === 0) return
+    }
     out.message(1, () => {
       copy(out, series)
-      if ('schema' in value) out.message(4, () => putHistogram(out, value, timeMs))
-      else putSample(out, timeMs, ...value)
+      if (!('schema' in value)) putSample(out, timeMs, ...value)
       for (const exemplar of exemplars) {
         out.message(3, () => {
           out.raw(this.form(exemplar.labels))

@@ -1,6 +1,7 @@
 // What a sender builds is what a receiver reads, in both versions.
 import { expect, it } from 'vitest'
 import { WriteRequestV1, WriteRequestV2 } from '../../../protocols/remote/write-request.ts'
+import { splitRequest } from '../../../protocols/remote/split-request.ts'
 import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
@@ -50,6 +51,17 @@ it.each([
     expect(batch.histograms).toEqual([expect.objectContaining({ timeMs: at, histogram })])
     expect(batch.exemplars).toEqual([expect.objectContaining({ labels: ['trace', 'ü1'], value: -7, timeMs: at })])
   }
+})
+
+it('version 1 has the exemplars of a histogram in the next entry, where Prometheus finds their series', async () => {
+  const builder = new WriteRequestV1()
+  const { receiver, appender } = openReceiver()
+  const bytes = builder.form(['__name__', 'latency']).slice()
+  const series = { bytes, view: new DataView(bytes.buffer), start: 0, end: bytes.length }
+  builder.sampleWith(series, timeMs, histogram, [{ labels: ['trace', '1'], value: 7, timeMs }])
+  for (const entry of splitRequest(builder.finish().body, builder.version)) await receiver.receive('prometheus.WriteRequest', entry)
+  expect(appender.batches.map(({ histograms = [] }) => histograms.length)).toEqual([1, 0])
+  expect(appender.batches.map(({ exemplars = [] }) => exemplars.length)).toEqual([0, 1])
 })
 
 it('version 2 says when counters began', async () => {
