@@ -7,16 +7,17 @@ import type { WriteColumns } from './write-columns.ts'
 
 export class StartZeros {
   /**
-   * Zeros before the first sample of their series in the request.
+   * Zeros that are older than all preceding samples of the request, which is the usual case.
    * They are appended first and separately, because it is normal that the storage rejects them.
    */
   readonly #first = { handles: [] as number[], times: [] as number[], histograms: [] as HistogramSample[] }
-  /** The number of zeros where a series restarted between two samples of the request. They are written among the samples. */
+  /** The number of other zeros. Each is written directly before its sample. */
   between = 0
   histogramsBetween = 0
-  readonly #timesBetween = new Map<number, Set<number>>()
   /** The time of each series' newest sample in the request. */
   readonly #newest = new Map<number, number>()
+  /** The time of the oldest sample in the request. */
+  #oldestMs = Infinity
 
   clear(): void {
     this.#first.handles.length = 0
@@ -24,47 +25,47 @@ export class StartZeros {
     this.#first.histograms = []
     this.between = 0
     this.histogramsBetween = 0
-    this.#timesBetween.clear()
+    this.#oldestMs = Infinity
     this.#newest.clear()
   }
 
-  #noteBetween(handle: number, timeMs: number): void {
-    this.#timesBetween.set(handle, (this.#timesBetween.get(handle) ?? new Set<number>()).add(timeMs))
+  /** Notes a sample, and returns where its zero belongs; null if it has none. */
+  #place(handle: number, startMs: number, timeMs: number): 'first' | 'between' | null {
+    if (timeMs === 0) return null
+    const newestMs = this.#newest.get(handle) ?? -Infinity
+    this.#newest.set(handle, timeMs)
+    this.#oldestMs = Math.min(this.#oldestMs, timeMs)
+    if (startMs === 0 || startMs >= timeMs || startMs <= newestMs) return null
+    // A series has a handle for each order of its labels, so any preceding sample may be its own, which the zero must not overtake
+    return startMs < this.#oldestMs ? 'first' : 'between'
   }
 
   /** Must be called before a sample is added. `startMs` is 0 if unknown. */
   before(columns: WriteColumns, handle: number, startMs: number, timeMs: number): void {
-    if (timeMs === 0) return
-    if (startMs !== 0 && startMs < timeMs) {
-      const newest = this.#newest.get(handle)
-      if (newest === undefined) {
-        this.#first.handles.push(handle)
-        this.#first.times.push(startMs)
-      } else if (startMs > newest) {
-        this.between++
-        this.#noteBetween(handle, startMs)
-        columns.add(handle, startMs, 0)
-      }
+    const place = this.#place(handle, startMs, timeMs)
+    if (place === 'first') {
+      this.#first.handles.push(handle)
+      this.#first.times.push(startMs)
+    } else if (place === 'between') {
+      this.between++
+      columns.add(handle, startMs, 0)
+      columns.markZero(handle, startMs)
     }
-    this.#newest.set(handle, timeMs)
   }
 
   /** The same for the native histogram that was added last. Called after adding. */
-  beforeLastHistogram({ histograms }: WriteColumns): void {
-    const last = histograms.at(-1)!
-    const { handle, timeMs, startTimeMs = 0, histogram } = last
-    if (timeMs === 0) return
-    if (startTimeMs !== 0 && startTimeMs < timeMs) {
-      const zero = { handle, timeMs: startTimeMs, histogram: emptyHistogram(histogram) }
-      const newest = this.#newest.get(handle)
-      if (newest === undefined) this.#first.histograms.push(zero)
-      else if (startTimeMs > newest) {
-        this.histogramsBetween++
-        this.#noteBetween(handle, startTimeMs)
-        histograms.splice(-1, 0, zero)
-      }
+  beforeLastHistogram(columns: WriteColumns): void {
+    const { histograms } = columns
+    const { handle, timeMs, startTimeMs = 0, histogram } = histograms.at(-1)!
+    const place = this.#place(handle, startTimeMs, timeMs)
+    if (place === null) return
+    const zero = { handle, timeMs: startTimeMs, histogram: emptyHistogram(histogram) }
+    if (place === 'first') this.#first.histograms.push(zero)
+    else {
+      this.histogramsBetween++
+      histograms.splice(-1, 0, zero)
+      columns.markZero(handle, startTimeMs)
     }
-    this.#newest.set(handle, timeMs)
   }
 
   /** Appends the zeros, then the samples. Returns the result for the samples only, null if there are none. */
@@ -84,9 +85,7 @@ export class StartZeros {
             origin: origin.synthetic,
             ...(histograms.length > 0 && { histograms }),
           })
-    const samples = columns.isEmpty
-      ? null
-      : appender.append({ ...columns.batch(), ...(this.#timesBetween.size > 0 && { zeros: this.#timesBetween }) })
+    const samples = columns.isEmpty ? null : appender.append(columns.batch())
     return (await Promise.all([samples, zeros]))[0]
   }
 }

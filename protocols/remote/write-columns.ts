@@ -14,6 +14,8 @@ export class WriteColumns {
   startTimes: Float64Array | null = null
   histograms: HistogramSample[] = []
   exemplars: ExemplarSample[] = []
+  /** See `SampleBatch.zeros`. */
+  zeros: SampleBatch['zeros']
   #areEndedTaken = false
 
   constructor(capacity = 4096) {
@@ -34,6 +36,7 @@ export class WriteColumns {
     this.#areEndedTaken = false
     this.length = 0
     this.startTimes = null
+    this.zeros = undefined
     if (this.histograms.length > 0) this.histograms = []
     if (this.exemplars.length > 0) this.exemplars = []
     // memory for a huge request is not kept
@@ -64,6 +67,10 @@ export class WriteColumns {
     this.startTimes ??= new Float64Array(this.handles.length)
     this.startTimes[this.length - 1] = startTimeMs
   }
+  markZero(handle: number, timeMs: number): void {
+    this.zeros ??= new Map()
+    this.zeros.set(handle, (this.zeros.get(handle) ?? new Set<number>()).add(timeMs))
+  }
   /** Makes room for more samples. */
   reserve(samples: number): void {
     while (this.length + samples > this.handles.length) this.grow()
@@ -88,6 +95,7 @@ export class WriteColumns {
       ...batch,
       ...(this.origin !== origin.plain && { origin: this.origin }),
       ...(this.startTimes !== null && { startTimes: this.startTimes }),
+      ...(this.zeros !== undefined && { zeros: this.zeros }),
       ...(this.histograms.length > 0 && { histograms: this.histograms }),
       ...(this.exemplars.length > 0 && { exemplars: this.exemplars }),
     }

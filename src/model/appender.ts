@@ -48,8 +48,11 @@ export type SampleBatch = Readonly<{
   lateMs?: number
   /** Default: plain. */
   origin?: Origin
-  /** The times of start zeros among the samples. They have the origin `synthetic`, and their refusal is not reported. */
-  zeros?: ReadonlyMap<SeriesHandle, ReadonlySet<number>>
+  /**
+   * The times of start zeros, each of which directly precedes its sample. They have the origin `synthetic`, and their refusal is not
+   * reported. The map is not copied, so it must not be reused.
+   */
+  zeros?: Map<SeriesHandle, Set<number>>
   /** Default: the batch becomes visible on its own. */
   transaction?: Transaction | undefined
 }>

@@ -6,6 +6,9 @@ import { staleNaN } from '../../src/model/staleness.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { StartZeros } from '../../protocols/remote/start-zeros.ts'
 import { WriteColumns } from '../../protocols/remote/write-columns.ts'
+import { Elections } from '../../protocols/remote/pairs/elections.ts'
+import { ReplicaAppender } from '../../protocols/remote/replica-appender.ts'
+import { labelBytes } from '../../src/model/label-bytes.ts'
 import { readAll } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
@@ -33,6 +36,34 @@ it.each([
   world.crash()
   expect([...(await world.run(readAll(await world.open()))).get('c').values()]).toEqual(values)
 })
+
+// Samples are [replica, start, time, value], in seconds. Each has its own handle, as if its labels had another order
+it.each([
+  ['two orders of labels', 0, [[['', 1, 10, 7], ['', 15, 20, 5], ['', 15, 30, 6]]], [0, 7, 0, 5, 6]],
+  ['an elected server', 0, [[['a', 1, 10, 7], ['a', 15, 20, 5]]], [0, 7, 0, 5]],
+  ['an elected server, late', 60_000, [[['a', 1, 10, 7], ['a', 1, 30, 8]], [['a', 1, 10, 7], ['a', 20, 40, 5]]], [0, 7, 8, 5]],
+  ['a standby that is ahead', 0, [[['a', 1, 10, 7]], [['b', 1, 11, 7], ['b', 21, 22, 1]], [['a', 1, 20, 8], ['a', 21, 30, 5]]], [0, 7, 8, 0, 5]],
+  ['a series beside a pair, late', 60_000, [[['', 1, 10, 7], ['', 1, 30, 8]], [['a', 0, 10, 1, 'd'], ['', 20, 40, 5]]], [0, 7, 8, 5]],
+])('zeros within a request: %s', async (_, windowMs, requests, values) => {
+  const world = new StorageWorld(simulatedDisk(seededRng(1)), baseMs + 40_000, smallWorld)
+  const storage = await world.open()
+  storage.appender.outOfOrderWindowMs = windowMs
+  const elections = new Elections()
+  const elect = async (claims) => elections.elect(claims, 0)
+  const options = { labels: ['replica'], isSupported: () => true, isElecting: () => true, elect, clock: world.clock }
+  const appender = new ReplicaAppender(storage.appender, options, 100, 100)
+  appender.refresh()
+  for (const samples of requests) {
+    const [zeros, columns] = [new StartZeros(), new WriteColumns()]
+    for (const [replica, start, time, value, name = 'c'] of samples) {
+      const handle = appender.openBytes(labelBytes(['__name__', name, ...(replica && ['replica', replica])]))
+      zeros.before(columns, handle, baseMs + start * 1000, baseMs + time * 1000)
+      columns.add(handle, baseMs + time * 1000, value)
+    }
+    expect(await world.run(zeros.append(appender, columns))).toMatchObject({ firstError: '' })
+  }
+  expect([...(await world.run(readAll(storage))).get('c').values()]).toEqual(values)
+}) // prettier-ignore
 
 it('the late marker of a removed target ends only a series that no other target has continued', async () => {
   const world = new StorageWorld(simulatedDisk(seededRng(1)), baseMs, { ...smallWorld, shards: 1 })

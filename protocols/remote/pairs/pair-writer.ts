@@ -96,6 +96,7 @@ export class PairWriter {
     const [plain, paired] = [this.#plain, new WriteColumns(batch.length)]
     const columnsOf = (handle: SeriesHandle): WriteColumns => (sources.of(handle) === null ? plain : paired)
     plain.clear()
+    plain.zeros = paired.zeros = batch.zeros
     for (let i = 0; i < batch.length; i++) columnsOf(batch.handles[i]!).copy(batch, i)
     for (const sample of batch.histograms ?? []) columnsOf(sample.handle).histograms.push(sample)
     for (const exemplar of batch.exemplars ?? []) columnsOf(exemplar.handle).exemplars.push(exemplar)
@@ -111,6 +112,7 @@ export class PairWriter {
       for (const columns of [elected, standby]) columns.clear()
       this.#sort(paired, timelines, this.#sorted, 'new')
       elected.exemplars = paired.exemplars
+      elected.zeros = paired.zeros
       const writes = [this.#write(elected, origin.elected, transaction), this.#write(standby, origin.standby, transaction)]
       transaction.leave()
       return Promise.all([Promise.all(writes), earlier, journal.flush()])
@@ -163,15 +165,21 @@ export class PairWriter {
 
   /** Distributes samples by their roles. Those that were held are in the log as the standby's already, except for staleness markers. */
   #sort(samples: WriteColumns, timelines: ReadonlyMap<Source, Timeline>, into: Sorted, age: 'new' | 'held' | 'overdue'): void {
-    const { length, handles, times, values, histograms } = samples
+    const { length, handles, times, values, histograms, zeros } = samples
     const nowMs = this.#deps.clock.monotonicMs()
     let source: Source | null = null
     let timeline!: Timeline
+    let lastZero = -Infinity
     for (let i = 0; i < length + histograms.length; i++) {
       const sample = i < length ? null : histograms[i - length]!
-      const own = this.#deps.sources.of(sample?.handle ?? handles[i]!)!
-      if (own !== source) timeline = timelines.get((source = own))!
+      const handle = sample?.handle ?? handles[i]!
       const timeMs = sample === null ? times[i]! : sample.timeMs
+      if (zeros?.get(handle)?.has(timeMs)) {
+        lastZero = i
+        continue
+      }
+      const own = this.#deps.sources.of(handle)!
+      if (own !== source) timeline = timelines.get((source = own))!
       const marker = isStale(sample === null ? values[i]! : sample.histogram.sum) ? placeMarker(timeline, own.replica, timeMs) : null
       let role = marker?.role ?? roleOfSample(timeline, own.replica, timeMs)
       // Failed scrapes do not cover a backlog. A held sample stays out, because another node may have dropped its marker already
@@ -183,6 +191,8 @@ export class PairWriter {
         // The last samples of a dropped target would revive series that the leader has ended a little earlier
         role = age === 'overdue' && (marker !== null || !timeline.hasEnded) ? 'elected' : 'standby'
       }
+      // The start zero of a standby that is ahead would put the next samples of the elected server out of order
+      if (role === 'elected' && lastZero === i - 1) copyEntry(samples, lastZero, into.elected)
       if (role === 'elected' || age === 'new' || marker !== null) copyEntry(samples, i, into[role], marker?.timeMs)
     }
   }

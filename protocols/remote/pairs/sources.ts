@@ -107,17 +107,19 @@ export class Sources {
   }
 
   /** Summarizes samples, which must all have a source, for the election. */
-  claims({ length, handles, times, values, histograms }: WriteColumns, isOverdue: boolean): Map<Source, Claim> {
+  claims({ length, handles, times, values, histograms, zeros }: WriteColumns, isOverdue: boolean): Map<Source, Claim> {
     const drafts = new Map<Source, ClaimDraft>()
     let draft: ClaimDraft | undefined
-    const draftOf = (handle: SeriesHandle): ClaimDraft => {
+    const add = (handle: SeriesHandle, timeMs: number, value: number): void => {
+      // A start zero is no scrape
+      if (zeros?.get(handle)?.has(timeMs)) return
       const source = this.#byHandle[handle]!
       if (draft?.source !== source) draft = drafts.get(source)
       if (draft === undefined) drafts.set(source, (draft = new ClaimDraft(source)))
-      return draft
+      draft.add(this.#ranks[handle]!, timeMs, value)
     }
-    for (let i = 0; i < length; i++) draftOf(handles[i]!).add(this.#ranks[handles[i]!]!, times[i]!, values[i]!)
-    for (const { handle, timeMs, histogram } of histograms) draftOf(handle).add(this.#ranks[handle]!, timeMs, histogram.sum)
+    for (let i = 0; i < length; i++) add(handles[i]!, times[i]!, values[i]!)
+    for (const { handle, timeMs, histogram } of histograms) add(handle, timeMs, histogram.sum)
     return new Map(drafts.values().map((one) => [one.source, one.finish(isOverdue)]))
   }
 }
