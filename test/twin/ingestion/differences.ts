@@ -31,6 +31,7 @@ export function compare(reference: Observed, subject: Observed, settings: Settin
       theirs: (other) => valueIn(reference, other),
       series: (view) =>
         [...subject.facts.values()].filter((one) => one.job === fact.job && one.subject === fact.subject && one.view === view),
+      ofJob: () => [...subject.facts.values()].filter((one) => one.job === fact.job && one.view === fact.view),
       ours: (other) => valueIn(subject, other),
     }
     const reason = Object.keys(excuses).find((one) => excuses[one](context))

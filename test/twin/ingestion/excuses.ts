@@ -12,7 +12,15 @@ import type { Fact } from './run.ts'
 type Lookup = (other?: Partial<Fact>) => string
 export type Context = Difference &
   Partial<Job & Sequence> &
-  Readonly<{ settings: Settings; baseMs: number; isReference: boolean; theirs: Lookup; ours: Lookup; series: (view: string) => Fact[] }>
+  Readonly<{
+    settings: Settings
+    baseMs: number
+    isReference: boolean
+    theirs: Lookup
+    ours: Lookup
+    series: (view: string) => Fact[]
+    ofJob: () => Fact[]
+  }>
 
 const has = (c: Context, feature: string): boolean => c.settings.features.includes(feature)
 /** The view that is compared with Prometheus. */
@@ -110,6 +118,15 @@ function losesCustomBuckets({ settings, requests = [], subject }: Context): bool
   )
 }
 
+/** The number of series whose timestamped sample of this step is refused only by Prometheus, after a marker that only it has written. */
+function refusedAfterMarker(c: Context): number {
+  const hasOwnMarker = (subject: string): boolean =>
+    soFar(c, (_, i) => c.theirs({ subject, at: `#${i}` }).includes('stale') && !c.ours({ subject, at: `#${i}` }).includes('stale'))
+  const isOfStep = ({ subject, at }: Fact): boolean =>
+    metricsAt({ ...c, subject }, stepOf(c)).some(({ timeMs }) => Math.abs(timeMs - timeOf({ ...c, at })) <= 1)
+  return c.ofJob().filter((fact) => fact.at.startsWith('@') && isOfStep(fact) && c.theirs(fact) === '' && hasOwnMarker(fact.subject)).length
+}
+
 export const excuses: Record<string, (c: Context) => boolean> = {
   // Faults and accidents of Prometheus
   'Prometheus counts the lines before the error of a failed scrape as seen, so it ends their series late or never': (c) =>
@@ -157,12 +174,6 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     c.at.startsWith('@') &&
     c.expected === '' &&
     soFar(c, isUntimely),
-  'a receiver of remote write 1 loses the exemplars that Promhive sends with the first histogram of a series': (c) =>
-    c.view === 'forwarded exemplars' &&
-    c.settings.forwarding === 1 &&
-    c.actual === '' &&
-    c.series(mainView(c)).some(({ value }) => value.startsWith('{')) &&
-    c.series(c.view).every(({ at }) => !(timeOf({ ...c, at }) < timeOf(c))),
   'Prometheus forwards no sample that is older than its own start': (c) =>
     c.settings.isAgent && c.at.startsWith('@') && c.expected === '' && timeOf(c) < c.baseMs - minute,
   'in remote write 2, Prometheus sends exemplars without a sample, which its own receiver refuses': (c) =>
@@ -233,6 +244,11 @@ export const excuses: Record<string, (c: Context) => boolean> = {
   // Promhive learns only after a scrape which samples were refused, and keeps nothing of a failed one
   'Prometheus ends a series whose tracked timestamp is refused': (c) =>
     isExposed(c) && isMarker(c) && hasOption(c, 'track_timestamps_staleness') && nowOrBefore(c, isUntimely),
+  // Source: prometheus scrape/scrape_append_v2.go (seriesAdded needs sampleAdded)
+  'Prometheus does not count a new line whose timestamp is before such a marker': (c) => {
+    const surplus = parseInt(c.actual) - parseInt(c.expected)
+    return isAddedCount(c) && surplus > 0 && surplus <= refusedAfterMarker(c)
+  },
   'Promhive keeps the exemplar of a refused sample': (c) =>
     c.steps !== undefined && c.view.endsWith('exemplars') && (soFar(c, isUntimely) || soFar(c, isRepeated)),
   'of a series that is exposed twice, either start time may count': (c) =>

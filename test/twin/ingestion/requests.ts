@@ -60,10 +60,9 @@ function writes(draws: Draws, job: string, version: 1 | 2): Request[] {
       .slice(0, most)
       .flatMap(({ labels, metadata, histogramShare }) => {
         const isHistogram = chance(histogramShare)
-        const ordered = isVersion3 && chance(0.1) ? labels.toReversed() : labels
         const invalid = version === 2 && chance(0.05) && pick(labels.slice(1), [...labels, ['job', job]])
         return drawTimes(draws, step, isOdd, most).map(({ timeMs, startMs }) => ({
-          labels: invalid || ordered,
+          labels: invalid || (isVersion3 && chance(0.1) ? labels.toReversed() : labels),
           metadata,
           startTimeMs: startMs,
           ...(isHistogram
