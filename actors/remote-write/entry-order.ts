@@ -3,16 +3,24 @@
 // and 2n + its rank in mixed order. Earlier releases used the indexes below 2n for all records, so their positions skip nothing in mixed
 // order.
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import { HistogramOrder } from '../storage-shard/shared/histogram-order.ts'
+import { HistogramOrder, orderKey } from '../storage-shard/shared/histogram-order.ts'
+import type { AnnouncedSeries } from './announced.ts'
+import type { SentSeries } from './sent-series.ts'
 
 /** If a histogram is older than a float of its series, returns all entries in the order in which the storage appends them; else null. */
-export function mixedOrder({ length, refs, times, histograms }: WriteBatch): number[] | null {
+export function mixedOrder(
+  { length, refs, times, histograms }: WriteBatch,
+  announced: AnnouncedSeries,
+  { hashes }: SentSeries,
+): number[] | null {
   if (length === 0 || histograms.length === 0) return null
-  const order = new HistogramOrder(histograms, (index) => histograms[index]!.ref)
+  // Outside a hive, two refs of a series share only its hash.
+  const keyOf = (ref: number): number => orderKey(ref, hashes[(announced.refs[ref] ?? 0) - 1], announced.replicas)
+  const order = new HistogramOrder(histograms, (index) => keyOf(histograms[index]!.ref))
   const entries: number[] = []
   const addHistogram = (index: number): void => void entries.push(length + index)
   for (let i = 0; i < length; i++) {
-    order.before(refs[i]!, times[i]!, addHistogram)
+    order.before(keyOf(refs[i]!), times[i]!, addHistogram)
     entries.push(i)
   }
   if (entries.length === length) return null

@@ -82,7 +82,7 @@ export class SampleRouter {
     const takesHistograms = histograms.length > 0 && (options.sendNativeHistograms || this.#classic !== null)
     const unknownBefore = this.#unknown
     // The order does not depend on the options, because positions outlast a change of them.
-    const order = mixedOrder(batch)
+    const order = mixedOrder(batch, reader.announced, reader.series)
     const count = length + histograms.length
     const first = order === null ? 0 : 2 * count
     let newestMs = order === null ? this.#floats(taking, 0, length, 0) : -Infinity

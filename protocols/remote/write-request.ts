@@ -25,7 +25,7 @@ export interface WriteRequestBuilder {
   labelsOf(series: SeriesForm): Labels
   /** `low` and `high` are the bits of the value, which distinguish stale markers from other NaNs. */
   sample(series: SeriesForm, timeMs: number, low: number, high: number): void
-  /** Adds a float, given by its bits, or a histogram, together with exemplars, because version 2 forbids series that have only exemplars. */
+  /** Adds a float, given by its bits, or a histogram, with exemplars, because version 2 forbids series that have only exemplars. */
   sampleWith(
     series: SeriesForm,
     timeMs: number,

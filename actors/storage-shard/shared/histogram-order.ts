@@ -5,6 +5,15 @@ type Timed = Readonly<{ timeMs: number }>
 
 const noIndexes = new Int32Array(0)
 
+/**
+ * The number under which the entries of a ref are ordered. A series has several refs in a record if its line has changed between two
+ * scrapes. The servers of an HA pair stay apart, because each is in order only on its own.
+ * @param series a number from 0 on that the refs of one series share.
+ */
+export function orderKey(ref: number, series: number | undefined, replicas: Uint32Array | undefined): number {
+  return series === undefined || replicas?.[ref] ? ~ref : series
+}
+
 /** Tracks which histograms of a batch are still to be appended while the caller iterates over its floats. */
 export class HistogramOrder {
   readonly #histograms: readonly Timed[]

@@ -123,6 +123,16 @@ it('splits are limited while the receiver refuses everything, and resume when it
   await world.stop()
 }, 60_000)
 
+it('stores and sends a histogram before a newer float that has another ref in the same record', async () => {
+  const world = sending()
+  await world.apply({ url, send_native_histograms: true, queue_config: { max_samples_per_send: 1 } })
+  world.builder.announce(1, labelBytes(['__name__', 'm']))
+  world.builder.addHistogram({ ref: 1, timeMs: world.clock.nowMs() - 1, startTimeMs: 0, histogram: { ...staleHistogram, sum: 0 } })
+  await world.append(1)
+  await world.stop()
+  expect(world.received.batches.map(({ length }) => (length === 0 ? 'histogram' : 'float'))).toEqual(['histogram', 'float'])
+})
+
 it('sends neither a rejected histogram nor a repeated exemplar', async () => {
   const world = sending()
   await world.apply({ url, send_exemplars: true, send_native_histograms: true })

@@ -15,11 +15,13 @@ import { isCovered } from './replica-gaps.ts'
 import type { PublisherRefs } from '../../shared/replica-verdicts.ts'
 import { counted } from '../../shared/counts.ts'
 import { decision, receiverBoundMs, type Decision } from '../../shared/decisions.ts'
-import { HistogramOrder } from '../../shared/histogram-order.ts'
+import { HistogramOrder, orderKey } from '../../shared/histogram-order.ts'
 import { type OverLimitList, refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, unannounced } from '../../shared/refusals.ts'
 
 /** Staleness marker of a histogram series. */
 const staleMarker = { ...staleHistogram, isFloat: false, sum: staleNaN }
+
+const keyOf = ({ refs, replicas }: PublisherRefs, ref: number): number => orderKey(ref, refs[ref], replicas)
 
 type LateSample = Readonly<{
   entry: number
@@ -70,9 +72,10 @@ export class SampleIngester {
 
   /** Returns the time of the oldest sample that was accepted; Infinity if there is none. */
   ingest(applying: Applying): number {
-    const { batch } = applying
+    const { batch, publisher } = applying
     this.#oldestMs = Infinity
-    const order = batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (index) => batch.histograms[index]!.ref)
+    const order =
+      batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (index) => keyOf(publisher, batch.histograms[index]!.ref))
     this.#floats(applying, order)
     order?.rest((index) => this.#histogram(applying, index))
     return this.#oldestMs
@@ -116,7 +119,7 @@ export class SampleIngester {
       }
       if (i >= end) for (end = i + 1; end < length && refs[end] === ref && (verdicts === null || verdicts[end] === verdict.store);) end++
       let next = i
-      if (order !== null) order.before(ref, time, (index) => this.#histogram(applying, index))
+      if (order !== null) order.before(keyOf(publisher, ref), time, (index) => this.#histogram(applying, index))
       else if (!hasStarts && time >= minValidMs) {
         const isOfScrape = verdicts === null && end === i + 1 && end < length && times[end] === time
         next = isOfScrape ? head.appendAcross(known, batch, i) : head.appendRun(series, times, bits, i, end)
