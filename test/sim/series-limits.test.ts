@@ -61,6 +61,17 @@ it('refuses only new series, also after a crash, until old ones are deleted', as
   expect(world.errors).toEqual([])
 })
 
+it('does not count the start zero of a refused series as a sample', async () => {
+  const world = worldOf({ shards: 1, seriesLimits: byJob(1) })
+  const appender = (await world.open()).appender.receiving()
+  await world.run(write(appender, 'a', ['first'], startMs))
+  const handle = appender.open(['__name__', 'second', 'job', 'a'])
+  const [handles, values, times] = [Uint32Array.of(handle, handle), Float64Array.of(0, 1), Float64Array.of(startMs - 1, startMs)]
+  const batch = { length: 2, handles, values, times, timeMs: 0, zeros: new Map([[handle, new Set([startMs - 1])]]) }
+  // The shard refuses it first, then the appender
+  for (let i = 0; i < 2; i++) expect(await world.run(appender.append(batch))).toMatchObject({ overLimit: 1 })
+})
+
 it('the head levels off while series are invented for six windows, and known series lose nothing', async () => {
   const world = worldOf({ memory: withHead(100_000) })
   const storage = await world.open()
