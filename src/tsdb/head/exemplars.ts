@@ -9,7 +9,7 @@ export class ExemplarRing {
   #next = 0
   #size = 0
   /** The newest exemplar of each series, and the times of all, by which a repeated late one is recognized. */
-  readonly #bySeries = new Map<number, { newest: Exemplar; readonly times: Set<number> }>()
+  readonly #bySeries = new Map<number, { newest: Exemplar; newestHasTime?: boolean; readonly times: Set<number> }>()
   appended = 0
   outOfOrder = 0
 
@@ -50,11 +50,12 @@ export class ExemplarRing {
     const exemplar: Exemplar = { labels: given.labels, value: given.value, timeMs: given.hasTime ? given.timeMs : given.timeMs || nowMs }
     const known = this.#bySeries.get(series)
     if (known !== undefined) {
-      const { newest, times } = known
+      const { newest, newestHasTime, times } = known
       if (newest.timeMs === exemplar.timeMs && Object.is(newest.value, exemplar.value) && labelsEqual(newest.labels, exemplar.labels))
         return true
       // An exemplar without a time is scraped again and again until its value changes
-      if (!given.hasTime && Object.is(newest.value, exemplar.value) && labelsEqual(newest.labels, exemplar.labels)) return true
+      if (!given.hasTime && !newestHasTime && Object.is(newest.value, exemplar.value) && labelsEqual(newest.labels, exemplar.labels))
+        return true
       const isLate = exemplar.timeMs < newest.timeMs && exemplar.timeMs > newest.timeMs - windowMs
       if (isLate && times.has(exemplar.timeMs)) return true
       // Those of one millisecond need an order too, or each scrape of a native histogram would store them all again
@@ -74,17 +75,20 @@ export class ExemplarRing {
       if (ofReplaced?.newest === replaced.exemplar) this.#bySeries.delete(replaced.series)
       else ofReplaced?.times.delete(replaced.exemplar.timeMs)
     }
-    this.#push({ series, exemplar })
+    this.#push({ series, exemplar }, given.hasTime)
     this.appended++
     return true
   }
 
-  #push(entry: Entry): void {
+  #push(entry: Entry, hasTime = false): void {
     const { series, exemplar } = entry
     this.#entries[this.#next] = entry
     this.#next = (this.#next + 1) % this.#entries.length
     const known = this.#bySeries.get(series) ?? { newest: exemplar, times: new Set<number>() }
-    if (exemplar.timeMs >= known.newest.timeMs) known.newest = exemplar
+    if (exemplar.timeMs >= known.newest.timeMs) {
+      known.newest = exemplar
+      known.newestHasTime = hasTime
+    }
     known.times.add(exemplar.timeMs)
     this.#bySeries.set(series, known)
   }

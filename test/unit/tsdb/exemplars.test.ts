@@ -21,3 +21,9 @@ it('keeps a late exemplar within the out-of-order window, once and in the order 
   expect([100, 91, 90, 91, 105, 100].map(add)).toEqual([true, true, false, true, true, true])
   expect(ring.select(new Set([1]), 0, 200).get(1)).toMatchObject([{ timeMs: 91 }, { timeMs: 100 }, { timeMs: 105 }])
 })
+
+it('an exemplar without a time repeats only another one without', () => {
+  const ring = new ExemplarRing(10)
+  for (const timeMs of [1, 2, 3]) ring.add(1, { labels: [], value: 1, timeMs, hasTime: timeMs === 1 }, 0)
+  expect([...ring.entries()].map(({ exemplar }) => exemplar.timeMs)).toEqual([1, 2])
+})
