@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { protoTypes } from '../../support/metric-family.ts'
 import { isVersion3 } from '../reference.ts'
 import type { Difference } from './differences.ts'
-import { minute, times, type Settings } from './draws.ts'
+import { minute, tickMs, times, type Settings } from './draws.ts'
 import { lastStep, reloadStep, type Job } from './jobs.ts'
 import type { Sequence } from './requests.ts'
 import type { Fact } from './run.ts'
@@ -118,13 +118,16 @@ function losesCustomBuckets({ settings, requests = [], subject }: Context): bool
   )
 }
 
+/** Whether Prometheus has so far written a marker that Promhive has not. */
+const isEndedEarly = (c: Context, subject = c.subject): boolean =>
+  soFar(c, (_, i) => c.theirs({ subject, at: `#${i}` }).includes('stale') && !c.ours({ subject, at: `#${i}` }).includes('stale'))
+
 /** The number of series whose timestamped sample of this step is refused only by Prometheus, after a marker that only it has written. */
 function refusedAfterMarker(c: Context): number {
-  const hasOwnMarker = (subject: string): boolean =>
-    soFar(c, (_, i) => c.theirs({ subject, at: `#${i}` }).includes('stale') && !c.ours({ subject, at: `#${i}` }).includes('stale'))
   const isOfStep = ({ subject, at }: Fact): boolean =>
     metricsAt({ ...c, subject }, stepOf(c)).some(({ timeMs }) => Math.abs(timeMs - timeOf({ ...c, at })) <= 1)
-  return c.ofJob().filter((fact) => fact.at.startsWith('@') && isOfStep(fact) && c.theirs(fact) === '' && hasOwnMarker(fact.subject)).length
+  return c.ofJob().filter((fact) => fact.at.startsWith('@') && isOfStep(fact) && c.theirs(fact) === '' && isEndedEarly(c, fact.subject))
+    .length
 }
 
 export const excuses: Record<string, (c: Context) => boolean> = {
@@ -207,11 +210,21 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     c.settings.windowMinutes > 0 && c.at.startsWith('@') && c.expected !== '' && c.actual !== '' && uses(c) > 1,
   'markers and exemplars are left out with the custom buckets that they accompany': (c) =>
     losesCustomBuckets(c) && c.actual === '' && (c.view === 'forwarded exemplars' || (c.view === 'forwarded' && c.expected === 'stale')),
+  'so are the exemplars of a scraped histogram that was converted to custom buckets': (c) =>
+    c.steps !== undefined &&
+    c.view === 'forwarded exemplars' &&
+    c.settings.forwarding === 1 &&
+    c.actual === '' &&
+    c.steps.some(
+      (_, i) =>
+        (c.at === `#${i}` || timeOf(c) === c.baseMs + (i - 100) * tickMs) && c.ours({ view: 'stored', at: `#${i}` }).includes(';-53;'),
+    ),
+  // Source: prometheus storage/remote/queue_manager.go (AppendHistograms)
   'remote write 1 has no custom buckets': (c) =>
     c.view === 'forwarded' &&
     c.settings.forwarding === 1 &&
     c.expected.includes(';-53;') &&
-    withoutMarkers(c.actual) === withoutMarkers(c.theirs()),
+    withoutMarkers(c.actual) === (c.at.startsWith('@') ? '' : withoutMarkers(c.theirs())),
 
   // Changed in Prometheus 3
   'Prometheus 2.42 takes a repeated line without a timestamp after one with it': (c) =>
@@ -248,6 +261,20 @@ export const excuses: Record<string, (c: Context) => boolean> = {
   'Prometheus does not count a new line whose timestamp is before such a marker': (c) => {
     const surplus = parseInt(c.actual) - parseInt(c.expected)
     return isAddedCount(c) && surplus > 0 && surplus <= refusedAfterMarker(c)
+  },
+  // Source: the same (trackStaleness needs sampleAdded)
+  'nor does it end that series again': (c) =>
+    isExposed(c) &&
+    c.expected === '' &&
+    c.actual === 'stale' &&
+    isEndedEarly(c) &&
+    metricsAt(c, stepOf(c) - 1).some(({ timeMs }) => timeMs !== undefined),
+  // Source: the same (addRef needs sampleAdded)
+  'Prometheus takes the repetition of a new line whose timestamp it has refused': (c) => {
+    if (!isExposed(c) || !c.at.startsWith('#') || c.actual !== '') return false
+    const step = stepOf(c) - Number(c.expected === 'stale')
+    const [first, second] = metricsAt(c, step)
+    return second !== undefined && second.timeMs === undefined && first.timeMs !== undefined && isUntimely(c, step)
   },
   'Promhive keeps the exemplar of a refused sample': (c) =>
     c.steps !== undefined && c.view.endsWith('exemplars') && (soFar(c, isUntimely) || soFar(c, isRepeated)),

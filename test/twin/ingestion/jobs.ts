@@ -82,6 +82,10 @@ export function drawJob(draws: Draws, name: string): Job {
     const contentType = contentTypes[body.length === 0 && !isVersion3 ? 'text' : format]
     return { format, families: fault === '' || fault === 'broken' ? exposed : [], fault, contentType, body }
   })
+  // Against its manual, Prometheus also refuses a body of exactly the limit. Source: prometheus scrape/scrape.go (readResponse)
+  for (const options of [before, after])
+    while (steps.some(({ body }) => options.body_size_limit === `${body.length}B`))
+      options.body_size_limit = `${parseInt(options.body_size_limit) + 1}B`
   return { name, options: [before, after], steps }
 }
 

@@ -2,9 +2,8 @@
 //
 // Prometheus drops a whole request of remote write 1 or OTLP for one refused sample, and Promhive only that sample (docs/http-api.md).
 // So there, a sample that may be refused is alone in its request.
-import { staleNaN } from '../../../src/model/staleness.ts'
 import { attributes, cumulative, delta, nanos, requestOf } from '../../support/otlp.ts'
-import { compressed, encodeV1, encodeV2, withStaleMarkers } from '../../support/remote-write.ts'
+import { compressed, encodeV1, encodeV2 } from '../../support/remote-write.ts'
 import { isVersion3 } from '../reference.ts'
 import { bodyOf, contentTypes } from './bodies.ts'
 import { deltasOf, ifVersion3, tickMs, times, type Draws } from './draws.ts'
@@ -15,6 +14,15 @@ export type Request = Readonly<{ method: string; path: string; headers: Record<s
 export type Sequence = Readonly<{ name: string; requests: readonly Request[] }>
 
 export const sequenceLength = 8
+
+/** Stands for a staleness marker until the request is encoded, because an array of numbers does not always keep the bits of a NaN. */
+const marker = -999.999
+
+function withStaleMarkers(message: Uint8Array): Uint8Array {
+  const [bytes, wanted] = [Buffer.from(message), Buffer.from(Float64Array.of(marker).buffer)]
+  for (let at = bytes.indexOf(wanted); at >= 0; at = bytes.indexOf(wanted, at)) bytes.writeBigUInt64LE(0x7ff0000000000002n, at)
+  return bytes
+}
 
 export function drawSequences(draws: Draws): Sequence[] {
   const { sequences, isAgent } = draws.settings
@@ -67,7 +75,7 @@ function writes(draws: Draws, job: string, version: 1 | 2): Request[] {
           startTimeMs: startMs,
           ...(isHistogram
             ? { histograms: [{ timeMs, startTimeMs: version === 2 ? startMs : 0, ...wireHistogram(draws, step, isOdd && startMs === 0) }] }
-            : { samples: [[chance(0.1) ? staleNaN : draws.value(), timeMs]] }),
+            : { samples: [[chance(0.1) ? marker : draws.value(), timeMs]] }),
           exemplars:
             !isOdd && chance(0.3)
               ? [{ labels: [['trace', pick(draws.text(), 'x'.repeat(123), 'x'.repeat(124))]], value: step, timeMs }]
