@@ -23,7 +23,7 @@ import { kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
 import { OwnLabels } from './own-labels.ts'
 import { rangeOf, touches } from './ranges.ts'
 import { renamed } from './renamed-catalog.ts'
-import { putRename, renameKey, renameQuestion, type Rename } from './renames.ts'
+import { duplicateWarning, putRename, renameKey, renameQuestion, type Rename } from './renames.ts'
 import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch, withPatches } from './blocks/patches.ts'
 import { markForDeletion } from './blocks/marks.ts'
@@ -114,6 +114,8 @@ export class History {
   #confirmed: Catalog = emptyCatalog
   /** What the operator has to say about renames. */
   #questions: readonly string[] = []
+  /** Warnings of a history that may appear twice. They can be wrong, so they raise no alert. */
+  #duplicates: readonly string[] = []
   #listedMs: number | null = null
   #servers: KnownServers | null
   #savedServers = ''
@@ -156,6 +158,10 @@ export class History {
         // A patch can only be merged into a block with the same labels
         const patched = this.#confirmed.blocks.find((block) => this.#isOwn(block) && touches([rangeOf(block)], rangeOf(meta)))
         return isPatch(meta.ulid) && patched !== undefined ? storedLabelsOf(patched) : this.#identity.externalLabels
+      },
+      onUploaded: (ulid) => {
+        const own = this.#ownBlocks()
+        if (own.length === 1 && own[0]!.ulid === ulid) this.#labels.noteFirstUpload()
       },
       list: async () => {
         await this.listAgain()
@@ -281,6 +287,13 @@ export class History {
     for (const problem of questions)
       if (!this.#questions.includes(problem)) this.#deps.logger.warn({ problem }, 'the external labels have changed')
     this.#questions = questions
+    const isDenied = (from: Labels): boolean =>
+      all.renames.some((one) => one.kind === 'copy' && labelsEqual(one.from, from) && labelsEqual(one.to, own))
+    const undecided = this.#labels.possibleDuplicates(this.#reader.extents()).filter((from) => isOther(from) && !isDenied(from))
+    const duplicates = undecided.map((from) => duplicateWarning(from, own))
+    for (const problem of duplicates)
+      if (!this.#duplicates.includes(problem)) this.#deps.logger.warn({ problem }, 'the history may appear twice')
+    this.#duplicates = duplicates
   }
 
   #isOwn({ labels }: HistoryBlock): boolean {
@@ -375,6 +388,7 @@ export class History {
       problems: [
         ...failures,
         ...this.#questions,
+        ...this.#duplicates,
         ...problems,
         ...this.#maintenance.problems(this.#confirmed, this.#identity.externalLabels),
         ...overlaps(blocks),

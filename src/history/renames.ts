@@ -1,8 +1,9 @@
 // Changes of a server's external labels. Its blocks keep the labels of their upload, as Thanos expects. Each change is an object in
 // promhive/renames/, by which readers give old blocks and deletions the present labels, so that no other code has to know of it.
 //
-// A reload shows that the server is the same. A start with new labels may also be that of a copy of the data directory. Until the operator
-// says which, the server and its partners read the old blocks as its history, which is true of a copy too, but nobody changes them on its
+// A reload moves the blocks if this data directory has uploaded the first of them; in a hive, one such node is enough. Any other reload may
+// correct labels that were another server's, and a start with new labels may be that of a copy of the data directory. Until the operator
+// decides, the server and its partners read the old blocks as its history, which is true of a copy too, but nobody changes them on its
 // behalf. A rename ends when the old labels are used again, which also exposes a copy whose original is running.
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
@@ -37,8 +38,15 @@ export function decodeRename(bytes: Uint8Array, path: string): Rename {
   }
 }
 
-export function renameQuestion(from: Labels, to: Labels): string {
+function renameCommand(from: Labels, to: Labels): string {
   const flags = (flag: string, labels: Labels): string[] => Array.from(labelPairs(labels), ([name, value]) => `--${flag}=${name}=${value}`)
-  const command = ['promhive tool bucket rename', ...flags('from', from), ...flags('to', to)].join(' ')
-  return `this server had the labels ${printLabels(from)}, or is a copy of a server with them. To give it their blocks, run "${command}"; for a copy, add --copy`
+  return ['promhive tool bucket rename', ...flags('from', from), ...flags('to', to)].join(' ')
+}
+
+export function renameQuestion(from: Labels, to: Labels): string {
+  return `this server had the labels ${printLabels(from)}, or is a copy of a server with them. If their blocks are its own, run "${renameCommand(from, to)}"; if they are another server's, add --copy`
+}
+
+export function duplicateWarning(from: Labels, to: Labels): string {
+  return `if this server had the labels ${printLabels(from)}, or was restored from a backup of that server, queries count samples twice. If those blocks are its own, run "${renameCommand(from, to)}"; if they are another server's, add --copy`
 }

@@ -151,6 +151,53 @@ describe('new external labels', () => {
     expect(await eu.ruleCount()).toEqual([eu.written])
   })
 
+  it.each([0.25, 3])('of a new server that had those of another for %d windows leave its blocks alone', async (windows) => {
+    const original = await aged()
+    const added = await Scraped.server(original.store.sharedWith(from), {}, original.nowMs)
+    await added.scrape(windows)
+    await reloadLabels(added.system, to)
+    await added.delete('b')
+    await runTool(added, purgeBucket, {})
+    expect((await rawBlocks(added))[0]).toMatchObject({ series: 2 })
+    expect(await added.problems()).toEqual([question])
+    await runTool(added, renameServer, { from, to, copy: true })
+    expect([await added.ruleCount(), await added.problems()]).toEqual([[added.written], []])
+  })
+
+  it('of a hive need no confirmation after a reload', async () => {
+    const hive = await Scraped.hive()
+    await hive.scrape(3)
+    expect(await rawBlocks(hive)).not.toEqual([])
+    await reloadLabels(hive.system, to)
+    await hive.scrape(2)
+    for (const { history } of hive.system.nodes) expect((await hive.run(history.overview([]))).problems).toEqual([])
+  })
+
+  it.each([false, true])('that already have blocks are reported until the operator decides (copy: %s)', async (copy) => {
+    const retired = await Scraped.server(Object.assign(newStore(), { labels: to }))
+    await retired.scrape(3)
+    expect(await rawBlocks(retired)).not.toEqual([])
+    const server = await Scraped.server(retired.store.sharedWith(from), {}, retired.nowMs)
+    await server.scrape(3)
+    await reloadLabels(server.system, to)
+    await server.system.crash()
+    await server.scrape(0.5)
+    expect(await server.problems()).toEqual([question])
+    await runTool(server, renameServer, { from, to, copy })
+    expect(await server.problems()).toEqual([])
+  })
+
+  it('of a restored backup are no longer reported once the original uploads again', async () => {
+    const original = await aged()
+    const copy = await Scraped.server(original.store.sharedWith(to), {}, original.nowMs)
+    await copy.system.restore(await original.system.snapshot())
+    await copy.scrape(0.5)
+    expect(await copy.problems()).toEqual([question])
+    await original.scrape(3)
+    await copy.scrape(0.5)
+    expect(await copy.problems()).toEqual([])
+  })
+
   it('of both servers of a pair keep them partners', async () => {
     const [store, flags, pair] = [newStore(), ['--query.replica-label=replica'], []]
     for (const replica of ['a', 'b']) pair.push(await aged(store.sharedWith({ ...from, replica }, flags)))
@@ -168,6 +215,8 @@ describe('new external labels', () => {
     await server.system.restore(backup)
     await server.scrape(5)
     expect((await server.count())[0]).toBeGreaterThan(server.written)
+    expect(await server.problems()).toEqual([question])
+    expect(server.system.log).toContainEqual(question)
     await expect(runTool(server, renameServer, { from: { cluster: 'ue' }, to })).rejects.toThrow('no block has exactly these labels')
     await runTool(server, renameServer, { from, to })
     expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
