@@ -118,6 +118,12 @@ function losesCustomBuckets({ settings, requests = [], subject }: Context): bool
   )
 }
 
+/** Whether the series at hand has custom buckets in this step. An agent shows this only by forwarding nothing. */
+const isConverted = (c: Context, step: number): boolean =>
+  c.settings.isAgent
+    ? hasOption(c, 'convert_classic_histograms_to_nhcb') && c.theirs({ view: 'forwarded', at: `#${step}` }) === ''
+    : c.ours({ view: 'stored', at: `#${step}` }).includes(';-53;')
+
 /** Whether Prometheus has so far written a marker that Promhive has not. */
 const isEndedEarly = (c: Context, subject = c.subject): boolean =>
   soFar(c, (_, i) => c.theirs({ subject, at: `#${i}` }).includes('stale') && !c.ours({ subject, at: `#${i}` }).includes('stale'))
@@ -149,6 +155,36 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     (/^m\d(_seconds)?\{/.test(c.subject) || (c.subject.includes('_bucket') && hasOption(c, 'convert_classic_histograms_to_nhcb'))),
   'Prometheus stores the start zero of a sample after that sample': (c) =>
     isSample(c) && c.actual === '' && /^(0$|\{0;0;)/.test(c.expected) && isExposed(c) && soFar(c, isMisplacedStart),
+  // Source: prometheus tsdb/head_append_v2.go (bestEffortAppendSTZeroSample sees only committed samples)
+  'Prometheus stores the start zero of a third data point late, if the series began with the second': (c) =>
+    c.job.startsWith('otlp') &&
+    isSample(c) &&
+    c.expected === '0' &&
+    c.actual === '' &&
+    (c.settings.windowMinutes > 0 || c.settings.isAgent) &&
+    c.requests
+      .flatMap(({ content }) => content)
+      .some(({ histogram }) => {
+        const [first, second, third] = histogram?.dataPoints ?? []
+        const isStored = (point): boolean => c.ours({ at: `@${Number(point.timeUnixNano.slice(0, -6)) - c.baseMs}` }) !== ''
+        return (
+          third?.startTimeUnixNano === `${timeOf(c)}000000` &&
+          second.startTimeUnixNano !== third.startTimeUnixNano &&
+          !isStored(first) &&
+          isStored(second)
+        )
+      }),
+  // Source: prometheus tsdb/agent/db.go (updateTimestamp is called by the commit)
+  'a Prometheus agent sends a repeated line that is older than the first of the same scrape': (c) =>
+    c.settings.isAgent &&
+    isExposed(c) &&
+    c.at.startsWith('@') &&
+    c.actual === '' &&
+    soFar(c, (_, step) =>
+      metricsAt(c, step).some(
+        ({ timeMs }, i, all) => Math.abs(timeMs - timeOf(c)) <= 1 && all.slice(0, i).some((one) => !(one.timeMs <= timeMs)),
+      ),
+    ),
   'Prometheus finds no series for an exemplar of remote write 1 before its first histogram, or with an empty label': (c) =>
     c.job.startsWith('write1') &&
     isExemplar(c) &&
@@ -215,10 +251,7 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     c.view === 'forwarded exemplars' &&
     c.settings.forwarding === 1 &&
     c.actual === '' &&
-    c.steps.some(
-      (_, i) =>
-        (c.at === `#${i}` || timeOf(c) === c.baseMs + (i - 100) * tickMs) && c.ours({ view: 'stored', at: `#${i}` }).includes(';-53;'),
-    ),
+    c.steps.some((_, i) => (c.at === `#${i}` || timeOf(c) === c.baseMs + (i - 100) * tickMs) && isConverted(c, i)),
   // Source: prometheus storage/remote/queue_manager.go (AppendHistograms)
   'remote write 1 has no custom buckets': (c) =>
     c.view === 'forwarded' &&
@@ -238,6 +271,25 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     !isVersion3 && isExemplar(c) && c.at.startsWith('#') && c.actual === '' && /^m\d(_seconds)?\{/.test(c.subject),
 
   // Intended in Promhive
+  // Source: prometheus tsdb/agent/db.go (Append compares only times)
+  'an agent accepts the exact repetition of a sample, as a server does': (c) => {
+    if (!c.settings.isAgent || c.view !== 'response' || !c.job.startsWith('write')) return false
+    const floatsAt = (step: number): string[] =>
+      c.requests[step].content.flatMap(({ labels, samples }) => (samples ? `${labels.toSorted()} ${samples}` : []))
+    const earlier = times(stepOf(c), floatsAt).flat()
+    const repeated = floatsAt(stepOf(c)).filter((one) => earlier.includes(one)).length
+    const surplus = Number(c.actual) - Number(c.expected)
+    return c.subject === 'status' ? repeated > 0 && c.actual === '204' : c.subject === 'samples' && surplus > 0 && surplus <= repeated
+  },
+  // Source: prometheus scrape/scrape.go (restartLoops ends the old loop first)
+  'a response that was requested before a reload has the old size limit, but the new rules': (c) =>
+    c.steps !== undefined &&
+    isSample(c) &&
+    c.at === `#${reloadStep}` &&
+    changedOptions(c).includes('body_size_limit') &&
+    changedOptions(c).length > 1 &&
+    c.actual.split(' → ').toSpliced(-2, 1).join(' → ') === c.expected &&
+    c.expected !== '',
   'identifying attributes that are to be kept make a target_info on their own': (c) =>
     isSample(c) &&
     c.subject.startsWith('target_info') &&
