@@ -2,13 +2,13 @@
 // those that the endpoint's settings exclude, keeps late ones apart, and converts histograms to classic series if the receiver needs that.
 import { isStaleAt } from '../../src/model/staleness.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import type { SentExemplar, WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
+import type { WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
 import type { AnnouncedSeries } from './announced.ts'
 import { ClassicSeries, floatSender, sendAsClassic } from './classic-series.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { mixedOrder } from './entry-order.ts'
 import type { Timing, WriteShard } from './write-shard.ts'
-import { exemplarsByRef } from './exemplars.ts'
+import { exemplarsByRef, takeExemplars, type RecordExemplars } from './exemplars.ts'
 import { decision, receiverBoundMs } from '../storage-shard/shared/decisions.ts'
 import type { Positions } from './positions.ts'
 import type { DropReason, SampleKind } from './metrics.ts'
@@ -43,8 +43,7 @@ export type RoutedRecord = Readonly<{
 }>
 
 /** A record that is being sent. A receiver may refuse its samples from before `doubtfulMs`, although they are in order. */
-type Taking = RoutedRecord &
-  Readonly<{ reader: ReaderState; filter: SampleFilter; doubtfulMs: number; exemplars: Map<number, SentExemplar[]> | null }>
+type Taking = RoutedRecord & Readonly<{ reader: ReaderState; filter: SampleFilter; doubtfulMs: number; exemplars: RecordExemplars | null }>
 
 export class SampleRouter {
   readonly #deps: SampleRouterDependencies
@@ -100,7 +99,7 @@ export class SampleRouter {
         'samples are not sent whose series were announced in records that are lost',
       )
     // The remaining exemplars belong to samples that are not sent.
-    if (exemplars !== null) for (const { length: count } of exemplars.values()) this.#drop('exemplars', count, 'dropped_series')
+    if (exemplars !== null) for (const { left } of exemplars.values()) this.#drop('exemplars', left.length, 'dropped_series')
     if (newestMs > this.#rates.newestMs) {
       this.#rates.newestMs = newestMs
       if (newestMs / 1000 > metrics.of(metrics.all.highestRead).value) metrics.of(metrics.all.highestRead).set(newestMs / 1000)
@@ -163,12 +162,9 @@ export class SampleRouter {
         }
       }
       if (startTimes !== null) builder.startTimeMs = startTimes[i]!
-      const own = exemplars?.get(refs[i]!)
+      const own = takeExemplars(exemplars, refs[i]!, time)
       if (own === undefined) builder.sample(series.form(one), time, bits[i * 2]!, bits[i * 2 + 1]!)
-      else {
-        builder.sampleWith(series.form(one), time, [bits[i * 2]!, bits[i * 2 + 1]!], own)
-        exemplars!.delete(refs[i]!)
-      }
+      else builder.sampleWith(series.form(one), time, [bits[i * 2]!, bits[i * 2 + 1]!], own)
       writeShard.added('samples', time, shard, own?.length)
     }
     this.#drop('samples', tooOld, 'too_old')
@@ -224,8 +220,7 @@ export class SampleRouter {
       else if (isLate) sendAsClassic(labels, histogram, send)
       else this.#classic.send(one, labels, histogram, send)
     }
-    const own = exemplars?.get(ref) ?? []
-    if (!onlyEnds) exemplars?.delete(ref)
+    const own = onlyEnds ? [] : (takeExemplars(exemplars, ref, timeMs) ?? [])
     const isNative = !isConverted && !onlyEnds
     builder.startTimeMs = isNative ? startTimeMs : 0
     if (isNative) builder.sampleWith(series.form(one), timeMs, histogram, own)
@@ -234,7 +229,7 @@ export class SampleRouter {
   }
 
   /** The exemplars of a record by ref; null if there are none to send. */
-  #exemplarsOf(batch: WriteBatch, decisions: Uint8Array | null): Map<number, SentExemplar[]> | null {
+  #exemplarsOf(batch: WriteBatch, decisions: Uint8Array | null): RecordExemplars | null {
     const { exemplars } = batch
     if (exemplars.length === 0 || !this.#deps.options.sendExemplars) return null
     this.#deps.metrics.read('exemplars', exemplars.length)

@@ -133,6 +133,20 @@ it('stores and sends a histogram before a newer float that has another ref in th
   expect(world.received.batches.map(({ length }) => (length === 0 ? 'histogram' : 'float'))).toEqual(['histogram', 'float'])
 })
 
+it('keeps the exemplars of a series with two refs in order, and sends those after its last sample', async () => {
+  const world = sending()
+  await world.apply({ url, send_exemplars: true })
+  const nowMs = world.clock.nowMs()
+  world.builder.announce(1, labelBytes(['__name__', 'm']))
+  world.builder.add(0, nowMs - 2, 0)
+  world.builder.add(1, nowMs - 1, 0)
+  for (const [value, ref] of [0, 1, 0, 0].entries())
+    world.builder.addExemplar({ ref, labels: ['a', 'b'], value, timeMs: nowMs - 2 + value, hasTime: true })
+  await world.append(1)
+  await world.stop()
+  expect(world.received.batches.flatMap(({ exemplars = [] }) => exemplars.map(({ value }) => value))).toEqual([0, 1, 2, 3])
+})
+
 it('sends neither a rejected histogram nor a repeated exemplar', async () => {
   const world = sending()
   await world.apply({ url, send_exemplars: true, send_native_histograms: true })
