@@ -224,6 +224,13 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     (c.actual.startsWith('{0;0;') || (c.actual === '' && losesCustomBuckets(c))),
   'with st-synthesis, Prometheus does not end a series whose only samples had too long an exemplar': (c) =>
     has(c, 'st-synthesis') && isExposed(c) && isMarker(c) && JSON.stringify(metricsAt(c, stepOf(c) - 1)).includes('x'.repeat(124)),
+  // Source: prometheus scrape/scrape_append_v2.go (updateRef is skipped after any error)
+  'nor one whose only sample had an exemplar that was out of order': (c) => {
+    if (!has(c, 'st-synthesis') || !isExposed(c) || c.expected !== '' || c.actual !== 'stale') return false
+    const exemplars = metricsAt(c, stepOf(c) - 1).map(({ exemplar, histogram }) => exemplar ?? histogram?.buckets.at(-1).exemplar)
+    const hasNewer = soFar(c, (_, step) => c.theirs({ view: `${c.view} exemplars`, at: `#${step}` }) !== '')
+    return hasNewer && exemplars.some((one) => one?.timeMs) && withoutMarkers(c.theirs({ at: `#${stepOf(c) - 2}` })) === ''
+  },
   'a Prometheus agent finds no series for any exemplar of remote write 1': (c) =>
     c.settings.isAgent && c.job.startsWith('write1') && isExemplar(c) && c.expected === '',
   'a Prometheus agent sends exemplars that are out of order': (c) =>
@@ -271,6 +278,13 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     !isVersion3 && isExemplar(c) && c.at.startsWith('#') && c.actual === '' && /^m\d(_seconds)?\{/.test(c.subject),
 
   // Intended in Promhive
+  // Source: prometheus storage/remote/otlptranslator/prometheusremotewrite/histograms.go (a marker keeps its buckets), tsdb/agent/db.go
+  'a repeated OTLP marker is no conflict, nor is a repeated number for an agent': (c) => {
+    if (!c.job.startsWith('otlp') || c.view !== 'response' || c.expected !== '400' || c.actual !== '200' || stepOf(c) === 0) return false
+    const [before, now] = [stepOf(c) - 1, stepOf(c)].map((step) => Object.values(c.requests[step].content[0]).at(-1).dataPoints.at(-1))
+    const valueOf = ({ flags, asInt, asDouble }) => (flags === 1 ? 'stale' : c.settings.isAgent && (asInt ?? asDouble))
+    return before.timeUnixNano === now.timeUnixNano && Boolean(valueOf(now)) && valueOf(before) === valueOf(now)
+  },
   // Source: prometheus tsdb/agent/db.go (Append compares only times)
   'an agent accepts the exact repetition of a sample, as a server does': (c) => {
     if (!c.settings.isAgent || c.view !== 'response' || !c.job.startsWith('write')) return false
@@ -346,6 +360,14 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     new Set(c.steps.flatMap(({ format }, i) => metricsAt(c, i).map(({ type }) => format + type))).size > 1,
   'st-synthesis counts from the sample at which a line entered the cache': (c) =>
     has(c, 'st-synthesis') && isExposed(c) && soFar(c, isCumulative) && (soFar(c, cachesDiffer) || soFar(c, isRepeated) || changesType(c)),
+  'the zero at that sample is written by the next scrape, if it finds the line in the cache': (c) =>
+    has(c, 'st-synthesis') &&
+    has(c, 'created-timestamp-zero-ingestion') &&
+    isExposed(c) &&
+    /^(0$|\{0;0;)/.test(c.expected + c.actual) &&
+    stepOf(c) < lastStep &&
+    isCumulative(c, stepOf(c)) &&
+    cachesDiffer(c, stepOf(c) + 1),
   'Prometheus remembers metadata for ten scrapes': (c) => {
     if (c.view !== 'metadata') return false
     const { body, format } = c.steps[stepOf(c)]
