@@ -55,6 +55,8 @@ export class RecordAcks {
   readonly #unsure: Applied[] = []
   /** By shard: acks that wait for an old leader to step down. They stay in order, because an ack also completes all earlier records. */
   readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
+  /** By shard: the last ack that waits for a write. One that overtook it would complete its record without the rejections. */
+  readonly #afterWrite = new Map<number, Promise<void>>()
   #onApplied: OnApplied = () => {}
 
   constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>) {
@@ -90,8 +92,18 @@ export class RecordAcks {
     )
   }
 
-  /** Called when a local replica has applied a record. Sends the ack if this node is responsible for it. */
-  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus = 1): void {
+  /** Called when a local replica has applied a record. Sends the ack, after `written`, if this node is responsible for it. */
+  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus = 1, written?: Promise<void>): void {
+    const previous = this.#afterWrite.get(shard)
+    if (written === undefined && previous === undefined) return this.#whenSure(shard, offset, refusals, publisher, modulus)
+    const passed: Promise<void> = Promise.all([previous, written]).then(() => {
+      if (this.#afterWrite.get(shard) === passed) this.#afterWrite.delete(shard)
+      this.#whenSure(shard, offset, refusals, publisher, modulus)
+    })
+    this.#afterWrite.set(shard, passed)
+  }
+
+  #whenSure(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void {
     const { table, number } = this.#membership
     const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number), modulus]
     if (!this.#membership.isPartitioned && this.#unsure.length === 0) return this.#whenUnclaimed(record)

@@ -262,11 +262,10 @@ export class MemberStorage implements HivePart {
   applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, ofReplica: number): void {
     if (!this.isListed(shard)) return
     const modulus = Math.max(ofReplica, modulusOf(shard, this.shards))
-    const acknowledge = (): void => this.#acks.applied(shard, offset, refusals, publisher, modulus > this.firstShards ? modulus : 1)
     const isOwn = Math.floor(publisher / publisherEpochs) === this.#deps.membership.number
     // If this node failed now, only NATS might have the record, so it is written to disk before it is acknowledged.
-    if (this.#acks.acknowledges(shard) && this.#mayBeOnlyReplica(shard, isOwn)) void this.#received!.writeSoon().then(acknowledge)
-    else acknowledge()
+    const written = this.#acks.acknowledges(shard) && this.#mayBeOnlyReplica(shard, isOwn) ? this.#received!.writeSoon() : undefined
+    this.#acks.applied(shard, offset, refusals, publisher, modulus > this.firstShards ? modulus : 1, written)
   }
 
   /**

@@ -152,3 +152,19 @@ it.each([
     expect([offsets, members[1].fence === null]).toEqual([isAcked ? [7] : [], isAcked])
   }
 })
+
+it('no ack overtakes one of its shard that waits for the disk', async () => {
+  const clock = simulatedClock(1.7e12)
+  const table = { rows: [{ ready: [1] }, { ready: [1] }] }
+  const membership = { number: 1, table, isAlive: () => true, ...unfenced, isClaimed: () => false }
+  const acks = new RecordAcks({ subscribe: () => () => {} }, membership, clock, answering)
+  const offsets = []
+  acks.onAck((_shard, offset) => offsets.push(offset))
+  const apply = (shard, offset, written?) => acks.applied(shard, offset, null, publisherEpochs + 1, 1, written)
+  apply(0, 1, clock.sleep(20))
+  apply(0, 2)
+  apply(1, 100)
+  await clock.advance(30)
+  apply(0, 3)
+  expect(offsets).toEqual([100, 1, 2, 3])
+})
