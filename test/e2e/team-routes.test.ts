@@ -60,7 +60,8 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     await until('the second notification', () => hooks.at('/hidden')[1] ?? null)
     expect(hooks.at('/hidden').map(({ commonLabels }) => commonLabels.alertname)).toEqual(['First', 'Second'])
     const groups = JSON.parse((await ask('admin', 'GET', '/alertmanager/api/promhive/groups')).text)
-    expect(groups.map(({ owner }) => owner)).toEqual([{ team: 'shop' }, undefined])
+    // All three alerts have outlived the restart, and the file's route has each of them too
+    expect(groups.map(({ owner }) => owner)).toEqual([{ team: 'shop' }, { team: 'shop' }, undefined, undefined, undefined])
   })
 
   it('shows its secrets only to those who may configure that tenant', async () => {

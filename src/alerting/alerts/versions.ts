@@ -28,7 +28,8 @@ export function nextVersion(before: Alert | undefined, update: Alert): Alert | n
   const isRepeated = !isChange && before.endsAt.ms === update.endsAt.ms && labelsEqual(before.annotations, update.annotations)
   const isKnown = isRepeated && (update.origin === undefined || before.origin !== undefined)
   const version = isKnown ? versionOf(before) : Math.max(observedMs, versionOf(before) + 1)
-  return { ...update, version, origin: update.origin ?? before.origin }
+  // A node that keeps an alert from expiring before it has evaluated the rule does not know when the alert was last seen
+  return { ...update, version, origin: isOlder ? (before.origin ?? update.origin) : (update.origin ?? before.origin) }
 }
 
 /** An alert keeps its version when it expires, so that any update from its sender replaces the expiry. */
