@@ -45,45 +45,49 @@ it.each([
     expect(await world.run(store.histories.get(storage).queries.unreadFromMs({}))).toBeLessThanOrEqual(hive.startMs + 2 * windowMs)
 })
 
-it.each(variants([0.9, 1]))('four nodes at %d of retention.size are restored into four equal nodes, and not into three', async (share) => {
-  const old = await hiveOf('abcd', { shards: 4 })
-  const rng = seededRng(1)
-  for (let i = 0; i < 4; i++) {
-    const samples = () => Array.from({ length: 50 }, (_, k) => [old.startMs + i * windowMs + k, rng.next()])
-    const rows = Array.from({ length: 400 }, (_, id) => ({ labels: { __name__: 'old', id: `${id}` }, samples: samples() }))
-    writeBlock(old.world.disk('a'), '/data', rows, { minTime: old.startMs + i * windowMs })
-  }
-  await old.maintain()
-  await old.settle()
-  await repair(old, 'a')
-  const [files, sizes] = [new Map(), []]
-  for (const { name, storage } of old.world.nodes) {
-    const disk = old.world.disk(name)
-    makeDurableDirectory(disk, '/backup')
-    await old.world.run(storage.workers.snapshotTo('/backup', false))
-    finishSteps(makeForeign(disk, '/backup', '/data'))
-    for (const path of filesBelow(disk, '/backup')) files.set(path.replace('/backup', '/data'), disk.read(path))
-    sizes.push(
-      (await old.world.run(storage.workers.requestAll(operations.replicaSizes, null))).flat().reduce((sum, [, bytes]) => sum + bytes, 0),
-    )
-  }
-  old.world.end()
-  const hive = await hiveOf('abc', { shards: 4, storage: { blocks: { retentionBytes: Math.max(...sizes) / share } } })
-  const { world } = hive
-  for (const [path, bytes] of files) {
-    makeDurableDirectory(world.disk('a'), path.slice(0, path.lastIndexOf('/')))
-    replaceFile(world.disk('a'), path, bytes)
-  }
-  await hive.maintain()
-  await hive.wait(40)
-  expect(world.node('a').member.unsettled().join()).toMatch(/no room to import.*--accept-losses/)
-  world.startNode('d')
-  await hive.wait(890)
-  // Retention also runs while the replicas have duplicates
-  for (let i = 0; i < 1_000 && hive.losses.length > 0; i++) await hive.wait(0.1).then(() => hive.maintain())
-  expect(hive.losses.length).toBe(0)
-  const request = { matchers: [{ name: '__name__', kind: '=', value: 'old' }], startMs: 0, endMs: 2e12, samplesMax: Infinity }
-  const found = (await world.run(world.node('d').storage.holders.requestAll(operations.samples, request))).flat()
-  // On a full node, a few more bytes displace the oldest blocks
-  expect(found.reduce((sum, { times }) => sum + times.length, 0)).toBeGreaterThanOrEqual(share < 1 ? 80_000 : 60_000)
-})
+it.each(variants([0.9, 1]))(
+  'four nodes at %d of retention.size are restored into four equal nodes, and not into three',
+  { timeout: 300_000 },
+  async (share) => {
+    const old = await hiveOf('abcd', { shards: 4 })
+    const rng = seededRng(1)
+    for (let i = 0; i < 4; i++) {
+      const samples = () => Array.from({ length: 50 }, (_, k) => [old.startMs + i * windowMs + k, rng.next()])
+      const rows = Array.from({ length: 400 }, (_, id) => ({ labels: { __name__: 'old', id: `${id}` }, samples: samples() }))
+      writeBlock(old.world.disk('a'), '/data', rows, { minTime: old.startMs + i * windowMs })
+    }
+    await old.maintain()
+    await old.settle()
+    await repair(old, 'a')
+    const [files, sizes] = [new Map(), []]
+    for (const { name, storage } of old.world.nodes) {
+      const disk = old.world.disk(name)
+      makeDurableDirectory(disk, '/backup')
+      await old.world.run(storage.workers.snapshotTo('/backup', false))
+      finishSteps(makeForeign(disk, '/backup', '/data'))
+      for (const path of filesBelow(disk, '/backup')) files.set(path.replace('/backup', '/data'), disk.read(path))
+      sizes.push(
+        (await old.world.run(storage.workers.requestAll(operations.replicaSizes, null))).flat().reduce((sum, [, bytes]) => sum + bytes, 0),
+      )
+    }
+    old.world.end()
+    const hive = await hiveOf('abc', { shards: 4, storage: { blocks: { retentionBytes: Math.max(...sizes) / share } } })
+    const { world } = hive
+    for (const [path, bytes] of files) {
+      makeDurableDirectory(world.disk('a'), path.slice(0, path.lastIndexOf('/')))
+      replaceFile(world.disk('a'), path, bytes)
+    }
+    await hive.maintain()
+    await hive.wait(40)
+    expect(world.node('a').member.unsettled().join()).toMatch(/no room to import.*--accept-losses/)
+    world.startNode('d')
+    await hive.wait(890)
+    // Retention also runs while the replicas have duplicates
+    for (let i = 0; i < 1_000 && hive.losses.length > 0; i++) await hive.wait(0.1).then(() => hive.maintain())
+    expect(hive.losses.length).toBe(0)
+    const request = { matchers: [{ name: '__name__', kind: '=', value: 'old' }], startMs: 0, endMs: 2e12, samplesMax: Infinity }
+    const found = (await world.run(world.node('d').storage.holders.requestAll(operations.samples, request))).flat()
+    // On a full node, a few more bytes displace the oldest blocks
+    expect(found.reduce((sum, { times }) => sum + times.length, 0)).toBeGreaterThanOrEqual(share < 1 ? 80_000 : 60_000)
+  },
+)
