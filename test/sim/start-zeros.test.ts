@@ -56,7 +56,7 @@ it.each([
   for (const samples of requests) {
     const [zeros, columns] = [new StartZeros(), new WriteColumns()]
     for (const [replica, start, time, value, name = 'c'] of samples) {
-      const handle = appender.openBytes(labelBytes(['__name__', name, ...(replica && ['replica', replica])]))
+      const handle = appender.openBytes(labelBytes(['__name__', name, ...(replica ? ['replica', replica] : [])]))
       zeros.before(columns, handle, baseMs + start * 1000, baseMs + time * 1000)
       columns.add(handle, baseMs + time * 1000, value)
     }
