@@ -28,7 +28,7 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
     }
   })
 
-  it('restores silences, the notification log and dashboards, and stays untouched', async () => {
+  it('restores silences, the notification log and dashboards, and stays untouched', { timeout: 240_000 }, async () => {
     const paged = []
     const pager = await Exporter.start(async (request, response) => {
       paged.push(JSON.parse(Buffer.concat(await request.toArray()).toString()).commonLabels.alertname)
@@ -38,7 +38,7 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
     const receivers = [{ name: 'pager', webhook_configs: [{ url: `http://${pager.address}/` }] }]
     const files = { 'am.yml': JSON.stringify({ route: { receiver: 'pager', group_by: ['alertname'], group_wait: '10ms' }, receivers }) }
     const newHive = () => realHive(['--cluster.shards=2', '--web.enable-dashboard-editing'], { files })
-    /** Starts a node, and returns a client of its Alertmanager, which has no peers. */
+    /** Starts a node, and returns a client of its Alertmanager. */
     const start = async (of, name, ...flags) => {
       const [home, address] = [await of.prepare(name), `127.0.0.1:${await freePort()}`]
       flags.push(`--alertmanager.config.file=${home.path}/am.yml`, `--alertmanager.web.listen-address=${address}`)
@@ -74,6 +74,8 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
     expect(await (await dashboard(restored)).text()).toBe(text)
     await restored.configure('storage: {tsdb: {retention: {time: 1h}}}')
     await until('retention has deleted blocks', async () => (await hive.countHistory(restored.servers.a)) < samples, waitMs, 250)
+    // A backup has no alerts, so notifications wait for one round of the rules
+    await until('the new alert is sent', () => paged.includes('New'), 90_000, 1_000)
     expect(paged).toEqual(['Old', 'New'])
     expect(contents(backup)).toEqual(before)
 

@@ -58,8 +58,7 @@ describe.skipIf(natsMissing !== '')('the actors of a hive on NATS', { timeout: 1
     const routes = (await ask('routes.status', { receiver: 'team' })).data.routes.filter(({ groups }) => groups.length > 0)
     expect([routes.map(({ node }) => node).sort(), notified('Late')]).toEqual([['n0', 'n1'], []])
     expect((await ask('routes.flush', { group: routes[0].groups[0].group })).data.routes).toHaveLength(2)
-    // These Alertmanagers are no peers, so each notifies.
-    expect(notified('Late')).toHaveLength(2)
+    expect(notified('Late')).toHaveLength(1)
   })
 
   it.each([
