@@ -19,7 +19,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import { limits } from '../../src/base/limits.ts'
-import { backOffMs, restartDefault, type RestartPolicy } from './back-off.ts'
+import { backOffMs, restartDefault, type RestartPolicy } from '../../src/base/back-off.ts'
 import type { MachineClock } from './clock.ts'
 
 /** The state a machine failed in. `again`: the machine had also failed shortly before, so the state itself may be the reason. */

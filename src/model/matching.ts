@@ -2,7 +2,7 @@
 // Also provides information for looking up values in an index.
 
 import { keyPart } from './labels.ts'
-import { threadCaches } from '../base/thread-caches.ts'
+import { threadCaches } from '../base/memory/thread-caches.ts'
 import type { Matcher, MatchKind } from './matcher.ts'
 import { compileRegex, type Regex } from './regex.ts'
 import { regexPrefix, regexShape, type Glob } from './regex-shape.ts'

@@ -2,7 +2,7 @@
 // and replacement templates. Used by matchers, relabelling, label_replace and templates.
 
 import { RE2JS } from 're2js'
-import { threadCaches } from '../base/thread-caches.ts'
+import { threadCaches } from '../base/memory/thread-caches.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
 
 /** Longest pattern in UTF-16 units. It is as long as a query or rule file may be, so every pattern in them is accepted. */

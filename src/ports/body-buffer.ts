@@ -3,7 +3,7 @@
 //   BodyBuffer (one request) ──reserve──▶ takes a free piece of BodyMemory, or creates one ──free──▶ the piece is free again
 //
 // A buffer has memory only from its first byte until `free`, so a thousand requests that wait for slow servers need no memory.
-import { threadCaches } from '../base/thread-caches.ts'
+import { threadCaches } from '../base/memory/thread-caches.ts'
 import { freeColumn } from '../base/short-lived-columns.ts'
 
 const nothing = new Uint8Array(0)

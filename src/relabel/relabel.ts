@@ -4,7 +4,7 @@
 //
 // Relabelling runs once for each new series that is scraped. So rules are compiled once, expressions without special characters are
 // compared instead of matched, and results for texts are remembered.
-import { threadCaches } from '../base/thread-caches.ts'
+import { threadCaches } from '../base/memory/thread-caches.ts'
 import { md5Modulo } from '../base/md5.ts'
 import { isLegacyLabelName, isUtf8Name, withoutLabels } from '../model/labels.ts'
 import type { Labels } from '../model/labels.ts'

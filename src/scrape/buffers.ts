@@ -2,7 +2,7 @@
 // A scrape usually returns it before another one needs it, so all targets share one set.
 // A scrape that lets others run in between, because it has very many new series, keeps its set until it ends.
 import { assert } from '../base/assert.ts'
-import { threadCaches } from '../base/thread-caches.ts'
+import { threadCaches } from '../base/memory/thread-caches.ts'
 import { Serial } from '../base/serial.ts'
 import { freeColumn } from '../base/short-lived-columns.ts'
 import { LineReader, type Dialect } from '../../protocols/exposition/line-reader.ts'

@@ -3,7 +3,7 @@
 // those of a size that the target has delivered before, so a flood from other targets does not affect them.
 import { readLabels } from '../../protocols/exposition/entries.ts'
 import { entry, LineReader } from '../../protocols/exposition/line-reader.ts'
-import { memoryBudget, type MemoryBudget } from '../base/memory-budget.ts'
+import { memoryBudget, type MemoryBudget } from '../base/memory/memory-budget.ts'
 import type { Labels } from '../model/labels.ts'
 import { sourceOf, sourceText } from '../model/series-limits.ts'
 import type { BodyBuffer } from '../ports/body-buffer.ts'

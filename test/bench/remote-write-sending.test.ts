@@ -1,8 +1,8 @@
 // Sending by remote write: CPU a sample from the records of the log to compressed requests, to a receiver that takes everything at once.
 // Small by default; BENCH=1 for steadier figures.
 import { expect, it } from 'vitest'
-import { Endpoint } from '../../actors/remote-write/endpoint.ts'
-import { EndpointMetrics, RemoteWriteMetrics } from '../../actors/remote-write/metrics.ts'
+import { Endpoint } from '../../src/remote-write/endpoint.ts'
+import { EndpointMetrics, RemoteWriteMetrics } from '../../src/remote-write/metrics.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'

@@ -1,7 +1,7 @@
 // Receiving remote write: CPU per sample from the compressed body to the columns, with an appender that only takes them.
 // Small by default; BENCH=1 for steadier figures (100 k series).
 import { expect, it } from 'vitest'
-import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
+import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'

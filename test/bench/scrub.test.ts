@@ -1,7 +1,7 @@
 // The CPU time of an otherwise idle node of a hive during a scrub. It takes eleven minutes, because the first scrub begins after ten.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
-import { firstScrubMs } from '../../actors/storage-shard/worker/repair/scrub.ts'
+import { firstScrubMs } from '../../src/storage/worker/repair/scrub.ts'
 import { blocksOf, flipBit } from '../support/hive/real-damage.ts'
 import { realHive } from '../support/hive/real-hive.ts'
 

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { decodeReadRequest } from '../../protocols/remote/read.ts'
 import { encodeSnappy } from '../../protocols/remote/snappy.ts'
-import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
+import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { PromhiveError } from '../../src/base/errors.ts'

@@ -1,9 +1,9 @@
 // Repairs and splits leave the replicas of a shard with equal samples in blocks of different names.
 import { expect, it, onTestFinished } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { finishSteps } from '../../src/base/steps.ts'
-import { filesBelow } from '../../actors/hive/replica-fetcher.ts'
+import { filesBelow } from '../../cluster/replication/replicas/replica-fetcher.ts'
 import { makeDurableDirectory, replaceFile } from '../../src/ports/disk.ts'
 import { makeForeign } from '../../src/tsdb/block/foreign.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'

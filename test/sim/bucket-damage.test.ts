@@ -1,7 +1,7 @@
 // Damaged blocks whose only intact copy is in the bucket.
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { repairOperations } from '../../actors/storage-shard/shared/repair-operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
+import { repairOperations } from '../../src/storage/shared/repair-operations.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { markForDeletion } from '../../src/history/blocks/marks.ts'
 import { uploadBlock } from '../../src/history/blocks/upload.ts'

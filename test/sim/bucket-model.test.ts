@@ -1,7 +1,7 @@
 // Random lives of a server and of a hive with a bucket, against a Map of their samples. Each response is exact, or says what it lacks.
 // In the end, the bucket alone has every sample. RUNS=50 runs more seeds, and SEED=7 begins with another one.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { markForDeletion } from '../../src/history/blocks/marks.ts'

@@ -1,6 +1,6 @@
 // What grew and what is unused, over a real storage with one worker and with several, also after a restart.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelsFromObject } from '../../src/model/labels.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'

@@ -1,8 +1,8 @@
 // A wall clock that is wrong by more than a day and is then corrected: no sample is rejected or lost, and retention deletes nothing early.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { countsLength } from '../../actors/storage-shard/shared/counts.ts'
-import { Shard } from '../../actors/storage-shard/worker/shard.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
+import { countsLength } from '../../src/storage/shared/counts.ts'
+import { Shard } from '../../src/storage/worker/shard.ts'
 import { markClockCheck, markSpooled, WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'

@@ -1,9 +1,9 @@
 // Both servers of an HA pair send a backlog to a node with little memory, which writes the first one to blocks before the second arrives.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
+import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
 import { silentLogger } from '../../src/base/logger.ts'
-import { memoryBudget } from '../../src/base/memory-budget.ts'
+import { memoryBudget } from '../../src/base/memory/memory-budget.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { Receiving } from '../../src/server/prometheus/receiving.ts'

@@ -1,9 +1,9 @@
 // An HA pair sends a changing fleet to a storage with several shards and workers, with random phases, delays and batches. The expected
 // results are what the servers themselves have scraped. Several receivers share one election, as the nodes of a hive do.
 import { describe, expect, it } from 'vitest'
-import { pairElections } from '../../actors/hive/pair-elections.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
+import { pairElections } from '../../cluster/replication/writing/pair-elections.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
+import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
 import { silentLogger as logger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'

@@ -1,8 +1,8 @@
 // An HA pair writes to a simulated hive, each request to any node. Whatever fails, every node stores each series once, without a false
 // counter reset, and the hive's own remote write passes on the same samples.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
+import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'

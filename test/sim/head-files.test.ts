@@ -4,7 +4,7 @@ import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { checkSnapshot, partsOf } from '../../src/tsdb/head/snapshot.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const baseMs = 1_699_999_800_000

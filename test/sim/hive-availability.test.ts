@@ -1,7 +1,7 @@
 // While every shard has an intact replica, no query fails. The queries follow each other closely, because a hive passes through some
 // states in less than a second. RUNS=… runs each event with that many seeds.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'

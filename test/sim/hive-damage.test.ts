@@ -1,7 +1,7 @@
 // The runbook's repair of a damaged block in a hive: the node copies its replica again (docs/runbook.md#a-block-is-damaged).
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { isBlockOf } from '../../actors/storage-shard/shared/shard-files.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
+import { isBlockOf } from '../../src/storage/shared/shard-files.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'

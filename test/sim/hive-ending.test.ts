@@ -1,8 +1,8 @@
 // A node ends its scrapes and rules first.
 // The rest of a shutdown may take long, for requests, receivers and snapshots, and the node sends heartbeats until then.
 import { expect, it } from 'vitest'
-import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { Gaps } from '../../src/storage/shared/gaps.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { evaluationMs, intervalMs } from '../../src/server/simulation/configuration.ts'
 import { runningHive } from '../support/hive/running.ts'
 

@@ -1,6 +1,6 @@
 // Every node of a hive has the blocks that Prometheus has left, whichever shards it has. Deletions and retention must reach all of them.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'

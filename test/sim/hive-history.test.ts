@@ -1,7 +1,7 @@
 // A hive with a bucket in virtual time. Its nodes keep samples for a few minutes only: whatever happens to nodes and bucket,
 // every sample is answered, once.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { CatalogReader } from '../../src/history/catalog.ts'

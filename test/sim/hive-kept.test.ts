@@ -1,8 +1,8 @@
 // A second fault while the NATS servers are down. A replica that has missed spooled records gets them later, and says so until then.
 // The work of a dead node goes on.
 import { expect, it } from 'vitest'
-import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { Gaps } from '../../src/storage/shared/gaps.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelValue } from '../../src/model/labels.ts'
 import { alertmanagers, hosts } from '../../src/server/simulation/configuration.ts'

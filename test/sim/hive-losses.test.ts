@@ -1,8 +1,8 @@
 // Two of three nodes never come back, and some shards had no other replica.
 // The node that is left goes on, and is whole once somebody says that they are lost.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
+import { Gaps } from '../../src/storage/shared/gaps.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelValue } from '../../src/model/labels.ts'
 import { alertmanagers } from '../../src/server/simulation/configuration.ts'

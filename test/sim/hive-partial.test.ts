@@ -1,8 +1,8 @@
 // While all nodes with an in-sync replica of a shard are down, another node makes a partial replica from the log.
 // It never passes for an in-sync one.
 import { expect, it } from 'vitest'
-import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { Gaps } from '../../src/storage/shared/gaps.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'

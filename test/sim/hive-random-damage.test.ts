@@ -1,7 +1,7 @@
 // The files of one node are damaged while the hive takes writes, deletions and backfills, and nodes crash, join, leave and split shards.
 // RUNS=… runs as many seeds as it says, from SEED=… on; LONG=1 a thousand. EVENTS=1 prints the log of a seed that fails.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { damageReplica } from '../support/hive/file-damage.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'

@@ -5,7 +5,7 @@ import { simulatedRandom } from '../../src/ports/simulated/random.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { derivedUlid } from '../../src/tsdb/block/ulid.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 

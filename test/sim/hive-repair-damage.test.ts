@@ -1,13 +1,13 @@
 // The rules of docs/internals/repair.md, each in the situation that needs it.
 import { expect, it, onTestFinished } from 'vitest'
-import { firstScrubMs } from '../../actors/storage-shard/worker/repair/scrub.ts'
+import { firstScrubMs } from '../../src/storage/worker/repair/scrub.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../src/tsdb/block/meta.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { every } from '../../src/ports/clock.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
-import { filesBelow } from '../../actors/hive/replica-fetcher.ts'
+import { filesBelow } from '../../cluster/replication/replicas/replica-fetcher.ts'
 
 const complete = { missing: 0, wrong: 0, warnings: [] }
 const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))

@@ -2,9 +2,9 @@
 // read many times a second. RUNS=… runs that many seeds, from SEED=… on.
 import { writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { writeEveryMs } from '../../actors/hive/received-records.ts'
-import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { writeEveryMs } from '../../cluster/replication/writing/received-records.ts'
+import { Gaps } from '../../src/storage/shared/gaps.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { calm, drawFaults, printFault, scheduleFaults } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'

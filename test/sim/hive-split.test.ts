@@ -1,6 +1,6 @@
 // What a shard holds besides plain samples survives its split. scripts/splits.txt has the faults.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { shardsOf } from '../../src/server/storage/layout.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { ByteWriter, utf8Text } from '../../src/base/bytes.ts'

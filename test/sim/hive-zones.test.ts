@@ -1,7 +1,7 @@
 // Queries read from a replica in their node's zone where there is one, and still see every acknowledged sample.
 import { expect, it, vi } from 'vitest'
-import { HiveLog } from '../../actors/hive/hive-log.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { HiveLog } from '../../cluster/replication/writing/hive-log.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { calm } from '../../src/server/simulation/faults.ts'

@@ -12,7 +12,7 @@ import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { staleHistogram } from '../../src/tsdb/chunks/histogram.ts'
 import { everything } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { histogramRecord, logSegment, samplesRecord, seriesRecord } from '../support/tsdb/prometheus-log.ts'
 
 const startMs = 1_699_999_920_000

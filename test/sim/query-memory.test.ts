@@ -1,10 +1,10 @@
 // Queries over a real storage whose budget has 24 MiB for them, with one worker and with several.
 import { createHash } from 'node:crypto'
 import { beforeAll, afterEach, describe, expect, it } from 'vitest'
-import { QueryService } from '../../actors/query/query-service.ts'
+import { QueryService } from '../../src/query/query-service.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { silentLogger } from '../../src/base/logger.ts'
-import { memoryBudget } from '../../src/base/memory-budget.ts'
+import { memoryBudget } from '../../src/base/memory/memory-budget.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { priorities } from '../../src/base/query-memory/pool.ts'
 import { seededRng } from '../../src/base/rng.ts'
@@ -14,7 +14,7 @@ import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { seriesBackend } from '../../src/server/prometheus/series-backend.ts'
 import { variants } from '../support/long-tests.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
-import { shardsQueryable } from '../../actors/query/shards-queryable.ts'
+import { shardsQueryable } from '../../src/query/shards-queryable.ts'
 
 const startMs = 1_699_999_920_000
 const series = 2_000

@@ -1,9 +1,9 @@
 // Remote write from a storage on a simulated disk to a receiver on a simulated network, in virtual time: whatever the receiver does and
 // wherever the program ends, every sample comes, in order, and none twice where it was answered.
 import { describe, expect, it } from 'vitest'
-import { RemoteWrite } from '../../actors/remote-write/manager.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
-import { WriteReceiver } from '../../protocols/remote/write-receiver.ts'
+import { RemoteWrite } from '../../src/remote-write/manager.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
+import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'

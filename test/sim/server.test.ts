@@ -13,7 +13,7 @@ import { settingsOf } from '../../src/server/prometheus/settings.ts'
 import { parseServeFlags } from '../../src/config/serve-flags.ts'
 import { channels } from '../../protocols/bus/control.ts'
 import { memoryFiles } from '../support/config-files.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const parsed = parseServeFlags(['--config.file=/prometheus.yml', '--storage.tsdb.path=/data'], { program: 'p', version: 'v' })

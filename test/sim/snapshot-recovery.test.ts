@@ -1,6 +1,6 @@
 // Snapshots that an older version has renamed to `damaged-snapshot-…`. test/e2e/upgrade.test.ts does the same with the real older programs.
 import { expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { OwnHead } from '../../src/cli/tool/tsdb/head.ts'
 import { compareText, labelsFromObject, printLabels } from '../../src/model/labels.ts'
 import { compileMatchers } from '../../src/model/matching.ts'

@@ -7,8 +7,8 @@ import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
-import { Gaps } from '../../actors/storage-shard/shared/gaps.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { Gaps } from '../../src/storage/shared/gaps.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 
 const baseMs = 1_699_999_920_000
 const names = ['a', 'bb', 'ccc', 'dddd']

@@ -7,7 +7,7 @@ import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
 import { simulatedCompute } from '../../src/ports/simulated/compute.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
 
 const baseMs = 1_699_999_920_000

@@ -1,7 +1,7 @@
 // A block may be written and then fail to open, for example when the process has too many open files. Its samples must stay readable, and
 // it must not appear later without the deletions that it has missed.
 import { describe, expect, it } from 'vitest'
-import { operations } from '../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'

@@ -9,14 +9,14 @@ import { simulatedClock, type SimulatedClock } from '../../src/ports/simulated/c
 import { simulatedDisk, type SimulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../src/ports/simulated/random.ts'
 import { staleHistogram } from '../../src/tsdb/chunks/histogram.ts'
-import { startWorker } from '../../actors/storage-shard/worker/worker.ts'
+import { startWorker } from '../../actors/storage-shard/worker.ts'
 import {
   cancelSlots,
   type FromWorker,
   type WorkerRecord,
   type WorkerSetup,
   type ToWorker,
-} from '../../actors/storage-shard/shared/worker-protocol.ts'
+} from '../../src/storage/shared/worker-protocol.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import { variants } from '../support/long-tests.ts'
 import { everything } from '../support/storage/model.ts'

@@ -1,5 +1,5 @@
 // A receiver of remote writes under test, whose columns are recorded.
-import { WriteReceiver, type WriteOutcome, type WriteReceiverOptions } from '../../protocols/remote/write-receiver.ts'
+import { WriteReceiver, type WriteOutcome, type WriteReceiverOptions } from '../../src/write-receiver/remote-write.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { RecordingAppender, type WireSeries } from './remote-write.ts'

@@ -4,6 +4,13 @@ import { join, posix } from 'node:path'
 import { expect, it } from 'vitest'
 import { root, sourceFiles } from './source.ts'
 
+/** What the parts that store, read and send samples are built from. */
+const belowStorage = [
+  'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/relabel', 'src/rules', 'src/schema', 'src/cloud',
+  'src/config', 'protocols', 'cluster/ports.ts', 'cluster/placement',
+] // prettier-ignore
+const services = ['src/storage', 'src/query', 'src/remote-write', 'src/write-receiver', 'src/history', 'src/history-thread']
+
 const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/base': [],
   'src/model': ['src/base'],
@@ -26,6 +33,12 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'src/config',
     'protocols/http',
   ],
+  'src/write-receiver': ['src/base', 'src/model', 'protocols'],
+  'src/storage': belowStorage,
+  'src/query': [...belowStorage, 'src/storage', 'src/notifier/payload.ts'],
+  'src/remote-write': [...belowStorage, 'src/storage/shared'],
+  'src/history-thread': [...belowStorage, 'src/storage/shared', 'src/query', 'src/history'],
+  'cluster/replication': [...belowStorage, ...services, 'src/documents', 'actors/membership', 'actors/runtime'],
   'src/relabel': ['src/base', 'src/model'],
   'src/template': ['src/base', 'src/model'],
   // a mechanism's file has its section of the configuration, too
@@ -67,12 +80,13 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'protocols/http',
   ],
   'src/api/edge': ['src/base', 'src/model', 'src/ports/node/net/listen.ts', 'protocols/pprof', 'protocols/http'],
-  'src/api/prometheus': ['src/base', 'src/model', 'src/api/edge', 'protocols'],
+  'src/api/prometheus': ['src/base', 'src/write-receiver', 'src/model', 'src/api/edge', 'protocols'],
   'src/api/alertmanager': ['src/base', 'src/model', 'src/alerting', 'src/api/edge', 'protocols'],
   'src/api/pushgateway': ['src/base', 'src/model', 'src/api/edge', 'protocols'],
   'src/server': [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',
     'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/pushgateway', 'src/config', 'src/monitors', 'src/dashboards', 'src/documents', 'src/tracing', 'src/yaml', 'src/schema', 'src/cloud', 'src/api', 'protocols', 'cluster', 'actors',
+    ...services,
   ], // prettier-ignore
   // what the server says is all the browser has of it
   'src/ui': ['protocols/http'],
@@ -83,6 +97,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   actors: [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',
     'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/schema', 'src/cloud', 'src/config', 'src/documents', 'protocols', 'cluster/ports.ts', 'cluster/placement', 'actors',
+    'src/storage', 'src/query',
   ], // prettier-ignore
 }
 const rooms = Object.keys(allowed).sort((a, b) => b.length - a.length)
@@ -111,7 +126,7 @@ it('folders import only what they may', () => {
 })
 
 it('the two threads of the storage import only what is in its shared folder from each other', () => {
-  const side = (path: string) => /^actors\/storage-shard\/(main|worker|shared)\//.exec(path)?.[1]
+  const side = (path: string) => /^src\/storage\/(main|worker|shared)\//.exec(path)?.[1]
   const inside = relativeImports().filter(([path, imported]) => side(path) && side(imported))
   expect(inside.length).toBeGreaterThan(50)
   expect(inside.filter(([path, imported]) => side(imported) !== 'shared' && side(imported) !== side(path))).toEqual([])
@@ -119,8 +134,8 @@ it('the two threads of the storage import only what is in its shared folder from
 
 it('no import points to a higher layer, in the order of the code map in ARCHITECTURE.md', () => {
   const map = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8').split('## Code map')[1].split('\n## ')[0]
-  const layers = Array.from(map.matchAll(/^- \*\*(`[^*]+`)\*\*/gm), ([, names]) => names.match(/[\w/]+(?=\/`)/g)).flat()
-  const layerOf = (path) => layers.findIndex((folder) => within(path, folder))
+  const layers = Array.from(map.matchAll(/^- \*\*(`[^*]+`)\*\*/gm), ([, names]) => names.match(/[\w/-]+(?=\/`)/g)).flat()
+  const layerOf = (path) => layers.findLastIndex((folder) => within(path, folder))
   expect(
     sourceFiles()
       .filter(({ path }) => path.includes('/') && layerOf(path) < 0 && !/^(examples|\.ci)\//.test(path))

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { createGunzip, createZstdDecompress } from 'node:zlib'
 import { readZstdFrame } from '../../base/zstd-frame.ts'
 import { ByteReader } from '../../base/bytes.ts'
-import { threadCaches } from '../../base/thread-caches.ts'
+import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { PromhiveError } from '../../base/errors.ts'
 
 export type Body = Readonly<{ bytes: Uint8Array; release: () => void }>

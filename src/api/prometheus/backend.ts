@@ -2,7 +2,7 @@
 // backends are independent of HTTP. They throw PromhiveError, whose code determines status and errorType (src/api/edge/envelope.ts).
 // An AbortSignal aborts when the client disconnects or the server stops: the function may then throw any error.
 import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
-import type { ReplicaOptions } from '../../../protocols/remote/replica-appender.ts'
+import type { ReplicaOptions } from '../../write-receiver/pairs/replica-appender.ts'
 import type { Appender } from '../../model/appender.ts'
 import type { AssetsBackend } from '../edge/application.ts'
 import type { ProfilesBackend } from '../edge/profiles.ts'

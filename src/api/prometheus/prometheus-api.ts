@@ -1,6 +1,6 @@
 // Prometheus' HTTP interface: its routes, readiness, request metrics and errors.
 import { refusedRetryMs } from '../../model/appender.ts'
-import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
+import { WriteReceiver } from '../../write-receiver/remote-write.ts'
 import { errorCodes, messageOf, PromhiveError } from '../../base/errors.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import { scopedRoutes } from '../edge/access/scoped-routes.ts'

@@ -1,5 +1,5 @@
 // Data and tools that all handlers of Prometheus' routes share.
-import type { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
+import type { WriteReceiver } from '../../write-receiver/remote-write.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import type { Span } from '../../base/span.ts'

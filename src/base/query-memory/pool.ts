@@ -4,9 +4,9 @@
 //   slot of one query             ┌ granted │ used │ wanted │ priority ┐
 //
 // A query uses memory within its grant, and enlarges the grant while the pool has room. Otherwise it records what it wanted and fails.
-// The main thread then releases all its memory, and runs it again once that much is free (actors/query/memory-queue.ts). A query never
+// The main thread then releases all its memory, and runs it again once that much is free (src/storage/main/memory-queue.ts). A query never
 // waits while it holds memory, so queries cannot deadlock.
-import type { MemoryBudget } from '../memory-budget.ts'
+import type { MemoryBudget } from '../memory/memory-budget.ts'
 
 /** The order in which waiting queries get memory. */
 export const priorities = { rule: 0, client: 1 } as const

@@ -1,7 +1,7 @@
 // `promhive cluster restore-backup`: makes a data directory from a backup. A server that started on the backup itself would compact its
 // blocks and apply retention to them. The files are copied, not linked, so that damage to the new ones cannot reach the backup.
 import { dirname, resolve } from 'node:path'
-import { filesBelow } from '../../../actors/hive/replica-fetcher.ts'
+import { filesBelow } from '../../../cluster/replication/replicas/replica-fetcher.ts'
 import { stateFolders } from '../../../protocols/http/backup-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'

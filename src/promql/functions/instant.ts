@@ -1,5 +1,5 @@
 // Functions of instant vectors and scalars. They work on columns, cell by cell. Source: prometheus promql/functions.go.
-import { threadCaches } from '../../base/thread-caches.ts'
+import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { compareLabels, compareText, isUtf8Name, labelValue, withLabel, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'

@@ -1,7 +1,7 @@
 // Works out for which times queries need this server's blocks in the bucket, by checking the recorded coverage against the present blocks.
-import type { HistoryState } from '../../../actors/history/state.ts'
-import { Gaps } from '../../../actors/storage-shard/shared/gaps.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import type { HistoryState } from '../../history-thread/state.ts'
+import { Gaps } from '../../storage/shared/gaps.ts'
+import { operations } from '../../storage/shared/operations.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import type { TimeRange } from '../../history/cover.ts'
 import { uncoveredBy, type Coverage, type LocalBlock } from '../../history/coverage.ts'

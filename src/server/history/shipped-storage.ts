@@ -1,8 +1,8 @@
 // Connects the storage of a server or of a hive to the uploads: they read its windows, and its retention waits for them.
-import { restPart } from '../../../actors/history/hive-shipping.ts'
-import type { ShippedStorage } from '../../../actors/history/shipping.ts'
-import type { HistoryState } from '../../../actors/history/state.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { restPart } from '../../../cluster/replication/bucket/hive-shipping.ts'
+import type { ShippedStorage } from '../../history-thread/shipping.ts'
+import type { HistoryState } from '../../history-thread/state.ts'
+import { operations } from '../../storage/shared/operations.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import { lostBy, uploadTest, type LocalBlock } from '../../history/coverage.ts'
 import { outdatedMs, type HistoryStatus } from '../../history/history.ts'
@@ -12,7 +12,7 @@ import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { MemberStorage } from '../hive/member-storage.ts'
 import { noticeMsMin } from '../storage/leaving-blocks.ts'
 import type { Storage } from '../storage/storage.ts'
-import { affecting, refuseLosses } from '../../../actors/storage-shard/shared/losses.ts'
+import { affecting, refuseLosses } from '../../storage/shared/losses.ts'
 
 export type HiveWindows = Pick<MemberStorage, 'collectWindow' | 'collectedBlocks' | 'isClockDoubted' | 'repair'>
 export type ShippedStorageDependencies = Readonly<{

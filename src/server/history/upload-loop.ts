@@ -2,14 +2,14 @@
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
-import type { HistoryClient } from '../../../actors/history/client.ts'
-import type { HiveShipping } from '../../../actors/history/hive-shipping.ts'
+import type { HistoryClient } from '../../history-thread/client.ts'
+import type { HiveShipping } from '../../../cluster/replication/bucket/hive-shipping.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { ClockJump, trustAfterMs } from '../storage/clock-jump.ts'
-import type { Deleting } from '../../../actors/history/deleting.ts'
-import type { Shipping } from '../../../actors/history/shipping.ts'
-import type { StateExchange } from '../../../actors/history/state-exchange.ts'
-import type { BucketRepair } from '../../../actors/repair/bucket-repair.ts'
+import type { Deleting } from '../../history-thread/deleting.ts'
+import type { Shipping } from '../../history-thread/shipping.ts'
+import type { StateExchange } from '../../../cluster/replication/bucket/state-exchange.ts'
+import type { BucketRepair } from '../../../cluster/replication/repair/bucket-repair.ts'
 
 /** How often new blocks are looked for, to upload them. */
 const uploadEveryMsUsual = 30_000

@@ -1,9 +1,9 @@
 // Deletions, snapshots and backups: on this node, and on all nodes of a hive.
 import { takeSlices } from '../../base/slices.ts'
 import { makeForeign } from '../../tsdb/block/foreign.ts'
-import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
-import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import type { LogAppender } from '../../storage/main/appender.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { operations } from '../../storage/shared/operations.ts'
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import { stateFolders, type BackupFile } from '../../../protocols/http/backup-responses.ts'
 import type { AdminBackend } from '../../api/prometheus/admin-routes.ts'
@@ -18,12 +18,12 @@ import { copyState } from '../storage/backup-state.ts'
 import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { StorageVerification } from '../storage/verification.ts'
 import type { NodeVerification, Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
-import type { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
-import { printLoss } from '../../../actors/storage-shard/shared/losses.ts'
-import type { Deleting } from '../../../actors/history/deleting.ts'
+import type { ReplicaRepair } from '../../../cluster/replication/repair/replica-repair.ts'
+import { printLoss } from '../../storage/shared/losses.ts'
+import type { Deleting } from '../../history-thread/deleting.ts'
 import { ulidFrom } from '../../tsdb/block/ulid.ts'
 
-/** Sends an order to the other nodes of a hive, or only to the one with this name. See actors/hive/admin-orders.ts. */
+/** Sends an order to the other nodes of a hive, or only to the one with this name. See cluster/replication/peers/admin-orders.ts. */
 export type OrderOthers = (order: AdminOrder, only?: string, own?: Promise<unknown>) => Promise<ReadonlyMap<string, unknown>>
 
 type SnapshotOrder = Extract<AdminOrder, { kind: 'snapshot' | 'startBackup' }>

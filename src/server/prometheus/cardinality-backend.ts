@@ -1,5 +1,5 @@
 // Counts the series of all heads by metric and label, for /api/v1/status/tsdb and the cardinality page.
-import { operations, type SeriesHolders } from '../../../actors/storage-shard/shared/operations.ts'
+import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import type { Grown, GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
 import type { CardinalityQuery } from '../../api/prometheus/cardinality-routes.ts'
@@ -19,7 +19,7 @@ import {
   type HeadCardinality,
 } from '../../tsdb/head/cardinality.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
-import { namesMetrics } from '../../../actors/storage-shard/worker/queried-metrics.ts'
+import { namesMetrics } from '../../storage/worker/queried-metrics.ts'
 
 export async function tsdbStatus(
   holders: SeriesHolders,

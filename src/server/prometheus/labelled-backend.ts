@@ -6,8 +6,8 @@ import type { QueryBackend, QueryOptions } from '../../api/prometheus/query-rout
 import { labelPairs, labelValue, withoutLabels, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { withDefaults, withoutExternalLabels } from '../../promql/external-labels.ts'
-import type { QueryInput } from '../../../actors/query/query-service.ts'
-import type { ListSelection, Queryable } from '../../../actors/query/queryable.ts'
+import type { QueryInput } from '../../query/query-service.ts'
+import type { ListSelection, Queryable } from '../../query/queryable.ts'
 
 /** `labels`: the external labels now; a reload may change them. */
 export type ExternalLabels = Readonly<{ labels: () => Labels; replicaLabels: readonly string[] }>

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { PromhiveError } from '../../base/errors.ts'
-import { memoryBudget, type MemoryBudget } from '../../base/memory-budget.ts'
+import { memoryBudget, type MemoryBudget } from '../../base/memory/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { embeddedAlertmanagerFlagNames } from '../../config/alertmanager/embedded-flags.ts'
 import { kubernetesFlagTable } from '../../config/kubernetes-flags.ts'

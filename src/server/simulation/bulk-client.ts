@@ -4,7 +4,7 @@
 //   bulk{all, group, id}                 written in every round
 //   churn{all, generation, id}           replaced by new series every second round
 //   latency{all, group, id}              native histograms
-import type { SeriesColumns } from '../../../actors/storage-shard/shared/operations.ts'
+import type { SeriesColumns } from '../../storage/shared/operations.ts'
 import { Cancel } from '../../base/cancel.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Rng } from '../../base/rng.ts'

@@ -2,10 +2,10 @@
 // seed. It runs the code of the server, and only the ports are simulated.
 //
 //   exporters ──scrape──▶ nodes a, b, c, … ◀──▶ NATS          nodes ──alerts──▶ Alertmanagers ◀─gossip─▶          Alertmanagers ──▶ pager
-import type { HistoryQueries } from '../../../actors/history/querying.ts'
+import type { HistoryQueries } from '../../history-thread/querying.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
-import { startOver } from '../../../actors/hive/sealed-blocks.ts'
-import { startWorker } from '../../../actors/storage-shard/worker/worker.ts'
+import { startOver } from '../../../cluster/replication/replicas/sealed-blocks.ts'
+import { startWorker } from '../../../actors/storage-shard/worker.ts'
 import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
 import { simulatedNats, type SimulatedNats } from '../../../cluster/simulated/nats.ts'
 import { scopeOf } from '../../../protocols/bus/cluster-table.ts'

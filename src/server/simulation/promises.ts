@@ -1,6 +1,6 @@
 // Checks the promises from outside, once all faults have ended: by requests to the nodes, by the records of hosts, clients and the pager,
 // and by the files on the disks.
-import { operations, type SeriesColumns } from '../../../actors/storage-shard/shared/operations.ts'
+import { operations, type SeriesColumns } from '../../storage/shared/operations.ts'
 import { messageOf } from '../../base/errors.ts'
 import { printHistogram } from '../../model/histogram-text.ts'
 import { labelValue } from '../../model/labels.ts'

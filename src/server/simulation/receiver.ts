@@ -1,6 +1,6 @@
 // The receiver of a simulated hive's remote write. It refuses a whole request if the request has samples that it knows, or late ones,
 // together with others. Prometheus does the same, and would lose those others.
-import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
+import { WriteReceiver } from '../../write-receiver/remote-write.ts'
 import { silentLogger } from '../../base/logger.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import type { Appender } from '../../model/appender.ts'

@@ -1,6 +1,6 @@
 // Adds what a node stores besides samples to its part of a backup: silences, the notification log and saved documents. The files get the
 // paths that they have in a data directory by default.
-import { filesBelow } from '../../../actors/hive/replica-fetcher.ts'
+import { filesBelow } from '../../../cluster/replication/replicas/replica-fetcher.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { alertmanagerFiles } from '../../../protocols/http/backup-responses.ts'
 import type { Disk } from '../../ports/disk.ts'

@@ -2,7 +2,7 @@
 // could remove samples that were written again since, so the first start of a later version asks the operator to do it.
 import type { Logger } from '../../base/logger.ts'
 import type { Disk } from '../../ports/disk.ts'
-import { readProgress } from '../../../actors/storage-shard/worker/block-deletions.ts'
+import { readProgress } from '../../storage/worker/block-deletions.ts'
 import type { Layout } from './layout.ts'
 
 /** @param layout as the previous run has left it. */

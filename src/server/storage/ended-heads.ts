@@ -6,9 +6,9 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { blockNames, deleteBlock, sweepUnfinished } from '../../tsdb/block/directory.ts'
 import { readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
-import type { HeadState } from '../../../actors/storage-shard/shared/worker-protocol.ts'
-import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import type { HeadState } from '../../storage/shared/worker-protocol.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
 
 export type EndedHeadsDependencies = Readonly<{
   options: Readonly<{ dataDirectory: string; chunkRangeMs: number }>

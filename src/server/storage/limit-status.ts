@@ -1,10 +1,10 @@
 // The series limits of a storage as the API and the metrics show them.
-import type { MemoryBudget } from '../../base/memory-budget.ts'
+import type { MemoryBudget } from '../../base/memory/memory-budget.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { byMemory, byTotal, causeText, noSeriesLimits } from '../../model/series-limits.ts'
 import { reserveFrom } from '../../tsdb/head/memory-account.ts'
 import { seriesCost } from '../../tsdb/head/series-usage.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../storage/shared/operations.ts'
 import type { LimitRefusal, LimitsResponse, LimitUse } from '../../../protocols/http/limit-responses.ts'
 import type { Storage } from './storage.ts'
 

@@ -2,7 +2,7 @@
 import { HistogramMetric, SummaryMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
 import type { LogFiles } from '../../../cluster/embedded/log.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
-import type { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
+import type { LogAppender } from '../../storage/main/appender.ts'
 
 export class LogMetrics {
   readonly #compression: LogCompression

@@ -9,7 +9,7 @@ import type { Disk } from '../../ports/disk.ts'
 import { checkSegmentHead, segmentMagic, segmentVersion } from '../../../cluster/embedded/log-format.ts'
 import { listNumbered } from '../../ports/foreign-files.ts'
 import { checkSnapshot, snapshotMagic, snapshotVersion } from '../../tsdb/head/snapshot.ts'
-import { baseMagic } from '../../../actors/remote-write/positions-file.ts'
+import { baseMagic } from '../../remote-write/positions-file.ts'
 
 /**
  * Newest version of layout.json, and thereby of the whole data directory. A directory gets version 2 only when its log may have replica

@@ -13,7 +13,7 @@ import { openStorage, type Storage } from './storage.ts'
 import type { StorageSettings } from './storage-options.ts'
 import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 import { residentBytes } from '../../ports/node/resident-memory.ts'
-import type { ReplayProgress } from '../../../actors/storage-shard/main/workers-options.ts'
+import type { ReplayProgress } from '../../storage/main/workers-options.ts'
 
 /** For agents, which never write blocks. */
 const agentRangeMs = 365 * 86_400_000

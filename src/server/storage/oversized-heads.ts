@@ -5,13 +5,13 @@
 //
 // A replica in a hive can only give up series that have ended: other nodes have refs to the rest, and its log is not read here.
 import type { Logger } from '../../base/logger.ts'
-import type { MemoryBudget } from '../../base/memory-budget.ts'
+import type { MemoryBudget } from '../../base/memory/memory-budget.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { reserveFrom } from '../../tsdb/head/memory-account.ts'
 import { seriesCost } from '../../tsdb/head/series-usage.ts'
-import type { ReadableLog, StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
-import { snapshotSizes } from '../../../actors/storage-shard/shared/shard-files.ts'
+import type { ReadableLog, StorageWorkers } from '../../storage/main/workers.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import { snapshotSizes } from '../../storage/shared/shard-files.ts'
 
 export type OversizedHeadsDependencies = Readonly<{
   disk: Disk

@@ -1,7 +1,7 @@
 // The log of one machine, for remote write and other readers besides the shards.
 // It is trimmed only up to the records that these readers still need.
 import type { EmbeddedLog } from '../../../cluster/embedded/log.ts'
-import type { ReadableLog } from '../../../actors/storage-shard/main/workers.ts'
+import type { ReadableLog } from '../../storage/main/workers.ts'
 
 export class RetainedLog implements ReadableLog {
   readonly #log: EmbeddedLog

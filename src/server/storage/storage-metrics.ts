@@ -1,11 +1,11 @@
 // Metrics of the storage with Prometheus' names, from the status of the storage workers and the log.
 import { largest, smallest } from '../../base/extremes.ts'
 import type { MetricFamily, MetricKind, MetricSample } from '../../base/metrics.ts'
-import type { WorkerStatus } from '../../../actors/storage-shard/shared/worker-protocol.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
-import { counted } from '../../../actors/storage-shard/shared/counts.ts'
+import type { WorkerStatus } from '../../storage/shared/worker-protocol.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import { counted } from '../../storage/shared/counts.ts'
 import type { Storage } from './storage.ts'
-import { queryMemoryMetrics } from '../../../actors/query/memory-queue.ts'
+import { queryMemoryMetrics } from '../../storage/main/memory-queue.ts'
 
 const family =
   (kind: MetricKind) =>

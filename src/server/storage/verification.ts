@@ -1,8 +1,8 @@
 // One node's part of `promhive cluster verify`. It runs in the background, because it may take longer than any request may.
-import type { ReplicaRepair } from '../../../actors/repair/replica-repair.ts'
-import type { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
-import { printLoss } from '../../../actors/storage-shard/shared/losses.ts'
-import { repairOperations } from '../../../actors/storage-shard/shared/repair-operations.ts'
+import type { ReplicaRepair } from '../../../cluster/replication/repair/replica-repair.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { printLoss } from '../../storage/shared/losses.ts'
+import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import type { NodeVerification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 

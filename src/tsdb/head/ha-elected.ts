@@ -1,4 +1,4 @@
-// Decides which samples of an HA pair a series stores. The receiver has elected a server for each target (protocols/remote/pairs/), and
+// Decides which samples of an HA pair a series stores. The receiver has elected a server for each target (src/write-receiver/pairs/), and
 // normally this rule just follows it. But the election can be lost, and knows no single series, so the rule guards against two errors:
 //
 //   - Both servers are elected, for example in a partitioned hive. A sample that closely follows one of the other server is dropped.

@@ -6,7 +6,7 @@
 //   names    one entry per label name, with the ids of its pairs
 //
 // Pairs that no series has any more are removed, so that changing values (pods, versions) do not accumulate.
-import { threadCaches } from '../../base/thread-caches.ts'
+import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { assert } from '../../base/assert.ts'
 import { commonPrefix, viewOf } from '../../base/byte-ranges.ts'
 import { ByteReader, ByteWriter, utf8Text } from '../../base/bytes.ts'

@@ -49,7 +49,7 @@ export type ShardState = Readonly<{
   shard: number
   applied: number
   /**
-   * Offset where the log begins, and since when samples of which age have arrived (actors/storage-shard/worker/arrivals.ts).
+   * Offset where the log begins, and since when samples of which age have arrived (src/storage/worker/arrivals.ts).
    * Missing in older snapshots.
    */
   log?: number

@@ -1,5 +1,5 @@
 // The series that selectors have found in the index of a block. Rules and dashboards repeat their selectors, and an index never changes.
-import { threadCaches } from '../../base/thread-caches.ts'
+import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { newSelectionId } from '../../model/label-ids.ts'
 import { matchersKey } from '../../model/matcher.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'

@@ -2,7 +2,7 @@
 // A rule over a day selects the same series from dozens of blocks at each evaluation, so the union of unchanged selections is cached.
 import { growTo } from '../../base/grow-column.ts'
 import type { ReservePeak } from '../../base/query-memory/peak.ts'
-import { threadCaches } from '../../base/thread-caches.ts'
+import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
 import { LabelSets } from '../../model/label-sets.ts'
 

@@ -19,8 +19,8 @@ import type { SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { writeBlock } from '../tsdb/blocks.ts'
-import { Shipping } from '../../../actors/history/shipping.ts'
-import { HistoryState } from '../../../actors/history/state.ts'
+import { Shipping } from '../../../src/history-thread/shipping.ts'
+import { HistoryState } from '../../../src/history-thread/state.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 
 export const hour = 3_600_000

@@ -1,7 +1,7 @@
 // A single server and a hive with a bucket, in virtual time, behind one interface.
-import { withBucket } from '../../../actors/history/queryable.ts'
-import { QueryService } from '../../../actors/query/query-service.ts'
-import { shardsQueryable } from '../../../actors/query/shards-queryable.ts'
+import { withBucket } from '../../../src/history-thread/queryable.ts'
+import { QueryService } from '../../../src/query/query-service.ts'
+import { shardsQueryable } from '../../../src/query/shards-queryable.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng } from '../../../src/base/rng.ts'

@@ -1,5 +1,5 @@
 // A bucket that all nodes of a simulated hive share: a directory on a disk that outlives them.
-import { startHistory } from '../../../actors/history/worker.ts'
+import { startHistory } from '../../../src/history-thread/worker.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng } from '../../../src/base/rng.ts'

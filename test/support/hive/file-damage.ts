@@ -1,6 +1,6 @@
 // What bad sectors and careless people do to the files of a replica.
-import { filesBelow } from '../../../actors/hive/replica-fetcher.ts'
-import { isBlockOf, shardDirectory } from '../../../actors/storage-shard/shared/shard-files.ts'
+import { filesBelow } from '../../../cluster/replication/replicas/replica-fetcher.ts'
+import { isBlockOf, shardDirectory } from '../../../src/storage/shared/shard-files.ts'
 import type { Rng } from '../../../src/base/rng.ts'
 import type { SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { blockNames } from '../../../src/tsdb/block/directory.ts'

@@ -1,9 +1,9 @@
 // A simulated hive beside a plain Map of what it should contain. Samples are dated in the past, so that seconds of virtual time give many
 // blocks.
-import { Gaps } from '../../../actors/storage-shard/shared/gaps.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
-import { repairOperations } from '../../../actors/storage-shard/shared/repair-operations.ts'
-import { isBlockOf } from '../../../actors/storage-shard/shared/shard-files.ts'
+import { Gaps } from '../../../src/storage/shared/gaps.ts'
+import { operations } from '../../../src/storage/shared/operations.ts'
+import { repairOperations } from '../../../src/storage/shared/repair-operations.ts'
+import { isBlockOf } from '../../../src/storage/shared/shard-files.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { calm } from '../../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../../src/server/simulation/hive-world.ts'

@@ -1,8 +1,8 @@
 // Runs a promqltest script on a real storage. Each query must give the result, warnings and error that it gives on samples in memory, which
 // test/conformance/promql.test.ts compares with the script's expectations.
-import { ActiveQueries } from '../../../actors/query/active-queries.ts'
-import { QueryLog } from '../../../actors/query/query-log.ts'
-import { QueryService } from '../../../actors/query/query-service.ts'
+import { ActiveQueries } from '../../../src/query/active-queries.ts'
+import { QueryLog } from '../../../src/query/query-log.ts'
+import { QueryService } from '../../../src/query/query-service.ts'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
@@ -18,7 +18,7 @@ import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
 import type { Storage } from '../../../src/server/storage/storage.ts'
 import { numbersDifference, numbersOf, seriesKey } from '../query-responses.ts'
 import { encodeQueryValue } from './query-results.ts'
-import { shardsQueryable } from '../../../actors/query/shards-queryable.ts'
+import { shardsQueryable } from '../../../src/query/shards-queryable.ts'
 
 /** A storage that has the samples. `run` advances its virtual clock until a promise settles. */
 export type Loaded = Readonly<{ storage: Storage; clock: Clock; run: <T>(promise: Promise<T>) => Promise<T>; end: () => unknown }>

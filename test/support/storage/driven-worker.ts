@@ -1,7 +1,7 @@
 // A storage worker with one shard, whose records, steps of background jobs and crashes a test orders one by one.
-import { cancelSlots, type FromWorker, type ToWorker, type WorkerRecord } from '../../../actors/storage-shard/shared/worker-protocol.ts'
-import type { SeriesColumns } from '../../../actors/storage-shard/shared/operations.ts'
-import { startWorker } from '../../../actors/storage-shard/worker/worker.ts'
+import { cancelSlots, type FromWorker, type ToWorker, type WorkerRecord } from '../../../src/storage/shared/worker-protocol.ts'
+import type { SeriesColumns } from '../../../src/storage/shared/operations.ts'
+import { startWorker } from '../../../actors/storage-shard/worker.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'

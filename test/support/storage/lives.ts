@@ -5,7 +5,7 @@ import { storageMetrics } from '../../../src/server/storage/storage-metrics.ts'
 import type { Storage } from '../../../src/server/storage/storage.ts'
 import { openSeries, readAll, StorageModel } from './model.ts'
 import { simulatedDisk, type DiskOperation, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../../src/storage/shared/operations.ts'
 import { smallWorld, StorageWorld } from './world.ts'
 
 const baseMs = 1_699_999_800_000

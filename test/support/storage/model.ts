@@ -2,7 +2,7 @@
 import { labelsFromObject } from '../../../src/model/labels.ts'
 import { staleNaN } from '../../../src/model/staleness.ts'
 import type { Storage } from '../../../src/server/storage/storage.ts'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../../src/storage/shared/operations.ts'
 import type { StorageWorld } from './world.ts'
 
 export const everything = {

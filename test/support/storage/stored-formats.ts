@@ -1,13 +1,13 @@
 // Fixed data in each format that Promhive stores for itself.
 // Prometheus' own formats are compared with Prometheus elsewhere, and caches need no version.
 import { createHash } from 'node:crypto'
-import { ReceivedRecords } from '../../../actors/hive/received-records.ts'
-import { encodeSent } from '../../../actors/hive/sent-positions.ts'
-import { PositionsFile } from '../../../actors/remote-write/positions-file.ts'
-import { BlockDeletions } from '../../../actors/storage-shard/worker/block-deletions.ts'
-import { shardDirectory, writeSnapshot } from '../../../actors/storage-shard/shared/shard-files.ts'
-import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
-import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
+import { ReceivedRecords } from '../../../cluster/replication/writing/received-records.ts'
+import { encodeSent } from '../../../cluster/replication/sending/sent-positions.ts'
+import { PositionsFile } from '../../../src/remote-write/positions-file.ts'
+import { BlockDeletions } from '../../../src/storage/worker/block-deletions.ts'
+import { shardDirectory, writeSnapshot } from '../../../src/storage/shared/shard-files.ts'
+import { countsLength } from '../../../src/storage/shared/counts.ts'
+import { Shard } from '../../../src/storage/worker/shard.ts'
 import { segmentVersion } from '../../../cluster/embedded/log-format.ts'
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
 import { encodeRecord } from '../../../cluster/nats/record.ts'
@@ -29,7 +29,7 @@ import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
 import { snapshotVersion } from '../../../src/tsdb/head/snapshot.ts'
-import { Manifests } from '../../../actors/storage-shard/worker/repair/manifests.ts'
+import { Manifests } from '../../../src/storage/worker/repair/manifests.ts'
 
 const startMs = 1_700_000_000_000
 const digest = (bytes) => createHash('sha256').update(bytes).digest('hex').slice(0, 16)

@@ -1,7 +1,7 @@
 // The storage of one machine on a simulated disk and a virtual clock: opened, stopped at any operation of the disk, opened again.
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
-import { startWorker } from '../../../actors/storage-shard/worker/worker.ts'
-import type { WorkerSetup } from '../../../actors/storage-shard/shared/worker-protocol.ts'
+import { startWorker } from '../../../actors/storage-shard/worker.ts'
+import type { WorkerSetup } from '../../../src/storage/shared/worker-protocol.ts'
 import type { WorldOptions } from '../../../src/server/simulation/small-storage.ts'
 import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
 import { simulatedClock, type SimulatedClock } from '../../../src/ports/simulated/clock.ts'

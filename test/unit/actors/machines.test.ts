@@ -7,7 +7,7 @@ import { routeMachine } from '../../../actors/route/machine.ts'
 import { ruleGroup } from '../../../actors/rule-group/machine.ts'
 import { xstateClock } from '../../../actors/runtime/clock.ts'
 import { scrapePool } from '../../../actors/scrape-pool/machine.ts'
-import { storageShard } from '../../../actors/storage-shard/worker/machine.ts'
+import { storageShard } from '../../../actors/storage-shard/machine.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
 /** Work that ends when the path says `done`, and what was called. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { ActiveQueries } from '../../../actors/query/active-queries.ts'
-import { QueryLog, type LoggedQuery } from '../../../actors/query/query-log.ts'
+import { ActiveQueries } from '../../../src/query/active-queries.ts'
+import { QueryLog, type LoggedQuery } from '../../../src/query/query-log.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { utf8Bytes } from '../../../src/base/bytes.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { RunningQueries } from '../../../actors/query/running-queries.ts'
+import { RunningQueries } from '../../../src/query/running-queries.ts'
 import { Cancel } from '../../../src/base/cancel.ts'
 
 it('knows what runs, stops it, and remembers the slowest of an hour, each text once', () => {

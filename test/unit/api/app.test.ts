@@ -5,7 +5,7 @@ import { plain, plainError } from '../../../src/api/edge/envelope.ts'
 import { readBody } from '../../../src/api/edge/read-body.ts'
 import { startEdge } from '../../../src/api/edge/server.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { SharedPages } from '../../../src/base/shared-pages.ts'
+import { SharedPages } from '../../../src/base/memory/shared-pages.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
 
 async function start(routes, routePrefix = '/') {

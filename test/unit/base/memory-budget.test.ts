@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { budgetMetrics, cacheBytes, memoryBudget, workersWithin } from '../../../src/base/memory-budget.ts'
+import { budgetMetrics, cacheBytes, memoryBudget, workersWithin } from '../../../src/base/memory/memory-budget.ts'
 import { garbageFlags } from '../../../src/ports/node/garbage-limit.ts'
 
 it.each([64, 240, 500, 1024, 65_536])('the shares of %d MiB add up to the limit, and none is empty', (mebibytes) => {

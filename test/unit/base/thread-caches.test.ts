@@ -1,7 +1,7 @@
 // The caches of a thread, each with a working set that fits and one of ten times its size.
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { memoryBudget } from '../../../src/base/memory-budget.ts'
-import { CacheAllowance, limitThreadCaches, threadCaches } from '../../../src/base/thread-caches.ts'
+import { memoryBudget } from '../../../src/base/memory/memory-budget.ts'
+import { CacheAllowance, limitThreadCaches, threadCaches } from '../../../src/base/memory/thread-caches.ts'
 import { JsonBytes } from '../../../src/model/json-bytes.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
 import { labelTexts } from '../../../src/model/label-texts.ts'

@@ -17,7 +17,7 @@ import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import type { Http, HttpResponse, HttpRequest } from '../../../src/ports/http.ts'
 import { printSeries } from '../../../src/model/labels.ts'
 import { encodeProfile, type PprofProfile } from '../../../protocols/pprof/profile.ts'
-import { WriteReceiver, writeMessages } from '../../../protocols/remote/write-receiver.ts'
+import { WriteReceiver, writeMessages } from '../../../src/write-receiver/remote-write.ts'
 import { prometheusRule, readDraft } from '../../../src/ui/pages/parts/draft-rule.ts'
 import { RecordingAppender } from '../../support/remote-write.ts'
 

@@ -1,6 +1,6 @@
 // Everyday events that interrupt an upload are not logged as faults.
 import { expect, it } from 'vitest'
-import { BlockCompaction } from '../../../actors/storage-shard/worker/block-compaction.ts'
+import { BlockCompaction } from '../../../src/storage/worker/block-compaction.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { finishSteps } from '../../../src/base/steps.ts'

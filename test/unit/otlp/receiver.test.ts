@@ -5,7 +5,7 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import type { OtlpOptions } from '../../../protocols/otlp/decoder.ts'
 import { protobufOfJson } from '../../../protocols/otlp/json.ts'
-import { OtlpReceiver } from '../../../protocols/otlp/receiver.ts'
+import { OtlpReceiver } from '../../../src/write-receiver/otlp.ts'
 import { appended, MemoryAppender } from '../../support/memory-appender.ts'
 import { attributes, cumulative, delta, nanos, requestOf } from '../../support/otlp.ts'
 

@@ -1,6 +1,6 @@
 // Label functions and joins give the same series, annotations and errors on the shards as in the coordinator, and move fewer bytes.
 import { expect, it } from 'vitest'
-import { Explanation } from '../../../actors/query/explanation.ts'
+import { Explanation } from '../../../src/query/explanation.ts'
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import * as engine from '../../../src/promql/engine.ts'

@@ -1,7 +1,7 @@
 // Who gets the queries' memory, and when. The pool has 100 MiB, of which a large query of a client may use 80.
 import { expect, it } from 'vitest'
-import { MemoryQueue } from '../../../actors/query/memory-queue.ts'
-import { QuerySlots } from '../../../actors/query/query-slots.ts'
+import { MemoryQueue } from '../../../src/storage/main/memory-queue.ts'
+import { QuerySlots } from '../../../src/query/query-slots.ts'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { ThreadMemory, youngGarbageBytes } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup, priorities } from '../../../src/base/query-memory/pool.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { TenantSlots } from '../../../actors/query/tenant-slots.ts'
+import { TenantSlots } from '../../../src/query/tenant-slots.ts'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { matcherOfValues, tenantsOf } from '../../../src/model/scope.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'

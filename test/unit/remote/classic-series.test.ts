@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { ClassicSeries } from '../../../actors/remote-write/classic-series.ts'
+import { ClassicSeries } from '../../../src/remote-write/classic-series.ts'
 import { ClassicHistogram } from '../../../src/model/histogram-classic.ts'
 import { printSeries } from '../../../src/model/labels.ts'
 

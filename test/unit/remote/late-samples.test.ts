@@ -1,8 +1,8 @@
 // In a hive, remote write sends late samples in requests of their own. The settings of an endpoint apply to them as to all others.
 import { expect, it } from 'vitest'
-import { RemoteWrite } from '../../../actors/remote-write/manager.ts'
+import { RemoteWrite } from '../../../src/remote-write/manager.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
+import { WriteReceiver } from '../../../src/write-receiver/remote-write.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng } from '../../../src/base/rng.ts'

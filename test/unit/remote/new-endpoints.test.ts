@@ -1,6 +1,6 @@
 // Where an endpoint without stored progress begins in a log whose progress was lost.
 import { expect, it } from 'vitest'
-import { RemoteWrite } from '../../../actors/remote-write/manager.ts'
+import { RemoteWrite } from '../../../src/remote-write/manager.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'

@@ -1,6 +1,6 @@
 // The hints in a remote read, as the other server decodes them.
 import { expect, it } from 'vitest'
-import { hintsOf } from '../../../actors/remote-read/hints.ts'
+import { hintsOf } from '../../../src/query/remote-read/hints.ts'
 import { protoFile } from '../../../protocols/proto-file.ts'
 import { encodeReadRequest } from '../../../protocols/remote/read-client.ts'
 import { unsnappy } from '../../../protocols/remote/snappy.ts'

@@ -1,7 +1,7 @@
 // Asking other servers: what they are asked, both kinds of answers, and what is made of them.
 import { describe, expect, it } from 'vitest'
-import { RemoteRead } from '../../../actors/remote-read/reader.ts'
-import { remotePart } from '../../../actors/remote-read/series-part.ts'
+import { RemoteRead } from '../../../src/query/remote-read/reader.ts'
+import { remotePart } from '../../../src/query/remote-read/series-part.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'

@@ -1,7 +1,7 @@
 // What the receiver does with replica labels before samples reach the storage.
 import { expect, it } from 'vitest'
 import { allRead, decodeTable, encodeTable, recordFormats } from '../../../protocols/bus/cluster-table.ts'
-import { WriteReceiver } from '../../../protocols/remote/write-receiver.ts'
+import { WriteReceiver } from '../../../src/write-receiver/remote-write.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { taggedReplica, untagged } from '../../../src/model/senders/replica-tag.ts'

@@ -1,6 +1,6 @@
 // The series of a remote-write endpoint against a Map, with labels that fill, exceed and free its pages.
 import { expect, it } from 'vitest'
-import { SentSeries } from '../../../actors/remote-write/sent-series.ts'
+import { SentSeries } from '../../../src/remote-write/sent-series.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { expectSameLines, modelSeed, pick } from '../../support/tsdb/series-model.ts'
 

@@ -2,7 +2,7 @@
 // with requests on both sides of the sizes at which their tables and buffers change.
 import { expect, it } from 'vitest'
 import { encodeSnappy } from '../../../protocols/remote/snappy.ts'
-import { WriteReceiver, writeMessages } from '../../../protocols/remote/write-receiver.ts'
+import { WriteReceiver, writeMessages } from '../../../src/write-receiver/remote-write.ts'
 import { WriteRequestV1, WriteRequestV2 } from '../../../protocols/remote/write-request.ts'
 import { viewOf } from '../../../src/base/byte-ranges.ts'
 import { silentLogger } from '../../../src/base/logger.ts'

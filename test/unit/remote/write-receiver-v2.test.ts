@@ -1,7 +1,7 @@
 // What becomes of requests of version 2 of remote write.
 import { describe, expect, it } from 'vitest'
 import { ProtoWriter } from '../../../protocols/remote/protobuf.ts'
-import type { WriteOutcome } from '../../../protocols/remote/write-receiver.ts'
+import type { WriteOutcome } from '../../../src/write-receiver/remote-write.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { printLabels } from '../../../src/model/labels.ts'
 import { compressed, encodeV2, type WireSeries } from '../../support/remote-write.ts'

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { memoryBudget } from '../../../src/base/memory-budget.ts'
+import { memoryBudget } from '../../../src/base/memory/memory-budget.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng } from '../../../src/base/rng.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { orderOthers } from '../../../actors/hive/admin-orders.ts'
+import { orderOthers } from '../../../cluster/replication/peers/admin-orders.ts'
 import { distinctBlocks } from '../../../src/cli/tool/backup.ts'
 import { Admin } from '../../../src/server/prometheus/admin.ts'
 import { backupIdleMsMax, backupPieceBytes } from '../../../src/server/storage/backup-files.ts'
@@ -7,7 +7,7 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { seededRng } from '../../../src/base/rng.ts'
-import { KnownLosses } from '../../../actors/storage-shard/main/known-losses.ts'
+import { KnownLosses } from '../../../src/storage/main/known-losses.ts'
 
 function adminOf(disk, workers, clock = simulatedClock()) {
   const appender = { drain: () => Promise.resolve() }

@@ -4,7 +4,7 @@ import { labelsFromObject } from '../../../src/model/labels.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import type { AppendOutcome, Log } from '../../../cluster/ports.ts'
-import { LogAppender } from '../../../actors/storage-shard/main/appender.ts'
+import { LogAppender } from '../../../src/storage/main/appender.ts'
 import { decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
 
 it('takes back more refs in one record than a call stack holds, also where the log failed first', async () => {

@@ -1,9 +1,9 @@
 // Records are applied between the steps of a cut. Whichever step they follow, the blocks must have the samples of a plain Map.
 import { expect, it } from 'vitest'
-import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
-import { BlockCut } from '../../../actors/storage-shard/worker/block-cut.ts'
-import { BlockMetrics } from '../../../actors/storage-shard/worker/block-metrics.ts'
-import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
+import { countsLength } from '../../../src/storage/shared/counts.ts'
+import { BlockCut } from '../../../src/storage/worker/block-cut.ts'
+import { BlockMetrics } from '../../../src/storage/worker/block-metrics.ts'
+import { Shard } from '../../../src/storage/worker/shard.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { silentLogger } from '../../../src/base/logger.ts'

@@ -1,7 +1,7 @@
 // A shard's decisions, as remote write reads them back from memory and files.
 import { expect, it } from 'vitest'
-import { DecisionReader } from '../../../actors/remote-write/decision-reader.ts'
-import { DecisionJournal } from '../../../actors/storage-shard/worker/ingest/decision-journal.ts'
+import { DecisionReader } from '../../../src/remote-write/decision-reader.ts'
+import { DecisionJournal } from '../../../src/storage/worker/ingest/decision-journal.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'

@@ -1,8 +1,8 @@
 // Queries see hinted records as if the log had delivered them after everything that the replica has.
 import { expect, it } from 'vitest'
-import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
-import { HintedRecords } from '../../../actors/storage-shard/worker/hinted-records.ts'
-import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
+import { countsLength } from '../../../src/storage/shared/counts.ts'
+import { HintedRecords } from '../../../src/storage/worker/hinted-records.ts'
+import { Shard } from '../../../src/storage/worker/shard.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'

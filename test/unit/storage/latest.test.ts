@@ -1,6 +1,6 @@
 // /federate reads the newest samples in steps. Samples that arrive in its pauses must not make the response a mix of two states.
 import { expect, it } from 'vitest'
-import { latestOf } from '../../../actors/storage-shard/worker/latest.ts'
+import { latestOf } from '../../../src/storage/worker/latest.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'

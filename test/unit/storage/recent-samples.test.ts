@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { hiddenMsMax } from '../../../actors/storage-shard/shared/isolation.ts'
-import { RecentSamples, ringEntriesLeast } from '../../../actors/storage-shard/worker/recent-samples.ts'
+import { hiddenMsMax } from '../../../src/storage/shared/isolation.ts'
+import { RecentSamples, ringEntriesLeast } from '../../../src/storage/worker/recent-samples.ts'
 import { SeriesCaps } from '../../../src/tsdb/head/series-caps.ts'
 
 /** Three series, whose refs are their numbers. Publisher 1 writes to shard 0. */

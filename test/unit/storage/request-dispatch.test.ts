@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { RequestDispatcher } from '../../../actors/storage-shard/worker/request-dispatch.ts'
-import { memoryBudget } from '../../../src/base/memory-budget.ts'
+import { RequestDispatcher } from '../../../actors/storage-shard/request-dispatch.ts'
+import { memoryBudget } from '../../../src/base/memory/memory-budget.ts'
 import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup, priorities } from '../../../src/base/query-memory/pool.ts'
 

@@ -1,6 +1,6 @@
 // Series go into a block in the order of their labels.
 import { expect, it } from 'vitest'
-import { seriesByLabels } from '../../../actors/storage-shard/worker/series-by-labels.ts'
+import { seriesByLabels } from '../../../src/storage/worker/series-by-labels.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { storageShard } from '../../../actors/storage-shard/worker/machine.ts'
+import { storageShard } from '../../../actors/storage-shard/machine.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { testRuntime } from '../../support/runtime.ts'
 

@@ -1,7 +1,7 @@
 // A shard with series of an HA pair: histograms, exemplars, late samples, snapshots and reused refs.
 import { expect, it } from 'vitest'
-import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
-import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
+import { countsLength } from '../../../src/storage/shared/counts.ts'
+import { Shard } from '../../../src/storage/worker/shard.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { crc32 } from '../../../src/base/crc32.ts'

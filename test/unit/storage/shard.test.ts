@@ -1,7 +1,7 @@
 // A shard takes a record of the log once, however often a publisher whose answer was lost has appended it.
 import { expect, it } from 'vitest'
-import { countsLength } from '../../../actors/storage-shard/shared/counts.ts'
-import { Shard } from '../../../actors/storage-shard/worker/shard.ts'
+import { countsLength } from '../../../src/storage/shared/counts.ts'
+import { Shard } from '../../../src/storage/worker/shard.ts'
 import { markSpooled, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { silentLogger } from '../../../src/base/logger.ts'

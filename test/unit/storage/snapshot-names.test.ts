@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
+import { operations } from '../../../src/storage/shared/operations.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { blockNames } from '../../../src/tsdb/block/directory.ts'

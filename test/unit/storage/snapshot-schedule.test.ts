@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { SnapshotSchedule } from '../../../actors/storage-shard/worker/snapshot-schedule.ts'
+import { SnapshotSchedule } from '../../../src/storage/worker/snapshot-schedule.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
 /** A schedule over shards of so many series; snapshots taken are [shard, second]. A tail of a millisecond is worth one. */

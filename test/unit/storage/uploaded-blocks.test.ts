@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { waitingForUpload } from '../../../actors/storage-shard/worker/uploaded-blocks.ts'
+import { waitingForUpload } from '../../../src/storage/worker/uploaded-blocks.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 
 const meta = (ulid, level = 1) => ({ ulid, compaction: { level } })

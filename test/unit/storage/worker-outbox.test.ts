@@ -1,6 +1,6 @@
 // Which records go to a storage worker in one message, and when.
 import { expect, it } from 'vitest'
-import { unappliedBytesMax, WorkerOutbox } from '../../../actors/storage-shard/main/worker-outbox.ts'
+import { unappliedBytesMax, WorkerOutbox } from '../../../src/storage/main/worker-outbox.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
 function outbox() {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { WorkerTasks } from '../../../actors/storage-shard/worker/tasks.ts'
+import { WorkerTasks } from '../../../src/storage/worker/tasks.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
 /** Tasks that take time on a clock of their own; turns are run one by one. */

@@ -1,8 +1,8 @@
 // The main thread's side of a storage worker, with a log and a worker that are told what to do.
 import { expect, it } from 'vitest'
-import { operations } from '../../../actors/storage-shard/shared/operations.ts'
-import { StorageWorkers } from '../../../actors/storage-shard/main/workers.ts'
-import type { FromWorker, WorkerSetup, ToWorker } from '../../../actors/storage-shard/shared/worker-protocol.ts'
+import { operations } from '../../../src/storage/shared/operations.ts'
+import { StorageWorkers } from '../../../src/storage/main/workers.ts'
+import type { FromWorker, WorkerSetup, ToWorker } from '../../../src/storage/shared/worker-protocol.ts'
 import type { Log, LogReadFailure, LogRecord } from '../../../cluster/ports.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { byRank } from '../../../actors/storage-shard/worker/block-owners.ts'
+import { byRank } from '../../../src/storage/worker/block-owners.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import type { Disk } from '../../../src/ports/disk.ts'

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { planCompaction } from '../../../src/tsdb/compact/plan.ts'
 import { planWholeBlocks } from '../../../src/tsdb/compact/whole-blocks.ts'
-import { byRank } from '../../../actors/storage-shard/worker/block-owners.ts'
+import { byRank } from '../../../src/storage/worker/block-owners.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { newCompaction } from '../../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'

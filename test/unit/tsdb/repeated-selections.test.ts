@@ -1,7 +1,7 @@
 // Selections of blocks and their unions are cached. Repeated selectors are compared with a plain list of samples while the data changes.
 import { afterEach, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
-import { threadCaches } from '../../../src/base/thread-caches.ts'
+import { threadCaches } from '../../../src/base/memory/thread-caches.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
 import { printLabels } from '../../../src/model/labels.ts'
 import { equals } from '../../../src/model/matcher.ts'

@@ -24,17 +24,11 @@ import { readInOrder, readSeries } from '../../../tsdb/head/read.ts'
 import { refuseNewerFormats } from '../../../server/storage/newer-formats.ts'
 import { viewLog, type OpenedLog } from '../../../../cluster/embedded/log-open.ts'
 import { LogReader } from '../../../../cluster/embedded/log-read.ts'
-import { readProgress } from '../../../../actors/storage-shard/worker/block-deletions.ts'
-import { cutUntil, shardOf } from '../../../../actors/storage-shard/worker/block-owners.ts'
-import { countsLength } from '../../../../actors/storage-shard/shared/counts.ts'
-import { Shard } from '../../../../actors/storage-shard/worker/shard.ts'
-import {
-  FileBuffer,
-  newestSnapshotOffset,
-  readSnapshot,
-  setAsideNames,
-  shardDirectory,
-} from '../../../../actors/storage-shard/shared/shard-files.ts'
+import { readProgress } from '../../../storage/worker/block-deletions.ts'
+import { cutUntil, shardOf } from '../../../storage/worker/block-owners.ts'
+import { countsLength } from '../../../storage/shared/counts.ts'
+import { Shard } from '../../../storage/worker/shard.ts'
+import { FileBuffer, newestSnapshotOffset, readSnapshot, setAsideNames, shardDirectory } from '../../../storage/shared/shard-files.ts'
 
 /** Reports a problem. `isGone`: a file is missing, which a running server may have removed. */
 export type ReportProblem = (message: string, isGone: boolean) => void

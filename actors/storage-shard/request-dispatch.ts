@@ -1,0 +1,157 @@
+// Dispatches a storage worker's requests to their handlers, and sends the responses. Requests that arrive while another one runs are
+// queued, and one starts per turn of the event loop. A long request pauses for them and for records (tasks.ts).
+import { PromhiveError } from '../../src/base/errors.ts'
+import { hiveShardsMax } from '../../protocols/bus/shard-numbers.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { WorkerPorts, WorkerResponse, RequestContext, RequestHandler } from '../../src/storage/worker/state.ts'
+import type { FromWorker, ToWorker, WorkerSetup } from '../../src/storage/shared/worker-protocol.ts'
+import { closeWorker, operations } from '../../src/storage/shared/operations.ts'
+import type { workerRequests } from './requests.ts'
+import { WorkerTasks } from '../../src/storage/worker/tasks.ts'
+import type { ThreadMemory } from '../../src/base/query-memory/account.ts'
+import type { BlockDamage } from '../../src/storage/worker/repair/block-damage.ts'
+import { lossesOf, spansOf } from '../../src/storage/shared/losses.ts'
+
+export type WorkerRequest = Extract<ToWorker, { kind: 'request' }>
+
+export type RequestDispatcherDependencies = Readonly<{
+  handlers: ReturnType<typeof workerRequests>
+  setup: WorkerSetup
+  ports: WorkerPorts
+  log: Logger
+  send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
+  damage: BlockDamage
+  memory: ThreadMemory
+  /** Handles the messages that have arrived during a request. Records are applied at once, and requests are queued. */
+  takeMessages: () => void
+  /** Closes the worker synchronously. */
+  close: () => void
+}>
+
+export class RequestDispatcher {
+  readonly #deps: RequestDispatcherDependencies
+  readonly #nextTurn: (task: () => void) => void
+  readonly #waiting: WorkerRequest[] = []
+  readonly tasks: WorkerTasks
+  readonly #cancelFlags: Int32Array
+  readonly #handlers: Readonly<Record<string, RequestHandler<unknown, unknown> | undefined>>
+
+  constructor(deps: RequestDispatcherDependencies) {
+    const { setup, ports } = deps
+    this.#deps = deps
+    this.#handlers = deps.handlers as Readonly<Record<string, RequestHandler<unknown, unknown>>>
+    this.#nextTurn = ports.nextTurn ?? ((task) => void ports.clock.after(0, task))
+    this.#cancelFlags = new Int32Array(setup.cancelFlags)
+    this.tasks = new WorkerTasks(ports.clock, setup.sliceMs, this.#nextTurn, () => {
+      // the request that closes the worker waits until no other one runs
+      if (this.#waiting.length === 0 || this.#waiting[0]!.op === closeWorker.name) return false
+      this.#begin(this.#waiting.shift()!)
+      return true
+    })
+  }
+
+  /** @param isBusy whether another request runs, further up the call stack. */
+  take(request: WorkerRequest, isBusy: boolean): void {
+    if (!isBusy && this.#waiting.length === 0) return this.#beginNow(request)
+    this.#waiting.splice(this.#placeOf(request), 0, request)
+    if (this.#waiting.length === 1) this.#nextTurn(this.#beginNext)
+  }
+
+  /** The port delivers messages in order. After a long request they are all taken at once, so that records and rules can pass the rest. */
+  #beginNow(request: WorkerRequest): void {
+    const { ports, setup, takeMessages } = this.#deps
+    const startMs = ports.clock.monotonicMs()
+    this.#begin(request)
+    if (request.op !== closeWorker.name && ports.clock.monotonicMs() - startMs > setup.sliceMs) takeMessages()
+  }
+
+  /** A rule's request passes all others, each of which may take long until its first pause. */
+  #placeOf({ reservation }: WorkerRequest): number {
+    const { pool } = this.#deps.memory
+    if (!pool.isOfRule(reservation)) return this.#waiting.length
+    return this.#waiting.findLastIndex((other) => pool.isOfRule(other.reservation)) + 1
+  }
+
+  readonly #beginNext = (): void => {
+    const request = this.#waiting.shift()
+    if (request !== undefined) this.#begin(request)
+    if (this.#waiting.length > 0) this.#nextTurn(this.#beginNext)
+  }
+
+  /** Starts a request. The response is sent synchronously unless the handler pauses or returns a promise. */
+  #begin(request: WorkerRequest): void {
+    const { send, close, memory, damage } = this.#deps
+    if (request.op === closeWorker.name) {
+      close()
+      send({ kind: 'answer', id: request.id, body: null })
+      return
+    }
+    const context = this.#context(request)
+    const { found } = damage
+    const end = (): void => {
+      context.memory.close()
+      // before the response, because the main thread then gives the request's memory to other queries
+      memory.limitGarbage()
+    }
+    const done = ({ body, transfer }: WorkerResponse): void => {
+      end()
+      send({ kind: 'answer', id: request.id, body }, transfer)
+    }
+    const failed = (thrown: unknown): void => {
+      end()
+      // A read that has met new damage starts over. It then skips that damage, and its caller knows of the loss.
+      const isNewDamage = damage.note(thrown) && damage.found > found
+      if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0)) this.take(request, true)
+      else this.#fail(request, thrown)
+    }
+    const isUrgent = memory.pool.isOfRule(request.reservation)
+    try {
+      const handler = this.#handlers[request.op]
+      if (handler === undefined) throw new Error(`BUG: a storage worker has no operation ${request.op}`)
+      const given = handler(request.body, context)
+      if ('next' in given) this.tasks.run<WorkerResponse>(given, context.cancelled, done, failed, isUrgent)
+      else if (given instanceof Promise) given.then(done).catch(failed)
+      else done(given)
+    } catch (thrown) {
+      failed(thrown)
+    }
+  }
+
+  #context({ shards, slot, reservation }: WorkerRequest): RequestContext {
+    const { setup, ports, takeMessages, memory } = this.#deps
+    const { tasks } = this
+    const flags = this.#cancelFlags
+    return {
+      shards: shards === null ? null : shardMask(shards, Math.max(setup.shardsTotal, hiveShardsMax)),
+      reservation,
+      memory: memory.open(reservation),
+      cancelled: () => Atomics.load(flags, slot) !== 0,
+      monotonicMs: () => ports.clock.monotonicMs(),
+      pause(freeze) {
+        if (!tasks.isSliceOver()) return false
+        freeze()
+        takeMessages()
+        tasks.serveOthers()
+        return true
+      },
+    }
+  }
+
+  #fail({ id, op }: WorkerRequest, thrown: unknown): void {
+    const { log, send } = this.#deps
+    if (thrown instanceof PromhiveError) {
+      const losses = lossesOf(thrown)
+      send({ kind: 'failure', id, code: thrown.code, message: thrown.message, detail: losses.length > 0 ? { losses } : {} })
+      return
+    }
+    const error = thrown instanceof Error ? thrown : new Error(String(thrown))
+    log.error({ op, err: error.stack }, 'a request to a storage worker failed')
+    send({ kind: 'failure', id, code: 'INTERNAL', message: error.message, detail: {} })
+  }
+}
+
+function shardMask(shards: readonly number[], total: number): Uint8Array {
+  const mask = new Uint8Array(total)
+  for (const shard of shards) mask[shard] = 1
+  return mask
+}

@@ -1,0 +1,417 @@
+// The handlers of a storage worker's operations (../../src/storage/shared/operations.ts). A plain function sees one consistent state,
+// because records are applied only between requests. A generator pauses while records are applied, so it must read the head through a view.
+import { HintedRecords } from '../../src/storage/worker/hinted-records.ts'
+import { smallest } from '../../src/base/extremes.ts'
+import { limitUsage } from '../../src/storage/worker/limit-usage.ts'
+import type { Handlers, RequestContext, WorkerState } from '../../src/storage/worker/state.ts'
+import { compareLabels, compareText, type Labels } from '../../src/model/labels.ts'
+import { packLabels } from '../../src/model/packed-labels.ts'
+import { compileMatchers, type CompiledMatcher } from '../../src/model/matching.ts'
+import { SampleColumns, type SeriesSource } from '../../src/model/samples.ts'
+import { isStaleAt, staleNaN } from '../../src/model/staleness.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
+import { cardinality } from '../../src/tsdb/head/cardinality.ts'
+import { labelNames, labelValues, seriesInRange, writeSeriesJson } from '../../src/tsdb/head/metadata.ts'
+import type { Head } from '../../src/tsdb/head/head.ts'
+import { selectSeries } from '../../src/tsdb/head/select.ts'
+import { endedSeries, histogramCounts, openChunks, staleSeries } from '../../src/tsdb/head/series-counts.ts'
+import { writeLabelSets } from '../../src/storage/shared/label-sets-json.ts'
+import { chunksOf } from '../../src/storage/worker/chunks.ts'
+import { latestOf } from '../../src/storage/worker/latest.ts'
+import { storedSeries } from '../../src/storage/worker/stored-series.ts'
+import { WrittenResponse } from '../../src/storage/worker/written-response.ts'
+import type { WorkerStatus, MaintainResponse } from '../../src/storage/shared/worker-protocol.ts'
+import { announcedSeries } from '../../src/storage/worker/announced-series.ts'
+import type { Shard } from '../../src/storage/worker/shard.ts'
+import { linkChild, narrowShard } from '../../src/storage/worker/shard-split.ts'
+import { readTombstones } from '../../src/tsdb/block/tombstones.ts'
+import { isForeign } from '../../src/storage/worker/block-owners.ts'
+import { linkShardFiles } from '../../src/storage/shared/shard-files.ts'
+import type {
+  Holds,
+  ListResponse,
+  Operations,
+  RangeRequest,
+  RequestOf,
+  SamplesRequest,
+  SelectRequest,
+  SeriesColumns,
+  SeriesWithExemplars,
+} from '../../src/storage/shared/operations.ts'
+import type { LastSamples } from '../../src/rules/querying.ts'
+import { queryRequests, type QueryOperation } from '../../src/query/worker-query.ts'
+import type { MemoryAccount } from '../../src/base/query-memory/account.ts'
+import { copiedBytes } from '../../src/base/query-memory/estimate.ts'
+import { sharedPageBytes } from '../../src/base/memory/shared-pages.ts'
+import { replicaSizes } from '../../src/storage/worker/replica-sizes.ts'
+import { SeriesList } from '../../src/storage/worker/series-list.ts'
+import { repairRequests, type RepairHandlers } from '../../src/storage/worker/repair/requests.ts'
+import { affecting, refuseLosses } from '../../src/storage/shared/losses.ts'
+import { writeManifest } from '../../src/storage/shared/manifest-file.ts'
+import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
+import { uncutSamples } from '../../src/storage/worker/window-block.ts'
+
+export function workerRequests(state: WorkerState): Handlers & RepairHandlers {
+  return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state), ...repairRequests(state) }
+}
+
+type SeriesOperation = 'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'
+
+/** Memory of a label value in the set and list that are made of it, in this thread and in the main thread. */
+const labelValueBytes = 150
+
+function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
+  const { head, blocks, hinted, pages, queried } = state
+  const source = ({ shards }: RequestContext): SeriesSource => storedSeries(state, { shards })
+  const compiled = ({ matchers }: SelectRequest): CompiledMatcher[][] => matchers.map(compileMatchers)
+  const names = (request: SelectRequest): string[] => {
+    const found = labelNames(head, compiled(request), request.startMs, request.endMs)
+    for (const one of hinted.heads()) {
+      for (const name of labelNames(one, compiled(request), request.startMs, request.endMs)) found.add(name)
+    }
+    for (const name of blocks.labelNames(compiled(request), request.startMs, request.endMs)) found.add(name)
+    return [...found].sort(compareText)
+  }
+  const values = (request: SelectRequest & { name: string }, memory: MemoryAccount): string[] => {
+    const found = labelValues(head, request.name, compiled(request), request.startMs, request.endMs)
+    for (const one of hinted.heads()) {
+      for (const value of labelValues(one, request.name, compiled(request), request.startMs, request.endMs)) found.add(value)
+    }
+    for (const value of blocks.labelValues(request.name, compiled(request), request.startMs, request.endMs)) found.add(value)
+    memory.reserve(found.size * labelValueBytes)
+    return [...found].sort(compareText)
+  }
+  const series = (request: SelectRequest, memory: MemoryAccount): Labels[] => {
+    const { startMs, endMs } = request
+    const list = new SeriesList(memory, request.limit)
+    for (const one of [head, ...hinted.heads()]) {
+      const found = seriesInRange(one, compiled(request), startMs, endMs)
+      list.add({ length: found.length, labels: (i) => one.labels(found[i]!) })
+    }
+    blocks.selectEach(compiled(request), startMs, endMs, (set) => list.add(set))
+    return list.sorted()
+  }
+  return {
+    // the caller removes duplicates from the responses of several nodes, so these need not be limited to some shards
+    labelNames: (request) => ({ body: cut(names(request), request.limit) }),
+    labelValues: (request, { memory }) => ({ body: cut(values(request, memory), request.limit) }),
+    series: (request, { memory }) => ({ body: packLabels(cut(series(request, memory), request.limit)) }),
+    listed: (request, { memory }) => {
+      const { kind, limit } = request
+      refuseLosses(affecting(state.manifests.losses, [request]))
+      const written = new WrittenResponse(pages, () => memory.reserve(sharedPageBytes))
+      const { out } = written
+      let truncated: boolean
+      try {
+        if (kind !== 'series') {
+          const list = kind === 'labelNames' ? names(request) : values(request, memory)
+          truncated = limit > 0 && list.length > limit
+          out.strings(truncated ? list.slice(0, limit) : list)
+        } else if (blocks.overlap(request.startMs, request.endMs)) truncated = writeLabelSets(series(request, memory), limit, out)
+        else truncated = writeSeriesJson(head, compiled(request), request, out)
+      } catch (thrown) {
+        written.drop()
+        throw thrown
+      }
+      const { data, transfer } = written.finish()
+      const holds = kind === 'series' || request.matchers.length > 0 ? null : holdsFor(state, request)
+      return { body: { data, truncated, warnings: [], infos: [], holds } satisfies ListResponse, transfer }
+    },
+    latest(request, context) {
+      for (const matchers of request.matchers) queried.exported(matchers)
+      return latestOf(state, request, context)
+    },
+    lastFloats: (request, context) => ({ body: lastFloats(source(context), request) }),
+    samples(request, context) {
+      queried.exported(request.matchers)
+      return { body: samples(source(context), request, context) }
+    },
+    chunks(request, context) {
+      queried.exported(request.matchers)
+      return chunksOf(state, request, context)
+    },
+    exemplars: (request, { shards }) => ({ body: exemplars(state, request, shards) }),
+  }
+}
+
+function cut<T>(list: T[], limit: number): T[] {
+  return limit > 0 && list.length > limit + 1 ? list.slice(0, limit + 1) : list
+}
+
+/**
+ * The time ranges for which a label response without selectors stays valid. It depends only on whether the range overlaps the head, which
+ * grows only at its end, and on which blocks it overlaps.
+ */
+function holdsFor({ setup, head, blocks }: WorkerState, { startMs, endMs }: SelectRequest): Holds | null {
+  if (head.minTime > endMs || head.maxTime < startMs || startMs > endMs) return null
+  const stamp = Atomics.load(new Int32Array(setup.labelStamps), setup.worker)
+  let startAfter = -Infinity
+  let startUntil = head.maxTime
+  let endFrom = head.minTime
+  let endBefore = Infinity
+  for (const { minTime, maxTime } of blocks.parts()) {
+    if (maxTime < startMs) startAfter = Math.max(startAfter, maxTime)
+    else startUntil = Math.min(startUntil, maxTime)
+    if (minTime <= endMs) endFrom = Math.max(endFrom, minTime)
+    else endBefore = Math.min(endBefore, minTime)
+  }
+  return { stamp, startAfter, startUntil, endFrom, endBefore }
+}
+
+/** The newest float of every series in the range, even if it is a staleness marker. */
+function lastFloats(source: SeriesSource, { matchers, startMs, endMs }: RangeRequest): LastSamples {
+  const set = source.select({ matchers, startMs, endMs })
+  const labels: Labels[] = []
+  const times: number[] = []
+  const values: number[] = []
+  const columns = new SampleColumns()
+  for (let i = 0; i < set.length; i++) {
+    set.read(i, columns)
+    let last = columns.length - 1
+    while (last >= 0 && columns.histograms !== null && columns.histograms[last] !== null) last--
+    if (last < 0) continue
+    labels.push(set.labels(i))
+    times.push(columns.times[last]!)
+    values.push(isStaleAt(columns.bits, last) ? staleNaN : columns.values[last]!)
+  }
+  return { labels, times: Float64Array.from(times), values: Float64Array.from(values) }
+}
+
+function samples(source: SeriesSource, { matchers, startMs, endMs, samplesMax }: SamplesRequest, context: RequestContext): SeriesColumns[] {
+  const set = source.select({ matchers, startMs, endMs, reserve: (bytes) => context.memory.reserve(bytes) })
+  const out: SeriesColumns[] = []
+  const columns = new SampleColumns()
+  let total = 0
+  for (let i = 0; i < set.length; i++) {
+    if ((i & 255) === 0 && context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
+    set.read(i, columns)
+    if (columns.length === 0) continue
+    total += columns.length
+    if (total > samplesMax) throw new PromhiveError('TOO_LARGE', `exceeded sample limit (${samplesMax})`)
+    const labels = set.labels(i)
+    // twice, because the main thread gets a copy
+    context.memory.reserve(2 * (copiedBytes(labels) + 400 + columns.length * 16 + copiedBytes(columns.histograms)))
+    out.push({
+      labels,
+      times: columns.times.slice(0, columns.length),
+      values: new Float64Array(columns.bits.slice(0, columns.length * 2).buffer),
+      histograms: columns.histograms,
+      ...(columns.startTimes !== null && { startTimes: columns.startTimes.slice(0, columns.length) }),
+    })
+  }
+  return out.sort((a, b) => compareLabels(a.labels, b.labels))
+}
+
+function exemplars(
+  { head, exemplars: ring }: WorkerState,
+  { matchers, startMs, endMs }: SelectRequest,
+  shards: Uint8Array | null,
+): SeriesWithExemplars[] {
+  const wanted = new Set<number>()
+  for (const selector of matchers) for (const series of selectSeries(head, compileMatchers(selector), shards)) wanted.add(series)
+  return Array.from(ring.select(wanted, startMs, endMs), ([series, list]) => ({ seriesLabels: head.labels(series), exemplars: list })).sort(
+    (a, b) => compareLabels(a.seriesLabels, b.seriesLabels),
+  )
+}
+
+type AdminOperation = Exclude<keyof Operations, SeriesOperation | QueryOperation>
+
+function adminRequests(state: WorkerState): Handlers<AdminOperation> {
+  const { head, blocks, cuts, compaction, deletions, shards } = state
+  const done = { body: null }
+  const count: Handlers['cardinality'] = (request, context) => {
+    // for the counts of the pairs, and their fingerprints here and in the main thread
+    context.memory.reserve(head.count * 5 + head.pairs.count * (request.withFingerprints === true ? 32 : 4))
+    return { body: cardinality(head, request, context.shards) }
+  }
+  return {
+    status(request, { shards: asked }) {
+      const isIdle = ({ id, maxTime }: Shard): boolean =>
+        maxTime < (request?.idleBeforeMs ?? -Infinity) && (asked === null || asked[id] === 1)
+      const uncut = [...shards.values()].filter(isIdle).flatMap(uncutSamples)
+      const ledger = request?.withLedger === true && { ledger: state.manifests.ledger(asked) }
+      return { body: { ...status(state), ...(asked !== null && sizeOf(head, asked)), ...ledger, uncut } }
+    },
+    cardinality: count,
+    scopedCardinality: count,
+    queriedMetrics: (metrics) => ({ body: state.queried.lastReads(head, metrics) }),
+    activeSeries: ({ shard }) => ({ body: shards.get(shard)?.limiter.usage.countOnce() ?? 0 }),
+    limitUsage: (limits) => ({ body: limitUsage(head, shards, limits) }),
+    shrinkHead: ({ shard, bytesMax, isAlone }) => ({ body: cuts.shrink(shards.get(shard)!, bytesMax, isAlone) }),
+    lacking: (_, context) => ({
+      body: Array.from(shards.values(), ({ id, lacksUntilMs }) => [id, lacksUntilMs] as const).filter(
+        ([id, untilMs]) => untilMs > -Infinity && (context.shards === null || context.shards[id] === 1),
+      ),
+    }),
+    blocks: (_, context) => ({ body: blocks.metas(context.shards) }),
+    resizeExemplars: ({ capacity }) => (state.exemplars.resize(capacity), done),
+    setBlockOptions: (options) => {
+      cuts.setOptions(options)
+      compaction.options = options
+      return done
+    },
+    snapshotTo: async ({ directory, skipHead }) => {
+      await cuts.snapshotTo(directory, skipHead ? [] : [...shards.values()])
+      return done
+    },
+    addHints: ({ shard, after, records }) => {
+      const main = shards.get(shard)
+      if (main === undefined || !after.every((id) => state.hinted.has(main, id))) return { body: false }
+      for (const record of records) state.hinted.apply(shard, main, record)
+      return { body: true }
+    },
+    async sealRecords({ shard, records, directory }) {
+      const unapplied = new HintedRecords(state.ports.disk, state.head.options)
+      for (const record of records) unapplied.apply(shard, shards.get(shard), record)
+      await cuts.writeHeads(directory, unapplied.shards())
+      return done
+    },
+    linkShard: (request) => ({ body: linkShard(state, request) }),
+    since({ shard, offset }) {
+      const { maxTime, cutUntil, minTime } = shards.get(shard)!
+      const fromMs = shards.get(shard)!.oldestSince(offset)
+      const firstMs = Math.min(minTime, smallest(blocks.parts(null).map((part) => part.minTime)))
+      return { body: { fromMs: fromMs === -Infinity ? firstMs : fromMs, toMs: maxTime === -Infinity ? cutUntil : maxTime } }
+    },
+    save: ({ shard }) => ({ body: state.save(shards.get(shard)!) }),
+    split: (request) => ({ body: split(state, request) }),
+    saveSplit({ shard }) {
+      const isSaved = saveNow(state, shards.get(shard)!)
+      if (isSaved) compaction.unsavedSplits.delete(shards.get(shard)!)
+      return { body: isSaved }
+    },
+    announced: ({ shard }) => ({ body: announcedSeries(shards.get(shard)!) }),
+    decisions({ shard: id, from }) {
+      const shard = shards.get(id)
+      return { body: shard === undefined || from > shard.applied ? null : shard.decisions!.read(from, shard.applied) }
+    },
+    maintain: () => {
+      state.pages.trim()
+      state.head.trim()
+      state.queryMemory.trim()
+      blocks.reload()
+      state.scrub.recheck()
+      for (const shard of shards.keys()) deletions.retry(shard)
+      compaction.start()
+      const response: MaintainResponse = {
+        blocks: blocks.inOrder().map((block) => ({ meta: block.meta, sizeBytes: blocks.sizeOf(block) })),
+        heads: Array.from(shards.values(), (shard) => ({ shard: shard.id, fromMs: uncutFromMs(shard), newestMs: shard.maxTime })),
+        headBytes: head.chunks.chunkBytes,
+        series: head.live,
+        staleSeries: endedSeries(head),
+        cutIsNear: [...shards.values()].some((shard) => shard.cutIsNear),
+      }
+      return { body: response }
+    },
+    replicaSizes: () => ({ body: replicaSizes(state) }),
+    writeWholeBlocks: ({ directory, plan }) => {
+      compaction.startWholeBlocks(directory, plan)
+      return done
+    },
+    writeHeads: async ({ directory, shards: asked }) => ({
+      body: await cuts.writeHeads(
+        directory,
+        [...shards.values()].filter(({ id }) => asked.includes(id)),
+      ),
+    }),
+    writeWindow: async (request, { shards: asked }) => {
+      const ofWindow = [...shards.values()].filter(({ id }) => asked === null || asked[id] === 1)
+      return { body: await cuts.writeWindow(request, ofWindow) }
+    },
+    dropBlocks: ({ beyondTime, beyondSize }) => {
+      blocks.drop(beyondTime, 'time')
+      blocks.drop(beyondSize, 'size')
+      return done
+    },
+    mergeTombstones: ({ ulid, from }) => {
+      blocks.get(ulid)?.addTombstones(readTombstones(state.ports.disk, from))
+      return done
+    },
+    cleanTombstones: async () => {
+      await compaction.cleanTombstones()
+      return done
+    },
+  }
+}
+
+function linkShard(state: WorkerState, { shard, directory, withManifest }: RequestOf<Operations['linkShard']>): CopiedFile[] {
+  const { ports, setup, blocks, manifests } = state
+  const files = [...linkShardFiles(ports.disk, setup.dataDirectory, shard, directory), ...blocks.linkTo(shard, directory)]
+  if (withManifest)
+    return [...files, { name: 'shard/manifest', bytes: writeManifest(ports.disk, `${directory}/shard`, manifests.of(shard)) }]
+  // An older release would take the copy for complete.
+  refuseLosses(manifests.losses.filter((loss) => loss.shard === shard && loss.isCovered !== true))
+  return files
+}
+
+function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Operations['split']>): boolean {
+  const { shards, blocks, hinted, ports, setup } = state
+  const shard = shards.get(id)
+  if (shard === undefined) throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: it has been dropped`)
+  if (!saveNow(state, shard)) throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: its snapshot cannot be written`)
+  const own = [...blocks.of(id)].filter(({ meta }) => !isForeign(meta))
+  // A replica that replays a split from an older snapshot may have blocks that already lack the child's series.
+  const hasChild = child !== null && own.every(({ meta }) => meta.shard!.generation < modulus)
+  if (hasChild)
+    linkChild(ports.disk, setup.dataDirectory, { shard: id, blocks: own, manifest: state.manifests.of(id), hive: setup.hive }, child)
+  state.compaction.unsavedSplits.add(shard)
+  narrowShard(shard, modulus)
+  hinted.narrow(shard)
+  return hasChild
+}
+
+function saveNow({ cuts, save }: WorkerState, shard: Shard): boolean {
+  cuts.finish(shard)
+  return save(shard)
+}
+
+/**
+ * The start of the oldest window that has samples in the head. Late samples, which are cut after the rest of their window, move it back by
+ * one window at most, so that a backfill does not stop all uploads.
+ */
+function uncutFromMs({ id, head, minTime, windowStart }: Shard): number {
+  if (minTime === Infinity) return Infinity
+  return head.outOfOrder.oldestTime(id) < windowStart ? windowStart - head.options.chunkRangeMs : windowStart
+}
+
+/** The number of series and chunks in the given shards. In a hive, other nodes report the remaining shards. */
+function sizeOf(head: Head, shards: Uint8Array): Pick<WorkerStatus, 'series' | 'chunks'> {
+  const members = selectSeries(head, [], shards)
+  let chunks = 0
+  for (const series of members) {
+    if (head.openFrom(series) < Infinity) chunks++
+    for (let link = head.newestChunk[series]!; link !== 0; link = head.chunks.previous[link - 1]!) chunks++
+  }
+  return { series: members.length, chunks }
+}
+
+function status(state: WorkerState): WorkerStatus {
+  const { head, exemplars: ring, shards, blocks } = state
+  return {
+    series: head.live,
+    seriesCreated: head.seriesCreated,
+    seriesRemoved: head.seriesRemoved,
+    staleSeries: staleSeries(head),
+    ...histogramCounts(head),
+    chunks: head.chunks.live + openChunks(head),
+    chunksCreated: head.chunksCreated,
+    chunksRemoved: head.chunksRemoved,
+    minTime: smallest(Array.from(shards.values(), (shard) => shard.minTime)),
+    blocksFromMs: smallest(blocks.parts().map((part) => part.minTime)),
+    maxTime: head.maxTime,
+    ...state.counters,
+    replicaChanges: head.replicas.changes,
+    headMemory: head.memory,
+    chunkBytes: head.chunks.chunkBytes,
+    labelPairs: head.pairs.size,
+    exemplars: ring.size,
+    exemplarSeries: ring.series,
+    exemplarsAppended: ring.appended,
+    exemplarsOutOfOrder: ring.outOfOrder,
+    exemplarCapacity: ring.capacity,
+    exemplarsFromMs: ring.oldestMs,
+    applied: Array.from(shards, ([shard, { applied }]) => ({ shard, applied })),
+    filesDamaged: state.deletions.filesDamaged + state.damage.found + state.manifests.filesDamaged,
+    families: [...blocks.metrics(), ...state.families()],
+  }
+}

@@ -1,0 +1,250 @@
+// Manages the open shards of a storage worker: applies and acks their records, handles the main thread's other messages about shards, and
+// runs a state machine for each (machine.ts).
+import { assert } from '../../src/base/assert.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { HistogramMetric } from '../../src/base/metrics.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { Disk } from '../../src/ports/disk.ts'
+import type { Head } from '../../src/tsdb/head/head.ts'
+import { headBytes } from '../../src/tsdb/head/series-usage.ts'
+import type { ActorRuntime } from '../runtime/runtime.ts'
+import type { ActorHandle } from '../runtime/supervised.ts'
+import type { BlockDeletions } from '../../src/storage/worker/block-deletions.ts'
+import type { HintedRecords } from '../../src/storage/worker/hinted-records.ts'
+import type { HeadCuts } from '../../src/storage/worker/head-cuts.ts'
+import { storageShard } from './machine.ts'
+import { countsLength } from '../../src/storage/shared/counts.ts'
+import type { Shard } from '../../src/storage/worker/shard.ts'
+import { removeShardFiles } from '../../src/storage/shared/shard-files.ts'
+import type { SnapshotSchedule } from '../../src/storage/worker/snapshot-schedule.ts'
+import type { WorkerBlocks } from '../../src/storage/worker/blocks.ts'
+import type { FromWorker, ToWorker, WorkerRecord, WorkerSetup } from '../../src/storage/shared/worker-protocol.ts'
+import type { WorkerSnapshots } from '../../src/storage/worker/snapshots.ts'
+import type { Manifests } from '../../src/storage/worker/repair/manifests.ts'
+import type { RecentSamples } from '../../src/storage/worker/recent-samples.ts'
+import type { BlockDamage } from '../../src/storage/worker/repair/block-damage.ts'
+
+export type WorkerShardsDependencies = Readonly<{
+  head: Head
+  shards: Map<number, Shard>
+  /** Loads a shard that is assigned to this worker later than the others, and adds it to `shards`. */
+  load: (id: number, modulus: number) => Shard
+  runtime: ActorRuntime
+  setup: WorkerSetup
+  disk: Disk
+  clock: Clock
+  blocks: WorkerBlocks
+  cuts: HeadCuts
+  deletions: BlockDeletions
+  damage: BlockDamage
+  manifests: Manifests
+  snapshots: WorkerSnapshots
+  schedule: SnapshotSchedule
+  hinted: HintedRecords
+  recent: RecentSamples
+  /** How late samples are, in seconds. */
+  late: HistogramMetric
+  log: Logger
+  send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
+}>
+
+/** All messages from the main thread except requests. */
+type ShardMessage = Exclude<ToWorker, { kind: 'request' }>
+
+export class WorkerShards {
+  readonly #deps: WorkerShardsDependencies
+  readonly #machines = new Map<number, ActorHandle<typeof storageShard>>()
+  /** Shards that have replayed their log. */
+  readonly #caughtUp = new Set<number>()
+  /** What this worker has applied. A sum over the shards would jump when one is loaded, and fall when one moves to another node. */
+  readonly counters = { totals: new Array<number>(countsLength).fill(0), histogramsAppended: 0, replicaDuplicates: 0 }
+  readonly #startedMs: number
+
+  constructor(deps: WorkerShardsDependencies) {
+    this.#deps = deps
+    this.#startedMs = deps.clock.nowMs()
+    for (const shard of deps.shards.values()) this.#start(shard)
+  }
+
+  /** Whether any shard still replays its log. */
+  get isReplaying(): boolean {
+    return this.#caughtUp.size < this.#deps.shards.size
+  }
+
+  /** Notifies a shard's machine that many records were applied since the last snapshot. */
+  grew(id: number): void {
+    this.#machines.get(id)!.send({ type: 'logGrew' })
+  }
+
+  /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
+  save(shard: Shard): boolean {
+    const isSaved = this.#deps.snapshots.save(shard)
+    // the snapshot in progress was cancelled
+    this.#machines.get(shard.id)!.send({ type: 'snapshotEnded' })
+    return isSaved
+  }
+
+  /** Closes all shards synchronously, with a last snapshot of each. */
+  close(): void {
+    for (const machine of this.#machines.values()) void machine.stop(0)
+  }
+
+  hear(given: ShardMessage): void {
+    const { snapshots, deletions, cuts, send } = this.#deps
+    switch (given.kind) {
+      case 'records':
+        return this.#apply(given.records)
+      case 'skip':
+        this.#startBehindBlocks(this.#of(given.shard))
+        this.#noteSkip(this.#of(given.shard))
+        this.#of(given.shard).skip(given.until)
+        send({ kind: 'applied', offsets: Float64Array.of(given.shard, given.until, 0), refusals: null })
+        return
+      case 'regressed':
+        this.#of(given.shard).regress(given.last)
+        deletions.regress(given.shard, given.last)
+        snapshots.regressed(this.#of(given.shard), given.last)
+        return
+      case 'replaced':
+        this.#of(given.shard).follow(given.first)
+        // the new log lacks the records before `first`, so they must be saved in a snapshot now
+        snapshots.now(this.#of(given.shard))
+        this.#machines.get(given.shard)!.send({ type: 'snapshotEnded' })
+        send({ kind: 'applied', offsets: Float64Array.of(given.shard, given.first - 1, 0), refusals: null })
+        return
+      case 'trimmed':
+        return this.#of(given.shard).decisions?.trim(given.first)
+      case 'caughtUp':
+        this.#startBehindBlocks(this.#of(given.shard))
+        this.#caughtUp.add(given.shard)
+        this.#of(given.shard).recent = this.#deps.recent
+        this.#machines.get(given.shard)!.send({ type: 'caughtUp' })
+        // a replay cuts windows only if the head grows too large, so that blocks rarely contain samples that later records delete
+        if (cuts.canCut(this.#of(given.shard))) this.#machines.get(given.shard)!.send({ type: 'windowPassed' })
+        return
+      case 'adopt':
+        this.#start(this.#deps.load(given.shard, given.modulus))
+        this.#deps.blocks.reload()
+        return
+      case 'abandon':
+        return this.#abandon(given.shard, given.keepsBlocks)
+      case 'foreignDeletions':
+        return this.#deps.damage.deleteInForeign(given.deletions)
+    }
+  }
+
+  #of(id: number): Shard {
+    return this.#deps.shards.get(id)!
+  }
+
+  /** The lost records may have had any sample that the shard would accept, up to now. A hive accounts for them in its table. */
+  #noteSkip({ id, minValidMs, maxTime }: Shard): void {
+    const { setup, clock, manifests } = this.#deps
+    if (setup.hive !== undefined || setup.forgetsChunks === true) return
+    const span = { startMs: minValidMs, endMs: Math.ceil(Math.max(maxTime, clock.nowMs())) }
+    // One loss stands for all records that a replay skips.
+    manifests.addLoss(id, { ...span, id: `log ${this.#startedMs}`, cause: 'records of the log are damaged or missing' })
+  }
+
+  /** Makes a shard that has lost its state reject samples that its blocks already contain. */
+  #startBehindBlocks(shard: Shard): void {
+    if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, this.#deps.blocks.cutUntil(shard.id))
+  }
+
+  #start(shard: Shard): void {
+    const { runtime, setup, clock, blocks, cuts, deletions, snapshots, late } = this.#deps
+    const { id } = shard
+    snapshots.opened(id, shard.applied)
+    shard.ingester.onLate = (behindMs) => late.observe(behindMs / 1000)
+    shard.onDeletions = (offset, given) => {
+      deletions.apply(id, offset, given, shard.minValidMs)
+      this.#deps.hinted.delete(id, given)
+    }
+    const onlyThis = new Uint8Array(id + 1).fill(1, id)
+    shard.blocks = () => blocks.parts(onlyThis)
+    shard.beforeRewind = () => cuts.abandon(id)
+    shard.onCutStaleSeries = (offset) => cuts.startStaleCut(shard, offset, !this.#caughtUp.has(id))
+    const machine = runtime.start({
+      id: `shard ${id}`,
+      kind: 'storage-shard',
+      machine: storageShard,
+      input: () => ({
+        nowMs: () => clock.nowMs(),
+        snapshotEveryMs: setup.snapshotEveryMs,
+        snapshotOffsetMs: ((id % setup.shardsTotal) * setup.snapshotEveryMs) / setup.shardsTotal,
+        isReplaying: !this.#caughtUp.has(id),
+        snapshot: () => snapshots.start(shard, () => this.#machines.get(id)!.send({ type: 'snapshotEnded' })),
+        giveUpSnapshot: () => snapshots.giveUp(shard),
+        lastSnapshot: () => snapshots.now(shard),
+        isFarBehind: () => cuts.isFarBehind(shard),
+        cut: () => cuts.startCut(shard, () => this.#machines.get(id)!.send({ type: 'cutEnded' })),
+      }),
+      stopEvent: { type: 'close' },
+      finishes: true,
+    })
+    this.#machines.set(id, machine)
+  }
+
+  #abandon(id: number, keepsBlocks: boolean): void {
+    const { shards, setup, disk, blocks, cuts, deletions, schedule, hinted, send } = this.#deps
+    this.#machines.get(id)!.send({ type: 'abandon' })
+    // a cancelled cut sends an event to the machine, which must still exist
+    cuts.abandon(id)
+    blocks.abandon(id, keepsBlocks)
+    deletions.forget(id)
+    this.#machines.delete(id)
+    schedule.closed(id)
+    hinted.forget(id)
+    this.#of(id).abandon()
+    this.#of(id).head.chunks.forget(id)
+    shards.delete(id)
+    blocks.reload()
+    this.#caughtUp.delete(id)
+    removeShardFiles(disk, setup.dataDirectory, id)
+    send({ kind: 'abandoned', shard: id })
+  }
+
+  /** Applies records in order. */
+  #apply(records: readonly WorkerRecord[]): void {
+    const { schedule, hinted, cuts, send } = this.#deps
+    const offsets = new Float64Array(records.length * 3)
+    const recordBytes = records.reduce((total, { bytes }) => total + bytes.length, 0)
+    let refused: Map<number, Uint32Array> | null = null
+    const counts = new Float64Array(countsLength)
+    const refusals: number[] = []
+    const areStored: boolean[] = []
+    records.forEach((record, i) => {
+      const shard = this.#of(record.shard)
+      assert(record.offset === shard.applied + 1, `shard ${shard.id}: record ${record.offset} follows ${shard.applied}`)
+      refusals.length = 0
+      const before = sum(counts)
+      const created = shard.head.seriesCreated
+      const { histogramsAppended, replicaDuplicates } = shard.ingester
+      areStored[i] = shard.apply(record.offset, record.publisher, record.sequence, record.bytes, counts, refusals)
+      this.counters.histogramsAppended += shard.ingester.histogramsAppended - histogramsAppended
+      this.counters.replicaDuplicates += shard.ingester.replicaDuplicates - replicaDuplicates
+      schedule.applied(record.shard, sum(counts) - before, shard.head.seriesCreated - created)
+      hinted.applied(shard)
+      offsets[i * 3] = record.shard
+      offsets[i * 3 + 1] = record.offset
+      offsets[i * 3 + 2] = record.publisher
+      if (refusals.length > 0) (refused ??= new Map()).set(i * 3, Uint32Array.from(refusals))
+      if (cuts.canCut(shard)) {
+        this.#machines.get(record.shard)!.send({ type: 'windowPassed' })
+        cuts.catchUp(shard)
+      }
+      cuts.limitLateSamples(shard)
+      if (shard.limiter.hasManyUnused && !this.#deps.deletions.areAhead(shard.id, shard.applied))
+        cuts.removeUnused(shard, !this.#caughtUp.has(shard.id), [...this.#deps.shards.values()])
+    })
+    for (let i = 0; i < countsLength; i++) this.counters.totals[i]! += counts[i]!
+    send({ kind: 'applied', offsets, refusals: refused, areStored, headBytes: headBytes(this.#deps.head), recordBytes })
+  }
+}
+
+/** The number of all samples, accepted or rejected. */
+function sum(counts: Float64Array): number {
+  let samples = 0
+  for (let i = 0; i < counts.length; i++) samples += counts[i]!
+  return samples
+}

@@ -1,0 +1,223 @@
+// The entry point of a storage worker: loads its shards, wires up the head, blocks, background jobs and request handlers, and handles the
+// main thread's messages. It runs in a worker thread, or inline in the simulator, so its disk, clock and port are injected.
+//
+//   load each shard's newest valid snapshot ─▶ send `opened` ─▶ replay records ─▶ receive `caughtUp` ─▶ ready
+import type { Logger } from '../../src/base/logger.ts'
+import { MetricsRegistry, type HistogramMetric } from '../../src/base/metrics.ts'
+import { SharedPages } from '../../src/base/memory/shared-pages.ts'
+import type { WorkerPort } from '../../src/ports/compute.ts'
+import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
+import { ExemplarRing } from '../../src/tsdb/head/exemplars.ts'
+import { Head } from '../../src/tsdb/head/head.ts'
+import { headBytes } from '../../src/tsdb/head/series-usage.ts'
+import { ActorRuntime } from '../runtime/runtime.ts'
+import { RequestDispatcher } from './request-dispatch.ts'
+import { BlockCompaction } from '../../src/storage/worker/block-compaction.ts'
+import { BlockDeletions, type BlockDeletionsDependencies } from '../../src/storage/worker/block-deletions.ts'
+import { BlockMetrics } from '../../src/storage/worker/block-metrics.ts'
+import { HintedRecords } from '../../src/storage/worker/hinted-records.ts'
+import { awaitsCut, HeadCuts } from '../../src/storage/worker/head-cuts.ts'
+import { headFamilies } from '../../src/storage/worker/head-metrics.ts'
+import type { Shard } from '../../src/storage/worker/shard.ts'
+import { shardDirectory, snapshotSizes } from '../../src/storage/shared/shard-files.ts'
+import { SnapshotSchedule } from '../../src/storage/worker/snapshot-schedule.ts'
+import { responsePagesMax } from '../../src/storage/worker/written-response.ts'
+import { WorkerBlocks } from '../../src/storage/worker/blocks.ts'
+import { WorkerJobs } from '../../src/storage/worker/jobs.ts'
+import type { FromWorker, ToWorker, WorkerSetup } from '../../src/storage/shared/worker-protocol.ts'
+import { workerRequests } from './requests.ts'
+import { WorkerShards } from './shards.ts'
+import { WorkerSnapshots } from '../../src/storage/worker/snapshots.ts'
+import type { WorkerPorts, WorkerState } from '../../src/storage/worker/state.ts'
+import { memoryBudget } from '../../src/base/memory/memory-budget.ts'
+import { ThreadMemory } from '../../src/base/query-memory/account.ts'
+import { MemoryPool, newPoolSetup } from '../../src/base/query-memory/pool.ts'
+import { QueriedMetrics } from '../../src/storage/worker/queried-metrics.ts'
+import { Manifests } from '../../src/storage/worker/repair/manifests.ts'
+import { BlockDamage } from '../../src/storage/worker/repair/block-damage.ts'
+import { Scrub } from '../../src/storage/worker/repair/scrub.ts'
+import type { Loss } from '../../protocols/bus/repair-messages.ts'
+import { ShardLoader } from '../../src/storage/worker/shard-loader.ts'
+import { RecentSamples } from '../../src/storage/worker/recent-samples.ts'
+
+/** Starts the worker, which serves messages on the port until it is closed. */
+export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
+  const { disk, clock, random } = ports
+  const { dataDirectory } = setup
+  let hasFailed = false
+  const send = (message: FromWorker, transfer?: readonly ArrayBuffer[]): void => {
+    if (!hasFailed) port.send(message, transfer)
+  }
+  const log = workerLogger(send, { worker: setup.worker })
+  const labelStamps = new Int32Array(setup.labelStamps)
+  const onChange = (): void => void Atomics.add(labelStamps, setup.worker, 1)
+  const onLosses = (losses: readonly Loss[]): void => {
+    onChange()
+    send({ kind: 'losses', losses })
+  }
+  const manifests = new Manifests({ disk, setup, log, onLosses })
+  const head = openHead(setup, ports, log, manifests)
+  const { chunks } = head
+  const exemplars = new ExemplarRing(setup.exemplarsMax)
+  const shards = new Map<number, Shard>()
+  const schedule = new SnapshotSchedule(clock, { tailUs: setup.snapshotTailUs, quietMs: setup.snapshotQuietMs }, (id) => open.grew(id))
+  const loader = new ShardLoader({ disk, setup, log, head, exemplars, shards, manifests, schedule, send })
+  loader.loadFirst()
+
+  head.onLabels = onChange
+  const jobs = new WorkerJobs(clock, setup.sliceMs)
+  const ofBlocks = { disk, clock, jobs, setup, log, metrics: new BlockMetrics() }
+  const blocks = new WorkerBlocks({ ...ofBlocks, views: head.views, shards, manifests, onChange, onReload: () => damage.reconcile() })
+  const damage: BlockDamage = new BlockDamage({ ...ofBlocks, shards, blocks, manifests })
+  const scrub = new Scrub({ ...ofBlocks, shards, blocks, damage, manifests })
+  blocks.reload()
+  const hasCutsAhead = (id: number, closedMs: number): boolean => awaitsCut(shards.get(id)!, closedMs)
+  const passOn: BlockDeletionsDependencies['passOn'] = (given) => send({ kind: 'foreignDeletions', deletions: given })
+  const isInHive = setup.hive !== undefined
+  const deletions = new BlockDeletions({ ...ofBlocks, dataDirectory, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
+  const compaction = new BlockCompaction({ ...ofBlocks, blocks, deletions, damage, isReplaying: () => open.isReplaying })
+  const cuts = new HeadCuts({ ...ofBlocks, blocks, deletions, onCut: () => compaction.start() })
+  const snapshots = new WorkerSnapshots({ disk, dataDirectory, clock, jobs, chunks, deletions, manifests, schedule, log, send })
+
+  const metrics = new MetricsRegistry()
+  const hinted = new HintedRecords(disk, head.options)
+  const recent = new RecentSamples(head, clock, setup.hive !== undefined)
+  const open = new WorkerShards({
+    ...ofBlocks,
+    head,
+    shards,
+    load: (id, modulus) => loader.add(id, modulus),
+    runtime: new ActorRuntime({ clock, random, logger: log, metrics }),
+    blocks,
+    cuts,
+    deletions,
+    damage,
+    manifests,
+    snapshots,
+    schedule,
+    hinted,
+    recent,
+    late: lateHistogram(metrics),
+    send,
+  })
+
+  const queryPool = new MemoryPool(setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1))
+  const state: WorkerState = {
+    setup,
+    head,
+    exemplars,
+    shards,
+    blocks,
+    cuts,
+    compaction,
+    deletions,
+    hinted,
+    recent,
+    ports,
+    log,
+    pages: new SharedPages(responsePagesMax, () => dispatcher.tasks.tookPage()),
+    queryMemory: new ThreadMemory(queryPool, ports.collectGarbage),
+    queried: new QueriedMetrics(clock),
+    manifests,
+    damage,
+    scrub,
+    counters: open.counters,
+    save: (shard) => open.save(shard),
+    families: () => [...headFamilies(chunks, loader.snapshotsDamaged, snapshots), ...metrics.families()],
+  }
+  const dispatcher = new RequestDispatcher({
+    handlers: workerRequests(state),
+    setup,
+    ports,
+    log,
+    send,
+    damage,
+    memory: state.queryMemory,
+    takeMessages: () => {
+      try {
+        for (let message = port.take(); message !== undefined; message = port.take()) hear(message as ToWorker, true)
+      } catch (thrown) {
+        fail(thrown)
+      }
+    },
+    close: () => {
+      jobs.stop()
+      scrub.stop()
+      dispatcher.tasks.stop()
+      schedule.stop()
+      open.close()
+      blocks.close()
+      chunks.close()
+    },
+  })
+  /**
+   * Ends the worker after a message was only partly handled, which may leave a shard without its blocks or without part of a record. The
+   * exception alone would not end it, because the paused request further up the call stack catches it.
+   */
+  const fail = (thrown: unknown): never => {
+    hasFailed = true
+    jobs.stop()
+    scrub.stop()
+    schedule.stop()
+    clock.after(0, () => {
+      throw thrown
+    })
+    throw thrown
+  }
+  const hear = (message: ToWorker, isBusy: boolean): void => {
+    if (hasFailed) return
+    if (message.kind === 'records') head.views.advance()
+    queryPool.setHeadBytes(setup.worker, headBytes(head))
+    if (message.kind === 'request') dispatcher.take(message, isBusy)
+    else open.hear(message)
+  }
+  port.onMessage((message) => hear(message as ToWorker, false))
+}
+
+function lateHistogram(metrics: MetricsRegistry): HistogramMetric {
+  return metrics.histogram(
+    'prometheus_tsdb_sample_ooo_delta',
+    'Delta in seconds by which a sample is considered out of order (reported regardless of OOO time window and whether sample is accepted or not).',
+    [600, 1800, 3600, 7200, 10_800, 21_600, 43_200],
+  )
+}
+
+function openHead(setup: WorkerSetup, { disk }: WorkerPorts, log: Logger, manifests: Manifests): Head {
+  const chunks = new ChunkStore(
+    disk,
+    (shard) => `${shardDirectory(setup.dataDirectory, shard)}/chunks`,
+    setup.residentBytesMax,
+    ({ lost, ...problem }) => {
+      const { shard, path, why } = problem
+      if (lost === undefined) return log.error(problem, 'cannot write full head chunks: they stay in memory')
+      log.error(problem, 'head chunks are damaged and set aside: the rest is served')
+      if (problem.chunks > 0) manifests.addLoss(shard, { ...lost, id: `${path} ${lost.endMs}`, cause: `${path} is damaged: ${why}` })
+      manifests.save(shard)
+    },
+    setup.headSegmentBytes,
+  )
+  const head = new Head(chunks, {
+    samplesPerChunk: setup.samplesPerChunk,
+    chunkRangeMs: setup.chunkRangeMs,
+    forgetsChunks: setup.forgetsChunks ?? false,
+  })
+  const room = snapshotSizes(disk, setup.dataDirectory, setup.shards)
+  // with room for new series: memory that is not touched costs nothing
+  head.reserve(Math.ceil(room.series * 1.125))
+  chunks.reserve(room.chunks)
+  return head
+}
+
+function workerLogger(send: (message: FromWorker) => void, fields: Readonly<Record<string, unknown>>): Logger {
+  const at =
+    (level: 'debug' | 'info' | 'warn' | 'error') =>
+    (more: Readonly<Record<string, unknown>>, message: string): void =>
+      send({ kind: 'log', level, fields: { ...fields, ...more }, message })
+  return {
+    debug: at('debug'),
+    info: at('info'),
+    warn: at('warn'),
+    error: at('error'),
+    child: (more) => workerLogger(send, { ...fields, ...more }),
+  }
+}

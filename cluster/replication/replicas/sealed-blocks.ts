@@ -1,0 +1,70 @@
+// Seals a data directory: turns all its samples into foreign blocks, which a hive can read however it divides its series into shards. A
+// node does this when it joins a hive with data of its own, whether it ran alone before or was a member of a displaced hive. There are two
+// steps, and each can be repeated after a crash:
+//
+//   seal        writes the blocks to promhive/sealed.tmp, and renames that to promhive/sealed
+//   startOver   removes the old blocks and the other files in promhive/, and renames promhive/sealed to promhive/brought
+//
+// The node then joins like a new one, and brought-blocks.ts hands the blocks in promhive/brought to the hive.
+import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
+import type { Random } from '../../../src/ports/random.ts'
+import { blockNames, deleteBlock, isDamaged, linkBlock, setAsideBlock } from '../../../src/tsdb/block/directory.ts'
+import { readMeta } from '../../../src/tsdb/block/meta.ts'
+import { broughtDirectory } from './brought-blocks.ts'
+import { finishSteps } from '../../../src/base/steps.ts'
+import { makeForeign } from '../../../src/tsdb/block/foreign.ts'
+
+export type SealDependencies = Readonly<{ disk: Disk; random: Random; dataDirectory: string }>
+
+const sealedDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/sealed`
+
+/** Whether `seal` has finished and `startOver` has yet to follow. */
+export function isSealed(disk: Disk, dataDirectory: string): boolean {
+  return disk.exists(sealedDirectory(dataDirectory))
+}
+
+/** @param write writes the head as blocks into the given directory, and links the blocks that the storage has open. */
+export async function seal({ disk, random, dataDirectory }: SealDependencies, write: (directory: string) => Promise<void>): Promise<void> {
+  const unfinished = `${sealedDirectory(dataDirectory)}.tmp`
+  const blocks = `${unfinished}/blocks`
+  disk.remove(unfinished)
+  makeDurableDirectory(disk, blocks)
+  await write(blocks)
+  finishSteps(makeForeign(disk, blocks, dataDirectory, () => random.bytes(8).join()))
+  // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in promhive/brought to be
+  // distributed.
+  for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
+    for (const name of blockNames(disk, from))
+      if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`)) linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
+  disk.rename(unfinished, sealedDirectory(dataDirectory))
+  disk.syncDirectory(`${dataDirectory}/promhive`)
+}
+
+/** Whether a block belongs to no single shard. A block whose meta.json cannot be read does not count, because it cannot be queried. */
+function isForeign(disk: Disk, block: string): boolean {
+  try {
+    return readMeta(disk, block).shard === null
+  } catch {
+    return false
+  }
+}
+
+/**
+ * Resets a sealed data directory, so that the storage finds only the sealed blocks; does nothing if it is not sealed. Files whose samples
+ * could not be sealed are kept for the operator: damaged blocks are set aside, and promhive/recovered (snapshot-recovery.ts) stays. The
+ * storage must be closed.
+ */
+export function startOver(disk: Disk, dataDirectory: string): void {
+  const own = `${dataDirectory}/promhive`
+  const sealed = sealedDirectory(dataDirectory)
+  if (!disk.exists(sealed)) return
+  for (const name of blockNames(disk, dataDirectory)) {
+    if (isDamaged(disk, `${dataDirectory}/${name}`)) setAsideBlock(disk, dataDirectory, name)
+    else deleteBlock(disk, dataDirectory, name)
+  }
+  disk.syncDirectory(dataDirectory)
+  for (const name of disk.list(own)) if (`${own}/${name}` !== sealed && name !== 'recovered') disk.remove(`${own}/${name}`)
+  disk.syncDirectory(own)
+  disk.rename(sealed, broughtDirectory(dataDirectory))
+  disk.syncDirectory(own)
+}

@@ -1,0 +1,82 @@
+// Divides the memory limit of the process among the parts whose size depends on input. Each part keeps to its own share, so that a flood of
+// series cannot starve queries, and a large query cannot stop scrapes.
+//
+//   limit ┬ runtime   code, stacks and young generations of the threads
+//         └ the rest ┬ head 60 %   ┬ scrapes 10 %   ┬ queries 20 %   ┬ caches 10 %
+import type { MetricFamily } from '../metrics.ts'
+
+/** All in bytes, for the whole process. Without a limit, all but `runtimeBytes` are Infinity. */
+export type MemoryBudget = Readonly<{
+  limitBytes: number
+  runtimeBytes: number
+  /** Series: their labels, index and open chunks, and what scrapes and receivers keep for each of them. */
+  headBytes: number
+  /** Responses of targets and bodies of write requests, until their samples are applied. */
+  scrapeBytes: number
+  /** Running queries, and responses that are being sent. */
+  queryBytes: number
+  /** Copies of what is on a disk or in a bucket; see `cacheBytes`. */
+  cacheBytes: number
+}>
+
+/** The memory of an idle server, which does not depend on its data. */
+const runtimeBytes = 120 << 20
+
+/** @param limitBytes Infinity: no limit. */
+export function memoryBudget(limitBytes: number): MemoryBudget {
+  // A limit below twice the runtime's size cannot be kept anyway, and must still leave something to work with
+  const runtime = Math.min(runtimeBytes, Math.floor(limitBytes / 2))
+  const share = (part: number): number => Math.floor((limitBytes - runtime) * part)
+  return {
+    limitBytes,
+    runtimeBytes: runtime,
+    headBytes: share(0.6),
+    scrapeBytes: share(0.1),
+    queryBytes: share(0.2),
+    cacheBytes: share(0.1),
+  }
+}
+
+/** The runtime's share includes one storage worker. Each further one takes tens of megabytes, which only a larger limit can spare. */
+export function workersWithin({ limitBytes }: MemoryBudget): number {
+  return Math.max(1, Math.round(limitBytes / (512 << 20)))
+}
+
+/**
+ * The memory for the alerts of rules. They have no share of their own, because there are usually few. Instead, queries give up to half of
+ * theirs when the measured memory is short.
+ */
+export const alertBytes = ({ queryBytes }: MemoryBudget): number => queryBytes / 2
+
+/** The parts of `MemoryBudget.cacheBytes`. */
+const cacheShares = { headChunks: 0.25, labelValues: 0.1, patterns: 0.05, blockPages: 0.2, queries: 0.2, history: 0.2 } as const
+
+/** The size of one kind of cache in all threads together: `wantedBytes`, or less if the budget is small. */
+export function cacheBytes(budget: MemoryBudget, cache: keyof typeof cacheShares, wantedBytes: number): number {
+  return Math.min(wantedBytes, Math.floor(budget.cacheBytes * cacheShares[cache]))
+}
+
+export function budgetMetrics(budget: MemoryBudget): MetricFamily[] {
+  if (budget.limitBytes === Infinity) return []
+  const parts = {
+    runtime: budget.runtimeBytes,
+    head: budget.headBytes,
+    scrapes: budget.scrapeBytes,
+    queries: budget.queryBytes,
+    caches: budget.cacheBytes,
+  }
+  return [
+    {
+      name: 'promhive_memory_limit_bytes',
+      help: 'Memory that the process may use, from GOMEMLIMIT or the limit of the container.',
+      kind: 'gauge',
+      samples: [{ suffix: '', labels: [], value: budget.limitBytes }],
+    },
+    {
+      name: 'promhive_memory_budget_bytes',
+      help: 'Shares of the memory limit.',
+      kind: 'gauge',
+      samples: Object.entries(parts).map(([part, value]) => ({ suffix: '', labels: ['part', part], value })),
+    },
+  ]
+}

@@ -1,0 +1,85 @@
+// Keeps the deletions of the storage and of the bucket (src/history/deletions.ts) equal.
+//
+//   delete_series ─▶ ledger ─▶ this node's state ─▶ other nodes ─▶ bucket          after a restore: bucket ─▶ storage
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { doubted } from '../history/coverage.ts'
+import type { Deletion } from '../history/deletions.ts'
+import type { HistoryStatus } from '../history/history.ts'
+import type { HistoryState } from './state.ts'
+import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
+
+export type DeletingDependencies = Readonly<{
+  logger: Logger
+  state: HistoryState
+  /** --history.delete-other-servers */
+  ofAllServers: boolean
+  status: () => HistoryStatus
+  /** Passes the state on to the other nodes of a hive. */
+  announce: () => Promise<unknown>
+  /** Writes the state's deletions to the bucket. */
+  upload: () => Promise<unknown>
+  ledger: () => Promise<readonly BatchDeletion[]>
+  deleteLocally: (deletion: Deletion) => Promise<unknown>
+}>
+
+export class Deleting {
+  readonly #deps: DeletingDependencies
+  /** The last list of the bucket's deletions of which none was missed. Every query asks. */
+  #applied: readonly Deletion[] = []
+
+  constructor(deps: DeletingDependencies) {
+    this.#deps = deps
+  }
+
+  /** How far a deletion reaches in the bucket. */
+  scope(): Readonly<{ newestMs: number; ofAllServers: boolean }> {
+    return { newestMs: this.#deps.status().uploadedUntilMs - 1, ofAllServers: this.#deps.ofAllServers }
+  }
+
+  /** Applies deletions of the ledger to reads of the bucket, and to the next upload. */
+  async adopt(ledger: readonly BatchDeletion[]): Promise<void> {
+    const owner = this.#deps.status().identity.externalLabels
+    const deletions = ledger.flatMap(({ matchers: given, startMs, request }): Deletion[] => {
+      if (request === undefined || startMs > request.endMs) return []
+      const matchers = given.map(({ name, kind, value }) => ({ name, kind, value }))
+      return [{ ...request, owner, matchers, startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER) }]
+    })
+    await this.#deps.state.noteApplied(deletions)
+  }
+
+  /** Extends new deletions to the bucket at once. Throws UNAVAILABLE if they would not survive the loss of the storage. */
+  async publish(deletions: readonly BatchDeletion[]): Promise<void> {
+    const { announce, upload } = this.#deps
+    await this.adopt(deletions)
+    await announce()
+    await upload().catch((thrown: unknown) => {
+      const message = `the samples are deleted here, but the bucket learns of it only when it is back: ${messageOf(thrown)}`
+      throw new PromhiveError('UNAVAILABLE', message, {}, thrown)
+    })
+  }
+
+  /** The bucket's deletions that the storage has not seen, as after a restore. */
+  missed(): Deletion[] {
+    const { deletions } = this.#deps.status()
+    if (deletions === this.#applied) return []
+    const missed = this.#deps.state.unapplied(deletions)
+    if (missed.length === 0) this.#applied = deletions
+    return missed
+  }
+
+  /** Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket. */
+  async repeatMissed(): Promise<void> {
+    const { state, logger, announce, ledger, deleteLocally } = this.#deps
+    await this.adopt(await ledger())
+    const missed = this.missed()
+    if (missed.length === 0) return
+    // The storage also loses samples that were written after a deletion, which only the bucket can tell apart
+    state.record(state.target, doubted(state.coverage, missed))
+    await announce()
+    for (const deletion of missed) await deleteLocally(deletion)
+    await state.noteApplied(missed)
+    await announce()
+    logger.info({ deletions: missed.length }, 'The deletions in the bucket are applied to the storage')
+  }
+}

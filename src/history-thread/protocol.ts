@@ -1,0 +1,105 @@
+// The messages between the main thread (client.ts) and the history thread (worker.ts), which reads and writes the bucket.
+import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
+import type { ErrorCode } from '../base/errors.ts'
+import type { PoolSetup } from '../base/query-memory/pool.ts'
+import type { HistoryOptions, HistoryStatus } from '../history/history.ts'
+import type { CollectedWindow } from '../history/window.ts'
+import type { TimeRange } from '../history/cover.ts'
+import type { LabelRequest, LabelResponse, MissingPart, ReadScope } from '../history/reading.ts'
+import type { HistoryIdentity } from '../history/sources.ts'
+import type { Matcher } from '../model/matcher.ts'
+import type { PackedLabels } from '../model/packed-labels.ts'
+import type { Leaf } from '../promql/engine.ts'
+import type { LeafOverlay, LeavesRequest } from '../storage/shared/query-protocol.ts'
+import type { RangeRequest, SeriesColumns } from '../storage/shared/operations.ts'
+import type { Resolution } from './leaf-selector.ts'
+import type { Comparison } from '../history/coverage.ts'
+import type { Deletion } from '../history/deletions.ts'
+import type { BucketExtraction } from '../history/extract.ts'
+
+export type HistorySetup = Readonly<{
+  options: HistoryOptions
+  /** The text of --objstore.config, or '' if `configFile` is used. That file is read again when the bucket rejects the credentials. */
+  config: string
+  configFile: string
+  userAgent: string
+  /** As for the call `hide`. */
+  deletions?: readonly Deletion[]
+  /** The memory of all queries. */
+  queryPool: PoolSetup
+}>
+
+export type HistoryLeaf = Readonly<{
+  leaf: Leaf
+  /** Whether the storage has not run the leaf, because all its steps need the bucket. */
+  isSkippedLocally: boolean
+  /** 1 for each step at which the storage may lack samples that a partner has; null if this was not checked. */
+  incomplete: Uint8Array | null
+}>
+/** `reservation`: the request's slot in the pool of query memory. */
+export type QueryScope = ReadScope & Readonly<{ reservation: number }>
+export type HistoryLeavesRequest = QueryScope &
+  Readonly<{ leaves: readonly HistoryLeaf[]; resolution: Resolution; rawSamplesMax: number; limits: LeavesRequest['request'] }>
+export type LeafResponse = LeafOverlay &
+  Readonly<{
+    missing: readonly MissingPart[]
+    /** Times that are left out, because they exist only in a coarser resolution than the client allows. */
+    tooCoarse: readonly TimeRange[]
+    /** Times for which downsampled points were read. `isForCost`: because the raw samples exceed `rawSamplesMax`. */
+    downsampled: readonly (TimeRange & Readonly<{ isForCost: boolean }>)[]
+  }>
+
+/** Selects the series that match any of the lists of matchers. */
+export type SeriesRequest = TimeRange & Readonly<{ matchers: readonly (readonly Matcher[])[] }>
+export type SeriesResponse = Readonly<{ series: PackedLabels; missing: readonly MissingPart[] }>
+
+/** What the history thread requests from the main thread while it runs leaves. A series may be in a response more than once. */
+export interface LocalStorage {
+  series(request: SeriesRequest): Promise<readonly PackedLabels[]>
+  samples(request: RangeRequest): Promise<readonly SeriesColumns[]>
+}
+
+/** For each call, the types of its argument and its result. */
+export type HistoryCalls = Readonly<{
+  /** Lists the bucket. Fails if the bucket can't be used. */
+  list: [null, null]
+  leaves: [HistoryLeavesRequest, readonly LeafResponse[]]
+  series: [QueryScope & SeriesRequest, SeriesResponse]
+  labelTexts: [QueryScope & LabelRequest, LabelResponse]
+  identify: [HistoryIdentity, null]
+  /** Uploads the blocks that are queued for upload. */
+  upload: [null, null]
+  /** Uploads what the bucket lacks of a window. */
+  ship: [CollectedWindow, Comparison]
+  /** Marks a damaged block whose samples were all uploaded again. */
+  discard: [string, null]
+  extract: [BucketExtraction, null]
+  /** Sets the storage's deletions, which reads apply from then on. */
+  hide: [readonly Deletion[], null]
+  uploadDeletions: [null, null]
+  /** In a hive: removes the queued blocks, because uploading is now assigned to another node. */
+  drop: [null, null]
+  /** Merges blocks in the bucket, if this is enabled. */
+  compact: [null, boolean]
+  emptyCache: [null, null]
+  status: [null, HistoryStatus]
+  overview: [null, HistoryOverview]
+  close: [null, null]
+}>
+export type HistoryCall = keyof HistoryCalls
+
+export type Reply =
+  | Readonly<{ kind: 'answer'; id: number; body: unknown }>
+  | Readonly<{ kind: 'failure'; id: number; code: ErrorCode; message: string; detail: Readonly<Record<string, unknown>> }>
+
+/** The messages to the history thread. A `Reply` answers one of its `local` requests. */
+export type ToHistory =
+  Readonly<{ kind: 'call'; id: number; name: HistoryCall; body: unknown }> | Readonly<{ kind: 'cancel'; id: number }> | Reply
+
+export type FromHistory =
+  | Reply
+  /** A request to the storage, on behalf of the call with the id `call`. */
+  | Readonly<{ kind: 'local'; id: number; call: number; name: keyof LocalStorage; body: unknown }>
+  /** Sent after each listing, so that queries need not request the status. */
+  | Readonly<{ kind: 'status'; status: HistoryStatus }>
+  | Readonly<{ kind: 'log'; level: 'debug' | 'info' | 'warn' | 'error'; fields: Readonly<Record<string, unknown>>; message: string }>

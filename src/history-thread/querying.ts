@@ -1,0 +1,263 @@
+// The main thread's part in queries that read the bucket. It decides which leaves (the parts of a query that read samples) need the
+// history thread, serves that thread's requests for local samples, and works out which steps must be omitted if samples cannot be read.
+//
+//   leaves ─▶ storage ─▶ results, and steps with gaps ─▶ history thread (leaves.ts) ─▶ results that replace some steps, missing parts
+import { Cancel, type Cancellation } from '../base/cancel.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { largest, smallest } from '../base/extremes.ts'
+import { reservationOf } from '../base/query-memory/reservation.ts'
+import type { TimeRange } from '../history/cover.ts'
+import { timesRead, type MissingPart, type ReadScope } from '../history/reading.ts'
+import { isReadByRule, kindOf, type SourceExtent } from '../history/sources.ts'
+import type { Labels } from '../model/labels.ts'
+import { compileMatchers } from '../model/matching.ts'
+import { unpackLabels } from '../model/packed-labels.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { Leaf, PackedLeafResult } from '../promql/engine.ts'
+import { incompleteSteps } from '../promql/leaf/windows.ts'
+import { Lexer } from '../promql/lex/lex.ts'
+import type { BucketOptions, LeafOverlay, QueryRequest } from '../storage/shared/query-protocol.ts'
+import type { HistoryClient } from './client.ts'
+import { stepsWithin, type Resolution } from './leaf-selector.ts'
+import type { HistoryCalls, HistoryLeaf, LocalStorage, QueryScope, SeriesRequest } from './protocol.ts'
+import { touches, union } from '../history/ranges.ts'
+import type { HistoryStatus } from '../history/history.ts'
+
+export type HistoryQueriesDependencies = Readonly<{
+  client: Pick<HistoryClient, 'call' | 'status'>
+  clock: Clock
+  /** For which times this server's blocks are read. */
+  scope: () => Promise<ReadScope>
+  /** Whether the storage may still have samples that are deleted in the bucket. */
+  lacksDeletions?: () => boolean
+  /** --history.rules-read-other-servers */
+  rulesReadOthers: boolean
+  /** --query.timeout, for requests of series and labels. */
+  timeoutMs: number
+  /** Whether queries with large steps use downsampled points, unless the client chooses a resolution. */
+  downsampling: boolean
+  /** They do so only for selectors with more samples than this. */
+  rawSamplesMax: number
+}>
+
+/** A stage of a query that may need the bucket. */
+export type HistoryStage = Readonly<{
+  /** What the storage runs in place of the stage's leaves. */
+  localLeaves: readonly Leaf[]
+  /** Throws the errors of a query. @param local the storage's results, for each holder of series. */
+  read(local: readonly (readonly PackedLeafResult[])[], storage: LocalStorage, signal: Cancellation): Promise<FromHistory | null>
+}>
+export type FromHistory = Readonly<{
+  /** For each leaf. */
+  overlays: readonly LeafOverlay[]
+  /** Steps in these closed ranges must be omitted, because they need samples that cannot be read. */
+  hidden: readonly TimeRange[]
+  /** Warnings that describe the missing samples, and other warnings. */
+  lacks: readonly string[]
+  warnings: readonly string[]
+  infos: readonly string[]
+}>
+type ListRequest = SeriesRequest & Readonly<{ bucket?: BucketOptions }>
+
+/** Nearly all targets are scraped at least this often. */
+const scrapedAgainMs = 60_000
+
+/** The times that need the bucket, according to its last list. */
+type BucketTimes = Readonly<{
+  /** Those at which this server's series are evaluated in the history thread. */
+  own: readonly TimeRange[]
+  /** Those, and the times of other servers and of blocks that could not be listed. */
+  always: readonly TimeRange[]
+  /** Those at which a partner can fill gaps. */
+  fillable: readonly TimeRange[]
+}>
+
+export class HistoryQueries {
+  readonly #deps: HistoryQueriesDependencies
+  #kept: Readonly<{ scope: ReadScope; status: HistoryStatus; times: BucketTimes }> | null = null
+
+  constructor(deps: HistoryQueriesDependencies) {
+    this.#deps = deps
+  }
+
+  async stage(leaves: readonly Leaf[], query: QueryRequest): Promise<HistoryStage> {
+    const scope = await this.#scope(query.bucket)
+    const isRule = query.bucket?.isRule === true && !this.#deps.rulesReadOthers
+    const { own, always, fillable } = this.#times(scope, query.form)
+    const readsBucket = (leaf: Leaf): boolean =>
+      touches(always, leaf) && (!isRule || touches(timesOfRule(leaf, this.#deps.client.status!, scope), leaf))
+    const isSkipped = leaves.map((leaf) => touches(own, leaf) && readsBucket(leaf) && !stepsWithin(leaf, own).includes(0))
+    const localLeaves = leaves.map((leaf, i): Leaf => {
+      if (isSkipped[i]) return { ...leaf, startMs: Infinity }
+      return touches(fillable, leaf) ? { ...leaf, notesCoverage: true } : leaf
+    })
+    const isNeeded = ({ leaf, incomplete }: HistoryLeaf): boolean =>
+      readsBucket(leaf) || (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
+    return {
+      localLeaves,
+      read: async (local, storage, signal) => {
+        const wanted = leaves.map((leaf, i): HistoryLeaf => {
+          // Nodes of earlier releases report no coverage
+          const coverages = local.flatMap((results) => results[i]!.result.coverage ?? [])
+          const incomplete = coverages.length === 0 ? null : incompleteSteps(coverages, leaf.grid.steps)
+          return { leaf, isSkippedLocally: isSkipped[i]!, incomplete }
+        })
+        return wanted.some(isNeeded) ? this.#read(wanted, { ...scope, isRule }, query, storage, signal) : null
+      },
+    }
+  }
+
+  /** The time from which a query's leaves read only the storage, according to the last listing of the bucket. */
+  async unreadFromMs(query: QueryRequest): Promise<number> {
+    const scope = await this.#scope(query.bucket)
+    const { always, fillable } = this.#times(scope, query.form)
+    return largest([...always, ...fillable].map(({ endMs }) => endMs + 1))
+  }
+
+  /** Those that apply to every response. */
+  warnings(): string[] {
+    return this.#deps.lacksDeletions?.() === true
+      ? ['deleted samples may be shown until the deletions in the bucket have been repeated here']
+      : []
+  }
+
+  /** The label sets of series that match at least one selector; they may repeat. */
+  async series(request: ListRequest, signal?: Cancellation): Promise<Readonly<{ series: readonly Labels[]; lacks: readonly string[] }>> {
+    const found = await this.#list('series', request, {}, signal)
+    return found === null ? { series: [], lacks: [] } : { series: unpackLabels(found.series), lacks: lacksOf(found.missing) }
+  }
+
+  /** The label names, if `name` is null, or the values of this label. */
+  async labelTexts(
+    name: string | null,
+    request: ListRequest,
+    signal?: Cancellation,
+  ): Promise<Readonly<{ texts: readonly string[]; lacks: readonly string[] }>> {
+    const found = await this.#list('labelTexts', request, { name }, signal)
+    return { texts: found?.texts ?? [], lacks: lacksOf(found?.missing ?? []) }
+  }
+
+  async #read(
+    leaves: readonly HistoryLeaf[],
+    scope: ReadScope,
+    query: QueryRequest,
+    storage: LocalStorage,
+    signal: Cancellation,
+  ): Promise<FromHistory> {
+    const { client, downsampling } = this.#deps
+    const { samplesMax, seriesMax, samplesReadMax, timeoutMs, bucket } = query
+    const resolution: Resolution = bucket?.resolution ?? (downsampling ? 'auto' : 'finest')
+    const limits = { samplesMax, seriesMax, samplesReadMax, timeoutMs }
+    const reservation = reservationOf(signal)
+    const rawSamplesMax = bucket?.resolution === undefined ? this.#deps.rawSamplesMax : 0
+    const request = { ...scope, leaves, resolution, rawSamplesMax, limits, reservation: reservation?.slot ?? 0 }
+    const release = reservation?.retain()
+    const responses = await client.call('leaves', request, signal, storage).finally(release)
+    const tooCoarse = responses.flatMap((response) => response.tooCoarse)
+    const { costly, coarse } = Object.groupBy(
+      responses.flatMap(({ downsampled }) => downsampled),
+      ({ isForCost }) => (isForCost ? 'costly' : 'coarse'),
+    )
+    const about = (ranges: readonly TimeRange[] = [], what: string): string[] =>
+      ranges.length === 0 ? [] : [`samples ${timesText(ranges)} ${what}`]
+    return {
+      overlays: responses.map(({ steps, results }) => ({ steps, results })),
+      hidden: responses.flatMap(({ missing }, i) =>
+        missing.flatMap(({ uncovered }) => uncovered).map((range) => stepsOn(range, leaves[i]!.leaf, query)),
+      ),
+      lacks: lacksOf(responses.flatMap(({ missing }) => missing)),
+      warnings: [
+        ...about(tooCoarse, 'are left out: they are coarser than max_source_resolution'),
+        ...about(costly, 'are downsampled, because they exceed --query.raw-samples-max: max_source_resolution=0s reads the raw ones'),
+      ],
+      infos: about(coarse, 'are downsampled'),
+    }
+  }
+
+  /** Null if the storage has all series of that time. Throws QUERY_TIMEOUT. */
+  async #list<Name extends 'series' | 'labelTexts'>(
+    name: Name,
+    { matchers, startMs, endMs, bucket }: ListRequest,
+    more: Omit<HistoryCalls[Name][0], keyof (QueryScope & SeriesRequest)>,
+    signal?: Cancellation,
+  ): Promise<HistoryCalls[Name][1] | null> {
+    const { client, clock, timeoutMs } = this.#deps
+    const scope = await this.#scope(bucket)
+    if (!touches(this.#times(scope).always, { startMs, endMs })) return null
+    const reservation = reservationOf(signal)
+    const request = { ...scope, matchers, startMs, endMs, ...more, reservation: reservation?.slot ?? 0 }
+    const release = reservation?.retain()
+    const stop = new Cancel()
+    const cancel = (): void => stop.cancel()
+    const timer = clock.after(timeoutMs, cancel)
+    signal?.addEventListener('abort', cancel, { once: true })
+    try {
+      return await client.call(name, request as HistoryCalls[Name][0], stop)
+    } catch (thrown) {
+      throw stop.aborted && signal?.aborted !== true ? new PromhiveError('QUERY_TIMEOUT', 'query timed out in reading the bucket') : thrown
+    } finally {
+      release?.()
+      timer.cancel()
+      signal?.removeEventListener('abort', cancel)
+    }
+  }
+
+  async #scope(options: BucketOptions | undefined): Promise<ReadScope> {
+    const scope = await this.#deps.scope()
+    return options?.replicaLabels === undefined ? scope : { ...scope, replicaLabels: options.replicaLabels }
+  }
+
+  #times(scope: ReadScope, form?: QueryRequest['form']): BucketTimes {
+    const status = this.#deps.client.status!
+    if (this.#kept?.scope !== scope || this.#kept.status !== status) this.#kept = { scope, status, times: timesOf(status, scope) }
+    // Rules do not wait for the bucket while the storage covers their time
+    return form === 'vector' ? { ...this.#kept.times, fillable: [] } : this.#kept.times
+  }
+}
+
+function timesOf({ identity, sources, unlisted }: HistoryStatus, scope: ReadScope): BucketTimes {
+  const kind = ({ labels }: SourceExtent) => kindOf(labels, { ...identity, replicaLabels: scope.replicaLabels ?? identity.replicaLabels })
+  const read = (extents: readonly SourceExtent[]): TimeRange[] => union(extents.flatMap((extent) => timesRead(kind(extent), extent, scope)))
+  return {
+    own: read(sources.filter((source) => kind(source) !== 'other')),
+    always: read([...sources, ...unlisted]),
+    fillable: sources.filter((source) => kind(source) === 'partner'),
+  }
+}
+
+function timesOfRule(leaf: Leaf, status: HistoryStatus, scope: ReadScope): readonly TimeRange[] {
+  const matchers = compileMatchers(leaf.matchers)
+  const isRead = ({ labels }: SourceExtent): boolean => isReadByRule(labels, matchers, status.identity)
+  return timesOf({ ...status, sources: status.sources.filter(isRead), unlisted: status.unlisted.filter(isRead) }, scope).always
+}
+
+/** The time range of the query steps that depend on the given part of a leaf's samples. */
+function stepsOn({ startMs, endMs }: TimeRange, leaf: Leaf, query: QueryRequest): TimeRange {
+  // with @, every step may use the same samples
+  if (hasAtModifier(query.query)) return { startMs: -Infinity, endMs: Infinity }
+  // An instant selector needs only the newest sample, and one scrape after the gap every series has a newer one.
+  const spareMs = leaf.work.kind === 'lookback' ? Math.max(0, leaf.lookbackMs - scrapedAgainMs) : 0
+  return { startMs: startMs + (query.endMs - leaf.endMs), endMs: endMs + (query.startMs - leaf.startMs) - spareMs }
+}
+
+function hasAtModifier(query: string): boolean {
+  const lexer = new Lexer(query)
+  for (;;) {
+    const { kind } = lexer.next()
+    if (kind === '@' || kind === 'end' || kind === 'error') return kind === '@'
+  }
+}
+
+/** One sentence for each reason, with the affected time range. */
+function lacksOf(missing: readonly MissingPart[]): string[] {
+  const byReason = Map.groupBy(missing, ({ why }) => why)
+  return Array.from(byReason, ([why, parts]) => `partial response: samples ${timesText(parts)} are missing: ${why}`)
+}
+
+function timesText(ranges: readonly TimeRange[]): string {
+  return `from ${timeText(smallest(ranges.map(({ startMs }) => startMs)))} to ${timeText(largest(ranges.map(({ endMs }) => endMs)))}`
+}
+
+function timeText(ms: number): string {
+  return Number.isFinite(ms) && Math.abs(ms) < 8.64e15 ? new Date(ms).toISOString() : ms < 0 ? 'the beginning' : 'the end'
+}

@@ -1,0 +1,58 @@
+// Serves the calls of queries in the history thread.
+import { appendAll } from '../base/append-all.ts'
+import type { Cancellation } from '../base/cancel.ts'
+import type { MemoryAccount, ThreadMemory } from '../base/query-memory/account.ts'
+import type { History } from '../history/history.ts'
+import { labelSelector, type MissingPart, type Reading } from '../history/reading.ts'
+import type { Labels } from '../model/labels.ts'
+import { packLabels } from '../model/packed-labels.ts'
+import type { Clock } from '../ports/clock.ts'
+import { Budget } from '../promql/engine.ts'
+import { LiveMemory } from '../promql/memory.ts'
+import { runHistoryLeaf } from './leaves.ts'
+import type { HistoryLeavesRequest, LeafResponse, LocalStorage, SeriesRequest, SeriesResponse } from './protocol.ts'
+
+/** After this much work, a query lets responses of the bucket, cancellations and other queries in. */
+const sliceMs = 20
+/** Memory for a series in a response to the series API, here and on the main thread. */
+const listedSeriesBytes = 400
+
+/** The main thread cancels the call when the query's time is up. */
+export function readLeaves(
+  history: Pick<History, 'read'>,
+  request: HistoryLeavesRequest,
+  { storage, clock, memory }: Readonly<{ storage: LocalStorage; clock: Clock; memory: ThreadMemory }>,
+  signal: Cancellation,
+): Promise<LeafResponse[]> {
+  const { limits, resolution, rawSamplesMax } = request
+  let resumedMs = clock.monotonicMs()
+  const pause = async (): Promise<void> => {
+    await clock.sleep(0)
+    resumedMs = clock.monotonicMs()
+  }
+  const account = memory.open(request.reservation)
+  const work = async (reading: Reading): Promise<LeafResponse[]> => {
+    const isSliceOver = (): boolean => clock.monotonicMs() - resumedMs > sliceMs
+    const budget = new Budget({ ...limits, memory: account, isCanceled: () => signal.aborted, pause: isSliceOver })
+    const deps = { reading, storage, budget, resolution, rawSamplesMax, pause, kept: new LiveMemory() }
+    const responses: LeafResponse[] = []
+    for (const leaf of request.leaves) responses.push(await runHistoryLeaf(leaf, deps))
+    return responses
+  }
+  return history.read(request, signal, work).finally(() => account.close())
+}
+
+export async function readSeries(reading: Reading, request: SeriesRequest, memory: MemoryAccount): Promise<SeriesResponse> {
+  const series: Labels[] = []
+  const missing: MissingPart[] = []
+  const sources = reading.listedSources(request)
+  for (const matchers of request.matchers) {
+    const selector = labelSelector(matchers, request)
+    const selection = await reading.select(selector, sources, (bytes) => memory.expect(bytes))
+    memory.reserve(selection.length * listedSeriesBytes)
+    appendAll(series, selection.labels())
+    appendAll(missing, reading.unlisted(selector))
+    appendAll(missing, reading.missing(selector, selection.parts, sources))
+  }
+  return { series: packLabels(series), missing }
+}

@@ -1,0 +1,173 @@
+// Brings the bucket up to date, one window after the other, and records the result (src/history/coverage.ts). New windows, late samples
+// and backfilled blocks all take this route, on a single server and in a hive.
+//
+//   observe both sides ─▶ a pending window ─▶ blocks of all shards ─▶ what the bucket lacks of them ─▶ bucket ─▶ record
+import type { TimeRange } from '../history/cover.ts'
+import { compared, neverMs, observed, type Comparison, type Coverage, type Observation } from '../history/coverage.ts'
+import type { HistoryStatus } from '../history/history.ts'
+import { before, difference, intersection, rangeOf, touches } from '../history/ranges.ts'
+import type { CollectedWindow } from '../history/window.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { HistoryState } from './state.ts'
+
+/** The time [startMs, endMs). */
+export type Window = Readonly<{ startMs: number; endMs: number }>
+
+/** The samples of a server or a hive. Both methods throw UNAVAILABLE if some cannot be read at present. */
+export interface ShippedStorage {
+  /** Windows that end by this time are complete, except for late samples; −∞ if that is unknown. */
+  dueUntilMs(): number
+  /** Describes the replicas from which `collect` reads. */
+  survey(): Promise<Pick<Observation, 'local' | 'heads' | 'uncut' | 'headLosses' | 'leavingUntilMs'>>
+  /** Replaces the directory's content by blocks with all samples of a window, and returns their relative paths. */
+  collect(window: Window, directory: string): Promise<readonly string[]>
+}
+
+export type ShippingDependencies = Readonly<{
+  clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
+  /** The length of a window. */
+  rangeMs: number
+  /** For the blocks of a window. */
+  directory: string
+  state: HistoryState
+  storage: ShippedStorage
+  status: () => HistoryStatus
+  /** Lists the bucket. */
+  list: () => Promise<unknown>
+  ship: (window: CollectedWindow) => Promise<Comparison>
+  discard: (ulid: string) => Promise<unknown>
+}>
+
+/** A run begins no further window after this time, so that a long backfill does not hold up new windows. */
+const runMs = 60_000
+/** How long an earlier window is skipped after it has failed. */
+const restMs = 5 * 60_000
+/** How long a new window that fails holds up later ones. A damaged block may wait for an operator, while the disk fills up. */
+const patienceMs = 3_600_000
+const listedWindowsMax = 10_000
+
+export class Shipping {
+  readonly #deps: ShippingDependencies
+  /** The pending windows that have failed although the bucket worked, in the order of their last attempts. */
+  #failed: (TimeRange & Readonly<{ atMs: number }>)[] = []
+  /** Since when all attempts at new windows have failed in this way. */
+  #stalledSinceMs = Infinity
+  /** The end of the bucket's samples after this node's last upload. */
+  shippedUntilMs = -Infinity
+
+  constructor(deps: ShippingDependencies) {
+    this.#deps = deps
+  }
+
+  /** Records the changes of the storage and of the bucket's last list. */
+  async observe(): Promise<Coverage> {
+    const { state } = this.#deps
+    const { target } = state
+    const coverage = await this.#observed()
+    state.record(target, coverage)
+    return coverage
+  }
+
+  /** Returns whether more windows are due at once. Throws if the bucket or the storage fails; the next call resumes. */
+  async run(): Promise<boolean> {
+    const { clock, directory, state, storage, status, list, ship, discard } = this.#deps
+    const startedMs = clock.monotonicMs()
+    this.#failed = this.#failed.filter((range) => touches(state.coverage.pending, range))
+    if (!this.#failed.some((range) => this.#isNew(range))) this.#stalledSinceMs = Infinity
+    if (status().listedMs === null) await list()
+    let coverage = await this.observe()
+    if (this.#next(coverage) === null && this.#replaced(coverage).length === 0) return false
+    // Another node may have uploaded since the bucket was listed
+    await list()
+    // Restored samples must not be uploaded before their deletions have been repeated
+    if (state.unapplied(status().deletions).length > 0) return true
+    const { target } = state
+    coverage = await this.observe()
+    for (let range = this.#next(coverage); range !== null; range = this.#next(coverage)) {
+      const window = { startMs: range.startMs, endMs: range.endMs + 1 }
+      const { deletions } = state
+      const isLost = touches(coverage.lost ?? [], range)
+      try {
+        const comparison = await ship({ ...window, directory, isLost, deletions, parts: await storage.collect(window, directory) })
+        if (comparison.source !== null) this.shippedUntilMs = status().uploadedUntilMs
+        state.record(target, (coverage = compared(coverage, range, comparison)))
+      } catch (thrown) {
+        if (status().trouble === null) this.#noteFailure(range)
+        throw thrown
+      }
+      if (clock.monotonicMs() - startedMs > runMs) return true
+    }
+    if (this.#replaced(coverage).length > 0) for (const ulid of this.#replaced(await this.observe())) await discard(ulid)
+    return false
+  }
+
+  /** The damaged blocks of which the storage had all samples, and has uploaded them again. @param coverage observed with the last list. */
+  #replaced({ uncovered, pending }: Coverage): string[] {
+    const damaged = this.#deps.status().ownBlocks.filter(({ state, resolutionMs }) => state === 'damaged' && resolutionMs === 0)
+    return damaged.filter((block) => !touches([...uncovered, ...pending], rangeOf(block))).map(({ ulid }) => ulid)
+  }
+
+  /** Whether a window after the bucket's newest block has samples, and has been due for this long. Records nothing. */
+  async isOverdue(byMs: number): Promise<boolean> {
+    const { storage, status, rangeMs } = this.#deps
+    const overdue = { startMs: status().uploadedUntilMs, endMs: Math.floor((storage.dueUntilMs() - byMs) / rangeMs) * rangeMs - 1 }
+    if (status().listedMs === null || overdue.startMs > overdue.endMs) return false
+    return intersection((await this.#observed()).pending, [overdue]).length > 0
+  }
+
+  /** The windows that are due and may have samples that the bucket lacks, oldest first. */
+  waiting(): Window[] {
+    const { state, status, rangeMs } = this.#deps
+    const { pending, headsUntilMs } = state.coverage
+    const unobservedMs = Math.max(headsUntilMs, status().uploadedUntilMs)
+    const unobserved = unobservedMs === neverMs ? [] : [{ startMs: unobservedMs, endMs: Infinity }]
+    const starts = new Set<number>()
+    for (const { startMs, endMs } of this.#due([...pending, ...unobserved]))
+      for (let at = this.#windowAt(startMs).startMs; at <= endMs && starts.size < listedWindowsMax; at += rangeMs) starts.add(at)
+    return Array.from(starts, (startMs) => ({ startMs, endMs: startMs + rangeMs }))
+  }
+
+  async #observed(): Promise<Coverage> {
+    const { clock, state, storage, status } = this.#deps
+    const times = { nowMs: clock.nowMs(), dueUntilMs: this.#windowAt(storage.dueUntilMs()).startMs }
+    const survey = await storage.survey()
+    return observed(state.coverage, { ...survey, ...times, bucket: status().ownBlocks, deletions: state.deletions })
+  }
+
+  #noteFailure(range: TimeRange): void {
+    const atMs = this.#deps.clock.monotonicMs()
+    this.#failed = [...this.#failed.filter(({ startMs }) => startMs !== range.startMs), { ...range, atMs }]
+    if (this.#isNew(range)) this.#stalledSinceMs = Math.min(this.#stalledSinceMs, atMs)
+  }
+
+  #isNew({ endMs }: TimeRange): boolean {
+    return endMs >= this.#deps.status().uploadedUntilMs
+  }
+
+  /**
+   * New windows come first, and in order, so that they leave no gaps. Of earlier ones, the newest matters most to queries, and those that
+   * have failed come last.
+   */
+  #next({ pending }: Coverage): TimeRange | null {
+    const due = this.#due(pending)
+    const fresh = difference(due, before(this.#deps.status().uploadedUntilMs))
+    const nowMs = this.#deps.clock.monotonicMs()
+    const skipped = nowMs - this.#stalledSinceMs < patienceMs ? [] : this.#failed
+    const timeMs =
+      (difference(fresh, skipped)[0] ?? fresh[0])?.startMs ??
+      difference(due, this.#failed).at(-1)?.endMs ??
+      this.#failed.find((range) => nowMs - range.atMs >= restMs && touches(due, range))?.startMs
+    return timeMs === undefined ? null : this.#windowAt(timeMs)
+  }
+
+  #due(ranges: readonly TimeRange[]): TimeRange[] {
+    const { storage, status } = this.#deps
+    return intersection(ranges, before(this.#windowAt(Math.max(storage.dueUntilMs(), status().uploadedUntilMs)).startMs))
+  }
+
+  #windowAt(timeMs: number): TimeRange {
+    const { rangeMs } = this.#deps
+    const startMs = Math.floor(timeMs / rangeMs) * rangeMs
+    return { startMs, endMs: startMs + rangeMs - 1 }
+  }
+}

@@ -1,0 +1,119 @@
+// What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), the deletions that it has applied, and
+// its uploaded blocks. All are statements about this storage's samples, so they are kept in its data directory, and not in a backup.
+import { PromhiveError } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { noCoverage, type Coverage } from '../history/coverage.ts'
+import type { Deletion } from '../history/deletions.ts'
+import type { Disk } from '../ports/disk.ts'
+import type { TimeRange } from '../history/cover.ts'
+import type { BlockShard } from '../tsdb/block/meta.ts'
+import { count, object, text } from '../base/shape.ts'
+import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
+
+export type HistoryStateDependencies = Readonly<{
+  disk: Disk
+  logger: Logger
+  directory: string
+  /** The hive's identity; '' for a single server. A node that joins a hive has another storage from then on. */
+  hive: string
+  /** Names the bucket and the external labels, either of which may change. */
+  target: () => string
+  /** Resolves when reads of the bucket apply these deletions. */
+  onDeletions: (all: readonly Deletion[]) => Promise<unknown>
+}>
+
+/** A local block in whose time the storage and the bucket had the same samples. */
+export type UploadedBlock = Readonly<{
+  ulid: string
+  /** Null for a foreign block. */
+  shard: BlockShard | null
+  /** The parts of its time for which the bucket had blocks, and whether there are other parts. */
+  ranges: readonly TimeRange[]
+  hasGaps: boolean
+  /** Null if it has tombstones. */
+  samples: number | null
+  /** How many deletions the storage had applied. */
+  deletions: number
+}>
+
+const format: StateFormat<Readonly<{ version: number; hive: string; value: unknown }>> = {
+  shape: object({ version: count, hive: text, value: (value) => value }),
+  checked: ({ value }) => JSON.stringify(value),
+}
+
+export class HistoryState {
+  readonly #deps: HistoryStateDependencies
+  #recorded: Readonly<{ target: string; coverage: Coverage }> | null
+  #uploaded: Readonly<{ target: string; blocks: readonly UploadedBlock[] }> | null
+  #deletions: readonly Deletion[]
+
+  constructor(deps: HistoryStateDependencies) {
+    this.#deps = deps
+    this.#recorded = this.#read('coverage.json')
+    this.#uploaded = this.#read('uploaded.json')
+    this.#deletions = this.#read<Deletion[]>('deletions.json') ?? []
+  }
+
+  get target(): string {
+    return this.#deps.target()
+  }
+
+  get coverage(): Coverage {
+    // It outlasts a change of labels, because blocks that are no longer this server's count as lost
+    const bucketOf = (target: string): string => target.replace(/ \{.*/s, '')
+    return this.#recorded !== null && bucketOf(this.#recorded.target) === bucketOf(this.target) ? this.#recorded.coverage : noCoverage
+  }
+
+  get deletions(): readonly Deletion[] {
+    return this.#deletions
+  }
+
+  get uploaded(): readonly UploadedBlock[] {
+    return this.#uploaded?.target === this.target ? this.#uploaded.blocks : []
+  }
+
+  noteUploaded(blocks: readonly UploadedBlock[]): void {
+    this.#uploaded = { target: this.target, blocks }
+    this.#write('uploaded.json', this.#uploaded)
+  }
+
+  /** Ignores a record that is not newer, or was made for another target. */
+  record(target: string, coverage: Coverage): void {
+    if (target !== this.target || coverage.revision <= this.coverage.revision) return
+    this.#recorded = { target, coverage }
+    try {
+      this.#write('coverage.json', this.#recorded)
+    } catch (thrown) {
+      // Retention needs the record to free the disk. After a restart, the older one only causes more comparisons.
+      if (!(thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL')) throw thrown
+    }
+  }
+
+  /** Those of the deletions that the storage has not applied. */
+  unapplied(deletions: readonly Deletion[]): Deletion[] {
+    const applied = new Set(this.#deletions.map(({ id }) => id))
+    return deletions.filter(({ id }) => !applied.has(id))
+  }
+
+  async noteApplied(deletions: readonly Deletion[]): Promise<void> {
+    const added = this.unapplied(deletions)
+    if (added.length === 0) return
+    this.#deletions = [...this.#deletions, ...added]
+    await this.#deps.onDeletions(this.#deletions)
+    this.#write('deletions.json', this.#deletions)
+  }
+
+  #write(name: string, value: unknown): void {
+    const { disk, directory, hive } = this.#deps
+    writeState(disk, `${directory}/${name}`, format, { version: 1, hive, value })
+  }
+
+  #read<T>(name: string): T | null {
+    const { disk, directory, logger } = this.#deps
+    const path = `${directory}/${name}`
+    const file = readState(disk, path, format)
+    if (typeof file !== 'string') return file?.version === 1 && file.hive === this.#deps.hive ? (file.value as T) : null
+    logger.warn({ path, err: file }, 'the file is damaged: it is made again from the bucket')
+    return null
+  }
+}

@@ -1,0 +1,112 @@
+// The history thread: runs the calls of client.ts against the bucket. It is a thread of its own, so that bucket requests and decompressing
+// years of samples delay neither scrapes nor queries of recent samples.
+import { Cancel } from '../base/cancel.ts'
+import { PromhiveError } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { ThreadMemory } from '../base/query-memory/account.ts'
+import { MemoryPool } from '../base/query-memory/pool.ts'
+import { decodeText } from '../base/text-file.ts'
+import { ConfiguredBucket } from '../history/buckets/configured.ts'
+import { History } from '../history/history.ts'
+import type { BucketPorts } from '../history/buckets/requests.ts'
+import type { WorkerPort } from '../ports/compute.ts'
+import { columnBuffers } from '../promql/engine.ts'
+import type { FromHistory, HistoryCall, HistoryCalls, HistorySetup, LocalStorage, ToHistory } from './protocol.ts'
+import { failureOf, PendingCalls } from './pending-calls.ts'
+import { readLeaves, readSeries } from './reads.ts'
+
+type Handlers = Readonly<{
+  [Name in HistoryCall]: (
+    request: HistoryCalls[Name][0],
+    cancel: Cancel,
+    storage: LocalStorage,
+  ) => Promise<HistoryCalls[Name][1]> | HistoryCalls[Name][1]
+}>
+
+export function startHistory(
+  port: WorkerPort,
+  setup: HistorySetup,
+  ports: Omit<BucketPorts, 'userAgent'>,
+  collectGarbage?: () => void,
+): void {
+  const post = (message: FromHistory): void => port.send(message)
+  const { config, configFile, options, userAgent } = setup
+  const readConfig = (): string => (config === '' ? decodeText(ports.disk.read(configFile)) : config)
+  const logger = forwardingLogger(post)
+  const bucket = new ConfiguredBucket(readConfig, configFile || '--objstore.config', { ...ports, userAgent, logger })
+  const history = new History(options, { ...ports, bucket, logger, listed: (status) => post({ kind: 'status', status }) })
+  history.hide(setup.deletions ?? [])
+  const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
+  const handlers: Handlers = {
+    list: async () => (await history.listAgain(), null),
+    leaves: (request, cancel, storage) => readLeaves(history, request, { storage, clock: ports.clock, memory }, cancel),
+    series: (request, cancel) => {
+      const account = memory.open(request.reservation)
+      return history.read(request, cancel, (reading) => readSeries(reading, request, account)).finally(() => account.close())
+    },
+    labelTexts: (request, cancel) => history.read(request, cancel, (reading) => reading.labelTexts(request)),
+    identify: (identity) => (history.identify(identity), null),
+    upload: async () => (await history.upload(), null),
+    ship: (window) => history.ship(window),
+    discard: async (ulid) => (await history.discard(ulid), null),
+    extract: async (request) => (await history.extract(request), null),
+    hide: (deletions) => (history.hide(deletions), null),
+    uploadDeletions: async () => (await history.uploadDeletions(), null),
+    drop: async () => (await history.drop(), null),
+    compact: () => history.compact(),
+    emptyCache: () => (history.emptyCache(), null),
+    status: () => history.status(),
+    overview: () => history.overview(),
+    close: async () => (await history.close(), null),
+  }
+  const running = new Map<number, Cancel>()
+  const localCalls = new PendingCalls()
+  const storageFor = (call: number): LocalStorage => {
+    const request = <T>(name: keyof LocalStorage, body: unknown): Promise<T> => {
+      const { id, response } = localCalls.open()
+      post({ kind: 'local', id, call, name, body })
+      return response as Promise<T>
+    }
+    return { series: (body) => request('series', body), samples: (body) => request('samples', body) }
+  }
+  port.onMessage((received) => {
+    const message = received as ToHistory
+    if (message.kind === 'cancel') return running.get(message.id)?.cancel()
+    if (message.kind !== 'call') return localCalls.settle(message)
+    const { id, name, body } = message
+    const cancel = new Cancel()
+    running.set(id, cancel)
+    const handler = handlers[name] as (request: unknown, cancel: Cancel, storage: LocalStorage) => unknown
+    Promise.resolve()
+      .then(() => handler(body, cancel, storageFor(id)))
+      .then(
+        (response) => port.send({ kind: 'answer', id, body: response } satisfies FromHistory, name === 'leaves' ? buffersOf(response) : []),
+        (thrown: unknown) => {
+          if (!(thrown instanceof PromhiveError))
+            post({ kind: 'log', level: 'error', fields: { err: (thrown as Error).stack }, message: 'BUG: the history has failed' })
+          post(failureOf(id, thrown))
+        },
+      )
+      .finally(() => {
+        // Stops what a failed call may still be fetching
+        cancel.cancel()
+        running.delete(id)
+        // Other calls, such as uploads, come at regular intervals, so even an idle server gets here and frees the memory of past queries
+        if (name === 'leaves') memory.limitGarbage()
+        else if (running.size === 0) memory.trim()
+      })
+  })
+}
+
+function buffersOf(response: unknown): ArrayBuffer[] {
+  return columnBuffers((response as HistoryCalls['leaves'][1]).flatMap(({ results }) => results))
+}
+
+function forwardingLogger(post: (message: FromHistory) => void): Logger {
+  const at =
+    (level: 'debug' | 'info' | 'warn' | 'error'): Logger['info'] =>
+    (fields, message) =>
+      post({ kind: 'log', level, fields, message })
+  const logger: Logger = { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error'), child: () => logger }
+  return logger
+}

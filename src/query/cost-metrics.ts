@@ -1,0 +1,41 @@
+// Metrics of --enable-feature=query-cost: the cost of queries, and the number of queries that were refused because of it.
+import { PromhiveError } from '../base/errors.ts'
+import type { HistogramMetric, MetricsRegistry, Numbers } from '../base/metrics.ts'
+import type { CostLimits } from './cost-limits.ts'
+import type { SampleCounts } from '../storage/shared/query-protocol.ts'
+
+const powersOfFour = (first: number): number[] => Array.from({ length: 12 }, (_, i) => first * 4 ** i)
+
+export class CostMetrics {
+  readonly #rejected: Numbers
+  readonly #series: HistogramMetric
+  readonly #read: HistogramMetric
+
+  constructor(metrics: MetricsRegistry) {
+    this.#rejected = metrics.counter(
+      'prometheus_engine_query_rejected_total',
+      'The total number of queries rejected by cost guardrails, by reason.',
+      ['reason'],
+    )
+    this.#series = metrics.histogram(
+      'prometheus_engine_query_series_touched',
+      'The number of series touched by a query (per-selector sum, an upper bound on distinct series).',
+      powersOfFour(1),
+    )
+    this.#read = metrics.histogram('prometheus_engine_query_samples_read', 'The number of samples read by a query.', powersOfFour(100))
+  }
+
+  answered({ read, series }: Pick<SampleCounts, 'read' | 'series'>): void {
+    this.#read.observe(read)
+    this.#series.observe(series)
+  }
+
+  /** @param timeoutMs timeout of the query. If the client has set it, it does not count as a limit of the server. */
+  failed(thrown: unknown, limits: CostLimits, timeoutMs: number): void {
+    if (!(thrown instanceof PromhiveError)) return
+    if (thrown.code === 'QUERY_COST_LIMIT')
+      this.#rejected.labels(thrown.message.includes('series') ? 'max_series' : 'max_samples_read').inc()
+    else if (thrown.code === 'QUERY_TIMEOUT' && limits.durationMaxMs > 0 && timeoutMs === limits.durationMaxMs)
+      this.#rejected.labels('max_duration').inc()
+  }
+}

@@ -1,0 +1,129 @@
+// Describes where the operations of a query have run, and counts the bytes that its stages have moved.
+import { encodePeerMessage } from '../../protocols/bus/peer-message.ts'
+import type { PlanNode, QueryPlan, Transfer } from '../../protocols/http/query-plan.ts'
+import { printDuration } from '../model/duration.ts'
+import { quote } from '../model/labels.ts'
+import { formatFloatG } from '../model/number-text.ts'
+import type { KeptReason, LeafTask, StagedLeaf } from '../promql/leaf-schedule.ts'
+import type { Leaf } from '../promql/leaf/leaf.ts'
+import type { PackedLeafResult } from '../promql/leaf/pack.ts'
+import type { RowOperation } from '../promql/leaf/row-operations.ts'
+import { childrenOf, type Node, type Plan } from '../promql/plan/node.ts'
+import { printAggregateHead, printOperator } from '../promql/print.ts'
+import { checkFunctions } from '../promql/series-operations.ts'
+
+const reasons: Readonly<Record<KeptReason, string>> = {
+  otherSources: 'the bucket, another server or a node of an older release may have some of the series',
+  fewSeries: 'there are only a few series',
+  largeSide: 'the other side is too large to be sent to every worker',
+  equalLabels: 'some series got equal labels',
+}
+
+export class Explanation {
+  readonly #plan: Plan
+  readonly #query: string
+  /** What the coordinator has received from the last run of each leaf, by the index of the leaf. */
+  readonly #received = new Map<number, Transfer>()
+  readonly #sent = new Map<Node, Transfer>()
+  readonly #totals = { workers: 1, stages: 0, bytesToShards: 0, bytesToCoordinator: 0 }
+
+  constructor(plan: Plan, query: string) {
+    this.#plan = plan
+    this.#query = query
+  }
+
+  noteStage(workers: number): void {
+    this.#totals.stages++
+    this.#totals.workers = Math.max(this.#totals.workers, workers)
+  }
+
+  /** Counts one run of a leaf. @param results those of the workers, and of the bucket. */
+  noteRun({ task: { index, chain }, leaf }: StagedLeaf, workers: number, results: readonly PackedLeafResult[]): void {
+    const received = { series: 0, bytes: 0 }
+    for (const packed of results) {
+      received.series += packed.labels.reduce((sum, { ends }) => sum + ends.length, packed.result.raw?.length ?? 0)
+      received.bytes += encodePeerMessage(packed).length
+    }
+    this.#received.set(index, received)
+    this.#totals.bytesToCoordinator += received.bytes
+    this.#totals.bytesToShards += encodePeerMessage(leaf).length * workers
+    for (const [i, { operands }] of (leaf.pushdown?.operations ?? []).entries())
+      for (const operand of operands)
+        if (operand !== null && !(operand instanceof Float64Array))
+          this.#sent.set(chain!.links[i]!.node, { series: operand.vector.length * workers, bytes: encodePeerMessage(operand).length * workers }) // prettier-ignore
+  }
+
+  /** @param tasks none if the query has not run in stages. */
+  result(tasks: readonly LeafTask[]): QueryPlan {
+    const details = new Map<Node, Partial<PlanNode>>()
+    const add = (node: Node, more: Partial<PlanNode>): unknown => details.set(node, { ...details.get(node), ...more })
+    for (const { index, chain, kept } of tasks) {
+      if (kept !== null) add(kept.node, { reason: reasons[kept.reason] })
+      if (chain === null) continue
+      const nodes = [...chain.links, ...(chain.top === null ? [] : [chain.top])].map(({ node }) => node).filter((node) => !isCheck(node))
+      for (const node of nodes) add(node, { runsOn: 'shards', ...(this.#sent.has(node) && { toShards: this.#sent.get(node)! }) })
+      add(nodes.at(-1)!, { toCoordinator: this.#received.get(index)! })
+    }
+    const describe = (node: Node): PlanNode => {
+      if (node.kind === 'constant' || isCheck(node)) return describe(childrenOf(node)[0]!)
+      if (node.kind !== 'leaf')
+        return { operation: operationOf(node), runsOn: 'coordinator', inputs: inputsOf(node).map(describe), ...details.get(node) }
+      const { leaf, params } = this.#plan.leaves[node.leaf]!
+      const toCoordinator = (tasks[node.leaf]?.chain ?? null) === null ? this.#received.get(node.leaf) : undefined
+      return { ...this.#leafNode(leaf, node.part, params.map(describe)), ...(toCoordinator !== undefined && { toCoordinator }) }
+    }
+    return { root: describe(this.#plan.root), ...this.#totals }
+  }
+
+  #leafNode({ span, work, operations = [], aggregates }: Leaf, part: number, params: readonly PlanNode[]): PlanNode {
+    const onShards = (operation: string, inputs: readonly PlanNode[]): PlanNode => ({ operation, runsOn: 'shards', inputs })
+    let node = onShards(this.#query.slice(span.from, span.to), [])
+    if (work.kind === 'range') node = onShards(`${work.call.func}[${printDuration(work.call.rangeMs)}]`, [...params, node])
+    else if (work.kind === 'lookback' && work.mode === 'time') node = onShards('timestamp', [node])
+    else if (work.kind === 'lookback' && work.mode === 'startTime') node = onShards('start_timestamp', [node])
+    for (const operation of operations) node = onShards(rowOperationText(operation), [node])
+    return part < 0 ? node : onShards(printAggregateHead(aggregates[part]!).trim(), [node])
+  }
+}
+
+function isCheck(node: Node): boolean {
+  return node.kind === 'call' && checkFunctions.has(node.func)
+}
+
+/** Numbers are shown as a part of the operator. */
+function inputsOf(node: Node): readonly Node[] {
+  return node.kind === 'binary' ? childrenOf(node).filter(({ kind }) => kind !== 'number') : childrenOf(node)
+}
+
+function operationOf(node: Exclude<Node, { kind: 'leaf' | 'constant' }>): string {
+  switch (node.kind) {
+    case 'number':
+      return formatFloatG(node.value)
+    case 'string':
+      return quote(node.value)
+    case 'time':
+      return 'time'
+    case 'negate':
+      return '-'
+    case 'subquery':
+      return 'subquery'
+    case 'subqueryCall':
+      return `${node.call.func}[${printDuration(node.call.rangeMs)}:${printDuration(node.of.grid.stepMs)}]`
+    case 'aggregate':
+      return printAggregateHead(node).trim()
+    case 'call':
+      return node.func
+    case 'binary': {
+      const numberOf = (side: Node): string => (side.kind === 'number' ? formatFloatG(side.value) : '')
+      return `${numberOf(node.left)} ${printOperator(node)} ${numberOf(node.right)}`.trim()
+    }
+  }
+}
+
+function rowOperationText(operation: RowOperation): string {
+  if (operation.kind !== 'operator') return operation.kind === 'negate' ? '-' : operation.func
+  const { scalar, isSwapped } = operation
+  const value = scalar.every((one) => Object.is(one, scalar[0])) ? formatFloatG(scalar[0] ?? NaN) : 'scalar'
+  const operator = printOperator({ ...operation, matching: null })
+  return isSwapped ? `${value} ${operator}` : `${operator} ${value}`
+}

@@ -1,0 +1,111 @@
+// The query log (`global.query_log_file`): a line of JSON for each query, in the format of Prometheus 3. A reload opens the file again, so
+// that rotated files work. Writing never delays a query. Lines that the disk cannot take are dropped and counted.
+import type { Logger } from '../base/logger.ts'
+import type { MetricsRegistry, Numbers } from '../base/metrics.ts'
+import { alertTimeText } from '../notifier/payload.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { LineFile, OpenLineFile } from '../ports/line-file.ts'
+import type { QueryOrigin } from '../rules/querying.ts'
+import type { SampleCounts } from '../storage/shared/query-protocol.ts'
+
+export type QueryLogDependencies = Readonly<{ clock: Clock; logger: Logger; metrics: MetricsRegistry; open: OpenLineFile }>
+
+/** A query that has ended. */
+export type LoggedQuery = Readonly<{
+  query: string
+  startMs: number
+  endMs: number
+  /** 0 for an instant query. */
+  stepMs: number
+  /** Null if the query was successful. */
+  error: string | null
+  timings: Readonly<{ queuedMs: number; prepareMs: number; evalMs: number; sortMs: number }>
+  samples: SampleCounts
+  origin: QueryOrigin | null
+}>
+
+/** Interval between messages about lost lines in the program's own log. */
+const warnEveryMs = 60_000
+
+export class QueryLog {
+  readonly #deps: QueryLogDependencies
+  readonly #enabled: Numbers
+  readonly #failures: Numbers
+  #file: LineFile | null = null
+  #warnedAtMs = -Infinity
+
+  constructor(deps: QueryLogDependencies) {
+    this.#deps = deps
+    this.#enabled = deps.metrics.gauge('prometheus_engine_query_log_enabled', 'State of the query log.')
+    this.#failures = deps.metrics.counter('prometheus_engine_query_log_failures_total', 'The number of query log failures.')
+  }
+
+  get isOn(): boolean {
+    return this.#file !== null
+  }
+
+  /**
+   * Opens a file without using it yet, so that a configuration can be rejected if this throws. Returns null for ''.
+   */
+  open(path: string): LineFile | null {
+    return path === '' ? null : this.#deps.open(path, (lines, why) => this.#lost(lines, why))
+  }
+
+  /** Uses this file from now on; null: none. The previous file is closed when its lines have been written. */
+  async use(file: LineFile | null): Promise<void> {
+    const before = this.#file
+    this.#file = file
+    this.#enabled.set(file === null ? 0 : 1)
+    await before?.close()
+  }
+
+  write(logged: LoggedQuery): void {
+    this.#file?.write(lineOf(logged, this.#deps.clock.nowMs()))
+  }
+
+  #lost(lines: number, why: string): void {
+    this.#failures.inc(lines)
+    const now = this.#deps.clock.monotonicMs()
+    if (now - this.#warnedAtMs < warnEveryMs) return
+    this.#warnedAtMs = now
+    this.#deps.logger.warn({ lines, err: why }, 'lines of the query log are lost')
+  }
+}
+
+/** Formats a line with the members in Prometheus' order. Without a trace, its identifiers are zeros. */
+function lineOf({ query, startMs, endMs, stepMs, error, timings, samples, origin }: LoggedQuery, nowMs: number): string {
+  const { span, ...requester } = origin ?? {}
+  const { queuedMs, prepareMs, evalMs, sortMs } = timings
+  const evaluatedMs = prepareMs + evalMs + sortMs
+  const { total, read, peak, series, perStep } = samples
+  const points = (counts: Float64Array): [number, number][] => Array.from(counts, (count, k) => [(startMs + k * stepMs) / 1000, count])
+  return JSON.stringify({
+    time: alertTimeText(nowMs).replace(/\.?0+Z$/, 'Z'),
+    level: 'INFO',
+    source: 'query-log.ts',
+    msg: 'promql query logged',
+    params: { end: alertTimeText(endMs), query, start: alertTimeText(startMs), step: Math.trunc(stepMs / 1000) },
+    ...(error === null ? {} : { error }),
+    stats: {
+      timings: {
+        evalTotalTime: evaluatedMs / 1000,
+        resultSortTime: sortMs / 1000,
+        queryPreparationTime: prepareMs / 1000,
+        innerEvalTime: evalMs / 1000,
+        execQueueTime: queuedMs / 1000,
+        execTotalTime: (queuedMs + evaluatedMs) / 1000,
+      },
+      samples: {
+        ...(perStep === null ? {} : { totalQueryableSamplesPerStep: points(perStep.total) }),
+        totalQueryableSamples: total,
+        ...(perStep === null ? {} : { samplesReadPerStep: points(perStep.read) }),
+        samplesRead: read,
+        seriesTouched: series,
+        peakSamples: peak,
+      },
+    },
+    spanID: span?.id ?? '0000000000000000',
+    traceID: span?.traceId ?? '00000000000000000000000000000000',
+    ...requester,
+  })
+}

@@ -1,0 +1,515 @@
+// Admits the queries of this node, a limited number at a time and each with a deadline, and runs them in the storage workers, next to the
+// data. With several workers, a hive, remote read or a bucket, a query runs in stages: its leaves (the parts that read samples) go to all
+// sources (queryable.ts), and one worker combines their results.
+//
+//   query ─▶ memory (memory-queue.ts) ─▶ slot (query-slots.ts) ─▶ storage worker: parse, plan, leaves, evaluate, write JSON ─▶ bytes
+import type { QueryPlan } from '../../protocols/http/query-plan.ts'
+import { Cancel, type Cancellation } from '../base/cancel.ts'
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import { releasePages } from '../base/memory/shared-pages.ts'
+import type { Logger } from '../base/logger.ts'
+import type { Span } from '../base/span.ts'
+import type { HistogramMetric, MetricsRegistry, Numbers, SummaryMetric } from '../base/metrics.ts'
+import type { Matcher } from '../model/matcher.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { PromqlFeatures } from '../promql/ast.ts'
+import { columnBuffers } from '../promql/leaf/pack.ts'
+import type { LastSamples, QueryOrigin, QueryVector } from '../rules/querying.ts'
+import type { StorageWorkers } from '../storage/main/workers.ts'
+import type { ActiveQueries } from './active-queries.ts'
+import type { LoggedQuery, QueryLog } from './query-log.ts'
+import { RunningQueries } from './running-queries.ts'
+import { operations } from '../storage/shared/operations.ts'
+import { lowerLimits, noCostLimits, type CostLimits } from './cost-limits.ts'
+import { CostMetrics } from './cost-metrics.ts'
+import type { QueryCost } from '../promql/engine.ts'
+import type {
+  BucketOptions,
+  CostResponse,
+  FinalResponse,
+  PlanResponse,
+  QueryRequest,
+  QueryResponse,
+  SampleCounts,
+  VectorResponse,
+} from '../storage/shared/query-protocol.ts'
+import { priorities, type Priority } from '../base/query-memory/pool.ts'
+import type { Reservation, ResponseHold } from '../base/query-memory/reservation.ts'
+import { QuerySlots } from './query-slots.ts'
+import { responseStream } from './response-stream.ts'
+import { Read, type Queryable } from './queryable.ts'
+import { unlessLosses } from '../storage/shared/losses.ts'
+import type { Isolation } from '../storage/shared/isolation.ts'
+import { TenantSlots, type TenantQuota } from './tenant-slots.ts'
+
+export type QueryServiceOptions = Readonly<{
+  /** The storage workers of this node. One of them coordinates a query. */
+  workers: StorageWorkers
+  /** All sources of samples. */
+  queryable: Queryable
+  /** The appends that a query that begins now must not see. Default: none. */
+  isolation?: () => Promise<Isolation>
+  clock: Clock
+  logger: Logger
+  metrics: MetricsRegistry
+  log: QueryLog
+  /** Records running queries. Each needs one of its slots, which limits the concurrency. */
+  active: ActiveQueries
+  promql: PromqlFeatures
+  timeoutMs: number
+  concurrencyMax: number
+  samplesMax: number
+  lookbackMs: number
+  /** `global.evaluation_interval`: the default step of subqueries. */
+  evaluationIntervalMs: () => number
+  /** Whether a node of the hive runs a release whose leaves have no operations. */
+  hasOlderNodes?: () => boolean
+  /** The limits of the configuration; null if the feature query-cost is off. */
+  costLimits: () => CostLimits | null
+  /** The tenants of a scope that have a limit of concurrent queries; default: none. */
+  quotasOf?: (scope: readonly Matcher[]) => readonly TenantQuota[]
+}>
+
+export type QueryAnswer = Readonly<{
+  data: readonly Uint8Array[]
+  /** Only with `isStreamed`: the bytes that follow `data`; then the memory of a large response, which the caller must release. */
+  rest?: AsyncIterable<Uint8Array>
+  hold?: ResponseHold
+  truncated: boolean
+  warnings: readonly string[]
+  infos: readonly string[]
+}>
+/** What a request may set with --enable-feature=query-cost: lower limits, and whether the response shows the cost. */
+export type CostInput = CostLimits & Readonly<{ isShown: boolean }>
+
+export type QueryInput = Readonly<{
+  query: string
+  timeoutMs: number | null
+  limit: number
+  lookbackMs: number | null
+  stats: 'none' | 'basic' | 'all'
+  /** Null: uses the setting of the server. */
+  useStartTimestamps: boolean | null
+  /** Null if the feature is off. */
+  cost: CostInput | null
+  /** Whether an incomplete response is returned with a warning, or refused; default: true. */
+  partialResponse?: boolean
+  /** Whether the caller can take a streamed response; default: false. */
+  isStreamed?: boolean
+  bucket?: BucketOptions
+  /** Matchers that restrict the query to a tenant's series. */
+  scope?: readonly Matcher[]
+  external?: QueryRequest['external']
+  origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
+}>
+
+/** Records one part of a query's duration in the two metrics that show it. The series of the histogram appears with the first query. */
+class Slice {
+  readonly #duration: ReturnType<SummaryMetric['labels']>
+  readonly #histograms: HistogramMetric
+  readonly #name: string
+  #histogram: ReturnType<HistogramMetric['labels']> | null = null
+  constructor(durations: SummaryMetric, histograms: HistogramMetric, name: string) {
+    this.#duration = durations.labels(name)
+    this.#histograms = histograms
+    this.#name = name
+  }
+  observe(ms: number): void {
+    this.#duration.observe(ms / 1000)
+    this.#histogram ??= this.#histograms.labels(this.#name)
+    this.#histogram.observe(ms / 1000)
+  }
+}
+
+export class QueryService {
+  /** Running queries of clients, without those of rules. */
+  readonly running = new RunningQueries()
+  readonly #options: QueryServiceOptions
+  readonly #slots: QuerySlots
+  /** Rules are counted separately, so that a tenant's dashboards do not delay its alerts. */
+  readonly #tenantSlots: Readonly<Record<'rules' | 'clients', TenantSlots>>
+  #turn = 0
+  readonly #active: Numbers
+  readonly #queued: Slice
+  readonly #prepared: Slice
+  readonly #evaluated: Slice
+  readonly #sorted: Slice
+  readonly #samplesTotal: Numbers
+  readonly #samplesRead: Numbers
+  /** Null if the feature query-cost is off. */
+  readonly #cost: CostMetrics | null
+  /** Counts partial responses. Null on a standalone server without a bucket, whose own data is always complete. */
+  readonly #partial: Numbers | null
+
+  constructor(options: QueryServiceOptions) {
+    this.#options = options
+    this.#slots = new QuerySlots(options.active, options.clock)
+    this.#tenantSlots = { rules: new TenantSlots(options.clock), clients: new TenantSlots(options.clock) }
+    const { metrics } = options
+    this.#active = metrics.gauge('prometheus_engine_queries', 'The current number of queries being executed or waiting.')
+    metrics.gauge('prometheus_engine_queries_concurrent_max', 'The max number of concurrent queries.').set(options.concurrencyMax)
+    const durations = metrics.summary('prometheus_engine_query_duration_seconds', 'Query timings', [0.5, 0.9, 0.99], ['slice'])
+    const histograms = metrics.histogram(
+      'prometheus_engine_query_duration_histogram_seconds',
+      'The duration of various parts of PromQL query execution.',
+      [0.01, 0.1, 1, 10],
+      ['slice'],
+    )
+    this.#samplesTotal = metrics.counter(
+      'prometheus_engine_query_samples_total',
+      'The total number of samples loaded by all queries (full window per step for range-vector).',
+    )
+    this.#samplesRead = metrics.counter(
+      'prometheus_engine_query_samples_read_total',
+      'The total number of samples read by all queries (only new points per step for range-vector).',
+    )
+    this.#cost = options.costLimits() === null ? null : new CostMetrics(metrics)
+    const partialHelp = 'Queries that could not read all samples, those of rules included.'
+    this.#partial = options.queryable.isLocal() ? null : metrics.counter('promhive_partial_responses_total', partialHelp)
+    const slice = (name: string): Slice => new Slice(durations, histograms, name)
+    this.#queued = slice('queue_time')
+    this.#prepared = slice('prepare_time')
+    this.#evaluated = slice('inner_eval')
+    this.#sorted = slice('result_sort')
+  }
+
+  get queryable(): Queryable {
+    return this.#options.queryable
+  }
+
+  async instant(query: QueryInput & Readonly<{ timeMs: number }>, signal: Cancellation): Promise<QueryAnswer> {
+    const range = { startMs: query.timeMs, endMs: query.timeMs, stepMs: 0 }
+    return this.#forClient<QueryResponse>(await this.#withEstimate(this.#request(query, range, 'json'), query, signal), query, signal)
+  }
+
+  async range(
+    query: QueryInput & Readonly<{ startMs: number; endMs: number; stepMs: number; asColumns: boolean }>,
+    signal: Cancellation,
+  ): Promise<QueryAnswer> {
+    const request = this.#request(query, query, query.asColumns ? 'columns' : 'json')
+    return this.#forClient<QueryResponse>(await this.#withEstimate(request, query, signal), query, signal)
+  }
+
+  /** Estimates what a query would read, from a few series of each selector. @param range stepMs is 0 for an instant query. */
+  async cost(
+    query: QueryInput,
+    range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
+    signal: Cancellation,
+  ): Promise<Readonly<{ estimate: QueryCost; warnings: readonly string[] }>> {
+    const request = { ...this.#request(query, range, 'cost'), seriesMax: 0, samplesReadMax: 0 }
+    const { cost, warnings } = await this.#run<CostResponse>(request, null, signal)
+    return { estimate: cost, warnings }
+  }
+
+  /** Evaluates a query, and returns where its operations have run instead of its result. @param range stepMs is 0 for an instant query. */
+  async explain(
+    query: QueryInput,
+    range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
+    signal: Cancellation,
+  ): Promise<Readonly<{ plan: QueryPlan; warnings: readonly string[] }>> {
+    const { plan, warnings } = await this.#forClient<PlanResponse>(this.#request(query, range, 'plan'), query, signal)
+    return { plan: JSON.parse(plan) as QueryPlan, warnings }
+  }
+
+  /** Adds an estimate to the request if the response is to show it next to the actual cost. */
+  async #withEstimate(request: QueryRequest, query: QueryInput, signal: Cancellation): Promise<QueryRequest> {
+    if (query.cost?.isShown !== true) return request
+    const { estimate } = await this.cost(query, request, signal)
+    return { ...request, estimate }
+  }
+
+  /** Runs the query of a rule, and returns an instant vector. A scalar becomes a sample without labels. */
+  async ruleQuery(
+    expr: string,
+    timeMs: number,
+    signal: Cancellation,
+    origin: QueryOrigin | null = null,
+    scope?: readonly Matcher[],
+  ): Promise<QueryVector> {
+    const input = { query: expr, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
+    const request = this.#request(
+      { ...input, ...(scope !== undefined && { scope }), bucket: { isRule: !isOfClient(origin) } },
+      { startMs: timeMs, endMs: timeMs, stepMs: 0 },
+      'vector',
+    )
+    const response = await this.#run<VectorResponse>(request, origin, signal)
+    return {
+      labels: response.labels,
+      values: response.values,
+      ...(response.histograms === null ? {} : { histograms: response.histograms }),
+      warnings: response.warnings,
+      ...(response.lacks !== undefined && { lacks: response.lacks }),
+    }
+  }
+
+  /** The newest float of each matching series in the range, which may be a staleness marker. */
+  async selectLast(matchers: readonly Matcher[], startMs: number, endMs: number, signal: Cancellation): Promise<LastSamples> {
+    const read = new Read(signal)
+    const responses = await this.queryable.stored(operations.lastFloats, { matchers, startMs, endMs }, read)
+    const lacks = read.lacks.length === 0 ? {} : { lacks: read.lacks }
+    if (responses.length === 1) return { ...responses[0]!, ...lacks }
+    return {
+      ...lacks,
+      labels: responses.flatMap((response) => response.labels),
+      times: joined(responses.map(({ times }) => times)),
+      values: joined(responses.map(({ values }) => values)),
+    }
+  }
+
+  #request(
+    input: Omit<QueryInput, 'origin'>,
+    range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
+    form: QueryRequest['form'],
+  ): QueryRequest {
+    const options = this.#options
+    const ceilings = options.costLimits()
+    const limits = ceilings === null ? null : lowerLimits(ceilings, input.cost ?? noCostLimits, options.timeoutMs)
+    return {
+      query: input.query,
+      scope: input.scope,
+      external: input.external,
+      startMs: range.startMs,
+      endMs: range.endMs,
+      stepMs: range.stepMs,
+      form,
+      limit: input.limit,
+      stats: input.stats,
+      lookbackMs: input.lookbackMs ?? options.lookbackMs,
+      timeoutMs: Math.min(limits === null ? options.timeoutMs : limits.durationMaxMs, input.timeoutMs ?? Infinity),
+      samplesMax: options.samplesMax,
+      seriesMax: limits?.seriesMax ?? 0,
+      samplesReadMax: limits?.samplesReadMax ?? 0,
+      estimate: null,
+      defaultSubqueryStepMs: options.evaluationIntervalMs(),
+      plainLeaves: options.hasOlderNodes?.() === true,
+      promql: input.useStartTimestamps === null ? options.promql : { ...options.promql, useStartTimestamps: input.useStartTimestamps },
+      queuedMs: 0,
+      ...(input.bucket !== undefined && { bucket: input.bucket }),
+    }
+  }
+
+  async #forClient<T extends FinalResponse>(
+    request: QueryRequest,
+    { origin, partialResponse = true, isStreamed = false }: QueryInput,
+    signal: Cancellation,
+  ): Promise<T> {
+    const { clientIp: clientIP, method, path, span } = origin
+    const { clock } = this.#options
+    const cancel = new Cancel()
+    const gone = (): void => cancel.cancel()
+    if (signal.aborted) gone()
+    else signal.addEventListener('abort', gone, { once: true })
+    const id = this.running.enter(request.query, clientIP, clock.nowMs(), cancel)
+    try {
+      return await this.#run<T>(
+        { ...request, partialResponse, isStreamed },
+        { httpRequest: { clientIP, method, path }, span: span ?? null },
+        cancel,
+      )
+    } finally {
+      signal.removeEventListener('abort', gone)
+      this.running.leave(id, clock.nowMs())
+    }
+  }
+
+  /** Runs the query when there is memory and a concurrency slot for it, and records how it went. */
+  async #run<T extends FinalResponse>(request: QueryRequest, origin: QueryOrigin | null, signal: Cancellation): Promise<T> {
+    const { clock, workers } = this.#options
+    const receivedMs = clock.monotonicMs()
+    const priority = priorityOf(request, origin)
+    const demand = { priority, signal, timeoutMs: request.timeoutMs, advice: adviceFor(request) }
+    /** When the last attempt began to run; null if none has. */
+    let entered = null as number | null
+    const queued = (): number => entered! - receivedMs
+    const quotas = (request.scope && this.#options.quotasOf?.(request.scope)) ?? []
+    let leaveTenants: (() => void) | null = null
+    this.#active.inc()
+    try {
+      if (quotas.length > 0) {
+        leaveTenants = await this.#tenantSlots[priority === priorities.rule ? 'rules' : 'clients'].enter(quotas, request.timeoutMs, signal)
+        demand.timeoutMs -= clock.monotonicMs() - receivedMs
+      }
+      const response = await workers.queryMemory.run(demand, async (reservation) => {
+        const leftMs = (): number => request.timeoutMs - (clock.monotonicMs() - receivedMs)
+        const leave =
+          this.#slots.tryEnter(request.query, priority) ?? (await this.#slots.wait(request.query, priority, leftMs(), reservation))
+        entered = clock.monotonicMs()
+        const attempt = { ...request, queuedMs: queued(), timeoutMs: request.timeoutMs - queued() }
+        return this.#respond<T>(attempt, leave, reservation, origin?.span ?? null)
+      })
+      const queuedMs = queued()
+      this.#prepared.observe(response.prepareMs)
+      this.#evaluated.observe(response.evalMs)
+      this.#sorted.observe(response.sortMs)
+      this.#samplesTotal.inc(response.samples.total)
+      this.#samplesRead.inc(response.samples.read)
+      if (request.form !== 'cost') this.#cost?.answered(response.samples)
+      if (this.#options.log.isOn) this.#log(request, origin, null, { queuedMs, ...response }, response.samples)
+      if (origin?.span) traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), { queuedMs, ...response })
+      return response
+    } catch (thrown) {
+      if (entered !== null) this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
+      // As in Prometheus, a query that cannot be parsed is neither logged nor counted
+      if (entered !== null && !(thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE')) {
+        const queuedMs = queued()
+        const evalMs = clock.monotonicMs() - entered
+        this.#log(request, origin, messageOf(thrown), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 }, noSamples)
+        if (origin?.span)
+          traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 })
+      }
+      throw thrown
+    } finally {
+      leaveTenants?.()
+      this.#active.inc(-1)
+      if (entered !== null) this.#queued.observe(queued())
+    }
+  }
+
+  /**
+   * Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot and its memory once it
+   * has stopped.
+   */
+  #respond<T extends FinalResponse>(request: QueryRequest, leave: () => void, reservation: Reservation, span: Span | null): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const canceled = (): void => reject(new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
+      // After its deadline, the worker may be busy with other queries, and the caller must not wait for that
+      const timer = this.#options.clock.after(request.timeoutMs, () => {
+        reject(new PromhiveError('QUERY_TIMEOUT', 'query timed out in expression evaluation'))
+        reservation.cancel()
+      })
+      if (reservation.aborted) canceled()
+      else reservation.addEventListener('abort', canceled)
+      const release = reservation.retain()
+      const end = (): void => {
+        timer.cancel()
+        reservation.removeEventListener('abort', canceled)
+        leave()
+        release()
+      }
+      this.#evaluate<T>(request, reservation, span).then(
+        (response) => {
+          if (!reservation.aborted)
+            resolve(request.isStreamed === true && isLarge(response) ? { ...response, hold: reservation.keepForResponse() } : response)
+          else if ('data' in response) releasePages(response.data)
+          end()
+        },
+        (thrown: unknown) => {
+          end()
+          reject(thrown instanceof Error ? thrown : new Error(String(thrown)))
+        },
+      )
+    })
+  }
+
+  #log(
+    { query, startMs, endMs, stepMs }: QueryRequest,
+    origin: QueryOrigin | null,
+    error: string | null,
+    timings: LoggedQuery['timings'],
+    samples: SampleCounts,
+  ): void {
+    const { log } = this.#options
+    if (log.isOn) log.write({ query, startMs, endMs, stepMs, error, timings, samples, origin })
+  }
+
+  /**
+   * A single worker runs the whole query. Of several workers, one coordinates, and all run the leaves, stage by stage. Workers take turns
+   * as coordinators.
+   */
+  async #evaluate<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
+    const { workers, queryable } = this.#options
+    if (workers.count > 1 || !queryable.isLocal()) return this.#inStages<T>(request, signal, span)
+    const isolation = (await this.#options.isolation?.()) ?? []
+    const response = await unlessLosses(workers.request(0, operations.query, { ...request, isolation }, signal))
+    return response === null ? this.#inStages<T>(request, signal, span) : (this.#withStream(response, 0, signal) as T)
+  }
+
+  /** If the worker has written only the first piece of a response, replaces its data by a stream of all pieces. */
+  #withStream<T extends FinalResponse>(response: T, worker: number, reservation: Reservation): T {
+    if (!('isLast' in response) || response.isLast) return response
+    return { ...response, data: [], rest: responseStream(this.#options.workers, worker, response.data, reservation) }
+  }
+
+  async #inStages<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
+    const { workers, queryable } = this.#options
+    const read = new Read(signal, span)
+    const coordinator = this.#turn++ % workers.count
+    const pushdownFromMs = await queryable.pushdownFromMs(request)
+    const isolating = this.#options.isolation?.()
+    let stage = await workers.request(coordinator, operations.queryStart, { ...request, pushdownFromMs }, signal)
+    let id: number | null = null
+    try {
+      while (stage.kind === 'leaves') {
+        id = stage.id
+        const { samplesMax, seriesMax, samplesReadMax, timeoutMs } = request
+        const isolation = (await isolating) ?? []
+        const leaves = { leaves: stage.leaves, isolation, request: { samplesMax, seriesMax, samplesReadMax, timeoutMs } }
+        const { results, overlays, hidden } = await signal.handOver(() => queryable.leaves(leaves, request, read))
+        read.check(request)
+        if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
+        stage = await workers.request(
+          coordinator,
+          operations.queryProvide,
+          { id, results, overlays, hidden },
+          signal,
+          null,
+          columnBuffers([...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]),
+        )
+      }
+      id = null
+      const answer = this.#withStream(stage.answer, coordinator, signal)
+      const { lacks, warnings, infos } = read
+      if (warnings.length + infos.length === 0) return answer as T
+      if (lacks.length > 0) this.#partial?.inc()
+      return {
+        ...answer,
+        warnings: [...answer.warnings, ...warnings],
+        ...('infos' in answer && { infos: [...answer.infos, ...infos] }),
+        ...(lacks.length > 0 && { lacks }),
+      } as T
+    } finally {
+      if (id !== null) await workers.request(coordinator, operations.queryDrop, { id }).catch(() => {})
+    }
+  }
+}
+
+/** Whether a response keeps its memory reserved while it is sent. A smaller one fits into the buffer of a socket. */
+function isLarge(response: FinalResponse): boolean {
+  return 'data' in response && (!response.isLast || response.data.length > 1 || response.data[0]!.length > 64 << 10)
+}
+
+/** Queries of console templates have the form `vector`, like those of rules, but get the priority of the client that requested them. */
+function priorityOf({ form }: QueryRequest, origin: QueryOrigin | null): Priority {
+  return form === 'vector' && !isOfClient(origin) ? priorities.rule : priorities.client
+}
+
+function isOfClient(origin: QueryOrigin | null): boolean {
+  return origin !== null && 'httpRequest' in origin
+}
+
+function adviceFor({ stepMs }: QueryRequest): string {
+  const fewer = 'select fewer series, aggregate them (for example with sum by)'
+  return stepMs === 0 ? `${fewer}, shorten the ranges` : `${fewer}, use a larger step or a shorter range`
+}
+
+/** Adds a span for each part of a query, with Prometheus' names. */
+function traceQuery(span: Span, query: string, startMs: number, endMs: number, timings: LoggedQuery['timings']): void {
+  const { queuedMs, prepareMs, evalMs, sortMs } = timings
+  const whole = span.past('promqlExec', startMs, endMs, { query })
+  let at = startMs
+  const parts = { promqlExecQueue: queuedMs, promqlPrepare: prepareMs, promqlInnerEval: evalMs, promqlSort: sortMs }
+  for (const [name, ms] of Object.entries(parts)) if (ms > 0) whole.past(name, at, (at += ms))
+}
+
+const noSamples: SampleCounts = { total: 0, read: 0, peak: 0, series: 0, perStep: null }
+
+/** Joins columns bit by bit, because staleness markers would not survive in a plain array. */
+function joined(columns: readonly Float64Array[]): Float64Array {
+  const all = new Float64Array(columns.reduce((length, column) => length + column.length, 0))
+  let at = 0
+  for (const column of columns) {
+    all.set(column, at)
+    at += column.length
+  }
+  return all
+}

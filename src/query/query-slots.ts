@@ -1,0 +1,62 @@
+// Limits how many queries run at a time (--query.max-concurrency). Rules wait ahead of clients. They also have a few slots of their own,
+// because queries of clients can keep all others for minutes.
+import type { Cancellation } from '../base/cancel.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { priorities, type Priority } from '../base/query-memory/pool.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { ActiveQueries } from './active-queries.ts'
+
+const ruleSlots = 2
+
+type Waiter = Readonly<{ query: string; priority: Priority; enter: (leave: () => void) => void }>
+
+export class QuerySlots {
+  readonly #active: ActiveQueries
+  readonly #clock: Clock
+  readonly #waiting: Waiter[] = []
+  #freeRuleSlots = ruleSlots
+
+  constructor(active: ActiveQueries, clock: Clock) {
+    this.#active = active
+    this.#clock = clock
+  }
+
+  /** Returns the function that frees the slot, or null if none is free. */
+  tryEnter(query: string, priority: Priority): (() => void) | null {
+    const slot = this.#active.insert(query)
+    if (slot === null && (priority !== priorities.rule || this.#freeRuleSlots === 0)) return null
+    if (slot === null) this.#freeRuleSlots--
+    return () => {
+      if (slot === null) this.#freeRuleSlots++
+      else this.#active.remove(slot)
+      const next = this.#waiting[0]
+      const leave = next === undefined ? null : this.tryEnter(next.query, next.priority)
+      if (leave !== null) next!.enter(leave)
+    }
+  }
+
+  /** Like `tryEnter`, after that has found no slot. */
+  wait(query: string, priority: Priority, timeoutMs: number, signal: Cancellation): Promise<() => void> {
+    return new Promise((resolve, reject) => {
+      const done = (): void => {
+        timer.cancel()
+        signal.removeEventListener('abort', canceled)
+        this.#waiting.splice(this.#waiting.indexOf(waiter), 1)
+      }
+      const fail = (thrown: PromhiveError): void => {
+        done()
+        reject(thrown)
+      }
+      const enter = (leave: () => void): void => {
+        done()
+        resolve(leave)
+      }
+      const canceled = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
+      const timer = this.#clock.after(timeoutMs, () => fail(new PromhiveError('QUERY_TIMEOUT', 'query timed out in query queue')))
+      const waiter: Waiter = { query, priority, enter }
+      this.#waiting.splice(this.#waiting.findLastIndex((other) => other.priority <= priority) + 1, 0, waiter)
+      if (signal.aborted) canceled()
+      else signal.addEventListener('abort', canceled, { once: true })
+    })
+  }
+}

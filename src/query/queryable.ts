@@ -1,0 +1,74 @@
+// The interface through which all samples are read. Each further source of samples wraps the previous ones, so that no reader has to know
+// which sources exist. src/server/prometheus/role-parts.ts composes them:
+//
+//   API, rules, backtests ─▶ remote read ─▶ bucket ─▶ shards of this node, or of the hive
+//
+// Prometheus merges the series of equal sources (a fanout). That would move all samples to one thread, while leaves run next to the data
+// and return only results. So a wrapper either passes its samples down with the leaves, or replaces steps of the results.
+import type { Cancellation } from '../base/cancel.ts'
+import { PromhiveError } from '../base/errors.ts'
+import type { Span } from '../base/span.ts'
+import type { Labels } from '../model/labels.ts'
+import type { Operation, SelectRequest } from '../storage/shared/operations.ts'
+import type { BucketOptions, LeavesRequest, ProvideRequest, QueryRequest } from '../storage/shared/query-protocol.ts'
+
+/** `skipsBucket`: the caller needs only the present series, and must not wait for blocks of many years. */
+export type ListSelection = SelectRequest & Readonly<{ bucket?: BucketOptions; skipsBucket?: boolean }>
+export type LeafResults = Required<Omit<ProvideRequest, 'id'>>
+
+export interface Queryable {
+  /** Whether this node's storage workers have everything, so that a single worker can answer a request alone. */
+  isLocal(): boolean
+  /**
+   * The time from which leaves may take over label functions and joins (a pushdown); Infinity if none may. A pushdown can run a leaf more
+   * than once, which is cheap only in the shards.
+   */
+  pushdownFromMs(query: QueryRequest): Promise<number>
+  /** Runs one stage of a query's leaves. */
+  leaves(stage: LeavesRequest, query: QueryRequest, read: Read): Promise<LeafResults>
+  /** The series that match any of the selectors, in any order and possibly repeated. */
+  series(selection: ListSelection, read: Read): Promise<readonly Labels[]>
+  /** Label names if `name` is null, or else the values of this label, in any order and possibly repeated. */
+  labelTexts(name: string | null, selection: ListSelection, read: Read): Promise<readonly string[]>
+  /** Reads the shards alone, as federation and remote read do in Prometheus. Each series is in one of the responses. */
+  stored<Q extends Readonly<{ startMs: number }>, A>(operation: Operation<Q, A>, request: Q, read: Read): Promise<A[]>
+}
+
+/** One request's passage through the sources. It collects what they have to say about the result. */
+export class Read {
+  readonly signal: Cancellation
+  readonly span: Span | null
+  readonly #lacks = new Set<string>()
+  readonly #warnings = new Set<string>()
+  readonly #infos = new Set<string>()
+
+  constructor(signal: Cancellation, span: Span | null = null) {
+    this.signal = signal
+    this.span = span
+  }
+
+  note({ lacks = [], warnings = [], infos = [] }: Partial<Pick<Read, 'lacks' | 'warnings' | 'infos'>>): void {
+    for (const text of lacks) this.#lacks.add(text)
+    for (const text of warnings) this.#warnings.add(text)
+    for (const text of infos) this.#infos.add(text)
+  }
+
+  /** The warnings about samples that could not be read. */
+  get lacks(): readonly string[] {
+    return [...this.#lacks]
+  }
+
+  /** All warnings, including `lacks`. */
+  get warnings(): readonly string[] {
+    return [...this.#warnings, ...this.#lacks]
+  }
+
+  get infos(): readonly string[] {
+    return [...this.#infos]
+  }
+
+  /** Throws UNAVAILABLE if samples are missing, unless the caller accepts a partial response. */
+  check({ partialResponse = true }: Readonly<{ partialResponse?: boolean }>): void {
+    if (!partialResponse && this.#lacks.size > 0) throw new PromhiveError('UNAVAILABLE', this.lacks.join('; '))
+  }
+}

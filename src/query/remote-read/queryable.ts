@@ -1,0 +1,35 @@
+// Adds the series of the servers in `remote_read` to reads. Like Prometheus, it does not ask them for names and values of labels.
+import { nativeMatchers } from '../../promql/native-as-classic.ts'
+import type { Queryable } from '../queryable.ts'
+import { hintsOf } from './hints.ts'
+import type { RemoteRead } from './reader.ts'
+
+export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn' | 'read'>): Queryable {
+  return {
+    ...inner,
+    isLocal: () => !remote.isOn && inner.isLocal(),
+    pushdownFromMs: async (query) => (remote.isOn ? Infinity : inner.pushdownFromMs(query)),
+    async leaves(stage, query, read) {
+      if (!remote.isOn) return inner.leaves(stage, query, read)
+      const wanted = stage.leaves.map((leaf) => {
+        const { matchers, startMs, endMs, features } = leaf
+        const own = { matchers, startMs, endMs, ...hintsOf(leaf) }
+        // A leaf also gets the native histograms that it shows as classic ones, unless older nodes would return them unconverted
+        const native = features.nativeAsClassic === true && query.plainLeaves !== true ? nativeMatchers(matchers) : null
+        return native === null ? [own] : [own, { matchers: native, startMs, endMs, stepMs: own.stepMs }]
+      })
+      const { series, warnings } = await remote.read(wanted.flat(), read.signal, read.span)
+      read.note({ warnings })
+      let next = 0
+      return inner.leaves({ ...stage, remote: wanted.map((selectors) => selectors.flatMap(() => series[next++]!)) }, query, read)
+    },
+    async series(selection, read) {
+      if (!remote.isOn) return inner.series(selection, read)
+      const { startMs, endMs } = selection
+      const wanted = selection.matchers.map((matchers) => ({ matchers, startMs, endMs, stepMs: 0, func: 'series' }))
+      const [own, { series, warnings }] = await Promise.all([inner.series(selection, read), remote.read(wanted, read.signal)])
+      read.note({ warnings })
+      return [...own, ...series.flat().map(({ labels }) => labels)]
+    },
+  }
+}

@@ -1,0 +1,219 @@
+// Implements `remote_read`. For each leaf of a query (a part that reads samples for one selector), it fetches the matching series from
+// other servers, and the query merges them with local data. If a server fails, its samples are missing and the response has a warning.
+//
+//   leaves of a query ─▶ those that match an endpoint ─▶ POST ─▶ chunks or samples ─▶ columns, by leaf
+import { appendAll } from '../../base/append-all.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { HistogramMetric, MetricsRegistry, Numbers } from '../../base/metrics.ts'
+import type { Span } from '../../base/span.ts'
+import type { RemoteReadOptions } from '../../config/remote-config.ts'
+import { redactUrl } from '../../model/net/url.ts'
+import { labelPairs, withoutLabels, type Labels } from '../../model/labels.ts'
+import { equals } from '../../model/matcher.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Http, HttpClient } from '../../ports/http.ts'
+import { decodeChunk, isChunkEncoding } from '../../tsdb/chunks/decode.ts'
+import { chunkedContentType, decodeFrames, type ChunkedSeries } from '../../../protocols/remote/read-chunks.ts'
+import { decodeReadResponse, encodeReadRequest, type AskedQuery } from '../../../protocols/remote/read-client.ts'
+import type { SeriesColumns } from '../../storage/shared/operations.ts'
+import { reservationOf } from '../../base/query-memory/reservation.ts'
+import { ReservedBody } from '../../ports/reserved-body.ts'
+
+export type RemoteReadDependencies = Readonly<{
+  http: Http
+  clock: Clock
+  metrics: MetricsRegistry
+  logger: Logger
+  userAgent: string
+  /** The time from which this server has all samples itself. */
+  localStartMs: () => Promise<number>
+}>
+
+export type RemoteSeries = Readonly<{ series: readonly (readonly SeriesColumns[])[]; warnings: readonly string[] }>
+
+/** Limit of the size of a response. */
+const responseBytesMax = 1 << 30
+/** Memory for each byte of a response: a sample takes a few bytes there, and 16 in this thread and in the worker. */
+const responseExpansion = 16
+/** How long the result of `localStartMs` is cached. */
+const localStartKeptMs = 60_000
+
+type Endpoint = Readonly<{ options: RemoteReadOptions; name: string; url: string; external: Labels; client: HttpClient }>
+
+export class RemoteRead {
+  readonly #deps: RemoteReadDependencies
+  #endpoints: readonly Endpoint[] = []
+  #localStart: Readonly<{ ms: number; askedMs: number }> | null = null
+  readonly #reads = new Set<Promise<unknown>>()
+  readonly #inFlight: Numbers
+  readonly #total: Numbers
+  readonly #durations: HistogramMetric
+
+  constructor(deps: RemoteReadDependencies) {
+    this.#deps = deps
+    const { metrics } = deps
+    const labels = ['remote_name', 'url']
+    this.#inFlight = metrics.gauge('prometheus_remote_read_client_queries', 'The number of in-flight remote read queries.', labels)
+    this.#total = metrics.counter('prometheus_remote_read_client_queries_total', 'The total number of remote read queries.', [...labels, 'response_type', 'code']) // prettier-ignore
+    this.#durations = metrics.histogram(
+      'prometheus_remote_read_client_request_duration_seconds',
+      'Histogram of the latency for remote read requests.',
+      [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 60],
+      [...labels, 'response_type'],
+    )
+  }
+
+  get isOn(): boolean {
+    return this.#endpoints.length > 0
+  }
+
+  async apply(all: readonly RemoteReadOptions[], externalLabels: Labels): Promise<void> {
+    const before = this.#endpoints
+    this.#endpoints = all.map((options) => {
+      const url = redactUrl(options.url)
+      const external = options.filterExternalLabels ? externalLabels : []
+      return {
+        options,
+        name: options.name || url,
+        url,
+        external,
+        client: this.#deps.http.client(options.http, 'remote_storage_read_client'),
+      }
+    })
+    for (const { name, url } of this.#endpoints) this.#inFlight.labels(name, url).inc(0)
+    const close = (): Promise<unknown> => Promise.allSettled(before.map(({ client }) => client.close()))
+    // Running reads still need the old clients, and a reload must not wait for a slow server
+    if (this.#reads.size > 0) void Promise.allSettled(this.#reads).then(close)
+    else await close()
+  }
+
+  /** Errors become warnings. Throws only if the query's reservation was cancelled, for example to run it again with more memory. */
+  async read(wanted: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<RemoteSeries> {
+    const series = wanted.map((): SeriesColumns[] => [])
+    const warnings: string[] = []
+    const reads = Promise.all(
+      this.#endpoints.map(async (endpoint) => {
+        try {
+          const asked = await this.#askedOf(endpoint, wanted)
+          if (asked.length === 0) return
+          const results = await this.#request(endpoint, asked, signal, within)
+          results.forEach((found, i) => appendAll(series[asked[i]!.index]!, found))
+        } catch (thrown) {
+          if (reservationOf(signal)?.aborted === true) throw thrown
+          const warning = `remote_read: ${messageOf(thrown)}`
+          warnings.push(warning)
+          this.#deps.logger.warn({ remote_name: endpoint.name, url: endpoint.url, err: messageOf(thrown) }, 'a remote read has failed')
+        }
+      }),
+    )
+    this.#reads.add(reads)
+    await reads.finally(() => this.#reads.delete(reads))
+    return { series, warnings }
+  }
+
+  /** The leaves to request from an endpoint: those that have its `required_matchers`, and need samples that this server may lack. */
+  async #askedOf({ options }: Endpoint, wanted: readonly AskedQuery[]): Promise<(AskedQuery & { index: number; added: Set<string> })[]> {
+    const required = Object.entries(options.requiredMatchers)
+    const localStartMs = options.readRecent ? Infinity : await this.#localStartMs()
+    return wanted.flatMap((leaf, index) => {
+      const isMeant = required.every(([name, value]) =>
+        leaf.matchers.some((matcher) => matcher.kind === '=' && matcher.name === name && matcher.value === value),
+      )
+      if (!isMeant || leaf.startMs > localStartMs) return []
+      return [{ ...leaf, endMs: Math.min(leaf.endMs, localStartMs), index, added: new Set<string>() }]
+    })
+  }
+
+  async #localStartMs(): Promise<number> {
+    const nowMs = this.#deps.clock.monotonicMs()
+    if (this.#localStart === null || nowMs - this.#localStart.askedMs > localStartKeptMs) {
+      this.#localStart = { ms: await this.#deps.localStartMs(), askedMs: nowMs }
+    }
+    return this.#localStart.ms
+  }
+
+  async #request(endpoint: Endpoint, asked: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<SeriesColumns[][]> {
+    const { options, name, url, external, client } = endpoint
+    const { clock, userAgent } = this.#deps
+    // Series that were sent to the other server carry the external labels, but local ones do not. So these labels are added to the
+    // matchers, and removed from the results.
+    const added = asked.map(({ matchers }) =>
+      [...labelPairs(external)].filter(([label]) => !matchers.some((matcher) => matcher.name === label)),
+    )
+    const queries = asked.map((query, i) => ({
+      ...query,
+      matchers: [...query.matchers, ...added[i]!.map(([label, value]) => equals(label, value))],
+    }))
+    const headers = {
+      ...options.headers,
+      'content-encoding': 'snappy',
+      'accept-encoding': 'snappy',
+      'content-type': 'application/x-protobuf',
+      'user-agent': userAgent,
+      'x-prometheus-remote-read-version': '0.1.0',
+    }
+    const startedMs = clock.monotonicMs()
+    const inFlight = this.#inFlight.labels(name, url)
+    const reservation = reservationOf(signal)
+    const into = reservation === null ? undefined : new ReservedBody(reservation, responseExpansion)
+    inFlight.inc()
+    try {
+      const response = await client
+        .request({
+          method: 'POST',
+          url: options.url,
+          headers,
+          body: encodeReadRequest(queries),
+          timeoutMs: options.timeoutMs,
+          bodyBytesMax: responseBytesMax,
+          compression: false,
+          signal,
+          within,
+          ...(into !== undefined && { into }),
+        }) // prettier-ignore
+        .catch((thrown: unknown) => {
+          throw new PromhiveError('UNAVAILABLE', `error sending request: ${messageOf(thrown)}`, {}, thrown)
+        })
+      into?.checkComplete()
+      const contentType = response.headers['content-type'] ?? ''
+      const isChunked = contentType.startsWith(chunkedContentType)
+      const kind = isChunked ? 'chunked' : contentType.startsWith('application/x-protobuf') ? 'sampled' : 'unsupported'
+      if (response.status < 200 || response.status > 299) {
+        const text = new TextDecoder().decode(response.body.subarray(0, 1024)).trim()
+        throw new PromhiveError('UNAVAILABLE', `remote server ${url} returned http status ${response.status}: ${text}`)
+      }
+      this.#total.labels(name, url, kind, String(response.status)).inc()
+      this.#durations.labels(name, url, kind).observe((clock.monotonicMs() - startedMs) / 1000)
+      if (kind === 'unsupported') throw new PromhiveError('DECODE', `unsupported content type: ${contentType}`)
+      const results: (readonly SeriesColumns[])[] = isChunked
+        ? decodeFrames(response.body, queries.length, options.chunkedReadLimitBytes).map((found, i) => found.map((one) => columnsOf(one, queries[i]!))) // prettier-ignore
+        : decodeReadResponse(response.body, responseBytesMax)
+      if (results.length !== queries.length) throw new PromhiveError('DECODE', `responses: want ${queries.length}, got ${results.length}`)
+      return results.map((found, i) => {
+        const names = new Set(added[i]!.map(([label]) => label))
+        return found.map((one) => ({ ...one, labels: withoutLabels(one.labels, names) }))
+      })
+    } finally {
+      inFlight.inc(-1)
+    }
+  }
+}
+
+/** Decodes chunks, and leaves out samples outside of the requested time. */
+function columnsOf({ labels, chunks }: ChunkedSeries, { startMs, endMs }: AskedQuery): SeriesColumns {
+  const columns = new SampleColumns()
+  for (const { encoding, bytes } of chunks) {
+    if (!isChunkEncoding(encoding)) throw new PromhiveError('DECODE', `a chunk with encoding ${encoding}, which is not known`)
+    decodeChunk(encoding, bytes, startMs, endMs, columns)
+  }
+  const { length } = columns
+  return {
+    labels,
+    times: columns.times.slice(0, length),
+    values: new Float64Array(columns.bits.slice(0, length * 2).buffer),
+    histograms: columns.histograms,
+  }
+}

@@ -1,0 +1,62 @@
+// Presents series of other servers as a part of a storage worker's data, so that queries merge them with local series.
+import { ByteWriter } from '../../base/bytes.ts'
+import { largest, smallest } from '../../base/extremes.ts'
+import { encodeLabels, placementHash } from '../../model/label-bytes.ts'
+import type { IdList, LabelIds } from '../../model/label-ids.ts'
+import { labelsKey, labelValue, metricNameLabel } from '../../model/labels.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import { mergeInto, type SeriesPart } from '../../tsdb/query/merged-source.ts'
+import type { RemoteColumns } from '../../storage/shared/query-protocol.ts'
+
+const labelBytes = new ByteWriter(1024)
+
+/** @param isMeant whether this worker serves a shard. A series is read by the worker that has its local samples. */
+export function remotePart(all: readonly RemoteColumns[], shardsTotal: number, isMeant: (shard: number) => boolean): SeriesPart {
+  const own = all.filter(({ labels, times }) => {
+    if (times.length === 0) return false
+    labelBytes.length = 0
+    encodeLabels(labels, labelBytes)
+    return isMeant(placementHash(labelBytes) & (shardsTotal - 1))
+  })
+  // Two servers may have the same series
+  const byLabels = new Map<string, RemoteColumns[]>()
+  for (const one of own) {
+    const key = labelsKey(one.labels)
+    const alike = byLabels.get(key)
+    if (alike === undefined) byLabels.set(key, [one])
+    else alike.push(one)
+  }
+  return {
+    isElsewhere: true,
+    minTime: smallest(own.map(({ times }) => times[0]!)),
+    maxTime: largest(own.map(({ times }) => times.at(-1)!)),
+    select(matchers) {
+      // The other server has applied the matchers. But a leaf may select classic series and native histograms, which differ in their names.
+      const ofName = matchers.filter(({ name }) => name === metricNameLabel)
+      const series = [...byLabels.values()].filter(([one]) =>
+        ofName.every((matcher) => matcher.matches(labelValue(one!.labels, metricNameLabel))),
+      )
+      return {
+        length: series.length,
+        labels: (index) => series[index]![0]!.labels,
+        idReader: (ids: LabelIds) => (index: number, into: IdList) => {
+          for (const text of series[index]![0]!.labels) into.push(ids.of(text))
+        },
+        read(index, into) {
+          into.clear()
+          for (const one of series[index]!) mergeInto(into, columnsOf(one))
+        },
+      }
+    },
+  }
+}
+
+function columnsOf({ times, values, histograms, weights = null }: RemoteColumns): SampleColumns {
+  const columns = new SampleColumns(times.length)
+  columns.length = times.length
+  columns.times.set(times)
+  columns.bits.set(new Uint32Array(values.buffer, values.byteOffset, values.length * 2))
+  columns.histograms = histograms === null ? null : [...histograms]
+  columns.weights = weights === null ? null : weights.slice()
+  return columns
+}

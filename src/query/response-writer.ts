@@ -1,0 +1,54 @@
+// Writes the JSON of a query's result in a storage worker, as a whole or in pieces that the main thread fetches (response-stream.ts).
+import type { MemoryAccount } from '../base/query-memory/account.ts'
+import { sharedPageBytes, type SharedPages } from '../base/memory/shared-pages.ts'
+import type { JsonBytes } from '../model/json-bytes.ts'
+import type { Budget, Steps } from '../promql/engine.ts'
+import type { WorkerResponse } from '../storage/worker/state.ts'
+import { WrittenResponse } from '../storage/worker/written-response.ts'
+import type { ResponsePiece } from '../storage/shared/query-protocol.ts'
+
+/** A piece ends after the series that fills this many pages (1.5 MiB). */
+const piecePages = 6
+/** One piece is being written, one is being sent, and one waits to leave the socket's buffer. */
+const streamPages = 3 * (piecePages + 1)
+
+export class ResponseWriter {
+  readonly #written: WrittenResponse
+  readonly #steps: Steps<void>
+  readonly #memory: MemoryAccount
+  readonly #isStreamed: boolean
+  #pieces = 0
+  #pages = 0
+
+  /** @param write must pause when the budget asks for it. @param isStreamed false: the first piece is the whole response. */
+  constructor(pages: SharedPages, budget: Budget, memory: MemoryAccount, isStreamed: boolean, write: (out: JsonBytes) => Steps<void>) {
+    this.#memory = memory
+    this.#isStreamed = isStreamed
+    this.#written = new WrittenResponse(pages, () => {
+      // Once the client has a part of the response, it is too late to wait for memory. The first page is the worker's own
+      if (this.#pieces === 0 && this.#pages > 0) memory.reserve(sharedPageBytes)
+      if (++this.#pages > piecePages && isStreamed) budget.pauseSoon()
+    })
+    this.#steps = write(this.#written.out)
+  }
+
+  *nextPiece(): Steps<WorkerResponse<ResponsePiece>> {
+    while (this.#steps.next().done !== true) {
+      if (!this.#isStreamed || this.#pages <= piecePages) {
+        yield
+        continue
+      }
+      if (this.#pieces++ === 0) this.#memory.reserve(Math.max(0, streamPages - this.#pages) * sharedPageBytes)
+      this.#pages = 1
+      const { data, transfer } = this.#written.takeFullPages()
+      return { body: { data, isLast: false }, transfer }
+    }
+    const { data, transfer } = this.#written.finish()
+    return { body: { data, isLast: true }, transfer }
+  }
+
+  /** Releases the pages that have not been passed on. */
+  drop(): void {
+    this.#written.drop()
+  }
+}

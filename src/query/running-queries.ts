@@ -1,0 +1,62 @@
+// Lists running queries, so that users can see and stop them, and the slowest queries of the last hour.
+import type { Cancel } from '../base/cancel.ts'
+
+export type KnownQuery = Readonly<{
+  id: number
+  query: string
+  startedMs: number
+  tookMs: number
+  /** Address of the client; '' for a query of this server. */
+  client: string
+}>
+
+const slowestMax = 20
+const rememberedMs = 3_600_000
+/** Longer texts are cut, because the list is only for recognizing a query. */
+const textMax = 10_000
+
+export class RunningQueries {
+  readonly #running = new Map<number, Readonly<{ query: string; startedMs: number; client: string; cancel: Cancel }>>()
+  /** Sorted, the slowest first. */
+  #slowest: KnownQuery[] = []
+  #nextId = 1
+
+  enter(query: string, client: string, startedMs: number, cancel: Cancel): number {
+    const id = this.#nextId++
+    this.#running.set(id, { query, startedMs, client, cancel })
+    return id
+  }
+
+  leave(id: number, nowMs: number): void {
+    const { query, startedMs, client } = this.#running.get(id)!
+    this.#running.delete(id)
+    const tookMs = nowMs - startedMs
+    const last = this.#slowest[slowestMax - 1]
+    if (last !== undefined && tookMs <= last.tookMs && !this.#slowest.some((one) => isOld(one, nowMs))) return
+    const known: KnownQuery = { id, query: query.slice(0, textMax), startedMs, tookMs, client }
+    const others = this.#slowest.filter((one) => !isOld(one, nowMs))
+    // A query that is repeated is listed once
+    if (others.some((one) => one.query === known.query && one.tookMs >= tookMs)) return
+    this.#slowest = [...others.filter((one) => one.query !== known.query), known].sort((a, b) => b.tookMs - a.tookMs).slice(0, slowestMax)
+  }
+
+  list(nowMs: number): Readonly<{ running: readonly KnownQuery[]; slowest: readonly KnownQuery[] }> {
+    const running = Array.from(this.#running, ([id, { query, startedMs, client }]) => ({
+      id,
+      query: query.slice(0, textMax),
+      startedMs,
+      tookMs: nowMs - startedMs,
+      client,
+    }))
+    return { running, slowest: this.#slowest.filter((one) => !isOld(one, nowMs)) }
+  }
+
+  /** Stops a query. Returns false if it has already ended. */
+  stop(id: number): boolean {
+    const found = this.#running.get(id)
+    found?.cancel.cancel()
+    return found !== undefined
+  }
+}
+
+const isOld = ({ startedMs, tookMs }: KnownQuery, nowMs: number): boolean => nowMs - startedMs - tookMs > rememberedMs

@@ -1,0 +1,47 @@
+// Reads the shards: those of this node's storage workers, or those of a whole hive.
+import { smallest } from '../base/extremes.ts'
+import { copiedBytes } from '../base/query-memory/estimate.ts'
+import { reservationOf } from '../base/query-memory/reservation.ts'
+import { unpackLabels } from '../model/packed-labels.ts'
+import type { Leaf } from '../promql/engine.ts'
+import { Gaps } from '../storage/shared/gaps.ts'
+import { operations, type Operation, type SeriesHolders } from '../storage/shared/operations.ts'
+import type { QueryRequest } from '../storage/shared/query-protocol.ts'
+import type { Queryable, Read } from './queryable.ts'
+
+export function shardsQueryable({ workers, holders }: Readonly<Record<'workers' | 'holders', SeriesHolders>>): Queryable {
+  const requestAll = async <Q, A>(operation: Operation<Q, A>, request: Q, gaps: Gaps, read: Read): Promise<A[]> => {
+    const responses = await holders.requestAll(operation, request, read.signal, gaps)
+    if (!gaps.isEmpty) read.note({ lacks: gaps.warnings() })
+    return responses
+  }
+  const stored: Queryable['stored'] = (operation, request, read) => requestAll(operation, request, new Gaps(request), read)
+  return {
+    stored,
+    isLocal: () => holders === workers,
+    pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
+    async leaves(stage, query, read) {
+      return { results: await requestAll(operations.runLeaves, stage, gapsOf(stage.leaves, query), read), overlays: [], hidden: [] }
+    },
+    async series(selection, read) {
+      const responses = await stored(operations.series, selection, read)
+      // For the label sets as arrays, and their keys
+      for (const { strings, refs, ends } of responses)
+        reservationOf(read.signal)?.reserve(copiedBytes(strings) + refs.length * 20 + ends.length * 120)
+      return responses.flatMap(unpackLabels)
+    },
+    async labelTexts(name, selection, read) {
+      const responses =
+        name === null ? stored(operations.labelNames, selection, read) : stored(operations.labelValues, { ...selection, name }, read)
+      return (await responses).flat()
+    },
+  }
+}
+
+/** Returns a collector for the data that the leaves cannot read. For a rule, a range is unreadable if any part of it is. */
+export function gapsOf(leaves: readonly Leaf[], { form }: QueryRequest): Gaps {
+  return new Gaps({
+    startMs: smallest(leaves.map(({ startMs }) => startMs)),
+    needsWholeRange: form === 'vector' && leaves.some(({ work, grid }) => work.kind !== 'lookback' || grid.steps > 1),
+  })
+}

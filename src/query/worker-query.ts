@@ -1,0 +1,444 @@
+// Runs queries in a storage worker, from text to JSON. A single worker gets a query as one request. Otherwise one worker coordinates: it
+// plans the query, hands out its leaves (the parts that read samples) stage by stage, and evaluates the rest on their results.
+//
+//   main ─queryStart─▶ coordinator ─leaves─▶ main ─runLeaves─▶ every worker ─results─▶ main ─queryProvide─▶ coordinator ─▶ … ─▶ response
+import { threadCaches } from '../base/memory/thread-caches.ts'
+import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../storage/worker/state.ts'
+import { PromhiveError } from '../base/errors.ts'
+import type { MemoryAccount } from '../base/query-memory/account.ts'
+import { copiedBytes, listBytes } from '../base/query-memory/estimate.ts'
+import type { Histogram } from '../model/histogram.ts'
+import type { Expr } from '../promql/ast.ts'
+import {
+  Budget,
+  Evaluation,
+  LeafSchedule,
+  sampledLeaves,
+  leafSteps,
+  leavesSteps,
+  unpackedBytes,
+  packLeafResult,
+  plan,
+  pushdownSteps,
+  unpackLeafResult,
+  vectorSamplesOf,
+  withoutSteps,
+  type HiddenSteps,
+  type Leaf,
+  type Plan,
+  type QueryResult,
+  type QueryValue,
+  type Steps,
+} from '../promql/engine.ts'
+import { overlaid } from '../promql/leaf/overlay.ts'
+import { notingCoverage } from '../promql/leaf/windows.ts'
+import { parseExpr, printProblem } from '../promql/parse/parse.ts'
+import { queryValueSteps } from '../promql/result-json.ts'
+import { freeVector } from '../promql/vector.ts'
+import type { ReadView } from '../tsdb/head/read-view.ts'
+import { remotePart } from './remote-read/series-part.ts'
+import type { SeriesSource } from '../model/samples.ts'
+import type { SeriesPart } from '../tsdb/query/merged-source.ts'
+import { storedSeries } from '../storage/worker/stored-series.ts'
+import type {
+  CostResponse,
+  FinalResponse,
+  LeafOverlay,
+  LeavesRequest,
+  ProvideRequest,
+  QueryRequest,
+  ResponsePiece,
+  SampleCounts,
+  StageResponse,
+  VectorResponse,
+} from '../storage/shared/query-protocol.ts'
+import { Explanation } from './explanation.ts'
+import { writeCost, writeStats } from './stats-json.ts'
+import { ResponseWriter } from './response-writer.ts'
+import type { SharedPages } from '../base/memory/shared-pages.ts'
+import { compareLabels, withoutLabels, type Labels } from '../model/labels.ts'
+import { withDefaults, withExternalLabels } from '../promql/external-labels.ts'
+import { affecting, refuseLosses } from '../storage/shared/losses.ts'
+
+/** Limit of warnings, and of infos, in a response. */
+const annotationsMax = 10
+
+type Timing = { startedMs: number; preparedMs: number; evaluatedMs: number }
+/** A query that this worker evaluates. It may span several requests: one for each stage, and one for each piece of the response. */
+type Coordinated = {
+  /** The slot of its reservation, which no other running query has. */
+  id: number
+  request: QueryRequest
+  planned: Plan
+  evaluation: Evaluation
+  budget: Budget
+  memory: MemoryAccount
+  pages: SharedPages
+  /** Null unless the query runs in stages and is evaluated. */
+  schedule: LeafSchedule | null
+  /** Null unless the form is `plan`. */
+  explanation: Explanation | null
+  timing: Timing
+  /** The current request. Cancelling it cancels the work. */
+  context: RequestContext
+  /** Steps that are left out of the response, because samples are missing. */
+  hidden: HiddenSteps
+  writer: ResponseWriter | null
+  /** Whether another request for this query will follow. */
+  continues: boolean
+}
+
+export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryMore' | 'queryDrop'
+
+export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
+  const { head, blocks, pages, queryMemory, queried, recent } = state
+  /** Queries that wait for their next request. */
+  const coordinated = new Map<number, Coordinated>()
+  const sourceOf = (view: ReadView, { shards }: RequestContext, more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
+    storedSeries(state, { view, shards, fromMs }, more)
+  return {
+    query(request, context) {
+      const view = head.views.open(recent.capsOf(request.isolation))
+      return closing(view, () => {
+        const query = begin(request, context, view)
+        return serve(query, wholeSteps(query, view))
+      })
+    },
+    queryStart(request, context) {
+      const query = begin(request, context, null)
+      const { planned, evaluation, budget } = query
+      const { form, pushdownFromMs = Infinity } = request
+      if (form !== 'cost') query.schedule = new LeafSchedule(planned, evaluation, budget, { pushdownFromMs })
+      return serve(query, nextSteps(query, form === 'cost' ? sampledLeaves(planned) : []))
+    },
+    *runLeaves({ leaves, request, remote, localFromMs, isolation }, context) {
+      const view = head.views.open(recent.capsOf(isolation))
+      try {
+        const budget = budgetOf(request, context.memory, view, context)
+        const { total, isMeant } = blocks.hashFilter(context.shards)
+        const local = sourceOf(view, context)
+        const packed: ReturnType<typeof packLeafResult>[] = []
+        for (const [i, leaf] of leaves.entries()) {
+          queried.queried(leaf.matchers)
+          const elsewhere = remote?.[i] ?? []
+          const source = elsewhere.length === 0 ? local : sourceOf(view, context, [remotePart(elsewhere, total, isMeant)], localFromMs?.[i])
+          const coverage = leaf.notesCoverage === true ? new Uint8Array(leaf.grid.steps) : null
+          const plain = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
+          const result = yield* pushdownSteps(leaf, plain, budget)
+          packed.push(packLeafResult(coverage === null ? result : { ...result, coverage }))
+          if (budget.takePause()) yield
+        }
+        // Unlike columns, these are copied to the main thread
+        for (const { message } of packed) budget.reserve(copiedBytes(message.labels) + copiedBytes(message.result.raw))
+        return { body: packed.map(({ message }) => message), transfer: packed.flatMap(({ transfer }) => transfer) }
+      } finally {
+        view.close()
+      }
+    },
+    queryProvide({ id, results, overlays = [], hidden = [] }, context) {
+      const query = resume(id, context)
+      query.hidden = [...query.hidden, ...hidden]
+      return serve(query, provideSteps(query, results, overlays))
+    },
+    queryMore({ id }, context) {
+      const query = resume(id, context)
+      return serve(query, pieceSteps(query))
+    },
+    queryDrop({ id }) {
+      const query = coordinated.get(id)
+      coordinated.delete(id)
+      if (query !== undefined) end(query)
+      return { body: null }
+    },
+  }
+
+  function begin(request: QueryRequest, context: RequestContext, view: ReadView | null): Coordinated {
+    const timing = { startedMs: context.monotonicMs(), preparedMs: 0, evaluatedMs: 0 }
+    const planned = planOf(request)
+    timing.preparedMs = context.monotonicMs()
+    const id = context.reservation
+    const memory = queryMemory.open(id)
+    const budget = budgetOf(request, memory, view, context, () => query.context)
+    const evaluation = new Evaluation(planned, budget)
+    const explanation = request.form === 'plan' ? new Explanation(planned, request.query) : null
+    const query: Coordinated = { id, request, planned, evaluation, budget, memory, pages, schedule: null, explanation, timing, context, hidden: [], writer: null, continues: false } // prettier-ignore
+    return query
+  }
+
+  function resume(id: number, context: RequestContext): Coordinated {
+    const query = coordinated.get(id)
+    if (query === undefined) throw new PromhiveError('UNAVAILABLE', 'cannot continue the query: its storage worker has been restarted')
+    coordinated.delete(id)
+    query.context = context
+    query.continues = false
+    return query
+  }
+
+  /** Runs one request of a query. Afterwards the query waits for its next request, or has ended. */
+  function* serve<T>(query: Coordinated, steps: Steps<T>): Steps<T> {
+    try {
+      return yield* steps
+    } finally {
+      if (query.continues) coordinated.set(query.id, query)
+      else end(query)
+    }
+  }
+
+  function end({ writer, memory }: Coordinated): void {
+    writer?.drop()
+    memory.close()
+  }
+
+  /** Evaluates a query whose series are all in this worker. */
+  function* wholeSteps(query: Coordinated, view: ReadView): Steps<WorkerResponse<FinalResponse>> {
+    const { request, planned, evaluation, budget, timing, context } = query
+    const source = sourceOf(view, context)
+    for (const { leaf } of planned.leaves) queried.queried(leaf.matchers)
+    if (request.form === 'cost') {
+      for (const [i, leaf] of sampledLeaves(planned).entries()) evaluation.count(i, [yield* leafSteps(leaf, source, budget)])
+      return { body: costResponse(request, evaluation, timing, context) }
+    }
+    // A query with losses is repeated in stages, which add the warnings.
+    const demandAll = (): void =>
+      refuseLosses(
+        affecting(
+          state.manifests.losses,
+          planned.leaves.map(({ leaf }) => leaf),
+        ),
+      )
+    demandAll()
+    yield* leavesSteps(planned, evaluation, source, budget)
+    demandAll()
+    view.close()
+    return yield* responseSteps(query)
+  }
+}
+
+function* provideSteps(
+  query: Coordinated,
+  results: ProvideRequest['results'],
+  overlays: LeafOverlay[],
+): Steps<WorkerResponse<StageResponse>> {
+  yield* mergeSteps(query, results, overlays)
+  // The request would keep the results alive until it ends, although they have been merged
+  results.length = overlays.length = 0
+  query.evaluation.settleMemory()
+  return yield* nextSteps(query, [])
+}
+
+function* mergeSteps(query: Coordinated, results: ProvideRequest['results'], overlays: LeafOverlay[]): Steps<void> {
+  const { schedule, explanation, evaluation, budget } = query
+  for (const packed of [...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]) budget.reserve(unpackedBytes(packed))
+  explanation?.noteStage(results.length)
+  for (const i of (schedule?.stage ?? query.planned.leaves).keys()) {
+    budget.poll()
+    if (budget.takePause()) yield
+    const packed = results.map((of) => of[i]!)
+    const overlay = overlays[i]
+    explanation?.noteRun(schedule!.stage[i]!, packed.length, [...packed, ...(overlay?.results ?? [])])
+    const local = packed.map(unpackLeafResult)
+    const ofLeaf = overlay === undefined ? local : overlaid(local, overlay.steps, overlay.results.map(unpackLeafResult))
+    if (schedule === null) evaluation.count(i, ofLeaf)
+    else schedule.provide(i, ofLeaf)
+  }
+}
+
+/** Returns the leaves of the next stage, or the response. @param sampled for an estimate, the leaves that have yet to run. */
+function* nextSteps(query: Coordinated, sampled: readonly Leaf[]): Steps<WorkerResponse<StageResponse>> {
+  const { id, request, schedule, evaluation, timing, context } = query
+  const leaves = schedule === null ? sampled : yield* schedule.nextSteps()
+  if (leaves.length > 0) {
+    query.continues = true
+    return { body: { kind: 'leaves', id, leaves } }
+  }
+  if (schedule === null) return { body: { kind: 'answer', answer: costResponse(request, evaluation, timing, context) } }
+  const response = yield* responseSteps(query)
+  return { ...response, body: { kind: 'answer', answer: response.body } }
+}
+
+function* closing<T>(view: ReadView, steps: () => Steps<T>): Steps<T> {
+  try {
+    return yield* steps()
+  } finally {
+    view.close()
+  }
+}
+
+/**
+ * @param view the query's view of the data; null if the query reads none.
+ * @param currentRequest returns the current request of a query that spans several.
+ */
+function budgetOf(
+  { samplesMax, seriesMax, samplesReadMax, timeoutMs }: LeavesRequest['request'],
+  memory: MemoryAccount,
+  view: ReadView | null,
+  context: RequestContext,
+  currentRequest = (): RequestContext => context,
+): Budget {
+  const { monotonicMs } = context
+  const freeze = (): void => view?.freeze()
+  return new Budget({
+    samplesMax,
+    seriesMax,
+    samplesReadMax,
+    memory,
+    deadlineMs: monotonicMs() + timeoutMs,
+    nowMs: monotonicMs,
+    isCanceled: () => currentRequest().cancelled(),
+    pause: () => currentRequest().pause(freeze),
+  })
+}
+
+function costResponse(request: QueryRequest, evaluation: Evaluation, timing: Timing, context: RequestContext): CostResponse {
+  const { cost } = evaluation
+  const samples = { total: 0, read: cost.samplesRead, peak: 0, series: cost.seriesTouched, perStep: null }
+  const warnings = /\binfo\s*\(/.test(request.query)
+    ? ['query cost estimate is incomplete: info() selects additional series at runtime']
+    : []
+  return {
+    cost,
+    warnings,
+    prepareMs: timing.preparedMs - timing.startedMs,
+    evalMs: context.monotonicMs() - timing.preparedMs,
+    sortMs: 0,
+    samples,
+  }
+}
+
+/** Caches syntax trees, because dashboards and rules repeat the same queries. */
+const trees = new Map<string, Expr>()
+const treeBytesPerCharacter = 30
+
+function planOf(request: QueryRequest): Plan {
+  const { query, promql, external } = request
+  const key = `${Number(promql.experimentalFunctions)}${Number(promql.binopFillModifiers)}${query}`
+  let expr = trees.get(key)
+  if (expr === undefined) {
+    const parsed = parseExpr(query, promql)
+    if (parsed.expr === null || parsed.problems.length > 0)
+      throw new PromhiveError('PROMQL_PARSE', printProblem(query, parsed.problems[0]!))
+    expr = threadCaches.compiled.keep(trees, key, parsed.expr, query.length * treeBytesPerCharacter)
+  }
+  if (external !== undefined) expr = withExternalLabels(expr, external.labels, new Set(external.hidden))
+  return plan(expr, {
+    startMs: request.startMs,
+    endMs: request.endMs,
+    stepMs: request.stepMs,
+    lookbackMs: request.lookbackMs,
+    defaultSubqueryStepMs: request.defaultSubqueryStepMs,
+    plainLeaves: request.plainLeaves === true,
+    features: promql,
+    scope: request.scope,
+  })
+}
+
+/** Evaluates the rest of a query whose leaves have been provided, and returns its response or the first piece of it. */
+function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>> {
+  const { request, timing, memory, pages, context } = query
+  const whole = yield* query.evaluation.resultSteps()
+  const result = { ...whole, value: withoutSteps(labelledSamples(whole.value, query), query.hidden) }
+  timing.evaluatedMs = context.monotonicMs()
+  const { warnings, infos } = result.annotations.print(request.query, annotationsMax)
+  const prepareMs = timing.preparedMs - timing.startedMs
+  const evalMs = timing.evaluatedMs - timing.preparedMs
+  if (query.explanation !== null) {
+    const plan = JSON.stringify(query.explanation.result(query.schedule?.tasks ?? []))
+    return { body: { plan, warnings, prepareMs, evalMs, sortMs: 0, samples: sampleCounts(request, result) } }
+  }
+  if (request.form === 'vector') {
+    const { value } = result
+    if (value.kind !== 'vector' && value.kind !== 'scalar')
+      throw new PromhiveError('PROMQL_EXECUTION', 'rule result is not a vector or scalar')
+    // Reserves memory for the samples as objects, and for the copy of the labels that the rule gets
+    if (value.kind === 'vector') memory.reserve(value.vector.length * 100 + copiedBytes(value.vector.labels))
+    const samples = vectorSamplesOf(value)
+    const histograms = samples.map(({ histogram }) => histogram)
+    const body: VectorResponse = {
+      labels: samples.map(({ labels }) => labels),
+      values: Float64Array.from(samples, ({ value: number }) => number),
+      histograms: histograms.some((histogram: Histogram | null) => histogram !== null) ? histograms : null,
+      warnings: [...warnings, ...infos],
+      prepareMs,
+      evalMs,
+      sortMs: 0,
+      samples: sampleCounts(request, result),
+    }
+    return { body }
+  }
+  const { value, truncated } = limited(result.value, request.limit)
+  const samples = sampleCounts(request, result)
+  const isStreamed = request.isStreamed === true
+  // A stream lasts as long as its client needs, and cannot be refused halfway
+  const unlimited = { ...request, samplesMax: Infinity, timeoutMs: Infinity }
+  const budget = isStreamed ? budgetOf(unlimited, memory, null, context, () => query.context) : query.budget
+  const sortMs = (): number => context.monotonicMs() - timing.evaluatedMs
+  query.writer = new ResponseWriter(pages, budget, memory, isStreamed, function* (out) {
+    yield* queryValueSteps(value, out, budget, request.form === 'columns')
+    // A large result has outlived the collections of young objects by now, and would stay until the next full collection
+    if (value.kind === 'matrix') freeVector(value.vector)
+    if (request.stats === 'none' && request.estimate === null) return
+    // Removes the closing brace, to append members to the object
+    out.unwriteByte()
+    const timings = { queuedMs: request.queuedMs, prepareMs, evalMs, sortMs: sortMs() }
+    if (request.stats !== 'none') writeStats(out, result.stats, timings, request)
+    if (request.estimate !== null) writeCost(out, request.estimate, result.stats)
+    out.byte(125)
+  })
+  if (isStreamed) query.budget.answerBytes(labelTextBytes(value))
+  const piece = yield* pieceSteps(query)
+  return { ...piece, body: { ...piece.body, truncated, warnings, infos, prepareMs, evalMs, sortMs: sortMs(), samples } }
+}
+
+/** Adds the external labels to the result of a bare range selector, which no function can do. */
+function labelledSamples(value: QueryValue, { request: { external }, planned }: Coordinated): QueryValue {
+  if (external === undefined || value.kind !== 'samples' || planned.leaves[0]?.leaf.work.kind !== 'raw') return value
+  const shown = withoutLabels(external.labels, new Set(external.hidden))
+  const series = value.series.map((one) => ({ ...one, labels: withDefaults(one.labels, shown) }))
+  return { ...value, series: series.sort((a, b) => compareLabels(a.labels, b.labels)) }
+}
+
+function* pieceSteps(query: Coordinated): Steps<WorkerResponse<ResponsePiece>> {
+  const piece = yield* query.writer!.nextPiece()
+  query.continues = !piece.body.isLast
+  return piece
+}
+
+/** About how long the labels of a result are as text. Only they can make a response larger than --query.max-samples allows. */
+function labelTextBytes(value: QueryValue): number {
+  const lengthOf = (labels: Labels): number => labels.reduce((sum, text) => sum + text.length, 0)
+  if (value.kind === 'samples') return listBytes(value.series, ({ labels }) => lengthOf(labels))
+  if (value.kind !== 'vector' && value.kind !== 'matrix') return 0
+  const { labels, length } = value.vector
+  return (listBytes(labels, lengthOf) * (value.kind === 'matrix' ? value.order.length : length)) / Math.max(1, labels.length)
+}
+
+function sampleCounts({ stats: requested, promql }: QueryRequest, { stats }: QueryResult): SampleCounts {
+  const perStep = requested === 'all' && promql.perStepStats
+  return {
+    total: stats.totalQueryableSamples,
+    read: stats.samplesRead,
+    peak: stats.peakSamples,
+    series: stats.seriesTouched,
+    perStep: perStep ? { total: stats.totalQueryableSamplesPerStep, read: stats.samplesReadPerStep } : null,
+  }
+}
+
+/** Limits a result to `limit` series. */
+function limited(value: QueryValue, limit: number): { value: QueryValue; truncated: boolean } {
+  if (limit <= 0) return { value, truncated: false }
+  switch (value.kind) {
+    case 'vector':
+      if (value.vector.length <= limit) break
+      return { value: { ...value, vector: { ...value.vector, length: limit } }, truncated: true }
+    case 'matrix':
+      if (value.order.length <= limit) break
+      return { value: { ...value, order: value.order.subarray(0, limit) }, truncated: true }
+    case 'samples':
+      if (value.series.length <= limit) break
+      return { value: { ...value, series: value.series.slice(0, limit) }, truncated: true }
+    case 'scalar':
+    case 'string':
+      break
+  }
+  return { value, truncated: false }
+}

@@ -1,0 +1,79 @@
+// `convert_nhcb_to_classic`: sends native histograms with custom buckets as classic series (…_bucket, …_count, …_sum), which other systems
+// support. Source: prometheus storage/remote convertAndEnqueueNHCB, model/histogram ConvertNHCBToClassic.
+import type { WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
+import type { Histogram } from '../model/histogram.ts'
+import { cumulativeCounts } from '../model/histogram-classic.ts'
+import { labelValue, withLabel, type Labels } from '../model/labels.ts'
+import { openMetricsFloat } from '../model/number-text.ts'
+import { staleNaN } from '../model/staleness.ts'
+
+/** Sends the current value of a series with these labels. */
+export type SendFloat = (labels: Labels, value: number) => void
+
+const floatValue = new Float64Array(1)
+const floatBits = new Uint32Array(floatValue.buffer)
+
+/** Returns a function that adds floats to a request. `former` encodes their labels each time. */
+export function floatSender(former: WriteRequestBuilder, request: WriteRequestBuilder, timeMs: number, startTimeMs = 0): SendFloat {
+  return (labels, value) => {
+    const bytes = former.form(labels)
+    floatValue[0] = value
+    request.startTimeMs = startTimeMs
+    const form = { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start: 0, end: bytes.length }
+    request.sample(form, timeMs, floatBits[0]!, floatBits[1]!)
+  }
+}
+
+export class ClassicSeries {
+  /** The upper bounds in the last sent histogram of each series. */
+  readonly #bounds = new Map<number, readonly string[]>()
+
+  has(series: number): boolean {
+    return this.#bounds.has(series)
+  }
+
+  forget(series: number): void {
+    this.#bounds.delete(series)
+  }
+
+  /** Sends a histogram as classic series. Series of buckets that it no longer has become stale. */
+  send(series: number, labels: Labels, histogram: Histogram, send: SendFloat): void {
+    const name = labelValue(labels, '__name__')
+    const bounds = boundsOf(histogram)
+    const before = this.#bounds.get(series) ?? []
+    if (before.some((bound, i) => bound !== bounds[i])) {
+      for (const bound of before) if (!bounds.includes(bound)) send(bucketLabels(labels, name, bound), staleNaN)
+    }
+    this.#bounds.set(series, bounds)
+    sendAsClassic(labels, histogram, send, bounds)
+  }
+
+  /**
+   * Marks all classic series of a histogram as stale, because the histogram is stale or was replaced by a float.
+   * @param isLate newer histograms were sent already, so the series continues.
+   */
+  end(series: number, labels: Labels, send: SendFloat, isLate = false): void {
+    const name = labelValue(labels, '__name__')
+    for (const bound of [...(this.#bounds.get(series) ?? []), '+Inf']) send(bucketLabels(labels, name, bound), staleNaN)
+    for (const suffix of ['_count', '_sum']) send(withLabel(labels, '__name__', name + suffix), staleNaN)
+    if (!isLate) this.#bounds.delete(series)
+  }
+}
+
+/** Sends a histogram as classic series, regardless of the histograms before it. */
+export function sendAsClassic(labels: Labels, histogram: Histogram, send: SendFloat, bounds = boundsOf(histogram)): void {
+  const name = labelValue(labels, '__name__')
+  const counts = cumulativeCounts(histogram, bounds.length + 1)
+  bounds.forEach((bound, i) => send(bucketLabels(labels, name, bound), counts[i]!))
+  send(bucketLabels(labels, name, '+Inf'), counts[bounds.length]!)
+  send(withLabel(labels, '__name__', `${name}_count`), histogram.count)
+  send(withLabel(labels, '__name__', `${name}_sum`), histogram.sum)
+}
+
+function boundsOf({ customBounds }: Histogram): string[] {
+  return Array.from(customBounds ?? [], openMetricsFloat)
+}
+
+function bucketLabels(labels: Labels, name: string, bound: string): Labels {
+  return withLabel(withLabel(labels, '__name__', `${name}_bucket`), 'le', bound)
+}

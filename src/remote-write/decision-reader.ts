@@ -1,0 +1,39 @@
+// Fetches the storage's decisions (../storage/shared/decisions.ts) on the records of one log shard, many with each request.
+import { PromhiveError } from '../base/errors.ts'
+import { decodeDecisions, type DecisionRange } from '../storage/shared/decisions.ts'
+
+/** Returns the decisions from a record on; null if the shard has not applied that record yet. */
+export type ReadDecisions = (shard: number, from: number) => Promise<DecisionRange | null>
+
+/** A decision for each entry of a record; null if all were stored in order. For `unknown`, see unknown-decisions.ts. */
+export type Decisions = Uint8Array | null | 'unknown'
+
+export class DecisionReader {
+  readonly #read: ReadDecisions
+  readonly #shard: number
+  #range: DecisionRange = { until: 0, records: null }
+  #next = 0
+
+  constructor(read: ReadDecisions, shard: number) {
+    this.#read = read
+    this.#shard = shard
+  }
+
+  /** Offsets must not decrease. `pending`: the storage has yet to decide, or its worker is restarting. */
+  async of(offset: number): Promise<Decisions | 'pending'> {
+    if (offset > this.#range.until) {
+      const range = await this.#read(this.#shard, offset).catch((thrown: unknown) => {
+        if (thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE') return null
+        throw thrown
+      })
+      if (range === null) return 'pending'
+      this.#range = range
+      this.#next = 0
+    }
+    const { records } = this.#range
+    if (records === null) return 'unknown'
+    while ((records[this.#next]?.[0] ?? Infinity) < offset) this.#next++
+    const found = records[this.#next]
+    return found?.[0] === offset ? decodeDecisions(found[1]) : null
+  }
+}

@@ -1,0 +1,35 @@
+// What the manager (manager.ts) passes to an endpoint (endpoint.ts).
+import type { Logger } from '../base/logger.ts'
+import type { RemoteWriteOptions } from '../config/remote-config.ts'
+import type { Labels } from '../model/labels.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { HttpClient } from '../ports/http.ts'
+import type { Base } from '../storage/shared/announced.ts'
+import type { ReadDecisions } from './decision-reader.ts'
+import type { SendableLog } from './log-merge.ts'
+import type { EndpointMetrics } from './metrics.ts'
+import type { EndpointPositions } from './positions.ts'
+import type { SeriesMetadata } from './series-metadata.ts'
+
+export type EndpointDependencies = Readonly<{
+  options: RemoteWriteOptions
+  /** Adds external labels, then applies `write_relabel_configs`. Null if the series must not be sent. */
+  relabel: (labels: Labels) => Labels | null
+  log: SendableLog
+  decisions: ReadDecisions
+  shards: number
+  /** For each log shard, a checkpoint of its series refs (announced.ts) that precedes all of `positions`. */
+  bases: readonly Base[]
+  positions: EndpointPositions
+  client: HttpClient
+  clock: Clock
+  logger: Logger
+  metrics: EndpointMetrics
+  userAgent: string
+  /** The metadata that version 2 sends with a series, by metric name; undefined for none. */
+  metadata?: Pick<SeriesMetadata, 'of' | 'since' | 'mayLack'> | undefined
+  /** Whether labels contain the type and unit of series. */
+  typeAndUnitLabels?: boolean
+  /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */
+  onSend: () => void | Promise<boolean>
+}>

@@ -1,0 +1,413 @@
+// Runs an endpoint (endpoint.ts) for each entry of `remote_write`, stores their progress, and retains the part of the log that they still
+// need, up to limits of size and age. Records refer to series by number, so reading must start at a base: a checkpoint of these refs
+// (announced.ts). An endpoint starts at the last base before its position. New bases are added from time to time, and obsolete ones are
+// removed together with the log before them.
+//
+//   bases of a shard   ──●────────────●────────────●──▶ log
+//                        └ kept from here    position ┘
+import { smallest } from '../base/extremes.ts'
+import { Serial } from '../base/serial.ts'
+import { crc32c } from '../base/crc32c.ts'
+import { utf8Bytes } from '../base/bytes.ts'
+import { messageOf } from '../base/errors.ts'
+import { sameValue } from '../base/secret.ts'
+import type { Logger } from '../base/logger.ts'
+import type { MetricsRegistry } from '../base/metrics.ts'
+import type { RemoteWriteOptions } from '../config/remote-config.ts'
+import { redactUrl } from '../model/net/url.ts'
+import type { Labels } from '../model/labels.ts'
+import type { Clock, Timer } from '../ports/clock.ts'
+import type { Disk } from '../ports/disk.ts'
+import type { Http, HttpClient } from '../ports/http.ts'
+import type { LoginPorts } from '../cloud/login-ports.ts'
+import { compileRelabel } from '../relabel/relabel.ts'
+import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
+import type { Base } from '../storage/shared/announced.ts'
+import type { ReadDecisions } from './decision-reader.ts'
+import { Endpoint } from './endpoint.ts'
+import type { SendableLog } from './log-merge.ts'
+import { MetadataSender } from './metadata.ts'
+import { SeriesMetadata } from './series-metadata.ts'
+import { EndpointMetrics, RemoteWriteMetrics } from './metrics.ts'
+import type { EndpointPositions } from './positions.ts'
+import { PositionsFile, type PositionStore } from './positions-file.ts'
+import { withExternalLabels } from './external-labels.ts'
+import { sendingClient } from './signed-client.ts'
+
+/** A log that keeps all records that its readers need. */
+export interface RetainedLog extends SendableLog {
+  /** The last offset of each shard at startup. Refs announced up to there are no longer valid. Infinity if the log is shared. */
+  readonly endsAtOpen: readonly number[]
+  readonly bytes: number
+  /** Whether the log accepts no further records, because it keeps too many. */
+  readonly isFull?: boolean
+  readonly segment: number
+  /** Where endpoints of the first configuration begin if they have no stored progress. All others begin at the next record. */
+  readonly beginNew?: number | undefined
+  /** The first record that still exists. */
+  first(shard: number): number
+  keepFrom(shard: number, offset: number): Promise<void>
+}
+
+export type RemoteWriteDependencies = Readonly<{
+  log: RetainedLog
+  /** Returns a new base of a shard: the refs that are valid after its last applied record. */
+  announced: (shard: number) => Promise<Base>
+  decisions: ReadDecisions
+  /** The metadata of all scraped metrics, with one entry for each. */
+  metadata: () => Promise<readonly SentMetadata[]>
+  dataDirectory: string
+  /** Default: files in the data directory. */
+  positions?: PositionStore
+  disk: Disk
+  clock: Clock
+  http: Http
+  metrics: MetricsRegistry | RemoteWriteMetrics
+  logger: Logger
+  userAgent: string
+  /** --enable-feature=type-and-unit-labels: version 2 takes type and unit from the labels. */
+  typeAndUnitLabels?: boolean
+  /** The environment variables that may contain credentials for clouds. */
+  environment?: LoginPorts['environment']
+  keys: LoginPorts['keys']
+  flushDeadlineMs: number
+  bounds?: KeepingBounds
+  /** Replaces the maximum age in `bounds`. */
+  ageMsMax?: number
+}>
+
+/**
+ * Limits of the log that is retained for endpoints with a backlog. A new base is taken when the log has grown by `newBaseBytes`, or after
+ * `newBaseAgeMs` if that is set. Without a backlog, the log is released up to the newest base.
+ */
+export type KeepingBounds = Readonly<{ bytesMax: number; ageMsMax: number; newBaseBytes: number; newBaseAgeMs?: number }>
+export const defaultBounds: KeepingBounds = { bytesMax: 8 * 2 ** 30, ageMsMax: 48 * 3_600_000, newBaseBytes: 256 << 20 }
+
+const saveEveryMs = 5_000
+/** If the log is full, samples older than this are dropped, because new samples are more important. */
+const fullAgeMsMax = 60_000
+
+type Identity = readonly [RemoteWriteOptions, Labels]
+
+type Running = { readonly key: string; readonly identity: Identity; endpoint: Endpoint; readonly start: (positions: EndpointPositions) => Endpoint; readonly client: HttpClient; readonly metadata: MetadataSender | null; readonly metrics: EndpointMetrics } // prettier-ignore
+/** `unwritten` is set if the base could not be written to disk. */
+type KnownBase = Readonly<{ offset: number; takenMs: number; unwritten?: Base }>
+
+export class RemoteWrite {
+  readonly #deps: RemoteWriteDependencies
+  readonly #bounds: KeepingBounds
+  readonly #file: PositionStore
+  readonly #shards: number
+  readonly #metrics: RemoteWriteMetrics
+  /** The bases of each shard, in ascending order. Empty while there are no endpoints. */
+  #bases: KnownBase[][] = []
+  #running: Running[] = []
+  /** The stored progress of endpoints from before the restart. */
+  #known: Map<string, EndpointPositions> | null = null
+  /** The progress on disk, which determines how much of the log is kept. */
+  #saved: ReadonlyMap<string, EndpointPositions> = new Map()
+  /** The size of the log when the newest bases were added. */
+  #bytesAtBase = 0
+  #timer: Timer | null = null
+  /** Runs one change at a time. */
+  readonly #changes = new Serial()
+
+  constructor(deps: RemoteWriteDependencies) {
+    this.#deps = deps
+    const bounds = deps.bounds ?? defaultBounds
+    this.#bounds = { ...bounds, ageMsMax: deps.ageMsMax ?? bounds.ageMsMax }
+    this.#shards = deps.log.endsAtOpen.length
+    this.#file = deps.positions ?? new PositionsFile(deps.disk, deps.dataDirectory, deps.logger)
+    this.#metrics = deps.metrics instanceof RemoteWriteMetrics ? deps.metrics : new RemoteWriteMetrics(deps.metrics)
+  }
+
+  /** Replaces the endpoints. Unchanged ones keep running; changed ones continue from the old one's positions. */
+  apply(options: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
+    return this.#changes.run(() => this.#apply(options, externalLabels))
+  }
+
+  async #apply(all: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
+    const wanted = all.map((options, i) => {
+      // Several unnamed entries may have the same URL, but each needs its own key.
+      const url = redactUrl(options.url)
+      const key = options.name || (all.findIndex((other) => other.name === '' && redactUrl(other.url) === url) === i ? url : `${url} ${i}`)
+      return { key, url, identity: [options, externalLabels] as const }
+    })
+    // Clients are created first, so that invalid credentials reject the configuration before anything changes.
+    const clients = this.#clientsFor(wanted)
+    const { log } = this.#deps
+    const beginNew = this.#known === null ? log.beginNew : undefined
+    const known = (this.#known ??= this.#file.read(this.#shards))
+    const same = (running: Running): boolean =>
+      wanted.some(({ key, identity }) => key === running.key && sameValue(identity, running.identity))
+    const ending = this.#running.filter((running) => !same(running))
+    this.#running = this.#running.filter(same)
+    await Promise.all(
+      ending.map(async (running) => {
+        await Promise.all([running.endpoint.stop(this.#deps.flushDeadlineMs), running.metadata?.stop()])
+        known.set(running.key, running.endpoint.positions())
+        running.metrics.remove()
+        await running.client.close()
+      }),
+    )
+    if (wanted.length === 0) return this.#forgetAll()
+    if (this.#bases.length === 0) await this.#openBases()
+    for (const { key, url, identity } of wanted) {
+      if (this.#running.some((running) => running.key === key)) continue
+      const now = Float64Array.from({ length: this.#shards * 2 }, (_, i) => (i % 2 === 0 ? (beginNew ?? log.end(i / 2) + 1) : 0))
+      // The key of an unnamed entry changes if it shares its URL with another one and has moved in the list.
+      const former = ending.find((running) => sameValue(identity[0], running.identity[0]))
+      // Up to 0.3, the stored key kept the password if the user's name had an @.
+      const positions = known.get(former?.key ?? key) ??
+        [...known].find(([stored]) => redactUrl(stored) === key)?.[1] ?? { done: [now], sending: [now] }
+      this.#running.push(this.#start(key, url, identity, positions, clients.get(key)!))
+    }
+    for (const key of known.keys()) if (!wanted.some((one) => one.key === key)) this.#file.forget(key)
+    known.clear()
+    await this.#saveAndKeep()
+    this.#schedule()
+  }
+
+  /** Creates clients for all endpoints that do not run yet, by key. */
+  #clientsFor(wanted: readonly Readonly<{ key: string; identity: Identity }>[]): ReadonlyMap<string, HttpClient> {
+    const { http, disk, clock, environment = {}, keys, userAgent } = this.#deps
+    const clients = new Map<string, HttpClient>()
+    try {
+      for (const { key, identity } of wanted) {
+        if (this.#running.some((running) => running.key === key && sameValue(identity, running.identity))) continue
+        clients.set(key, sendingClient(identity[0], http, { disk, clock, environment, keys }, userAgent))
+      }
+      return clients
+    } catch (thrown) {
+      for (const client of clients.values()) void client.close()
+      throw thrown
+    }
+  }
+
+  async #forgetAll(): Promise<void> {
+    this.#timer?.cancel()
+    this.#timer = null
+    this.#bases = []
+    this.#known = new Map()
+    this.#file.clear()
+    for (let shard = 0; shard < this.#shards; shard++) await this.#deps.log.keepFrom(shard, Infinity)
+  }
+
+  /** Loads the bases on disk, and adds an empty one where the log ended at startup, because a restart invalidates all refs. */
+  async #openBases(): Promise<void> {
+    const { log, clock } = this.#deps
+    for (let shard = 0; shard < this.#shards; shard++) {
+      const end = log.endsAtOpen[shard]!
+      // This prevents records from being deleted while the bases are loaded.
+      await log.keepFrom(shard, log.first(shard))
+      const found = this.#file.bases(shard)
+      for (const offset of found) if (offset + 1 < log.first(shard) || offset > end) this.#file.removeBase(shard, offset)
+      const usable = found.filter((offset) => offset + 1 >= log.first(shard) && offset < end)
+      const bases = usable.map((offset) => ({ offset, takenMs: this.#file.baseTakenMs(shard, offset) }))
+      this.#bases.push(bases)
+      if (end < Infinity && log.first(shard) <= end + 1) await this.#addBase(shard, { offset: end, publishers: [] }, clock.nowMs())
+      else if (end < Infinity || bases.length === 0) await this.#takeBase(shard)
+    }
+    this.#bytesAtBase = log.bytes
+  }
+
+  async #takeBase(shard: number): Promise<void> {
+    const base = await this.#deps.announced(shard)
+    // From now on, the log is retained from this base, even if a snapshot of the head no longer needs it.
+    if (this.#bases[shard]!.length === 0) await this.#deps.log.keepFrom(shard, base.offset + 1)
+    if (this.#bases[shard]!.at(-1)?.offset === base.offset) return
+    const takenMs = this.#deps.clock.nowMs()
+    await this.#addBase(shard, base, takenMs)
+  }
+
+  #shown(shard: number): number {
+    return this.#deps.log.shardShown ?? shard
+  }
+
+  async #addBase(shard: number, base: Base, takenMs: number): Promise<void> {
+    const known = { offset: base.offset, takenMs }
+    try {
+      await this.#file.writeBase(shard, base, takenMs)
+      this.#bases[shard]!.push(known)
+    } catch (thrown) {
+      this.#deps.logger.error({ shard: this.#shown(shard), err: messageOf(thrown) }, 'cannot write down what remote write needs to go on after a crash') // prettier-ignore
+      this.#bases[shard]!.push({ ...known, unwritten: base })
+    }
+  }
+
+  /** Tries again to write bases that could not be written. */
+  async #writeAgain(shard: number, bases: KnownBase[]): Promise<void> {
+    for (const [i, { unwritten, offset, takenMs }] of bases.entries()) {
+      if (unwritten === undefined) continue
+      try {
+        await this.#file.writeBase(shard, unwritten, takenMs)
+      } catch {
+        return // the first failure was logged
+      }
+      bases[i] = { offset, takenMs }
+    }
+  }
+
+  #start(key: string, url: string, identity: Identity, positions: EndpointPositions, client: HttpClient): Running {
+    const { log, decisions, clock, logger, userAgent } = this.#deps
+    const [options, externalLabels] = identity
+    const name = options.name || crc32c(utf8Bytes(key)).toString(16).padStart(8, '0').slice(0, 6)
+    const metrics = new EndpointMetrics(this.#metrics, name, url, options.protobufMessage !== 'prometheus.WriteRequest')
+    const rules = compileRelabel(options.writeRelabelRules)
+    const relabel = (labels: Labels): Labels | null => rules.apply(withExternalLabels(labels, externalLabels))
+    const child = logger.child({ remote_name: name, url })
+    let running: Running | null = null
+    const onSend = (): void | Promise<boolean> => (running === null ? undefined : this.#file.note(key, running.endpoint.positions()))
+    const isMetadataInline = options.protobufMessage !== 'prometheus.WriteRequest'
+    const everyMs = options.metadata.sendIntervalMs
+    // The stateless modes cannot work without metadata, so they override `metadata_config.send`.
+    const wantsMetadata = options.metadata.send || options.mode !== 'none'
+    const beside = isMetadataInline && wantsMetadata ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
+    const start = (wanted: EndpointPositions): Endpoint => {
+      const { bases, from } = this.#basesFor(wanted, child)
+      return new Endpoint({ options, relabel, log, decisions, shards: this.#shards, bases, positions: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, onSend }) // prettier-ignore
+    }
+    const metadata =
+      options.metadata.send && !isMetadataInline
+        ? new MetadataSender({ options, client, clock, userAgent, logger: child, metrics, metadata: this.#deps.metadata })
+        : null
+    running = { key, identity, start, client, metadata, metrics, endpoint: start(positions) }
+    return running
+  }
+
+  /** Finds the last base before the positions in each shard. If there is none, the endpoint skips ahead to the oldest readable base. */
+  #basesFor(positions: EndpointPositions, logger: Logger): Readonly<{ bases: Base[]; from: EndpointPositions }> {
+    const from = { done: positions.done.map((row) => row.slice()), sending: positions.sending.map((row) => row.slice()) }
+    const bases = this.#bases.map((known, shard) => {
+      const first = smallest(positions.done.map((row) => row[shard * 2]!))
+      if (this.#deps.log.isRebuilt?.(first) === true) {
+        // Rebuilt records may differ from those that were sent, so no request can be repeated unchanged, and no entry can be skipped.
+        reset(from, shard, first)
+        return { offset: first - 1, publishers: [] }
+      }
+      const before = known.filter(({ offset }) => offset < first)
+      for (const { offset, unwritten } of before.toReversed()) {
+        const base = unwritten ?? this.#file.readBase(shard, offset)
+        if (base !== null) return base
+      }
+      for (const { offset, unwritten } of known) {
+        const base = offset < first ? null : (unwritten ?? this.#file.readBase(shard, offset))
+        if (base === null) continue
+        logger.error({ shard: this.#shown(shard), from: first, until: offset }, 'samples that were not sent are given up: the log is not kept any longer') // prettier-ignore
+        raise(from, shard, offset + 1)
+        return base
+      }
+      return { offset: first - 1, publishers: [] }
+    })
+    return { bases, from }
+  }
+
+  #schedule(): void {
+    this.#timer?.cancel()
+    this.#timer = this.#deps.clock.after(saveEveryMs, () => {
+      void this.#changes
+        .run(() => (this.#timer === null ? Promise.resolve() : this.#saveAndKeep()))
+        .finally(() => {
+          if (this.#timer !== null) this.#schedule()
+        })
+    })
+  }
+
+  /** Never rejects. */
+  async #saveAndKeep(isEnding = false): Promise<void> {
+    try {
+      await this.#save(isEnding)
+      if (!isEnding) await this.#keep()
+    } catch (thrown) {
+      this.#deps.logger.error({ err: messageOf(thrown) }, 'cannot write down how far remote write has come: it is tried again')
+    }
+  }
+
+  async #save(isEnding: boolean): Promise<void> {
+    for (const { metrics } of this.#running) metrics.showSegment(this.#deps.log.segment)
+    const positions = new Map(this.#running.map(({ key, endpoint }) => [key, endpoint.positions()]))
+    this.#saved = await this.#file.write(positions, isEnding)
+  }
+
+  /** Adds new bases, drops samples beyond the limits, and releases unnecessary parts of the log. */
+  async #keep(): Promise<void> {
+    const { log, clock, logger } = this.#deps
+    const { bytesMax, ageMsMax, newBaseBytes, newBaseAgeMs = Infinity } = this.#bounds
+    const isFull = log.isFull === true
+    const isOld = (takenMs: number): boolean => clock.nowMs() - takenMs > (isFull ? fullAgeMsMax : ageMsMax)
+    const isDue = (bases: readonly KnownBase[]): boolean => {
+      const { takenMs } = bases.at(-1)!
+      // Three or more bases mean that an endpoint has a backlog, so another base would not release any of the log.
+      return (isFull && isOld(takenMs)) || (bases.length < 3 && clock.nowMs() - takenMs > newBaseAgeMs)
+    }
+    if (log.bytes - this.#bytesAtBase >= newBaseBytes || this.#bases.some(isDue)) {
+      for (let shard = 0; shard < this.#shards; shard++) await this.#takeBase(shard)
+      this.#bytesAtBase = log.bytes
+    }
+    const tooMuch = log.bytes > bytesMax
+    for (const [shard, bases] of this.#bases.entries()) {
+      const second = bases[1]
+      if (second === undefined || !(tooMuch || isOld(second.takenMs))) continue
+      for (const running of this.#running) {
+        if (running.endpoint.neededFrom(shard) > second.offset) continue
+        await running.endpoint.stop(0)
+        const positions = running.endpoint.positions()
+        raise(positions, shard, second.offset + 1)
+        logger.error({ shard: this.#shown(shard), until: second.offset, endpoint: running.key }, 'samples that could not be sent are given up: the log has grown too large or too old') // prettier-ignore
+        running.endpoint = running.start(positions)
+      }
+    }
+    for (const [shard, bases] of this.#bases.entries()) {
+      const needed = smallest(Array.from(this.#saved.values(), ({ done }) => smallest(done.map((row) => row[shard * 2]!))))
+      await this.#writeAgain(shard, bases)
+      // A base replaces its predecessor only once it is on disk, where it survives a crash, unless the log is too large.
+      const isUseful = (base: KnownBase): boolean => base.offset < needed && (base.unwritten === undefined || tooMuch)
+      while (bases.length > 1 && isUseful(bases[1]!)) this.#file.removeBase(shard, bases.shift()!.offset)
+      await log.keepFrom(shard, bases[0]!.offset + 1)
+    }
+    this.#bytesAtBase = Math.min(this.#bytesAtBase, log.bytes)
+  }
+
+  /** Whether all samples in the log have been sent. */
+  get isCaughtUp(): boolean {
+    const { log } = this.#deps
+    return this.#running.every(({ endpoint }) => this.#bases.every((_, shard) => endpoint.neededFrom(shard) > log.end(shard)))
+  }
+
+  /** Removes the metrics. To be called after `stop` if the program continues and other nodes send instead. */
+  leave(): void {
+    for (const { metrics } of this.#running) metrics.remove()
+  }
+
+  /** Flushes the samples that were read, until a request fails or the deadline passes. The rest is sent after the next start. */
+  stop(deadlineMs = this.#deps.flushDeadlineMs): Promise<void> {
+    return this.#changes.run(async () => {
+      this.#timer?.cancel()
+      this.#timer = null
+      if (this.#running.length === 0) return
+      await Promise.all(
+        this.#running.map(async ({ endpoint, metadata }) => {
+          await metadata?.stop()
+          await endpoint.stop(deadlineMs)
+        }),
+      )
+      await this.#saveAndKeep(true)
+      this.#file.close()
+      await Promise.all(this.#running.map(({ client }) => client.close()))
+    })
+  }
+}
+
+/** Advances every position in the shard to at least `offset`. */
+function raise({ done, sending }: EndpointPositions, shard: number, offset: number): void {
+  for (const row of [...done, ...sending]) {
+    if (row[shard * 2]! >= offset) continue
+    row[shard * 2] = offset
+    row[shard * 2 + 1] = 0
+  }
+}
+
+/** Moves every position in the shard to the start of the record at `offset`. */
+function reset({ done, sending }: EndpointPositions, shard: number, offset: number): void {
+  for (const row of [...done, ...sending]) row.set([offset, 0], shard * 2)
+}

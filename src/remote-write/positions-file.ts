@@ -1,0 +1,235 @@
+// Stores the files from which remote write resumes after a restart or a crash. They are in ‹data›/promhive/remote-write:
+//
+//   places.json             the progress of all endpoints, written every few seconds
+//   now-‹endpoint›.json,    notes with the progress of one endpoint, written before each request. They allow a request that was in flight
+//   now-‹endpoint›-2.json   to be resent unchanged: a receiver that already has some of a request's samples would reject the others too
+//   base-‹shard›-‹offset›   a base: the series refs of a shard that are valid after this record of its log (announced.ts).
+//                           A reader can start there
+//   sent-‹shard›.json       in a hive, the progress of a shard when this node shut down
+//
+//   base   u32 magic "PRB1" · u32 CRC32C of the rest · f64 takenMs · f64 publisher · f64 sequence · (u32 length, bytes) for each record.
+//          Little-endian. Publisher −1 means that there is none.
+//          The records of each further publisher are preceded by u32 2^32−1 · f64 publisher · f64 sequence.
+import { ByteWriter, utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { crc32c } from '../base/crc32c.ts'
+import { messageOf } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { count, integer, list, object, text } from '../base/shape.ts'
+import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
+import type { AnnouncedBefore, Base } from '../storage/shared/announced.ts'
+import type { EndpointPositions } from './positions.ts'
+import { ProgressNote } from './progress-note.ts'
+
+export const baseMagic = 0x31425250
+const headBytes = 32
+/** Stands in place of a record's length, and marks the start of the next publisher. */
+const nextPublisher = 0xffffffff
+const rowsShape = list(list(integer))
+const entryShape = object({ key: text, turn: count, done: rowsShape, sending: rowsShape })
+const fileShape = object({ version: count, endpoints: list(entryShape) })
+
+/** Stores the progress of endpoints, and bases. */
+export interface PositionStore {
+  /** The progress by endpoint. */
+  read(shards: number): Map<string, EndpointPositions>
+  /** Stores the progress. Returns the progress that is durable. */
+  write(endpoints: ReadonlyMap<string, EndpointPositions>, isEnding: boolean): Promise<ReadonlyMap<string, EndpointPositions>>
+  /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */
+  note(key: string, positions: EndpointPositions): void | Promise<boolean>
+  forget(key: string): void
+  /** The offsets of a shard's bases, in ascending order. */
+  bases(shard: number): number[]
+  /** Null if the base is damaged. */
+  readBase(shard: number, offset: number): Base | null
+  writeBase(shard: number, base: Base, takenMs: number): Promise<void>
+  baseTakenMs(shard: number, offset: number): number
+  removeBase(shard: number, offset: number): void
+  /** Called when there are no endpoints any more. */
+  clear(): void
+  /** Closes all files; the next note opens them again. */
+  close(): void
+}
+
+export class PositionsFile implements PositionStore {
+  readonly #disk: Disk
+  readonly #directory: string
+  readonly #logger: Logger
+  #written = ''
+  /** A sequence number for stored progress: of two entries for an endpoint, the one with the higher number is newer. */
+  #turn = 0
+  /** Open files by endpoint. */
+  readonly #notes = new Map<string, ProgressNote>()
+
+  constructor(disk: Disk, dataDirectory: string, logger: Logger) {
+    this.#disk = disk
+    this.#directory = `${dataDirectory}/promhive/remote-write`
+    this.#logger = logger
+  }
+
+  /** The progress by endpoint. If the file can't be read, logs this, and endpoints begin with new samples. */
+  read(shards: number): Map<string, EndpointPositions> {
+    const found = new Map<string, ReturnType<typeof entryShape>>()
+    const take = (entry: ReturnType<typeof entryShape>): void => {
+      const rows = [...entry.done, ...entry.sending]
+      if (entry.done.length === 0 || entry.done.length !== entry.sending.length || rows.some((row) => row.length !== shards * 2)) return
+      this.#turn = Math.max(this.#turn, entry.turn)
+      if (entry.turn >= (found.get(entry.key)?.turn ?? 0)) found.set(entry.key, entry)
+    }
+    const parsed = (name: string): unknown => JSON.parse(utf8Text(this.#disk.read(`${this.#directory}/${name}`)))
+    for (const name of this.#disk.list(this.#directory)) {
+      try {
+        if (name === 'places.json') fileShape(parsed(name), '').endpoints.forEach(take)
+        else if (/^now-.*\.json$/.test(name)) take(entryShape(parsed(name), ''))
+      } catch (thrown) {
+        // A note is incomplete if the machine crashed while it was written. Its request was not sent then.
+        if (name === 'places.json')
+          this.#logger.error({ path: `${this.#directory}/${name}`, err: messageOf(thrown) }, 'the progress of remote write is lost')
+      }
+    }
+    const columns = (rows: readonly (readonly number[])[]): Float64Array[] => rows.map((row) => Float64Array.from(row))
+    return new Map(Array.from(found, ([key, { done, sending }]) => [key, { done: columns(done), sending: columns(sending) }]))
+  }
+
+  #entry(key: string, { done, sending }: EndpointPositions): ReturnType<typeof entryShape> {
+    return { key, turn: ++this.#turn, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]) }
+  }
+
+  async write(endpoints: ReadonlyMap<string, EndpointPositions>): Promise<ReadonlyMap<string, EndpointPositions>> {
+    const state = JSON.stringify(Array.from(endpoints, ([key, { done, sending }]) => [key, done, sending]))
+    if (state === this.#written) return endpoints
+    const entries = Array.from(endpoints, ([key, positions]) => this.#entry(key, positions))
+    await this.#replace('places.json', utf8Bytes(JSON.stringify({ version: 1, endpoints: entries }) + '\n'))
+    this.#written = state
+    return endpoints
+  }
+
+  async note(key: string, positions: EndpointPositions): Promise<boolean> {
+    if (!this.#notes.has(key)) this.#notes.set(key, new ProgressNote(this.#disk, this.#notesOf(key)))
+    await this.#notes.get(key)!.write(JSON.stringify(this.#entry(key, positions)))
+    return true
+  }
+
+  /** Deletes the note of a removed endpoint. The next `write` drops its entry from places.json. */
+  forget(key: string): void {
+    this.close([key])
+    for (const path of this.#notesOf(key)) this.#disk.remove(path)
+  }
+
+  /** Closes files; the next note opens them again. */
+  close(keys: Iterable<string> = [...this.#notes.keys()]): void {
+    for (const key of keys) {
+      this.#notes.get(key)?.close()
+      this.#notes.delete(key)
+    }
+  }
+
+  #notesOf(key: string): string[] {
+    return ['', '-2'].map((suffix) => `${this.#directory}/now-${crc32c(utf8Bytes(key)).toString(16)}${suffix}.json`)
+  }
+
+  async #replace(name: string, bytes: Uint8Array): Promise<void> {
+    const disk = this.#disk
+    const path = `${this.#directory}/${name}`
+    makeDurableDirectory(disk, this.#directory)
+    const file = disk.open(`${path}.tmp`, 'create')
+    try {
+      file.write(bytes, 0)
+      await file.sync()
+    } finally {
+      file.close()
+    }
+    disk.rename(`${path}.tmp`, path)
+    await disk.syncNames(this.#directory)
+  }
+
+  /** The progress of a hive's shard when this node shut down. It is used if no other node knows the progress. Null if unknown. */
+  readSent(shard: number): Uint8Array | null {
+    const path = this.#sentOf(shard)
+    return this.#disk.exists(path) ? this.#disk.read(path) : null
+  }
+  writeSent(shard: number, sent: Uint8Array): Promise<void> {
+    return this.#replace(`sent-${shard}.json`, sent)
+  }
+  #sentOf(shard: number): string {
+    return `${this.#directory}/sent-${shard}.json`
+  }
+
+  /** The offsets of a shard's bases, in ascending order. */
+  bases(shard: number): number[] {
+    const found = this.#disk.list(this.#directory).flatMap((name) => {
+      const match = /^base-(\d+)-(\d+)$/.exec(name)
+      return match !== null && Number(match[1]) === shard ? [Number(match[2])] : []
+    })
+    return found.sort((a, b) => a - b)
+  }
+
+  /** Null if the base is damaged. */
+  readBase(shard: number, offset: number): Base | null {
+    const path = `${this.#directory}/base-${shard}-${offset}`
+    if (!this.#disk.exists(path)) return null
+    const bytes = this.#disk.read(path)
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    if (bytes.length < headBytes || view.getUint32(0, true) !== baseMagic || view.getUint32(4, true) !== crc32c(bytes, 8, bytes.length)) {
+      this.#logger.error({ path }, 'a file of remote write is damaged')
+      return null
+    }
+    let records: Uint8Array[] = []
+    const publishers: AnnouncedBefore[] = []
+    const begin = (at: number): void =>
+      void publishers.push({ publisher: view.getFloat64(at, true), sequence: view.getFloat64(at + 8, true), records: (records = []) })
+    if (view.getFloat64(16, true) >= 0) begin(16)
+    for (let at = headBytes; at < bytes.length;) {
+      const length = view.getUint32(at, true)
+      at += 4
+      if (length === nextPublisher) {
+        begin(at)
+        at += 16
+        continue
+      }
+      records.push(bytes.subarray(at, at + length))
+      at += length
+    }
+    return { offset, publishers }
+  }
+
+  async writeBase(shard: number, { offset, publishers }: Base, takenMs: number): Promise<void> {
+    const out = new ByteWriter(headBytes)
+    out.u32(baseMagic)
+    out.u32(0)
+    out.f64(takenMs)
+    if (publishers.length === 0) {
+      out.f64(-1)
+      out.f64(0)
+    }
+    for (const [i, { publisher, sequence, records }] of publishers.entries()) {
+      if (i > 0) out.u32(nextPublisher)
+      out.f64(publisher)
+      out.f64(sequence)
+      for (const record of records) {
+        out.u32(record.length)
+        out.raw(record)
+      }
+    }
+    out.view.setUint32(4, crc32c(out.bytes, 8, out.length), true)
+    await this.#replace(`base-${shard}-${offset}`, out.written())
+  }
+
+  baseTakenMs(shard: number, offset: number): number {
+    const file = this.#disk.open(`${this.#directory}/base-${shard}-${offset}`, 'read')
+    const head = new Uint8Array(headBytes)
+    file.read(head, 0)
+    file.close()
+    return new DataView(head.buffer).getFloat64(8, true)
+  }
+
+  removeBase(shard: number, offset: number): void {
+    this.#disk.remove(`${this.#directory}/base-${shard}-${offset}`)
+  }
+
+  /** Deletes all files, because there are no endpoints any more. */
+  clear(): void {
+    this.#written = ''
+    this.close()
+    this.#disk.remove(this.#directory)
+  }
+}

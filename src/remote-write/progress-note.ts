@@ -1,0 +1,47 @@
+// Makes the progress of one endpoint durable before each of its requests (positions-file.ts). Two files are overwritten in turn, so that a
+// power failure during a write leaves the previous note. Replacing a file would take many times as long.
+import { utf8Bytes } from '../base/bytes.ts'
+import { directoryOf, makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
+
+export class ProgressNote {
+  readonly #disk: Disk
+  readonly #paths: readonly string[]
+  readonly #files: DiskFile[] = []
+  #writes = 0
+  /** The length of the longest note. Shorter ones are padded with spaces. */
+  #length = 0
+  /** The note that waits for the running write. The notes of several write shards thus share one write. */
+  #waiting: string | null = null
+  #last: Promise<void> = Promise.resolve()
+
+  constructor(disk: Disk, paths: readonly string[]) {
+    this.#disk = disk
+    this.#paths = paths
+  }
+
+  /** Never rejects: sending must continue while the disk is full, which the periodic save of the progress logs. */
+  write(text: string): Promise<void> {
+    if (this.#waiting === null) this.#last = this.#last.then(() => this.#writeWaiting()).catch(() => {})
+    this.#waiting = text
+    return this.#last
+  }
+
+  close(): void {
+    for (const file of this.#files) file.close()
+  }
+
+  async #writeWaiting(): Promise<void> {
+    const text = this.#waiting!.padEnd(this.#length)
+    this.#waiting = null
+    this.#length = text.length
+    const index = this.#writes % this.#paths.length
+    if (this.#files[index] === undefined) {
+      const path = this.#paths[index]!
+      makeDurableDirectory(this.#disk, directoryOf(path))
+      this.#files[index] = this.#disk.open(path, 'create')
+      await this.#disk.syncNames(directoryOf(path))
+    }
+    await this.#files[index].writeSynced([utf8Bytes(text)], 0)
+    this.#writes++
+  }
+}

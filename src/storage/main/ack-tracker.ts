@@ -1,0 +1,257 @@
+// Tracks the appender's durable records until their shards ack them, and then settles their appends. An ack lists rejected samples by
+// index, so callers that share a record each get their own result. Acks may be lost, be overdue, or overtake the log's confirmation.
+import { PromhiveError } from '../../base/errors.ts'
+import { counted } from '../shared/counts.ts'
+import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
+import type { AppenderOptions } from './appender-options.ts'
+import { leave, type Part, type Sealed, type ShardOutbox } from './shard-outbox.ts'
+import type { WriterLimits } from './writer-limits.ts'
+
+/** A durable record that awaits its ack. `parts` is empty once its callers have stopped waiting. */
+type RecordWaiter = {
+  parts: readonly Part[]
+  readonly sequence: number
+  readonly floats: number
+  readonly size: number
+  readonly sinceMs: number
+  /** In a hive, the record, which a child needs too if the shard splits before the ack. */
+  readonly bytes: Uint8Array | null
+}
+
+interface ShardAcks {
+  readonly shard: number
+  readonly outbox: Pick<ShardOutbox, 'open' | 'sending' | 'checkClockBeforeMs'>
+  /** Durable records that are not applied yet, by offset, in order. */
+  readonly waiting: Map<number, RecordWaiter>
+  /** Offset of the newest record that the log has confirmed. */
+  durable: number
+  /** Acks that arrived before the log confirmed their record: the rejected samples, by offset. */
+  readonly earlyAcks: Map<number, Uint32Array | null>
+  /** Whether an ack is overdue and none has arrived since. While this is set, appends do not wait for acks. */
+  isUnresponsive: boolean
+  /** The newest durable offset when all series were last announced again. Unknown refs up to there need no further announcement. */
+  announcedAt: number
+  /** Offset of the last record that a partial replica has acknowledged. */
+  partialUntil: number
+  /** Monotonic time at which rejected samples last forced a clock check. */
+  forcedCheckMs: number
+}
+
+type AckOptions = Pick<AppenderOptions, 'clock' | 'appliedWaitMs' | 'forgetMs' | 'safeAgeMs' | 'announceAgain'>
+
+/** Limits how often a shard rewinds while two nodes of a hive disagree about the time. */
+const forcedCheckEveryMs = 30_000
+
+export class AckTracker {
+  /** The size of the records that await an ack. */
+  bytes = 0
+  readonly #options: AckOptions
+  readonly #limits: WriterLimits
+  readonly #outOfOrderWindowMs: () => number
+  readonly #shards: ShardAcks[] = []
+  #sweeping = false
+
+  constructor(options: AckOptions, limits: WriterLimits, outOfOrderWindowMs: () => number) {
+    this.#options = options
+    this.#limits = limits
+    this.#outOfOrderWindowMs = outOfOrderWindowMs
+  }
+
+  addShard(outbox: ShardOutbox): void {
+    this.#shards[outbox.shard] = {
+      shard: outbox.shard,
+      outbox,
+      waiting: new Map(),
+      durable: 0,
+      earlyAcks: new Map(),
+      isUnresponsive: false,
+      announcedAt: -1,
+      partialUntil: -1,
+      forcedCheckMs: -Infinity,
+    }
+  }
+
+  /** The number of records that await an ack. */
+  get records(): number {
+    return this.#shards.reduce((sum, { waiting }) => sum + waiting.size, 0)
+  }
+
+  /** The records that await a shard's ack, oldest first. Only in a hive. */
+  unacked(shard: number): Omit<Sealed, 'released'>[] {
+    return Array.from(this.#shards[shard]!.waiting.values(), (waiter) => ({ ...waiter, bytes: waiter.bytes! }))
+  }
+
+  isUnresponsive(shard: number): boolean {
+    return this.#shards[shard]!.isUnresponsive
+  }
+
+  /** Awaits the ack of a record that the log has stored. @param size that of the record when it was sent. */
+  durable(shard: number, offset: number, record: Sealed, size: number): void {
+    const acks = this.#shards[shard]!
+    this.bytes += size
+    acks.durable = offset
+    // early acks with lower offsets belong to spooled records, for which no append waits
+    for (const earlier of acks.earlyAcks.keys()) if (earlier < offset) acks.earlyAcks.delete(earlier)
+    const { parts, sequence, floats } = record
+    const bytes = acks.outbox.open === null ? null : record.bytes
+    const waiter: RecordWaiter = { parts, sequence, floats, size, bytes, sinceMs: this.#options.clock.monotonicMs() }
+    const early = acks.earlyAcks.get(offset)
+    if (early !== undefined) {
+      acks.earlyAcks.delete(offset)
+      if (offset <= acks.partialUntil) this.#failIfTooOld(waiter)
+      this.#finish(acks, waiter, early)
+      return
+    }
+    acks.waiting.set(offset, waiter)
+    if (acks.isUnresponsive) this.#stopWaiting(waiter)
+    if (!this.#sweeping) this.#sweepLater()
+  }
+
+  #stopWaiting(waiter: RecordWaiter): void {
+    this.#failIfTooOld(waiter)
+    leave(waiter.parts)
+    waiter.parts = []
+  }
+
+  /**
+   * For a record that no in-sync replica has acked: fails those appends whose samples the shard may have rejected as too old, so that their
+   * clients retry. Scrapes are exempt, because they cannot be repeated.
+   */
+  #failIfTooOld({ parts, sinceMs }: RecordWaiter): void {
+    const { clock } = this.#options
+    const safeAgeMs = Math.max(this.#options.safeAgeMs ?? Infinity, this.#outOfOrderWindowMs())
+    const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
+    for (const { owner } of parts) {
+      if (owner.lingers || durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs)) continue
+      owner.failure ??= new PromhiveError(
+        'UNAVAILABLE',
+        'cannot append: samples may be too old, and no node with an in-sync replica has said whether they are stored',
+      )
+    }
+  }
+
+  /**
+   * Handles a shard's ack, and must be called for every applied record. `refusals` is decoded by `readRefusals`; null if there are none.
+   * @param isPartial the ack is from a partial replica. It may not know the shard's newest sample, and so may accept samples that in-sync
+   *   replicas reject as too old.
+   */
+  applied(shard: number, offset: number, refusals: Uint32Array | null, isPartial: boolean): void {
+    const acks = this.#shards[shard]!
+    acks.isUnresponsive = false
+    if (isPartial) acks.partialUntil = Math.max(acks.partialUntil, offset)
+    if (refusals !== null && offset > acks.announcedAt) this.#announceAgain(acks, refusals)
+    if (refusals !== null) this.#suspectClock(acks, refusals)
+    // acks are cumulative: records are applied in order, so the earlier ones are applied too, and only their acks were lost
+    for (const [earlier, one] of acks.waiting) {
+      if (earlier >= offset) break
+      acks.waiting.delete(earlier)
+      this.#failIfTooOld(one)
+      this.#finish(acks, one, null)
+    }
+    const waiter = acks.waiting.get(offset)
+    if (waiter === undefined) {
+      if (offset > acks.durable && acks.outbox.sending) acks.earlyAcks.set(offset, refusals)
+      return
+    }
+    acks.waiting.delete(offset)
+    if (isPartial) this.#failIfTooOld(waiter)
+    this.#finish(acks, waiter, refusals)
+  }
+
+  /**
+   * Called when a new log, starting at offset `first`, has replaced a shard's lost log. Records of the lost log will never be acked, so
+   * their callers stop waiting. The spool sends these records again.
+   */
+  replaced(shard: number, first: number): void {
+    const { waiting } = this.#shards[shard]!
+    for (const [offset, waiter] of waiting) {
+      if (offset >= first) break
+      waiting.delete(offset)
+      this.bytes -= waiter.size
+      this.#stopWaiting(waiter)
+    }
+  }
+
+  /** A replica that started in the middle of the log may not know some refs. All open series are then announced again. */
+  #announceAgain(acks: ShardAcks, refusals: Uint32Array): void {
+    let isUnknown = false
+    readRefusals(refusals, (_, reason) => (isUnknown ||= reason === unannounced))
+    if (!isUnknown) return
+    acks.announcedAt = acks.durable
+    this.#options.announceAgain?.(acks.shard)
+  }
+
+  /** Samples may be rejected as too old because another node's clock is ahead. The next record then requests a clock check. */
+  #suspectClock(acks: ShardAcks, refusals: Uint32Array): void {
+    const nowMs = this.#options.clock.monotonicMs()
+    if (nowMs - acks.forcedCheckMs < forcedCheckEveryMs) return
+    let isTooOld = false
+    readRefusals(refusals, (_, reason) => (isTooOld ||= reason === counted.outOfBounds || reason === counted.tooOld))
+    if (!isTooOld) return
+    acks.forcedCheckMs = nowMs
+    acks.outbox.checkClockBeforeMs = Infinity
+  }
+
+  #finish({ shard }: ShardAcks, waiter: RecordWaiter, refusals: Uint32Array | null): void {
+    this.bytes -= waiter.size
+    if (refusals !== null) passRefusals(shard, waiter, refusals, this.#limits)
+    for (const { owner } of waiter.parts) {
+      owner.parts--
+      owner.settle()
+    }
+  }
+
+  /** Periodically stops appends from waiting for acks that are overdue, and marks their shards as unresponsive. */
+  #sweepLater(): void {
+    this.#sweeping = true
+    this.#options.clock.after(this.#options.appliedWaitMs / 4, () => {
+      this.#sweeping = false
+      const now = this.#options.clock.monotonicMs()
+      const before = now - this.#options.appliedWaitMs
+      const { forgetMs = Infinity } = this.#options
+      let left = false
+      for (const acks of this.#shards) {
+        for (const [offset, waiter] of acks.waiting) {
+          if (waiter.sinceMs > before) {
+            left = true
+            break
+          }
+          if (forgetMs < Infinity) left = true
+          if (now - waiter.sinceMs > forgetMs) {
+            acks.waiting.delete(offset)
+            this.bytes -= waiter.size
+          }
+          acks.isUnresponsive = true
+          this.#stopWaiting(waiter)
+        }
+      }
+      if (left) this.#sweepLater()
+    })
+  }
+}
+
+/** Passes each rejected sample of a record to its append. */
+function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array, limits: WriterLimits): void {
+  readRefusals(refusals, (index, reason, why) => {
+    const histogram = index - waiter.floats
+    const part = histogram >= 0 ? partOf(waiter, 'histogramTo', histogram) : partOf(waiter, 'to', index)
+    if (reason === overLimit) limits.refused(shard, why().limited!, waiter.sequence, part?.owner, histogram >= 0)
+    else if (reason !== unannounced) part?.owner.refuse(reason, histogram >= 0, why)
+    else if (part !== undefined)
+      part.owner.failure ??= new PromhiveError(
+        'UNAVAILABLE',
+        'cannot append: a replica does not know all series yet, which the next append announces',
+      )
+  })
+}
+
+/** The part with an entry. Start zeros can divide a record into as many parts as it has samples, so this is a binary search. */
+function partOf({ parts }: RecordWaiter, end: 'to' | 'histogramTo', index: number): RecordWaiter['parts'][number] | undefined {
+  let [low, high] = [0, parts.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (parts[middle]![end] > index) high = middle
+    else low = middle + 1
+  }
+  return parts[low]
+}

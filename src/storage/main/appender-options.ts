@@ -1,0 +1,49 @@
+// What the appender (appender.ts) is constructed with.
+import type { Clock } from '../../ports/clock.ts'
+import type { AppendOutcome, Log } from '../../../cluster/ports.ts'
+
+/** A log, or a wrapper that spools records while the log is down. `spooled`: the record is durable, and is appended to the log later. */
+export interface RecordLog {
+  append(...record: Parameters<Log['append']>): Promise<AppendOutcome | Readonly<{ kind: 'spooled' }>>
+}
+
+export type AppenderOptions = Readonly<{
+  log: RecordLog
+  clock: Clock
+  shards: number
+  /** The number of shards before any split, a power of two. Default: `shards`. */
+  firstShards?: number
+  publisher: number
+  /** The sequence before that of the first record. Default: 0. */
+  sequenceFrom?: number
+  /** How long the append of a scrape may linger, that is, wait for other appends to share its record. */
+  lingerMs: number
+  /** How long an append waits for the shard's ack once its record is durable. */
+  appliedWaitMs: number
+  /** Appends are rejected while records that are not yet applied take more bytes than this. */
+  outstandingBytesMax: number
+  /** A lower limit for the appends of receivers, so that senders cannot crowd out scrapes and rules. */
+  receivedBytesMax?: number
+  /** The size of the largest record that the log accepts. Default: no limit. */
+  recordBytesMax?: number
+  /**
+   * The sequence of the oldest record that this node may have to send to a shard again.
+   * Set only in a hive, where a lost log may be replaced by one that lacks series announcements.
+   */
+  resendsFrom?: (shard: number) => number
+  /** Requests that all open series of a shard are announced again before its next record. */
+  announceAgain?: (shard: number) => void
+  /** Called for a record of an unresponsive shard, before its callers stop waiting for an ack. */
+  beforeUnacked?: (shard: number) => Promise<void>
+  /** Why scrapes, or other writes, are currently rejected; null if they are accepted. */
+  refusal?: (isScrape: boolean) => string | null
+  /**
+   * A shard never rejects samples up to this age as too old. An append of older samples fails unless an in-sync replica acks it. Default:
+   * no limit.
+   */
+  safeAgeMs?: number
+  /** How long a durable record counts as outstanding if no replica acks it. Default: forever. */
+  forgetMs?: number
+  /** Whether the start times of samples are stored. Default: false. */
+  storesStartTimes?: boolean
+}>

@@ -1,0 +1,356 @@
+// Writes all samples of this node to the logs of their shards. The appender is the node's publisher: it numbers its records, and announces
+// the labels of each series once. After that, records identify the series by a small number, its ref.
+//
+//   append ─▶ split by shard into builders ─▶ record ─▶ Log ─▶ durable ─▶ applied by the shard ─▶ the caller's promise
+//   └──────────── this file ─────────────┘    record-sender.ts            ack-tracker.ts
+import { assert } from '../../base/assert.ts'
+import { ByteWriter } from '../../base/bytes.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { growTo } from '../../base/grow-column.ts'
+import type { AppendResult, Appender, HistogramSample, SampleBatch, SeriesHandle } from '../../model/appender.ts'
+import { encodeLabels, placementHash } from '../../model/label-bytes.ts'
+import type { Labels } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { origin } from '../../model/senders/sample-origin.ts'
+import { hiveShardsMax, shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
+import { AckTracker } from './ack-tracker.ts'
+import type { AppenderOptions, RecordLog } from './appender-options.ts'
+import { HistogramOrder } from '../shared/histogram-order.ts'
+import type { OpenSeries } from './open-series.ts'
+import { PendingAppend } from './pending-append.ts'
+import { RecordSender } from './record-sender.ts'
+import { unappliedBytesMax } from './worker-outbox.ts'
+import { beginPart, takeRef, type ShardOutbox } from './shard-outbox.ts'
+import { hiddenAppends } from './unfinished-appends.ts'
+import type { HiddenAppends } from '../shared/isolation.ts'
+import { isOwnMetric, isOwnMetricBytes, WriterLimits } from './writer-limits.ts'
+import type { LimitsOf } from '../../../protocols/bus/write-batch.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+
+export type { RecordLog }
+
+/** The most samples of one series that are added in one go, so that the size of the record is checked often enough. */
+const runMax = 4096
+
+export class LogAppender implements Appender {
+  readonly limits: WriterLimits
+  readonly #options: AppenderOptions
+  readonly #sender: RecordSender
+  readonly #acks: AckTracker
+  /** By handle: the lowest bits of the series' placement hash. */
+  #hashes = new Uint16Array(0)
+  /** By these bits: the outbox of the shard that has the series now. */
+  #routes: readonly ShardOutbox[] = []
+  readonly #shardBits: number
+  readonly #labels = new ByteWriter(1024)
+  /** Creation time of the newest series. */
+  #createdUs = 0
+  /** Part of every record: how far a late sample may be behind the newest one of its shard; 0 to reject late samples. */
+  outOfOrderWindowMs = 0
+  /** For metrics. */
+  exemplarsAppended = 0
+  appendsRefused = 0
+  appends = 0
+  activeAppends = 0
+  /** Set by `fence`. */
+  #fenced: PromhiveError | null = null
+  readonly #settled = (append: PendingAppend): void => {
+    this.activeAppends--
+    append.failure ??= this.#fenced
+  }
+
+  constructor(options: AppenderOptions) {
+    const { firstShards = options.shards } = options
+    assert((firstShards & (firstShards - 1)) === 0, `${firstShards} shards are not a power of two`)
+    this.#options = options
+    this.#shardBits = 31 - Math.clz32(options.shards)
+    this.limits = new WriterLimits(options.clock, this.#shardBits)
+    this.#acks = new AckTracker(options, this.limits, () => this.outOfOrderWindowMs)
+    this.#sender = new RecordSender(options, this.limits, this.#acks, () => this.outOfOrderWindowMs)
+    this.#route()
+    while (this.shards < options.shards) this.split()
+  }
+
+  get shards(): number {
+    return this.#sender.outboxes.length
+  }
+
+  #route(): void {
+    const length = Math.max(hiveShardsMax, this.shards)
+    this.#routes = Array.from({ length }, (_, hash) => this.#sender.outboxes[shardOfHash(hash, this.shards)]!)
+  }
+
+  #outboxOf(handle: SeriesHandle): ShardOutbox {
+    return this.#routes[this.#hashes[handle]!]!
+  }
+
+  /**
+   * Follows a split of the hive's next shard. Handles stay valid, and pending appends also wait for the child.
+   * @returns the sequence of the parent's first record that the child gets from this appender.
+   */
+  split(): number {
+    const sequence = this.#sender.split()
+    this.#route()
+    return sequence
+  }
+
+  /** By default the series is exempt from limits. The appenders from `lingering` and `receiving` have other defaults. */
+  open(labels: Labels, isExempt = true): SeriesHandle {
+    this.#labels.length = 0
+    encodeLabels(labels, this.#labels)
+    return this.#open(this.#labels, isExempt)
+  }
+
+  openBytes(labels: Uint8Array, isExempt = true): SeriesHandle {
+    this.#labels.length = 0
+    this.#labels.raw(labels)
+    return this.#open(this.#labels, isExempt)
+  }
+
+  isRefused(handle: SeriesHandle): boolean {
+    return this.limits.isRefused(handle)
+  }
+
+  #open(labels: ByteWriter, isExempt: boolean): SeriesHandle {
+    const hash = placementHash(labels) & (this.#routes.length - 1)
+    const outbox = this.#routes[hash]!
+    const ref = takeRef(outbox, this.#options.clock)
+    // every series gets a later time than the one before, even while the clock stands still or is set back
+    this.#createdUs = Math.max(this.#createdUs + 1, this.#options.clock.nowMs() * 1000)
+    const handle = this.limits.handleOf(outbox.shard, ref)
+    if (handle >= this.#hashes.length) this.#hashes = growTo(this.#hashes, 2 * (handle + 1))
+    this.#hashes[handle] = hash
+    this.limits.opened(handle, outbox.sequence + 1, isExempt)
+    outbox.builder.announceRange(ref, labels.view, 0, labels.length, this.#createdUs)
+    if (outbox.builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
+    return handle
+  }
+
+  release(handle: SeriesHandle): void {
+    const outbox = this.#outboxOf(handle)
+    const ref = handle >>> this.#shardBits
+    outbox.builder.release(ref)
+    outbox.released.push(ref)
+    this.#sender.schedule(true)
+  }
+
+  append(batch: SampleBatch): Promise<AppendResult> {
+    return this.#append(batch, false)
+  }
+
+  /** Returns the appender for scrapes. Their batches wait briefly for each other, so that they share one sync of the log. */
+  lingering(): Appender {
+    return {
+      ...this.receiving(),
+      open: (labels, isExempt) => this.open(labels, isExempt ?? isOwnMetric(labels)),
+      openBytes: (labels) => this.openBytes(labels, isOwnMetricBytes(labels)),
+      append: (batch) => this.#append(batch, true),
+    }
+  }
+
+  /** Returns the appender for remote write and OTLP. */
+  receiving(): Appender {
+    return {
+      admit: () => {
+        const bytes = this.#sender.bytes + this.#acks.bytes
+        // Waiting records take about twice their size, and the admitted requests need room too
+        const { receivedBytesMax = Infinity } = this.#options
+        if (bytes <= Math.min(receivedBytesMax, Math.max(unappliedBytesMax, receivedBytesMax / 4))) return
+        this.appendsRefused++
+        throw new PromhiveError('UNAVAILABLE', `cannot append samples: ${bytes} bytes are waiting for the log`)
+      },
+      open: (labels, isExempt = false) => this.open(labels, isExempt),
+      openBytes: (labels) => this.openBytes(labels, false),
+      isRefused: (handle) => this.isRefused(handle),
+      release: (handle) => this.release(handle),
+      append: (batch) => this.#append(batch, false, this.#options.receivedBytesMax),
+    }
+  }
+
+  /** Deletes samples of matching series on every shard; resolves when all shards have done so, unless the result is `pending`. */
+  deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number, about: Partial<BatchDeletion> = {}): Promise<AppendResult> {
+    return this.#broadcast(({ builder }) => builder.addDeletion({ ...about, matchers, startMs, endMs }))
+  }
+
+  /** Sends every shard a record, which may be empty. Unless the result is `pending`, all earlier records have been applied. */
+  barrier(): Promise<AppendResult> {
+    return this.#broadcast((outbox) => this.#sender.seal(outbox))
+  }
+
+  /** Makes the shards selected by `isMeant` write their stale series to blocks. Resolves when they have started. */
+  cutStaleSeries(isMeant?: (shard: number) => boolean): Promise<AppendResult> {
+    return this.#broadcast(({ builder }) => builder.cutStaleSeries(), isMeant)
+  }
+
+  #broadcast(write: (outbox: ShardOutbox) => void, isMeant: (shard: number) => boolean = () => true): Promise<AppendResult> {
+    return new Promise((resolve, reject) => {
+      const pending = this.#pending(resolve, reject)
+      for (const outbox of this.#sender.outboxes.filter(({ shard }) => isMeant(shard))) {
+        beginPart(outbox, pending)
+        write(outbox)
+      }
+      pending.sealed = true
+      pending.settle()
+      this.#sender.schedule(false)
+    })
+  }
+
+  #pending(resolve: (result: AppendResult) => void, reject: (thrown: unknown) => void, lingers = false): PendingAppend {
+    this.appends++
+    this.activeAppends++
+    return new PendingAppend(resolve, reject, lingers, this.#settled)
+  }
+
+  /** Records that are durable and not applied yet. */
+  get recordsWaiting(): number {
+    return this.#acks.records
+  }
+
+  get recordsAppended(): number {
+    return this.#sender.recordsAppended
+  }
+
+  get bytesAppended(): number {
+    return this.#sender.bytesAppended
+  }
+
+  /** Fails all pending and later appends, because this process may no longer write to its hive. */
+  fence(why: string): void {
+    this.#fenced = new PromhiveError('UNAVAILABLE', `cannot append: ${why}`)
+    for (const { shard } of this.#sender.outboxes) this.replaced(shard, Infinity)
+  }
+
+  #append(batch: SampleBatch, linger: boolean, bytesMax = this.#options.outstandingBytesMax): Promise<AppendResult> {
+    if (this.#fenced !== null) return Promise.reject(this.#fenced)
+    const { refusal } = this.#options
+    const outstandingBytes = this.#sender.bytes + this.#acks.bytes
+    const isFull = outstandingBytes > bytesMax
+    const why = isFull ? `${outstandingBytes} bytes are waiting for the log` : (refusal?.(linger) ?? null)
+    if (why !== null) {
+      this.appendsRefused++
+      return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot append ${batch.length} samples: ${why}`))
+    }
+    return new Promise((resolve, reject) => {
+      const pending = this.#pending(resolve, reject, linger)
+      pending.lateMs = batch.lateMs ?? 0
+      if (batch.origin !== undefined) pending.origin = batch.origin
+      pending.transaction = batch.transaction?.join() ?? null
+      this.#split(this.limits.withoutRefused(batch, pending), pending)
+      pending.sealed = true
+      pending.settle()
+      this.#sender.schedule(linger)
+    })
+  }
+
+  #split(batch: SampleBatch, pending: PendingAppend): void {
+    const startTimes = this.#options.storesStartTimes === true ? (batch.startTimes ?? null) : null
+    if (batch.times === null && startTimes === null && (batch.histograms?.length ?? 0) === 0) this.#splitPlain(batch, pending)
+    else this.#splitRuns(batch, startTimes, pending)
+    if (batch.times === null && batch.length > 0) pending.oldestMs = Math.min(pending.oldestMs, batch.timeMs)
+    pending.appended += batch.length
+    this.exemplarsAppended += batch.exemplars?.length ?? 0
+    for (const { handle, ...exemplar } of batch.exemplars ?? []) {
+      const outbox = this.#outboxOf(handle)
+      beginPart(outbox, pending)
+      outbox.builder.addExemplar({ ref: handle >>> this.#shardBits, ...exemplar })
+      if (outbox.builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
+    }
+  }
+
+  /** Floats and histograms in any order, with their own times and start times. */
+  #splitRuns(batch: SampleBatch, startTimes: Float64Array | null, pending: PendingAppend): void {
+    const bits = this.#shardBits
+    const { handles, values, times, timeMs, length, histograms = [], zeros } = batch
+    const ofZeros = zeros === undefined ? pending : syntheticAppend(pending)
+    const ownerOf = (handle: SeriesHandle, atMs: number): PendingAppend => (zeros?.get(handle)?.has(atMs) ? ofZeros : pending)
+    const addHistogram = (index: number): void => {
+      const sample = histograms[index]!
+      this.#addHistogram(sample, ownerOf(sample.handle, sample.timeMs))
+    }
+    // a large append is split into several records, and the older samples of a series must be in the earlier ones
+    const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (index) => histograms[index]!.handle)
+    for (let i = 0; i < length;) {
+      const handle = handles[i]!
+      // remote write sends many samples of one series after each other
+      let end = i + 1
+      if (order === null && startTimes === null && zeros === undefined)
+        while (end < length && end - i < runMax && handles[end] === handle) end++
+      else if (order !== null) order.before(handle, times === null ? timeMs : times[i]!, addHistogram)
+      const outbox = this.#outboxOf(handle)
+      const owner = zeros === undefined ? pending : ownerOf(handle, times?.[i] ?? timeMs)
+      if (outbox.owner !== owner) beginPart(outbox, owner)
+      if (times !== null && times[i]! < pending.oldestMs) pending.oldestMs = times[i]!
+      const { builder } = outbox
+      const before = builder.length
+      if (end === i + 1) builder.add(handle >>> bits, times === null ? timeMs : times[i]!, values[i]!)
+      else builder.addRun(handle >>> bits, batch, i, end)
+      if (startTimes !== null) builder.startedAt(startTimes[i]!)
+      if (before >> 14 !== builder.length >> 14 && builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
+      i = end
+    }
+    order?.rest(addHistogram)
+  }
+
+  /** The fast path for a typical scrape: floats with one timestamp, each of a different series. It saves a seventh of the time. */
+  #splitPlain({ handles, values, timeMs, length }: SampleBatch, pending: PendingAppend): void {
+    const routes = this.#routes
+    const hashes = this.#hashes
+    const bits = this.#shardBits
+    for (let i = 0; i < length; i++) {
+      const handle = handles[i]!
+      const outbox = routes[hashes[handle]!]!
+      if (outbox.owner !== pending) beginPart(outbox, pending)
+      const { builder } = outbox
+      builder.add(handle >>> bits, timeMs, values[i]!)
+      if ((builder.length & 0x3fff) === 0 && builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
+    }
+  }
+
+  #addHistogram({ handle, timeMs, histogram, startTimeMs }: HistogramSample, pending: PendingAppend): void {
+    const outbox = this.#outboxOf(handle)
+    beginPart(outbox, pending)
+    const started = this.#options.storesStartTimes === true ? (startTimeMs ?? 0) : 0
+    outbox.builder.addHistogram({ ref: handle >>> this.#shardBits, timeMs, startTimeMs: started, histogram })
+    outbox.histograms++
+    pending.appended++
+    pending.oldestMs = Math.min(pending.oldestMs, timeMs)
+    if (outbox.builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
+  }
+
+  limitsOf(shard: number): LimitsOf {
+    return this.#sender.limitsOf(shard)
+  }
+
+  /** What a query that begins now must not see of this node's appends. */
+  readonly hidden = (): HiddenAppends => hiddenAppends(this.publisher, this.#sender.outboxes)
+
+  get publisher(): number {
+    return this.#options.publisher
+  }
+
+  /** The series that this node has announced to a shard. Only in a hive. */
+  openSeries(shard: number): OpenSeries {
+    return this.#sender.outboxes[shard]!.open!
+  }
+
+  /** Must be called with the ack of every applied record. See `AckTracker.applied`. */
+  applied(shard: number, offset: number, refusals: Uint32Array | null, isPartial = false): void {
+    this.#acks.applied(shard, offset, refusals, isPartial)
+  }
+
+  /** Must be called when a new log, starting at offset `first`, has replaced a shard's lost log. */
+  replaced(shard: number, first: number): void {
+    this.#acks.replaced(shard, first)
+  }
+
+  /** Resolves when everything appended so far is in the log. */
+  drain(): Promise<void> {
+    return this.#sender.drain()
+  }
+}
+
+/** Owns the start zeros among the samples of an append. Nobody waits for its result, because a sample follows each zero. */
+function syntheticAppend({ lingers }: PendingAppend): PendingAppend {
+  const ignore = (): void => {}
+  return Object.assign(new PendingAppend(ignore, ignore, lingers, ignore), { origin: origin.synthetic, sealed: true })
+}

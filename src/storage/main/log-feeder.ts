@@ -1,0 +1,233 @@
+// Feeds the log of each shard to the storage worker that owns the shard: replays it after the shard's snapshot, and then follows it. The
+// feeder decides where a shard continues if its log is damaged, lost or replaced, and pauses at a record that splits the shard.
+import type { RunningWorker } from '../../ports/compute.ts'
+import type { Log, LogRecord } from '../../../cluster/ports.ts'
+import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
+import { endReplay, noteApplied, type HeldShard } from './held-shard.ts'
+import { splitReplica, type SplitSteps } from './replica-split.ts'
+import type { Operation } from '../shared/operations.ts'
+import { isLogLost } from './other-replicas.ts'
+import { publisherEpochs } from '../shared/publishers.ts'
+import type { WorkerOutbox } from './worker-outbox.ts'
+import { trimLog } from './trim-log.ts'
+import type { ToWorker } from '../shared/worker-protocol.ts'
+import type { WorkersOptions } from './workers-options.ts'
+
+/** What a worker needs of a log. */
+export type ReadableLog = Omit<Log, 'append'>
+
+/** The worker that owns a shard. `worker` is replaced at a restart, and is null meanwhile. */
+type FedWorker = Readonly<{ worker: RunningWorker | null; shards: ReadonlyMap<number, HeldShard>; outbox: WorkerOutbox }>
+
+/** What a split needs of the storage workers (workers.ts). */
+interface ShardOwners {
+  holds(shard: number): boolean
+  hold(shard: number): Promise<void>
+  drop(shard: number): Promise<void>
+  requestOwner<Q, A>(shard: number, operation: Operation<Q, A>, request: Q): Promise<A>
+}
+
+export class LogFeeder {
+  /** The highest publisher epoch of the records so far. */
+  publisher = 0
+  /** Records that shards have skipped, because the log was damaged. */
+  recordsLost = 0
+  /** Those of the lost records that are in the log but cannot be read. */
+  recordsCorrupt = 0
+  /** The number of splits that have begun, and of those that have not ended. */
+  readonly splits = { begun: 0, running: 0 }
+  readonly #options: WorkersOptions
+  readonly #workers: ShardOwners
+  readonly #isStopping: () => boolean
+  #log: Promise<ReadableLog> | null = null
+
+  constructor(options: WorkersOptions, workers: ShardOwners, isStopping: () => boolean) {
+    this.#options = options
+    this.#workers = workers
+    this.#isStopping = isStopping
+  }
+
+  /** Must be called before any shard is opened. */
+  start(log: Promise<ReadableLog>): void {
+    this.#log = log
+  }
+
+  /** Removes the records that a shard's snapshots cover, unless remote write needs them. Never rejects. */
+  async trim(owner: FedWorker, shard: number, before: number): Promise<void> {
+    await trimLog(this.#log!, shard, before, this.#options)
+    const log = await this.#log!
+    if (owner.shards.has(shard) && !this.#isStopping()) send(owner, { kind: 'trimmed', shard, first: log.first(shard) })
+  }
+
+  /** Resolves when a shard has applied all records that its log contained when it was opened. */
+  async catchUp(owner: FedWorker, shard: number, opened: Promise<void>): Promise<void> {
+    const { worker } = owner
+    const held = owner.shards.get(shard)
+    const isHere = (): boolean => owner.worker === worker && owner.shards.get(shard) === held
+    await opened
+    const log = await this.#log!
+    if (held === undefined || !isHere()) return
+    if (this.#options.others?.isInUse(shard, held.log!) === false) {
+      send(owner, { kind: 'caughtUp', shard })
+      return void this.#join(owner, log, shard, held.applied)
+    }
+    const end = log.end(shard)
+    let { applied } = held
+    this.#options.others?.saved(shard, applied)
+    if (end === 0 && this.#options.others !== undefined) {
+      // NATS may be down for long, so the replica catches up from the records on the local disk. The log is trimmed only up to the
+      // snapshot, because the next start needs these records again.
+      await log.trim(shard, applied + 1)
+      applied = await this.#recall(owner, held, shard, applied, () => !isHere())
+      if (!isHere()) return
+    }
+    this.#options.replay.total += Math.max(0, end - applied)
+    const replayed = Promise.withResolvers<void>()
+    if (applied < end) held.replay = { end, done: replayed.resolve }
+    this.#follow(owner, log, shard, applied + 1)
+    if (applied < end) await replayed.promise
+    if (isHere()) send(owner, { kind: 'caughtUp', shard })
+  }
+
+  /**
+   * In a hive, when a replica's log is lost or replaced: finds out where the replica continues, and follows the log from there.
+   * @param offset the offset of the replica's last record.
+   */
+  async #join(owner: FedWorker, log: ReadableLog, shard: number, offset: number): Promise<void> {
+    const held = owner.shards.get(shard)
+    if (held === undefined) return
+    const joining = (held.state = { kind: 'joining' })
+    endReplay(held)
+    const isOver = (): boolean => held.state !== joining
+    const before = { log: held.log!, offset: await this.#recall(owner, held, shard, offset, isOver) }
+    if (isOver()) return
+    const position = await this.#options.others!.continueLog(shard, before, isOver)
+    if (isOver()) return
+    held.state = { kind: 'open' }
+    if (position === null) return
+    if (position.log !== before.log) {
+      held.log = position.log
+      send(owner, { kind: 'replaced', shard, first: position.log })
+    }
+    this.#follow(owner, log, shard, position.offset + 1)
+  }
+
+  /**
+   * Replays the received records that this node keeps on its disk, for when NATS has lost them or is down. Resolves with the offset of the
+   * replica's last record.
+   */
+  async #recall(owner: FedWorker, held: HeldShard, shard: number, offset: number, isOver: () => boolean): Promise<number> {
+    const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
+    held.replay = { end: Infinity, done }
+    for await (const record of this.#options.others!.received(shard, offset + 1)) {
+      await owner.outbox.room()
+      if (isOver()) return offset
+      if (this.#splitsAt(held, record)) await this.#split(owner, held, shard, record)
+      else this.#forward(owner, shard, record)
+      offset = record.offset
+    }
+    if (isOver()) return offset
+    owner.outbox.flush()
+    held.replay = { end: offset, done }
+    noteApplied(held, held.applied)
+    return replayed.then(() => offset)
+  }
+
+  /**
+   * Follows a shard's log and forwards its records to the worker. At a gap, a replica in a hive recovers from other nodes if it can.
+   * Otherwise the lost records are skipped, and the shard continues after them.
+   */
+  #follow(owner: FedWorker, log: ReadableLog, shard: number, from: number): void {
+    const { worker, outbox } = owner
+    const held = owner.shards.get(shard)!
+    let last = from - 1
+    const cancel = log.follow(
+      shard,
+      from,
+      (record) => {
+        last = record.offset
+        if (!this.#splitsAt(held, record)) return this.#forward(owner, shard, record)
+        cancel()
+        void this.#split(owner, held, shard, record).then((isOpen) => isOpen && this.#follow(owner, log, shard, last + 1))
+      },
+      (why) => {
+        if (owner.worker !== worker || this.#isStopping()) return
+        outbox.sendDeferred(shard)
+        outbox.flush()
+        const { logger, logDirectory, others } = this.#options
+        if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: last }, why)) {
+          logger.warn({ shard, applied: last, ...why }, 'NATS lacks records that this node has: it finds where the log continues')
+          return void this.#join(owner, log, shard, last)
+        }
+        if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
+          send(owner, { kind: 'skip', shard, until: why.first - 1 })
+          this.#follow(owner, log, shard, why.first)
+          return
+        }
+        if (why.kind === 'truncated' && others?.isCopiedAnew(shard) === true) {
+          endReplay(held)
+          return
+        }
+        if (why.kind === 'regressed') {
+          logger.error(
+            { shard, log: logDirectory, applied: from - 1, ...why },
+            'the log ends before what a shard has applied: its newest records are lost',
+          )
+          noteApplied(held, why.last)
+          send(owner, { kind: 'regressed', shard, last: why.last })
+          this.#follow(owner, log, shard, why.last + 1)
+          return
+        }
+        const until = why.kind === 'truncated' ? why.first - 1 : why.offset
+        if (why.kind === 'truncated') this.recordsLost += why.first - from
+        else {
+          this.recordsLost++
+          this.recordsCorrupt++
+        }
+        logger.error({ shard, log: logDirectory, until, ...why }, 'records of the log are damaged: the shard continues after them')
+        send(owner, { kind: 'skip', shard, until })
+        this.#follow(owner, log, shard, until + 1)
+      },
+      () => outbox.room(),
+    )
+    held.unfollow = cancel
+  }
+
+  #splitsAt(held: HeldShard, { bytes }: LogRecord): boolean {
+    return this.#options.others !== undefined && modulusOfRecord(bytes) > held.modulus
+  }
+
+  /** Splits a shard, and then forwards the record that caused this. Resolves with false if the shard was closed meanwhile. */
+  async #split(owner: FedWorker, held: HeldShard, shard: number, record: LogRecord): Promise<boolean> {
+    const { clock, logger, others } = this.#options
+    const { worker } = owner
+    const steps: SplitSteps = {
+      isOver: () => this.#isStopping() || owner.worker !== worker || owner.shards.get(shard) !== held,
+      request: (operation, request) => {
+        owner.outbox.flush()
+        return this.#workers.requestOwner(shard, operation, request)
+      },
+      forward: () => this.#forward(owner, shard, record),
+      open: (child) => void (this.#isStopping() || this.#workers.hold(child)),
+    }
+    this.splits.begun++
+    this.splits.running++
+    held.splitsFrom = held.modulus
+    await splitReplica(shard, held, modulusOfRecord(record.bytes), steps, { workers: this.#workers, others: others!, clock, logger })
+    if (!steps.isOver()) held.splitsFrom = null
+    this.splits.running--
+    others!.hasSplit()
+    return !steps.isOver()
+  }
+
+  #forward(owner: FedWorker, shard: number, record: LogRecord): void {
+    this.publisher = Math.max(this.publisher, record.publisher % publisherEpochs)
+    const replay = owner.shards.get(shard)?.replay ?? null
+    if (replay === null && this.#options.others?.mayWait(shard) === true) owner.outbox.defer({ shard, ...record })
+    else owner.outbox.add({ shard, ...record }, replay !== null && record.offset < replay.end)
+  }
+}
+
+function send({ worker }: FedWorker, message: ToWorker): void {
+  worker?.send(message, [])
+}

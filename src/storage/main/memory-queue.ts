@@ -1,0 +1,258 @@
+// Runs queries and other reads within the memory that the budget has for them (src/base/query-memory/pool.ts).
+//
+//   attempt ──a reservation fails──▶ release everything ──▶ wait until the wanted memory is free ──▶ next attempt
+//                                          └──▶ QUERY_LIMIT, if it could never be free
+//
+// Most queries need one attempt. Large ones fail early, because leaves reserve for all their series before they read them. Waiting queries
+// get memory by priority, then by arrival. A waiting rule also makes large queries of clients start again.
+//
+// In a hive, a query holds memory on its own node while its parts wait on others, so queries of two nodes could wait for each other. While
+// such a part waits, the first in the queue therefore restarts queries that arrived after it (wound-wait): the oldest always proceeds.
+import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { MetricFamily } from '../../base/metrics.ts'
+import type { ThreadMemory } from '../../base/query-memory/account.ts'
+import { priorities, slotsMax, type MemoryPool, type Priority } from '../../base/query-memory/pool.ts'
+import { Reservation, type Rank } from '../../base/query-memory/reservation.ts'
+import type { Clock } from '../../ports/clock.ts'
+
+export type MemoryDemand = Readonly<{
+  priority: Priority
+  /** Set for a part of a query that another node runs: the wall time at which the query arrived there. */
+  arrivedElsewhereMs?: number
+  signal: Cancellation
+  /** How long the query may wait, over all its attempts. */
+  timeoutMs: number
+  /** How the caller can ask for less, as an imperative: `select fewer series`. */
+  advice: string
+}>
+
+export type QueryMemoryStatus = Readonly<{ limitBytes: number; reservedBytes: number; waiting: number; waits: number; refusals: number }>
+
+type Waiter = Readonly<{ rank: Rank; isPart: boolean; bytes: number; admit: (reservation: Reservation) => void }>
+
+/** While queries wait, the queue is checked this often, because the limit changes with the heads and clients may become slow. */
+const checkMs = 500
+const measureMs = 100
+/** A repeated attempt gets this multiple of what the last one wanted, because it is known only up to the point of failure. */
+const growth = 1.5
+
+export class MemoryQueue {
+  readonly pool: MemoryPool
+  readonly #thread: ThreadMemory
+  readonly #clock: Clock
+  readonly #freeSlots = Array.from({ length: slotsMax }, (_, i) => slotsMax - i)
+  readonly #running = new Set<Reservation>()
+  /** In the order in which they get memory. */
+  readonly #waiting: Waiter[] = []
+  readonly #freeBytes: (() => number) | undefined
+  #isCheckDue = false
+  #isMeasuring = false
+  #lastArrivedMs = -Infinity
+  #waits = 0
+  #refusals = 0
+
+  /** @param freeBytes measures how far the process is below its memory limit; negative above it. */
+  constructor(thread: ThreadMemory, clock: Clock, freeBytes?: () => number) {
+    this.#freeBytes = freeBytes
+    this.pool = thread.pool
+    this.#thread = thread
+    this.#clock = clock
+  }
+
+  /**
+   * Runs work with a reservation, which the work must pass on as the signal of its requests. The work may be run several times.
+   * Throws QUERY_LIMIT if it needs more than a query can get, and QUERY_TIMEOUT or QUERY_CANCELED while it waits.
+   */
+  async run<T>(demand: MemoryDemand, work: (reservation: Reservation) => Promise<T>): Promise<T> {
+    const { priority, signal } = demand
+    const rank = { priority, arrivedMs: demand.arrivedElsewhereMs ?? this.#arrival() }
+    const deadlineMs = this.#clock.monotonicMs() + demand.timeoutMs
+    let reservation = this.#open(rank, 0) ?? (await this.#wait(demand, rank, 0, deadlineMs))
+    for (;;) {
+      const attempt = reservation
+      const release = attempt.retain()
+      const cancel = (): void => attempt.cancel()
+      if (signal.aborted) cancel()
+      else signal.addEventListener('abort', cancel, { once: true })
+      let next: Promise<Reservation>
+      try {
+        return await work(attempt)
+      } catch (thrown) {
+        // Other workers may still be running their part
+        attempt.cancel()
+        const wanted = this.pool.wantedBytes(attempt.slot)
+        if (signal.aborted || (wanted === 0 && !attempt.isRestarted)) throw thrown
+        if (wanted > this.pool.limitOf(priority)) throw this.#refusal(demand, wanted)
+        // Queues before it releases its memory, so that later queries do not take it
+        next = this.#wait(demand, rank, Math.max(wanted * growth, this.pool.grantedBytes(attempt.slot)), deadlineMs)
+      } finally {
+        signal.removeEventListener('abort', cancel)
+        release()
+      }
+      reservation = await next
+    }
+  }
+
+  /** To be called now and then: returns the memory of finished queries in the main thread. */
+  trim(): void {
+    this.#thread.trim()
+  }
+
+  status(): QueryMemoryStatus {
+    const { clientBytes: limitBytes, reservedBytes } = this.pool
+    return { limitBytes, reservedBytes, waiting: this.#waiting.length, waits: this.#waits, refusals: this.#refusals }
+  }
+
+  /** The wall time, with a fraction that orders the arrivals within one millisecond. */
+  #arrival(): number {
+    const nowMs = this.#clock.nowMs()
+    return (this.#lastArrivedMs = Math.floor(this.#lastArrivedMs) === Math.floor(nowMs) ? this.#lastArrivedMs + 0.001 : nowMs)
+  }
+
+  #open(rank: Rank, bytes: number): Reservation | null {
+    const { priority } = rank
+    if (!this.#isMeasuring) this.#measure()
+    const slot = this.#freeSlots.at(-1)
+    // The limit may have shrunk since the size was chosen
+    if (slot === undefined || !this.pool.open(slot, priority, Math.min(bytes, this.pool.limitOf(priority)))) return null
+    this.#freeSlots.pop()
+    const reservation = new Reservation(this.#thread, slot, rank, () => {
+      this.#running.delete(reservation)
+      this.#thread.limitGarbage()
+      this.pool.close(slot)
+      this.#freeSlots.push(slot)
+      if (this.#waiting.length > 0) this.#admit()
+    })
+    this.#running.add(reservation)
+    return reservation
+  }
+
+  /**
+   * Reservations are estimates, and allocators keep memory that has been freed. So while queries run, the pool also follows the memory that
+   * the process really has left. Above the limit, the largest query of a client starts again.
+   */
+  #measure(): void {
+    if (this.#freeBytes === undefined) return
+    const { pool } = this
+    const freeBytes = this.#freeBytes()
+    pool.setRoom(pool.reservedBytes + freeBytes)
+    if (freeBytes < 0 && pool.reservedBytes > pool.clientBytes) {
+      const clients = Array.from(this.#running).filter(({ rank, hold }) => rank.priority !== priorities.rule && hold === null)
+      const [largest] = clients.sort((a, b) => pool.grantedBytes(b.slot) - pool.grantedBytes(a.slot))
+      if (largest !== undefined && !pool.isSmall(pool.grantedBytes(largest.slot))) largest.restart()
+    }
+    this.#isMeasuring = true
+    this.#clock.after(measureMs, () => {
+      this.#isMeasuring = false
+      if (this.#running.size > 0) this.#measure()
+    })
+  }
+
+  #wait({ arrivedElsewhereMs, signal, advice }: MemoryDemand, rank: Rank, bytes: number, deadlineMs: number): Promise<Reservation> {
+    this.#waits++
+    return new Promise((resolve, reject) => {
+      const leave = (): void => {
+        timer.cancel()
+        signal.removeEventListener('abort', canceled)
+        this.#waiting.splice(this.#waiting.indexOf(waiter), 1)
+      }
+      const fail = (thrown: PromhiveError): void => {
+        leave()
+        reject(thrown)
+        this.#admit()
+      }
+      const canceled = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
+      const timer = this.#clock.after(Math.max(0, deadlineMs - this.#clock.monotonicMs()), () => {
+        const sizes = `it needs about ${sizeText(bytes / growth)}, and other queries use ${sizeText(this.pool.reservedBytes)} of ${sizeText(this.pool.clientBytes)}`
+        const message = `query timed out waiting for memory: ${sizes}. Try again later, or ${advice}`
+        fail(new PromhiveError('QUERY_TIMEOUT', message, { isWaitingForMemory: true }))
+      })
+      const admit = (reservation: Reservation): void => {
+        leave()
+        resolve(reservation)
+      }
+      const waiter: Waiter = { rank, isPart: arrivedElsewhereMs !== undefined, bytes, admit }
+      signal.addEventListener('abort', canceled, { once: true })
+      this.#waiting.push(waiter)
+      this.#waiting.sort((a, b) => compareRanks(a.rank, b.rank))
+      this.#admit()
+    })
+  }
+
+  /** Grants memory to waiting queries in their order. Only small ones may pass a query that has to go on waiting. */
+  #admit(isCheck = false): void {
+    let isBlocked = false
+    for (const waiter of this.#waiting.slice()) {
+      if (isBlocked && !this.pool.isSmall(waiter.bytes)) continue
+      const reservation = this.#open(waiter.rank, waiter.bytes)
+      if (reservation === null) isBlocked = true
+      else waiter.admit(reservation)
+    }
+    const first = this.#waiting[0]
+    this.pool.setWaiting(first !== undefined)
+    if (first === undefined) return
+    if (first.rank.priority === priorities.rule || this.#waiting.some(({ isPart }) => isPart)) this.#preempt(first, isCheck)
+    if (this.#isCheckDue) return
+    this.#isCheckDue = true
+    this.#clock.after(checkMs, () => {
+      this.#isCheckDue = false
+      const isUrgent = this.#waiting[0]?.rank.priority === priorities.rule
+      if (this.#waiting.length > 0) for (const { hold } of Array.from(this.#running)) hold?.onPressure?.(isUrgent)
+      this.#admit(true)
+    })
+  }
+
+  /**
+   * Restarts the largest running queries that rank after a waiting one, until that frees enough for it.
+   * @param hasWaited whether small ones are restarted too. Most of them end within moments by themselves.
+   */
+  #preempt({ rank, bytes }: Waiter, hasWaited: boolean): void {
+    const sizeOf = ({ slot }: Reservation): number => this.pool.grantedBytes(slot)
+    const running = Array.from(this.#running)
+    const limitBytes = this.pool.limitOf(rank.priority)
+    let missing = Math.min(bytes, limitBytes) - (limitBytes - this.pool.reservedBytes)
+    for (const reservation of running) if (reservation.aborted) missing -= sizeOf(reservation)
+    const later = running.filter((one) => compareRanks(one.rank, rank) > 0 && one.hold === null && !one.aborted && sizeOf(one) > 0)
+    for (const reservation of later.sort((a, b) => sizeOf(b) - sizeOf(a))) {
+      if (missing <= 0 || (!hasWaited && this.pool.isSmall(sizeOf(reservation)))) return
+      missing -= sizeOf(reservation)
+      reservation.restart()
+    }
+  }
+
+  #refusal({ priority, advice }: MemoryDemand, wantedBytes: number): PromhiveError {
+    this.#refusals++
+    const limitBytes = this.pool.limitOf(priority)
+    const sizes = `it needs at least ${sizeText(wantedBytes)} of memory, and one query may use ${sizeText(limitBytes)}`
+    return new PromhiveError('QUERY_LIMIT', `cannot run the query: ${sizes}. Either ${advice}, or raise the server's memory limit`, {
+      wantedBytes,
+      limitBytes,
+    })
+  }
+}
+
+function compareRanks(a: Rank, b: Rank): number {
+  return a.priority - b.priority || a.arrivedMs - b.arrivedMs
+}
+
+export function queryMemoryMetrics({ limitBytes, reservedBytes, waiting, waits, refusals }: QueryMemoryStatus): MetricFamily[] {
+  const family = (kind: 'gauge' | 'counter', name: string, help: string, value: number): MetricFamily => ({
+    name: `promhive_query_memory_${name}`,
+    help,
+    kind,
+    samples: [{ suffix: '', labels: [], value }],
+  })
+  return [
+    family('gauge', 'limit_bytes', 'Memory that all queries may reserve, including what they may borrow from the head.', limitBytes),
+    family('gauge', 'reserved_bytes', 'Memory that running queries and their responses have reserved.', reservedBytes),
+    family('gauge', 'waiting_queries', 'Queries that wait for memory.', waiting),
+    family('counter', 'waits_total', 'Number of times a query had to wait for memory.', waits),
+    family('counter', 'refusals_total', 'Queries that failed because they need more memory than one query may use.', refusals),
+  ]
+}
+
+function sizeText(bytes: number): string {
+  const mib = bytes / 2 ** 20
+  return mib >= 1024 ? `${(mib / 1024).toFixed(1)} GiB` : `${mib.toFixed(mib < 10 ? 1 : 0)} MiB`
+}

@@ -1,0 +1,69 @@
+// Collects the result of one call of `append`. Its samples may be spread over records of several shards, one part in each. The promise
+// settles when all parts are handed out (`sealed`) and none is outstanding.
+import type { AppendResult, SeriesHandle, Transaction } from '../../model/appender.ts'
+import { origin, type Origin } from '../../model/senders/sample-origin.ts'
+import type { LimitCause } from '../../model/series-limits.ts'
+import { outcome } from '../../tsdb/head/head.ts'
+import { refusalText } from './refusal-text.ts'
+import type { Refusal } from '../shared/refusals.ts'
+
+/** One call of `append`, until all its records are applied. */
+export class PendingAppend {
+  parts = 0
+  sealed = false
+  appended = 0
+  outOfOrder = 0
+  duplicate = 0
+  outOfBounds = 0
+  tooOld = 0
+  overLimit = 0
+  firstOverLimit: AppendResult['firstOverLimit'] = null
+  histogramsRefused = 0
+  exemplarsOutOfOrder = 0
+  pending = false
+  lateMs = 0
+  origin: Origin = origin.plain
+  transaction: Transaction | null = null
+  /** Time of the oldest sample. */
+  oldestMs = Infinity
+  firstError = ''
+  failure: unknown = null
+  readonly resolve: (result: AppendResult) => void
+  readonly reject: (thrown: unknown) => void
+  /** Whether its samples may wait briefly to share a record with other appends. */
+  readonly lingers: boolean
+  readonly #settled: (append: PendingAppend) => void
+  constructor(
+    resolve: (result: AppendResult) => void,
+    reject: (thrown: unknown) => void,
+    lingers: boolean,
+    settled: (append: PendingAppend) => void,
+  ) {
+    this.resolve = resolve
+    this.reject = reject
+    this.lingers = lingers
+    this.#settled = settled
+  }
+  refuse(reason: number, isHistogram: boolean, why: () => Refusal): void {
+    this.appended--
+    if (isHistogram) this.histogramsRefused++
+    if (reason === outcome.outOfOrder) this.outOfOrder++
+    else if (reason === outcome.duplicate) this.duplicate++
+    else if (reason === outcome.outOfBounds) this.outOfBounds++
+    else this.tooOld++
+    if (this.firstError === '') this.firstError = refusalText(why())
+  }
+  /** Counts a sample of a series that a limit has refused. It must not be counted in `appended`. */
+  limit(handle: SeriesHandle, cause: LimitCause, isHistogram: boolean): void {
+    this.overLimit++
+    if (isHistogram) this.histogramsRefused++
+    this.firstOverLimit ??= { handle, cause }
+  }
+  settle(): void {
+    if (!this.sealed || this.parts > 0) return
+    this.transaction?.leave()
+    this.#settled(this)
+    if (this.failure !== null) this.reject(this.failure)
+    else this.resolve(this)
+  }
+}

@@ -1,0 +1,64 @@
+// Tracks the requests to storage workers that await a response. Each has a cancellation flag in shared memory, which a busy worker can see
+// without reading its messages.
+import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { cancelSlots } from '../shared/worker-protocol.ts'
+
+type Request = Readonly<{
+  worker: number
+  slot: number
+  resolve: (body: unknown) => void
+  reject: (thrown: Error) => void
+  signal: Cancellation | undefined
+  cancel: (() => void) | null
+}>
+
+export class PendingRequests {
+  /** For each slot, 1 if its request is cancelled. */
+  readonly flags = new SharedArrayBuffer(cancelSlots * 4)
+  readonly #cancelled = new Int32Array(this.flags)
+  readonly #freeSlots = Array.from({ length: cancelSlots }, (_, i) => i)
+  readonly #requests = new Map<number, Request>()
+  #next = 1
+
+  /** Registers a request, and resolves with its response. `send` gets the request's id and the slot of its cancellation flag. */
+  add<A>(worker: number, signal: Cancellation | undefined, send: (id: number, slot: number) => void): Promise<A> {
+    const slot = this.#freeSlots.pop()
+    if (slot === undefined)
+      return Promise.reject(new PromhiveError('UNAVAILABLE', `${cancelSlots} requests are waiting for storage workers`))
+    const id = this.#next++
+    return new Promise<A>((resolve, reject) => {
+      let cancel: (() => void) | null = null
+      if (signal !== undefined) {
+        cancel = () => void Atomics.store(this.#cancelled, slot, 1)
+        if (signal.aborted) cancel()
+        else signal.addEventListener('abort', cancel, { once: true })
+      }
+      this.#requests.set(id, { worker, slot, resolve: resolve as (body: unknown) => void, reject, signal, cancel })
+      send(id, slot)
+    })
+  }
+
+  resolve(id: number, body: unknown): void {
+    this.#settle(id)?.resolve(body)
+  }
+
+  reject(id: number, thrown: Error): void {
+    this.#settle(id)?.reject(thrown)
+  }
+
+  /** Rejects all requests to a worker. */
+  rejectOf(worker: number, thrown: Error): void {
+    for (const [id, request] of this.#requests) if (request.worker === worker) this.reject(id, thrown)
+  }
+
+  #settle(id: number): Request | undefined {
+    const request = this.#requests.get(id)
+    if (request === undefined) return undefined
+    this.#requests.delete(id)
+    if (request.cancel !== null) request.signal!.removeEventListener('abort', request.cancel)
+    this.#cancelled[request.slot] = 0
+    this.#freeSlots.push(request.slot)
+    return request
+  }
+}

@@ -1,0 +1,205 @@
+// Seals the records in the appender's outboxes, numbers them and sends them to the log. Durable records go on to the ack tracker.
+// Each shard has at most one record in flight to the log. This keeps the order, and under load records grow instead of latency.
+import { limits } from '../../base/limits.ts'
+import { untilMark } from '../../ports/clock.ts'
+import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
+import { modulusOf, parentOf, powerOfTwoBelow } from '../../../protocols/bus/shard-numbers.ts'
+import { markClockCheck, markModulus, WriteBatchBuilder, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
+import type { AckTracker } from './ack-tracker.ts'
+import type { AppenderOptions, RecordLog } from './appender-options.ts'
+import { childOutbox, endPart, failQueue, giveBackRefs, leave, newOutbox, type ShardOutbox } from './shard-outbox.ts'
+import { noteSealed } from './unfinished-appends.ts'
+import type { WriterLimits } from './writer-limits.ts'
+
+/** The pause after a spooled record. Spooled records are later sent one by one, so a few large ones are better than many small ones. */
+const spooledPauseMs = 250
+const sealBytesMax = limits.batchBytes * 4
+/** Only records without samples release refs. Under steady load there are none, so one is inserted after this many records. */
+const releaseEveryRecords = 16
+
+export class RecordSender {
+  /** A record is sealed (encoded and queued for sending) once it exceeds this size. */
+  readonly sealBytes: number
+  /** The size of the sealed records that are not durable yet. */
+  bytes = 0
+  /** For metrics. */
+  recordsAppended = 0
+  bytesAppended = 0
+  readonly #options: AppenderOptions
+  readonly #limits: WriterLimits
+  readonly #acks: AckTracker
+  readonly #outOfOrderWindowMs: () => number
+  readonly #outboxes: ShardOutbox[]
+  #isLingering = false
+  #isFlushing = false
+
+  /** Begins with the largest power of two within `options.shards`. The other shards must be added with `split`. */
+  constructor(options: AppenderOptions, writerLimits: WriterLimits, acks: AckTracker, outOfOrderWindowMs: () => number) {
+    this.#options = options
+    this.#limits = writerLimits
+    this.#acks = acks
+    this.#outOfOrderWindowMs = outOfOrderWindowMs
+    this.sealBytes = Math.min(sealBytesMax, (options.recordBytesMax ?? Infinity) / 2)
+    this.#outboxes = Array.from({ length: powerOfTwoBelow(options.shards) }, (_, shard) =>
+      newOutbox(shard, options.resendsFrom !== undefined, options.recordBytesMax),
+    )
+    for (const outbox of this.#outboxes) {
+      outbox.releasedAt = outbox.sequence = options.sequenceFrom ?? 0
+      acks.addShard(outbox)
+    }
+  }
+
+  /** By shard. */
+  get outboxes(): readonly ShardOutbox[] {
+    return this.#outboxes
+  }
+
+  /** Adds the outbox of the next shard, and returns the sequence of its first record. */
+  split(): number {
+    const child = this.#outboxes.length
+    const parent = this.#outboxes[parentOf(child)]!
+    while (!parent.builder.empty) this.seal(parent)
+    const outbox = childOutbox(parent, this.#acks.unacked(parent.shard), child, modulusOf(child, child + 1), this.#options.recordBytesMax)
+    for (const { bytes } of outbox.queue) this.bytes += bytes.length
+    this.#outboxes.push(outbox)
+    this.#acks.addShard(outbox)
+    this.schedule(false)
+    return outbox.queue[0]?.sequence ?? outbox.sequence + 1
+  }
+
+  /** Marks a record with its shard's modulus, if the shard has split. */
+  #marked(bytes: Uint8Array, shard: number): Uint8Array {
+    const modulus = modulusOf(shard, this.#outboxes.length)
+    return modulus > (this.#options.firstShards ?? this.#options.shards) ? markModulus(bytes, modulus) : bytes
+  }
+
+  /** Encodes the record being built, and queues it for sending. */
+  seal(outbox: ShardOutbox): void {
+    // the appender seals just above the limit, so a much larger size means that announcements were carried over from failed records
+    if (outbox.builder.announcementBytes > this.sealBytes * 1.25) this.#sealAnnouncements(outbox)
+    endPart(outbox)
+    const floats = outbox.builder.length
+    const released = outbox.released.splice(0, outbox.builder.releaseCount)
+    outbox.open?.note({ sequence: outbox.sequence + 1, announced: outbox.builder.announced(), released })
+    const nowMs = this.#options.clock.nowMs()
+    const bytes = outbox.builder.encode(nowMs, Math.max(this.#outOfOrderWindowMs(), outbox.lateMs), this.limitsOf(outbox.shard))
+    // after a restart, or after the clock was set back, the shard may hold samples from the future
+    if (nowMs < outbox.checkClockBeforeMs) markClockCheck(bytes)
+    outbox.checkClockBeforeMs = nowMs
+    outbox.queue.push({ bytes: this.#marked(bytes, outbox.shard), sequence: ++outbox.sequence, parts: outbox.parts, floats, released })
+    this.bytes += bytes.length
+    noteSealed(outbox, floats, this.#options.clock.monotonicMs())
+    outbox.parts = []
+    outbox.owner = null
+    outbox.isDue = false
+    outbox.lateMs = 0
+    outbox.histograms = 0
+    if (outbox.released.length === 0) outbox.releasedAt = outbox.sequence
+    else if (outbox.sequence - outbox.releasedAt >= releaseEveryRecords) this.seal(outbox)
+  }
+
+  /** Moves the announcements to records of their own. Those carried over from several failed records may be too large for one record. */
+  #sealAnnouncements(outbox: ShardOutbox): void {
+    const part = new WriteBatchBuilder()
+    const sealPart = (): void => {
+      const sequence = ++outbox.sequence
+      outbox.open?.note({ sequence, announced: part.announced(), released: [] })
+      const bytes = part.encode(this.#options.clock.nowMs(), 0, this.limitsOf(outbox.shard))
+      outbox.queue.push({ bytes: this.#marked(bytes, outbox.shard), sequence, parts: [], floats: 0, released: [] })
+      this.bytes += bytes.length
+    }
+    readAnnouncements(outbox.builder.takeAnnouncements(), (ref, labels, from, to, createdUs) => {
+      part.announce(ref, labels.subarray(from, to), createdUs)
+      if (part.byteLength > this.sealBytes) sealPart()
+    })
+    if (!part.empty) sealPart()
+  }
+
+  limitsOf(shard: number): LimitsOf {
+    return (announcements) => this.#limits.forRecord(shard, announcements)
+  }
+
+  /** Sends the due records in a microtask or, with `linger`, all records when the time for lingering ends. */
+  schedule(linger: boolean): void {
+    if (linger && !this.#isLingering) {
+      this.#isLingering = true
+      this.#options.clock.after(untilMark(this.#options.clock, this.#options.lingerMs), () => {
+        this.#isLingering = false
+        this.#flushAll()
+      })
+    }
+    if (linger || this.#isFlushing) return
+    this.#isFlushing = true
+    queueMicrotask(() => {
+      this.#isFlushing = false
+      // A due record takes along its shard's part of the lingering scrapes, so their other parts must not stay behind
+      if (this.#outboxes.some(({ isDue, parts }) => isDue && parts.some(({ owner }) => owner.lingers))) this.#flushAll()
+      else this.#flush()
+    })
+  }
+
+  #flushAll(): void {
+    for (const outbox of this.#outboxes) outbox.isDue = !outbox.builder.empty
+    this.#flush()
+  }
+
+  #flush(): void {
+    for (const outbox of this.#outboxes) if (!outbox.sending && (outbox.isDue || outbox.queue.length > 0)) void this.#send(outbox)
+  }
+
+  /**
+   * Sends due records one at a time. Lingering samples that arrive meanwhile stay for the next flush, which keeps records few and large.
+   */
+  async #send(outbox: ShardOutbox): Promise<void> {
+    outbox.sending = true
+    const isRefused = (ref: number): boolean => this.#limits.isRefused(this.#limits.handleOf(outbox.shard, ref))
+    for (;;) {
+      if (outbox.queue.length === 0) {
+        const { isDue, builder, open, shard } = outbox
+        // `resendsFrom` only knows the records that were passed to the log, so the open series are tidied when the queue is empty
+        if (open?.needsTidying === true) open.tidy(this.#options.resendsFrom!(shard))
+        // a record with samples does not release refs, so pending releases get a record of their own if no samples are waiting
+        if (builder.empty || !(isDue || builder.releasesNow)) break
+        this.seal(outbox)
+      }
+      const record = (outbox.inFlight = outbox.queue.shift()!)
+      const size = record.bytes.length
+      const { publisher, log } = this.#options
+      let result: Awaited<ReturnType<RecordLog['append']>>
+      try {
+        result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
+        for (let tries = 0; result.kind === 'ambiguous' && tries < 5; tries++) {
+          await this.#options.clock.sleep(100 << tries)
+          result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
+        }
+        if (result.kind === 'ok' && this.#acks.isUnresponsive(outbox.shard)) await this.#options.beforeUnacked?.(outbox.shard)
+      } catch (thrown) {
+        result = { kind: 'unavailable', why: String(thrown) }
+      }
+      outbox.inFlight = null
+      if (result.kind === 'ok') {
+        this.recordsAppended++
+        this.bytesAppended += size
+        giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs(), isRefused)
+        this.bytes -= size
+        this.#acks.durable(outbox.shard, result.offset, record, size)
+      } else if (result.kind === 'spooled') {
+        this.bytes -= size
+        giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs(), isRefused)
+        leave(record.parts)
+        if (outbox.queue.length === 0) await this.#options.clock.sleep(spooledPauseMs)
+      } else {
+        this.bytes -= size + failQueue(outbox, record, result)
+        // carried-over announcements wait for the next append; retrying them at once would fail in a tight loop
+        if (outbox.parts.length === 0) break
+      }
+    }
+    outbox.sending = false
+  }
+
+  /** Resolves when everything appended so far is in the log. */
+  async drain(): Promise<void> {
+    this.#flushAll()
+    while (this.#outboxes.some((outbox) => outbox.sending)) await this.#options.clock.sleep(5)
+  }
+}

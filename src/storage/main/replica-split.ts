@@ -1,0 +1,70 @@
+// Splits this node's replica of a shard, when its log has a record with a larger modulus. All replicas meet that record at the same offset,
+// so they create equal children. The replica takes no further records meanwhile, and waits if its disk is full.
+//
+//   link the child's files, narrow the parent ─▶ apply the record ─▶ snapshot of the parent ─▶ open the child
+//
+// An open child may be added to the table, so it is opened last: from then on, no crash can undo the parent's split.
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { ShardId } from '../../model/ids.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { operations, type Operation } from '../shared/operations.ts'
+import type { OtherReplicas } from './other-replicas.ts'
+
+export type SplitSteps = Readonly<{
+  /** Whether the parent has been dropped, or its worker has ended. */
+  isOver: () => boolean
+  /** Sends a request to the parent's worker, after all records so far. */
+  request: <Q, A>(operation: Operation<Q, A>, request: Q) => Promise<A>
+  /** Sends the record that causes the split to the parent. */
+  forward: () => void
+  open: (child: ShardId) => void
+}>
+
+export type SplitDependencies = Readonly<{
+  workers: Readonly<{ holds(shard: ShardId): boolean; drop(shard: ShardId): Promise<void> }>
+  others: Pick<OtherReplicas, 'isListed' | 'isMoving' | 'cannotSplit'>
+  clock: Clock
+  logger: Logger
+}>
+
+const retryMs = 2_000
+
+/** Doubles `parent.modulus` until it is `modulus`. Never rejects. */
+export async function splitReplica(
+  shard: ShardId,
+  parent: { modulus: number },
+  modulus: number,
+  { isOver, request, forward, open }: SplitSteps,
+  { workers, others, clock, logger }: SplitDependencies,
+): Promise<void> {
+  let logged = ''
+  const insist = async (step: () => Promise<void>): Promise<void> => {
+    while (!isOver()) {
+      try {
+        return await step()
+      } catch (thrown) {
+        if (!isOver() && messageOf(thrown) !== logged)
+          logger.error({ shard, err: (logged = messageOf(thrown)) }, 'Cannot split the replica of a shard now: it waits and retries')
+        if (!isOver()) others.cannotSplit(shard)
+        await clock.sleep(retryMs)
+      }
+    }
+  }
+  const children: ShardId[] = []
+  while (parent.modulus < modulus && !isOver())
+    await insist(async () => {
+      const child = shard + parent.modulus
+      // An unlisted child was left by a split that a crash interrupted. It is made again, because the parent may have newer records.
+      if (workers.holds(child) && !others.isListed(child)) await workers.drop(child)
+      if (isOver()) return
+      const isWanted = !workers.holds(child) && !others.isMoving(child)
+      if (await request(operations.split, { shard, modulus: 2 * parent.modulus, child: isWanted ? child : null })) children.push(child)
+      parent.modulus *= 2
+    })
+  if (!isOver()) forward()
+  await insist(async () => {
+    if (!(await request(operations.saveSplit, { shard }))) throw new Error('its snapshot cannot be written')
+  })
+  for (const child of children) open(child)
+}

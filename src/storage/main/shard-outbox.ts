@@ -1,0 +1,182 @@
+// The appender's state for one shard: the record being built, and the sealed records that wait to be sent. It also allocates refs, the
+// numbers by which records identify series.
+import type { AppendOutcome } from '../../../cluster/ports.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { appendAll } from '../../base/append-all.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { OpenSeries } from './open-series.ts'
+import type { PendingAppend } from './pending-append.ts'
+
+/** The samples of one append in a record: floats in [from, to), and histograms in [histogramFrom, histogramTo). */
+export type Part = { readonly owner: PendingAppend; readonly from: number; to: number; readonly histogramFrom: number; histogramTo: number }
+export type Sealed = Readonly<{ bytes: Uint8Array; sequence: number; parts: readonly Part[]; floats: number; released: readonly number[] }>
+
+export interface ShardOutbox {
+  readonly shard: number
+  builder: WriteBatchBuilder
+  parts: Part[]
+  /** The append that the last part belongs to. */
+  owner: PendingAppend | null
+  histograms: number
+  /** How far the samples of the record being built may be behind the shard's newest sample. */
+  lateMs: number
+  released: number[]
+  /** The sequence of the last record after which no ref was waiting to be released. */
+  releasedAt: number
+  readonly queue: Sealed[]
+  /** Records that may have samples of unfinished appends, even if this shard has applied them. */
+  unfinished: (Pick<Sealed, 'sequence' | 'parts' | 'floats'> & Readonly<{ sealedMs: number }>)[]
+  sending: boolean
+  /** The record that has left the queue and is not durable yet. */
+  inFlight: Sealed | null
+  /** Whether the record being built should be sent now: it has lingered long enough, or has samples that may not linger. */
+  isDue: boolean
+  sequence: number
+  /** The lowest ref that was never used. Like `freeRefs` and `quarantinedRefs`, it is shared with the shards that split off. */
+  readonly unusedRefs: { first: number }
+  /** Released refs that can be reused now. */
+  readonly freeRefs: number[]
+  /** In a hive: released refs that cannot be reused yet (see `restMs`), oldest first. */
+  readonly quarantinedRefs: { readonly sinceMs: number; refs: readonly number[]; isSifted: boolean }[]
+  /**
+   * The next record requests a clock check if the wall clock is before this time: that of the previous record, or Infinity to force a
+   * check.
+   */
+  checkClockBeforeMs: number
+  /** The open series; null if they never have to be announced again. */
+  readonly open: OpenSeries | null
+}
+
+/** @param keepsSeries whether open series may have to be announced again. */
+export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = Infinity): ShardOutbox {
+  return {
+    shard,
+    // Released refs have four bytes each, and may take a quarter of a record
+    builder: new WriteBatchBuilder(Math.floor(recordBytesMax / 16)),
+    parts: [],
+    owner: null,
+    histograms: 0,
+    lateMs: 0,
+    released: [],
+    releasedAt: 0,
+    queue: [],
+    unfinished: [],
+    sending: false,
+    inFlight: null,
+    isDue: false,
+    sequence: 0,
+    unusedRefs: { first: 0 },
+    freeRefs: [],
+    quarantinedRefs: [],
+    checkClockBeforeMs: Infinity,
+    open: keepsSeries ? new OpenSeries() : null,
+  }
+}
+
+/**
+ * The outbox of a shard that splits off. It begins with all records of the parent that are not acked, because the split may precede them in
+ * the parent's log. The child's replicas drop those that they have inherited, by their sequence numbers.
+ * The parent's builder must be empty.
+ * @param durable the parent's records that await an ack.
+ */
+export function childOutbox(
+  parent: ShardOutbox,
+  durable: readonly Omit<Sealed, 'released'>[],
+  child: number,
+  modulus: number,
+  recordBytesMax = Infinity,
+): ShardOutbox {
+  const { sequence, unusedRefs, freeRefs, quarantinedRefs, inFlight } = parent
+  const unacked = [...durable, ...(inFlight === null ? [] : [inFlight]), ...parent.queue]
+  const queue = unacked.map((one): Sealed => ({ bytes: one.bytes.slice(), sequence: one.sequence, parts: one.parts, floats: one.floats, released: [] })) // prettier-ignore
+  for (const { parts } of queue) for (const { owner } of parts) owner.parts++
+  const open = parent.open!.split(parent.shard, child, modulus)
+  const unfinished = [...parent.unfinished]
+  return { ...newOutbox(child, true, recordBytesMax), sequence, unusedRefs, freeRefs, quarantinedRefs, queue, unfinished, open }
+}
+
+/**
+ * How long a released ref stays unused in a hive. If NATS lost the record that reassigns a ref, replicas would add the new series' samples
+ * to the old series. So a ref is not reused while records of a writer that has since exited can still arrive.
+ */
+const restMs = 900_000
+/** After this time, the acks have said whether a limit refused a released ref. A refused ref names no series, so it is reused at once. */
+const siftAfterMs = 5_000
+
+/** A ref for a new series. */
+export function takeRef(outbox: ShardOutbox, clock: Pick<Clock, 'monotonicMs'>): number {
+  const { freeRefs, quarantinedRefs } = outbox
+  // the clock is read last, because that costs more than the rest of opening a series
+  while (freeRefs.length === 0 && quarantinedRefs.length > 0 && clock.monotonicMs() - quarantinedRefs[0]!.sinceMs > restMs)
+    appendAll(freeRefs, quarantinedRefs.shift()!.refs)
+  return freeRefs.pop() ?? outbox.unusedRefs.first++
+}
+
+/** Makes refs reusable, in a hive after a delay. Call it once the record that releases them is durable. */
+export function giveBackRefs(
+  { open, freeRefs, quarantinedRefs }: ShardOutbox,
+  refs: readonly number[],
+  nowMs: number,
+  isRefused: (ref: number) => boolean,
+): void {
+  if (open === null) return appendAll(freeRefs, refs)
+  if (refs.length > 0) quarantinedRefs.push({ sinceMs: nowMs, refs, isSifted: false })
+  for (const resting of quarantinedRefs.slice(quarantinedRefs.findLastIndex(({ isSifted }) => isSifted) + 1)) {
+    if (nowMs - resting.sinceMs < siftAfterMs) break
+    appendAll(freeRefs, resting.refs.filter(isRefused))
+    resting.refs = resting.refs.filter((ref) => !isRefused(ref))
+    resting.isSifted = true
+  }
+}
+
+/** Resolves appends whose samples are durable, without waiting until they are applied. */
+export function leave(parts: readonly Part[]): void {
+  for (const { owner } of parts) {
+    owner.pending = true
+    owner.parts--
+    owner.settle()
+  }
+}
+
+/** Records that the next samples of the open record belong to this append, so that rejections can be traced back to it. */
+export function beginPart(outbox: ShardOutbox, owner: PendingAppend): void {
+  if (outbox.owner === owner) return
+  outbox.owner = owner
+  endPart(outbox)
+  outbox.parts.push({ owner, from: outbox.builder.length, to: -1, histogramFrom: outbox.histograms, histogramTo: -1 })
+  outbox.builder.setOrigin(owner.origin)
+  if (!owner.lingers) outbox.isDue = true
+  outbox.lateMs = Math.max(outbox.lateMs, owner.lateMs)
+  owner.parts++
+}
+
+export function endPart({ parts, builder, histograms }: ShardOutbox): void {
+  const last = parts.at(-1)
+  if (last === undefined) return
+  last.to = builder.length
+  last.histogramTo = histograms
+}
+
+/**
+ * Fails a record that the log has refused. The queued records may use refs that it announced, so they fail with it, and the series are
+ * announced again. Returns the size of the queued records.
+ */
+export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<AppendOutcome, { kind: 'ok' }>): number {
+  const why = result.kind === 'tooBig' ? `a record of ${record.bytes.length} bytes is over ${result.bytesMax}` : result.why
+  const failure = new PromhiveError(
+    result.kind === 'full' ? 'STORAGE_FULL' : 'UNAVAILABLE',
+    `cannot append to shard ${outbox.shard}: ${why}`,
+  )
+  const queued = outbox.queue.splice(0)
+  for (const one of [record, ...queued].reverse()) {
+    outbox.builder.carryOver(decodeWriteBatch(one.bytes))
+    outbox.released = one.released.concat(outbox.released)
+    for (const { owner } of one.parts) {
+      owner.failure = failure
+      owner.parts--
+      owner.settle()
+    }
+  }
+  return queued.reduce((sum, { bytes }) => sum + bytes.length, 0)
+}

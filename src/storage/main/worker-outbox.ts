@@ -1,0 +1,153 @@
+// Batches the records for a storage worker, because a message between threads costs more than applying a record. Records that nobody waits
+// for are deferred for some seconds, or until a request needs them. Readers of the log wait while the worker is behind.
+import type { Clock } from '../../ports/clock.ts'
+import type { WorkerRecord } from '../shared/worker-protocol.ts'
+import { hasDeletions } from '../../../protocols/bus/write-batch.ts'
+
+/** The size of a message with replayed records. */
+const replayBytes = 256 << 10
+/** Limits on the age and total size of deferred records. Applied together, many samples need only one lookup of their series. */
+const waitMs = 10_000
+const waitBytesMax = 4 << 20
+/** Reading a log is much faster than applying it. Without this limit, a whole backlog would wait in the worker's port. */
+export const unappliedBytesMax = 8 << 20
+
+/** Passing a buffer to a thread costs more than copying this many bytes. */
+export const smallBytesMax = 4 << 10
+
+export class WorkerOutbox {
+  readonly #clock: Clock
+  readonly #send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void
+  #records: WorkerRecord[] = []
+  #bytes = 0
+  #isFlushing = false
+  /** The deferred records of each shard. */
+  readonly #waiting = new Map<number, WorkerRecord[]>()
+  #waitingBytes = 0
+  #willHurry = false
+  /** The size of the records that the worker has been sent, and has yet to apply. */
+  #unappliedBytes = 0
+  #room: PromiseWithResolvers<void> | null = null
+
+  constructor(clock: Clock, send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void) {
+    this.#clock = clock
+    this.#send = send
+  }
+
+  /** @param isMoreComing whether the next records follow immediately, as in a replay, so that they can share the message. */
+  add(record: WorkerRecord, isMoreComing: boolean): void {
+    this.#queueWaiting(record.shard)
+    this.#queue(record)
+    if ((isMoreComing && this.#bytes < replayBytes) || this.#isFlushing) return
+    this.#isFlushing = true
+    queueMicrotask(() => this.flush())
+  }
+
+  /** Defers a record that no caller waits for. */
+  defer(record: WorkerRecord): void {
+    // A late deletion would also hit blocks that were backfilled after it.
+    if (hasDeletions(record.bytes)) return this.add(record, false)
+    if (!this.#willHurry) {
+      this.#willHurry = true
+      this.#clock.after(waitMs, () => {
+        this.#willHurry = false
+        this.sendAllDeferred()
+      })
+    }
+    const records = this.#waiting.get(record.shard)
+    if (records === undefined) this.#waiting.set(record.shard, [record])
+    else records.push(record)
+    this.#waitingBytes += record.bytes.length
+    if (this.#waitingBytes > waitBytesMax) this.sendAllDeferred()
+  }
+
+  /** The offset of a shard's newest deferred record; undefined if there is none. */
+  newestWaiting(shard: number): number | undefined {
+    return this.#waiting.get(shard)?.at(-1)?.offset
+  }
+
+  /** Sends the deferred records of a shard now. */
+  sendDeferred(shard: number): void {
+    if (!this.#waiting.has(shard)) return
+    this.#queueWaiting(shard)
+    this.flush()
+  }
+
+  sendAllDeferred(): void {
+    for (const shard of this.#waiting.keys()) this.#queueWaiting(shard)
+    this.flush()
+  }
+
+  flush(): void {
+    this.#isFlushing = false
+    if (this.#records.length === 0) return
+    const records = joinSmall(this.#records)
+    this.#unappliedBytes += this.#bytes
+    this.#records = []
+    this.#bytes = 0
+    // a record with its own buffer is transferred, one in a larger buffer is copied
+    const transfer = records.flatMap(({ bytes }) => (bytes.byteLength === bytes.buffer.byteLength ? [bytes.buffer as ArrayBuffer] : []))
+    this.#send(records, transfer)
+  }
+
+  /** Resolves when the worker can take more records. */
+  room(): Promise<void> {
+    return this.#unappliedBytes > unappliedBytesMax ? (this.#room ??= Promise.withResolvers()).promise : Promise.resolve()
+  }
+
+  /** Must be called when the worker has applied records of this size. */
+  applied(bytes: number): void {
+    this.#unappliedBytes -= bytes
+    if (this.#unappliedBytes > unappliedBytesMax) return
+    this.#room?.resolve()
+    this.#room = null
+  }
+
+  /** Drops the deferred records of a shard. */
+  forget(shard: number): void {
+    this.#takeWaiting(shard)
+  }
+
+  clear(): void {
+    this.#records = []
+    this.#bytes = 0
+    this.#waiting.clear()
+    this.#waitingBytes = 0
+    this.applied(this.#unappliedBytes)
+  }
+
+  #queue(record: WorkerRecord): void {
+    this.#records.push(record)
+    this.#bytes += record.bytes.length
+  }
+
+  /** Moves the deferred records of a shard into the next message, so that they precede newer ones. */
+  #queueWaiting(shard: number): void {
+    for (const record of this.#takeWaiting(shard)) this.#queue(record)
+  }
+
+  #takeWaiting(shard: number): readonly WorkerRecord[] {
+    const records = this.#waiting.get(shard)
+    if (records === undefined) return noRecords
+    this.#waiting.delete(shard)
+    for (const { bytes } of records) this.#waitingBytes -= bytes.length
+    return records
+  }
+}
+
+/** Moves small records into one buffer. */
+function joinSmall(records: readonly WorkerRecord[]): WorkerRecord[] {
+  // Columns in records of the first version are read in place, and must be aligned
+  const roomOf = ({ bytes: { length } }: WorkerRecord): number => (length > smallBytesMax ? 0 : (length + 7) & ~7)
+  const joined = new Uint8Array(records.reduce((sum, record) => sum + roomOf(record), 0))
+  let at = 0
+  return records.map((record) => {
+    if (roomOf(record) === 0) return record
+    const bytes = joined.subarray(at, at + record.bytes.length)
+    bytes.set(record.bytes)
+    at += roomOf(record)
+    return { ...record, bytes }
+  })
+}
+
+const noRecords: readonly WorkerRecord[] = []

@@ -1,0 +1,38 @@
+// The settings and callbacks of the storage workers (workers.ts).
+import type { Logger } from '../../base/logger.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Rng } from '../../base/rng.ts'
+import type { Compute, WorkerEntry } from '../../ports/compute.ts'
+import type { WorkerSetup } from '../shared/worker-protocol.ts'
+import type { OtherReplicas } from './other-replicas.ts'
+
+/** Progress at startup: the number of records to replay, and how many of them are applied. */
+export type ReplayProgress = { total: number; done: number }
+
+export type WorkersOptions = Readonly<{
+  /** Updated during the replay. */
+  replay: ReplayProgress
+  compute: Compute
+  entry: WorkerEntry
+  clock: Clock
+  /** Directory of the log, for messages about it. */
+  logDirectory: string
+  random: Pick<Rng, 'next'>
+  logger: Logger
+  setup: Omit<WorkerSetup, 'worker' | 'shards' | 'cancelFlags' | 'labelStamps' | 'queryPool'>
+  /** Runs a full garbage collection in the main thread. */
+  collectGarbage?: (() => void) | undefined
+  /** Measures how far the process is below its memory limit. */
+  freeBytes?: (() => number) | undefined
+  workers: number
+  /** The shards to open at startup. Default: all. */
+  held?: readonly number[]
+  /** Called after every attempt to trim the log. */
+  onTrimmed: (durationMs: number, failed: boolean) => void
+  /** Called for every applied record, with the modulus that its shard has by now. */
+  onApplied: (shard: number, offset: number, refusals: Uint32Array | null, publisher: number, modulus: number) => void
+  /** Called with `headBytes` when it may have changed. */
+  onHeadBytes?: (bytes: number) => void
+  /** Set only in a hive. There, a gap in a log need not mean lost data, because other nodes have replicas. */
+  others?: OtherReplicas
+}>

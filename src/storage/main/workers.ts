@@ -1,0 +1,421 @@
+// Manages the storage worker threads from the main thread: starts them, assigns shards to them, and sends them requests. Their records come
+// from log-feeder.ts. A worker that dies is restarted, and recovers from its snapshots and the log.
+import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { noteWork } from '../../base/work.ts'
+import type { RunningWorker } from '../../ports/compute.ts'
+import { backOffMs, restartDefault } from '../../base/back-off.ts'
+import { close, newShard, noteApplied, type HeldShard } from './held-shard.ts'
+import { PendingRequests } from './pending-requests.ts'
+import { closeWorker, operations, type Operation, type SeriesHolders } from '../shared/operations.ts'
+import type { DecisionRange } from '../shared/decisions.ts'
+import type { ReplicaPosition } from './other-replicas.ts'
+import { WorkerOutbox } from './worker-outbox.ts'
+import { foreignBlocksWorker, type FromWorker, type WorkerSetup, type ToWorker } from '../shared/worker-protocol.ts'
+import { memoryBudget } from '../../base/memory/memory-budget.ts'
+import { ThreadMemory } from '../../base/query-memory/account.ts'
+import { MemoryPool, newPoolSetup } from '../../base/query-memory/pool.ts'
+import { reservationOf } from '../../base/query-memory/reservation.ts'
+import { MemoryQueue } from './memory-queue.ts'
+import { KnownLosses } from './known-losses.ts'
+import { LogFeeder, type ReadableLog } from './log-feeder.ts'
+import type { ReplayProgress, WorkersOptions } from './workers-options.ts'
+
+export type { ReadableLog }
+
+interface Running {
+  readonly index: number
+  readonly shards: Map<number, HeldShard>
+  /** For each shard that is being removed: called when the worker has removed it. */
+  readonly leaving: Map<number, () => void>
+  readonly outbox: WorkerOutbox
+  worker: RunningWorker | null
+  /** After a crash, the worker is `waiting` for its restart, and then `recovering` until its shards have caught up. */
+  restart: 'waiting' | 'recovering' | null
+  startedMs: number
+  /** The number of consecutive crashes, for the back-off. */
+  failures: number
+  headBytes: number
+}
+
+export class StorageWorkers {
+  #options: WorkersOptions
+  readonly #running: Running[]
+  readonly #requests = new PendingRequests()
+  readonly #feeder: LogFeeder
+  readonly #stamps: SharedArrayBuffer
+  readonly #labelStamps: Int32Array
+  #stopping = false
+  /** The highest publisher epoch in the snapshots that shards were opened from. */
+  #snapshotPublisher = 0
+  readonly replay: ReplayProgress
+  /** The memory that all queries share, in the workers and in the main thread. */
+  readonly queryMemory: MemoryQueue
+  readonly losses = new KnownLosses()
+  /** The number of times a crashed worker was restarted. */
+  restarts = 0
+
+  constructor(options: WorkersOptions) {
+    this.#options = options
+    this.replay = options.replay
+    this.#feeder = new LogFeeder(options, this, () => this.#stopping)
+    const { workers, setup, held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard) } = options
+    const { memory = memoryBudget(Infinity) } = setup
+    const pool = new MemoryPool(newPoolSetup(memory, workers))
+    // The allocator keeps most of what queries free, so they must leave room for a burst of scrapes and writes
+    const freeBytes = options.freeBytes && (() => this.freeBytes() - (memory.limitBytes === Infinity ? 0 : memory.scrapeBytes))
+    this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock, freeBytes)
+    this.#stamps = new SharedArrayBuffer(workers * 4)
+    this.#labelStamps = new Int32Array(this.#stamps)
+    this.#running = Array.from({ length: workers }, (_, index) => {
+      const running: Running = {
+        index,
+        shards: new Map(held.filter((shard) => shard % workers === index).map((shard) => [shard, newShard(shard, setup.shardsTotal)])),
+        leaving: new Map(),
+        outbox: new WorkerOutbox(options.clock, (records, transfer) => this.#send(running, { kind: 'records', records }, transfer)),
+        worker: null,
+        restart: null,
+        startedMs: 0,
+        failures: 0,
+        headBytes: 0,
+      }
+      return running
+    })
+  }
+
+  get count(): number {
+    return this.#running.length
+  }
+
+  /** The highest publisher epoch that any shard has seen, in snapshots or in the log. */
+  get publisher(): number {
+    return Math.max(this.#snapshotPublisher, this.#feeder.publisher)
+  }
+
+  get recordsLost(): number {
+    return this.#feeder.recordsLost
+  }
+
+  get recordsCorrupt(): number {
+    return this.#feeder.recordsCorrupt
+  }
+
+  /** An estimate of the memory that the series of all heads take. */
+  get headBytes(): number {
+    return this.#running.reduce((sum, { headBytes }) => sum + headBytes, 0)
+  }
+
+  /** How far the process is below its memory limit; 0 if that is not measured. */
+  freeBytes(): number {
+    return this.#options.freeBytes?.() ?? 0
+  }
+
+  /** A version number of a worker's labels. Cached responses about labels are valid while it stays the same. */
+  labelStamp(worker: number): number {
+    return Atomics.load(this.#labelStamps, worker)
+  }
+
+  /** Resolves when every shard has replayed its log. The log is a promise, so that it can open while the workers load snapshots. */
+  async start(log: Promise<ReadableLog>): Promise<void> {
+    this.#feeder.start(log)
+    await Promise.all(this.#running.map((running) => this.#start(running)))
+  }
+
+  async #start(running: Running): Promise<void> {
+    const { compute, entry, setup } = this.#options
+    running.startedMs = this.#options.clock.monotonicMs()
+    const shards = [...running.shards.keys()]
+    const opened = Array.from(running.shards.values(), (held) => new Promise<void>((resolve) => (held.onOpened = resolve)))
+    const worker = await compute.start(
+      entry,
+      {
+        ...setup,
+        worker: running.index,
+        shards,
+        cancelFlags: this.#requests.flags,
+        labelStamps: this.#stamps,
+        queryPool: this.queryMemory.pool.setup,
+      } satisfies WorkerSetup,
+      (why) => this.#exited(running, why),
+    )
+    // If shards were added or dropped meanwhile, the worker has loaded the wrong ones, and must start again.
+    if (this.#stopping || shards.join() !== [...running.shards.keys()].join()) return worker.end()
+    running.worker = worker
+    this.losses.set(running.index, [])
+    worker.onMessage((message) => {
+      noteWork('storage answer', (message as FromWorker).kind)
+      this.#heard(running, message as FromWorker)
+    })
+    await Promise.all(shards.map((shard, i) => this.#feeder.catchUp(running, shard, opened[i]!)))
+    if (running.worker === worker) running.restart = null
+  }
+
+  #workerOf(shard: number): Running {
+    return this.#running[shard % this.#running.length]!
+  }
+
+  holds(shard: number): boolean {
+    return this.#workerOf(shard).shards.has(shard)
+  }
+
+  /** Offset of the last record that a shard has applied; 0 if it is not on this node. */
+  appliedTo(shard: number): number {
+    return this.#workerOf(shard).shards.get(shard)?.applied ?? 0
+  }
+
+  /** Offset of a shard's newest deferred record, or else of its last applied one. Records that the worker has yet to ack do not count. */
+  receivedTo(shard: number): number {
+    return this.#workerOf(shard).outbox.newestWaiting(shard) ?? this.appliedTo(shard)
+  }
+
+  /** Log and last record of a shard's replica; null if this node has none, or is opening it. */
+  positionOf(shard: number): ReplicaPosition | null {
+    const held = this.#workerOf(shard).shards.get(shard)
+    if (held === undefined || held.log === null || (held.state.kind === 'joining' && held.replay !== null)) return null
+    return { log: held.log, offset: this.receivedTo(shard) }
+  }
+
+  /** Returns false while this node determines where the log of a replica continues: other replicas may have more records. */
+  isFollowing(shard: number): boolean {
+    return this.#workerOf(shard).shards.get(shard)?.state.kind !== 'joining'
+  }
+
+  /** The modulus of a shard's replica; null if this node has none, or it is splitting. */
+  modulusOf(shard: number): number | null {
+    const held = this.#workerOf(shard).shards.get(shard)
+    return held === undefined || held.splitsFrom !== null ? null : held.modulus
+  }
+
+  /** Whether a replica that has yet to split has the series of this shard, and will create its replica. */
+  awaitsSplit(shard: number): boolean {
+    for (let modulus = 1; modulus <= shard; modulus *= 2) {
+      const held = this.#workerOf(shard % modulus).shards.get(shard % modulus)
+      if ((held?.splitsFrom ?? held?.modulus) === modulus) return true
+    }
+    return false
+  }
+
+  /** Makes a TSDB snapshot of all shards. Throws UNAVAILABLE if one splits meanwhile, because the snapshot might lack its child. */
+  async snapshotTo(directory: string, skipHead: boolean): Promise<void> {
+    const { begun, running } = this.#feeder.splits
+    if (running === 0) await this.requestAll(operations.snapshotTo, { directory, skipHead })
+    if (running > 0 || this.#feeder.splits.begun !== begun)
+      throw new PromhiveError('UNAVAILABLE', 'cannot create a snapshot while shards are splitting: try again afterwards')
+  }
+
+  /**
+   * Opens another shard from its directory or, if `inLog` is given, as an empty shard at the start of the log with that first offset.
+   * Resolves when the shard has caught up.
+   * @param modulus the least modulus that the shard gets; an empty shard has no snapshot to take it from.
+   */
+  async hold(shard: number, inLog = 1, modulus = 1): Promise<void> {
+    const running = this.#workerOf(shard)
+    if (running.shards.has(shard)) return
+    const held = newShard(shard, this.#options.setup.shardsTotal)
+    running.shards.set(shard, held)
+    // a worker that is being restarted opens the shard at its start
+    if (running.worker === null) return
+    const opened = new Promise<void>((resolve) => (held.onOpened = resolve))
+    this.#send(running, { kind: 'adopt', shard, modulus })
+    if (inLog !== 1) {
+      await opened
+      if (running.shards.get(shard) !== held || running.worker === null) return
+      held.log = inLog
+      held.applied = inLog - 1
+      // the skip marks the records of earlier logs as missing, and must precede the snapshot that `replaced` writes
+      this.#send(running, { kind: 'skip', shard, until: inLog - 1 })
+      this.#send(running, { kind: 'replaced', shard, first: inLog })
+    }
+    await this.#feeder.catchUp(running, shard, opened)
+  }
+
+  /** Removes a shard from this node because other nodes have it. Deletes its files, except for the blocks if `keepsBlocks` is set. */
+  async drop(shard: number, keepsBlocks = false): Promise<void> {
+    const running = this.#workerOf(shard)
+    const held = running.shards.get(shard)
+    if (held === undefined) return
+    running.shards.delete(shard)
+    running.outbox.forget(shard)
+    running.outbox.flush()
+    close(held)
+    if (running.worker === null) return
+    const gone = new Promise<void>((resolve) => running.leaving.set(shard, resolve))
+    this.#send(running, { kind: 'abandon', shard, keepsBlocks })
+    await gone
+  }
+
+  /** Sends the deferred records of these shards to their workers now. */
+  sendDeferred(shards: readonly number[]): void {
+    for (const shard of shards) this.#workerOf(shard).outbox.sendDeferred(shard)
+  }
+
+  #send(running: Running, message: ToWorker, transfer: readonly ArrayBuffer[] = []): void {
+    running.worker?.send(message, transfer)
+  }
+
+  #heard(running: Running, message: FromWorker): void {
+    if ('headBytes' in message) {
+      running.headBytes = message.headBytes
+      this.#options.onHeadBytes?.(this.headBytes)
+    }
+    switch (message.kind) {
+      case 'opened': {
+        const held = running.shards.get(message.shard)
+        if (held !== undefined) {
+          held.state = { kind: 'open' }
+          held.applied = message.applied
+          held.storedFrom = Infinity
+          held.log = message.log
+          held.modulus = message.modulus
+          held.onOpened()
+        }
+        this.#snapshotPublisher = Math.max(this.#snapshotPublisher, message.publisher)
+        return
+      }
+      case 'losses':
+        return this.losses.set(running.index, message.losses)
+      case 'abandoned':
+        running.leaving.get(message.shard)?.()
+        running.leaving.delete(message.shard)
+        return
+      case 'applied': {
+        const { offsets, refusals, areStored, recordBytes = 0 } = message
+        running.outbox.applied(recordBytes)
+        for (let i = 0; i < offsets.length; i += 3) {
+          const shard = offsets[i]!
+          const offset = offsets[i + 1]!
+          const held = running.shards.get(shard)
+          if (held !== undefined) held.storedFrom = areStored?.[i / 3] === true ? Math.min(held.storedFrom, offset) : Infinity
+          noteApplied(held, offset)
+          if (this.replay.done < this.replay.total) this.replay.done++
+          this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!, held?.modulus ?? 1)
+        }
+        return
+      }
+      case 'snapshot':
+        this.#options.others?.saved(message.shard, message.applied)
+        void this.#feeder.trim(running, message.shard, message.trimBefore)
+        return
+      case 'foreignDeletions':
+        this.#send(this.#running[foreignBlocksWorker]!, message)
+        return
+      case 'answer':
+        this.#requests.resolve(message.id, message.body)
+        return
+      case 'failure':
+        this.#requests.reject(message.id, new PromhiveError(message.code, message.message, message.detail))
+        return
+      case 'log':
+        this.#options.logger[message.level](message.fields, message.message)
+        return
+    }
+  }
+
+  #exited(running: Running, why: string): void {
+    running.worker = null
+    Atomics.add(this.#labelStamps, running.index, 1)
+    running.outbox.clear()
+    for (const held of running.shards.values()) close(held)
+    for (const gone of running.leaving.values()) gone()
+    running.leaving.clear()
+    this.#requests.rejectOf(running.index, new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`))
+    if (this.#stopping) return
+    const { clock, random } = this.#options
+    if (clock.monotonicMs() - running.startedMs >= restartDefault.quietMs) running.failures = 0
+    const delayMs = Math.round(backOffMs(restartDefault, running.failures++, random))
+    this.restarts++
+    this.#options.logger.error({ worker: running.index, why, delayMs }, 'a storage worker ended and is started again')
+    running.restart = 'waiting'
+    clock.after(delayMs, () => {
+      if (this.#stopping) return
+      running.restart = 'recovering'
+      // A worker that ends before it is ready also reports its exit, which has then scheduled the next start.
+      this.#start(running).catch((thrown: unknown) => running.restart === 'waiting' || this.#exited(running, String(thrown)))
+    })
+  }
+
+  /**
+   * Sends a request to one worker, for all its series or only those of `shards`. The signal stops the worker at its next check.
+   * @param transfer buffers of the request that are transferred to the worker.
+   */
+  request<Q, A>(
+    worker: number,
+    { name: op }: Operation<Q, A>,
+    body: Q,
+    signal?: Cancellation,
+    shards: readonly number[] | null = null,
+    transfer: readonly ArrayBuffer[] = [],
+  ): Promise<A> {
+    const running = this.#running[worker]!
+    // A recovering worker lacks samples. In a hive, queries name their shards; other requests pass, because a replayed split needs them.
+    if (running.worker === null || (running.restart !== null && (this.#options.others === undefined || shards !== null)))
+      return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
+    // the request may need samples or series from records that are still deferred
+    if (shards !== null) this.sendDeferred(shards)
+    const reservation = reservationOf(signal)
+    const response = this.#requests.add<A>(worker, signal, (id, slot) =>
+      this.#send(running, { kind: 'request', id, slot, reservation: reservation?.slot ?? 0, op, body, shards }, transfer),
+    )
+    if (reservation !== null) {
+      // the worker charges the reservation until it responds, even if the query has failed elsewhere
+      const release = reservation.retain()
+      response.then(release, release)
+    }
+    return response
+  }
+
+  /** Sends a request to the worker that owns a shard. */
+  requestOwner<Q, A>(shard: number, operation: Operation<Q, A>, request: Q): Promise<A> {
+    this.sendDeferred([shard])
+    return this.request(this.#workerOf(shard).index, operation, request)
+  }
+
+  /** The result of `operations.decisions`. Usually the acks have shown it, which saves waking the worker. */
+  readonly decisions = async (shard: number, from: number): Promise<DecisionRange | null> => {
+    const held = this.#workerOf(shard).shards.get(shard)
+    if (held !== undefined && held.storedFrom <= from && from <= held.applied) return { until: held.applied, records: [] }
+    return this.requestOwner(shard, operations.decisions, { shard, from })
+  }
+
+  /** Sends a request to every worker. The responses are in the order of the workers. */
+  readonly requestAll: SeriesHolders['requestAll'] = (operation, request, signal, gaps) => {
+    if (gaps === undefined) return this.requestAbout(null, operation, request, signal)
+    return this.losses.noting(gaps, operation.name, request, (omitted) => {
+      const rest = omitted.size === 0 ? null : this.#running.flatMap(({ shards }) => [...shards.keys()]).filter((id) => !omitted.has(id))
+      return this.requestAbout(rest, operation, request, signal)
+    })
+  }
+
+  /** Like `requestAll`, but only for the series of some shards; null means all. */
+  requestAbout<Q, A>(shards: readonly number[] | null, operation: Operation<Q, A>, request: Q, signal?: Cancellation): Promise<A[]> {
+    return Promise.all(this.#running.map(({ index }) => this.request(index, operation, request, signal, shards)))
+  }
+
+  async setBlockOptions(blocks: WorkerSetup['blocks']): Promise<void> {
+    this.#options = { ...this.#options, setup: { ...this.#options.setup, blocks } } // for workers that restart
+    await this.requestAll(operations.setBlockOptions, blocks)
+  }
+
+  /** @param capacity that of each worker. */
+  async resizeExemplars(capacity: number): Promise<void> {
+    this.#options = { ...this.#options, setup: { ...this.#options.setup, exemplarsMax: capacity } }
+    await this.requestAll(operations.resizeExemplars, { capacity })
+  }
+
+  /** Ends the workers without snapshots, because opening the storage has failed. */
+  async giveUp(): Promise<void> {
+    this.#stopping = true
+    await Promise.all(this.#running.map(async ({ worker }) => worker?.end()))
+  }
+
+  /** Snapshots every shard and ends the workers. */
+  async stop(): Promise<void> {
+    this.#stopping = true
+    for (const running of this.#running) {
+      for (const held of running.shards.values()) held.unfollow()
+      running.outbox.sendAllDeferred()
+    }
+    await Promise.allSettled(this.#running.map((running) => this.request(running.index, closeWorker, null)))
+    await Promise.all(this.#running.map(async (running) => running.worker?.end()))
+  }
+}

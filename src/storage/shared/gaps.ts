@@ -1,0 +1,113 @@
+// Collects what is missing from a response, and turns it into warnings. A caller that passes a `Gaps` to a request gets the
+// samples that can be read, rather than an error, when some replicas are down, behind or damaged.
+import { largest, smallest } from '../../base/extremes.ts'
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import { printSpan } from './losses.ts'
+
+export type GapsOptions = Readonly<{
+  /** The start of the range that is read: missing samples before it are not gaps. */
+  startMs: number
+  /** Whether to omit a shard whose replica lacks part of the range, because values computed over the whole range would be wrong. */
+  needsWholeRange?: boolean
+}>
+
+export class Gaps {
+  readonly startMs: number
+  readonly needsWholeRange: boolean
+  /** The total number of shards. */
+  shards = 0
+  readonly #unread = new Set<number>()
+  /** By shard: samples before this time may be missing. */
+  readonly #until = new Map<number, number>()
+  /** By shard: samples that were written from this time on may be missing. */
+  readonly #from = new Map<number, number>()
+  readonly #logLost = new Set<number>()
+  readonly #forgotten = new Set<number>()
+  readonly #spooled = new Set<number>()
+  readonly #losses: Loss[] = []
+
+  constructor({ startMs, needsWholeRange = false }: GapsOptions) {
+    this.startMs = startMs
+    this.needsWholeRange = needsWholeRange
+  }
+
+  /** Nothing of the shard can be read. */
+  lacksAll(shard: number): void {
+    this.#unread.add(shard)
+  }
+
+  lacksBefore(shard: number, untilMs: number): void {
+    if (untilMs > this.startMs) this.#until.set(shard, untilMs)
+  }
+
+  /** Records written since this time may be missing. This affects any range, because writers may send old samples. */
+  lacksSince(shard: number, fromMs: number): void {
+    this.#from.set(shard, fromMs)
+  }
+
+  /** NATS has lost the shard's log, so any sample may be missing until a log is in use again. */
+  lacksLog(shard: number): void {
+    this.#logLost.add(shard)
+  }
+
+  /**
+   * The newest records may be missing: their writer and the node that acked them may both have crashed, and NATS has not responded since.
+   */
+  lacksNewest(shard: number): void {
+    this.#forgotten.add(shard)
+  }
+
+  /** The replica has not yet received records that their writers have spooled. */
+  lacksSpooled(shard: number): void {
+    this.#spooled.add(shard)
+  }
+
+  /** No replica that responds has all samples of this range. */
+  lacksSpan(loss: Loss): void {
+    this.#losses.push(loss)
+  }
+
+  get isEmpty(): boolean {
+    if (this.#losses.length > 0) return false
+    return this.#unread.size + this.#until.size + this.#from.size + this.#logLost.size + this.#forgotten.size + this.#spooled.size === 0
+  }
+
+  /** Describes what is missing, with one warning for each reason. */
+  warnings(): string[] {
+    const share = (size: number): string => `${size} of ${this.shards} shards`
+    const texts: string[] = []
+    if (this.#unread.size > 0)
+      texts.push(`partial response: the series of ${share(this.#unread.size)} are missing, because no node that has them answers`)
+    if (this.#until.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#until.size)}, samples from before ${time(largest(this.#until.values()))} may be missing, because no node that has them answers`,
+      )
+    if (this.#from.size > 0) {
+      const fromMs = smallest(this.#from.values())
+      const samples = fromMs > 0 ? `samples written since ${time(fromMs)}` : 'samples'
+      texts.push(`partial response: in ${share(this.#from.size)}, ${samples} may be missing, because this part of the hive is cut off`)
+    }
+    if (this.#logLost.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#logLost.size)}, samples may be missing until their log continues, because the NATS servers have lost it`,
+      )
+    if (this.#forgotten.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#forgotten.size)}, the last samples before a crash may be missing, because the NATS servers have not answered since`,
+      )
+    if (this.#spooled.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#spooled.size)}, samples are missing that wait on the disk of a node for the NATS servers`,
+      )
+    for (const [isImport, losses] of Map.groupBy(this.#losses, (loss) => loss.isImport === true)) {
+      const span = { startMs: smallest(losses.map(({ startMs }) => startMs)), endMs: largest(losses.map(({ endMs }) => endMs)) }
+      const why = isImport ? 'blocks have yet to be imported' : 'files are damaged, and no intact copy is available'
+      texts.push(`partial response: samples ${printSpan(span)} may be missing, because ${why}`)
+    }
+    return texts
+  }
+}
+
+function time(ms: number): string {
+  return Number.isFinite(ms) && Math.abs(ms) < 8.64e15 ? new Date(ms).toISOString() : 'now'
+}

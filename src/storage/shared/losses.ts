@@ -1,0 +1,52 @@
+// A loss is a time range in which a replica knows that it may lack samples (docs/internals/repair.md). Reads of that range go to another
+// replica, or get a warning.
+import type { Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { PromhiveError } from '../../base/errors.ts'
+
+export function overlaps(a: TimeSpan, b: TimeSpan): boolean {
+  return a.startMs <= b.endMs && b.startMs <= a.endMs
+}
+
+export function spanOf({ minTime, maxTime }: Readonly<{ minTime: number; maxTime: number }>): TimeSpan {
+  return { startMs: minTime, endMs: maxTime - 1 }
+}
+
+/** The times whose samples a request to a storage worker reads; [] for other requests, and for a query that has yet to be planned. */
+export function spansOf(operation: string, request: unknown): readonly TimeSpan[] {
+  if (operation === 'runLeaves') return (request as Readonly<{ leaves: readonly TimeSpan[] }>).leaves
+  // Unlike the other ranges, a window does not include its end.
+  if (operation === 'writeWindow') return [{ ...(request as TimeSpan), endMs: (request as TimeSpan).endMs - 1 }]
+  return rangeOperations.has(operation) ? [request as TimeSpan] : []
+}
+const rangeOperations = new Set(['labelNames', 'labelValues', 'series', 'listed', 'latest', 'lastFloats', 'samples', 'chunks'])
+
+/** The losses that make a read of these times incomplete. */
+export function affecting(losses: readonly Loss[], spans: readonly TimeSpan[]): Loss[] {
+  return losses.filter((loss) => loss.isCovered !== true && spans.some((span) => overlaps(loss, span)))
+}
+
+/** Throws UNAVAILABLE if there are losses. The caller can get them from `lossesOf`, and read elsewhere or with a warning. */
+export function refuseLosses(losses: readonly Loss[]): void {
+  if (losses.length > 0) throw new PromhiveError('UNAVAILABLE', printLoss(losses[0]!), { losses })
+}
+
+export function lossesOf(thrown: unknown): readonly Loss[] {
+  return (thrown instanceof PromhiveError ? (thrown.detail['losses'] as readonly Loss[] | undefined) : undefined) ?? []
+}
+
+/** Resolves with null if a read was refused because of losses. */
+export function unlessLosses<T>(read: Promise<T>): Promise<T | null> {
+  return read.catch((thrown: unknown) => {
+    if (lossesOf(thrown).length === 0) throw thrown
+    return null
+  })
+}
+
+export function printLoss(loss: Loss): string {
+  return `shard ${loss.shard} may lack samples ${printSpan(loss)}: ${loss.cause}`
+}
+
+export function printSpan({ startMs, endMs }: TimeSpan): string {
+  const time = (ms: number): string => new Date(Math.max(-8.64e15, Math.min(ms, 8.64e15))).toISOString()
+  return `${startMs === -Infinity ? 'up' : `from ${time(startMs)}`} to ${time(endMs)}`
+}

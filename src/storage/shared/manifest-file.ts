@@ -1,0 +1,57 @@
+// ‹data›/promhive/shards/‹shard›/manifest: what a replica should contain, and what it is known to lack.
+//
+//   ┌ CRC-32C of the rest <u32 LE> │ the manifest as MessagePack ┐
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { ForeignBlock, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { msgpackCodec } from '../../../protocols/msgpack.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import { replaceFile, type Disk } from '../../ports/disk.ts'
+import { corrupt } from '../../tsdb/block/corrupt.ts'
+import { olderFields, withLedger, type AnyManifest } from './older-manifests.ts'
+
+/** `source` is one of the block's sources, by which a block that was compacted from it is recognized. */
+export type ListedBlock = TimeSpan & Readonly<{ ulid: string; source: string }>
+export type StoredLoss = Omit<Loss, 'shard' | 'isCovered'> &
+  Pick<ForeignBlock, 'arrivedMs'> &
+  Readonly<{
+    /** The length of the ledger when the loss was found. */
+    ledgerLength: number
+    /** See older-manifests.ts. */
+    deletions: readonly BatchDeletion[]
+  }>
+
+export type Manifest = Readonly<{
+  /** Empty outside a hive, where operators may remove blocks by hand. */
+  blocks: readonly ListedBlock[]
+  losses: readonly StoredLoss[]
+  /** Keys of the foreign blocks whose series the replica has in its own blocks. Listed while any node still has such a block. */
+  imported: readonly string[]
+  /** See ledger.ts. */
+  ledger: readonly BatchDeletion[]
+  /** The end of the newest block that retention has removed. */
+  expiredMs: number
+}>
+
+export const emptyManifest: Manifest = { blocks: [], losses: [], imported: [], ledger: [], expiredMs: -Infinity }
+
+const codec = msgpackCodec()
+
+/** Null if the shard's directory has none. Throws STORAGE_CORRUPT. */
+export function readManifest(disk: Disk, directory: string): Manifest | null {
+  const path = `${directory}/manifest`
+  if (!disk.exists(path)) return null
+  const bytes = disk.read(path)
+  if (bytes.length <= 4 || new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true) !== crc32c(bytes, 4))
+    throw corrupt(path, 0, 'checksum does not match')
+  return withLedger(codec.unpack(bytes.subarray(4)) as AnyManifest) as Manifest
+}
+
+/** Returns the size of the file. */
+export function writeManifest(disk: Disk, directory: string, manifest: Manifest): number {
+  const packed = codec.pack({ ...manifest, ...olderFields })
+  const bytes = new Uint8Array(4 + packed.length)
+  bytes.set(packed, 4)
+  new DataView(bytes.buffer).setUint32(0, crc32c(packed), true)
+  replaceFile(disk, `${directory}/manifest`, bytes)
+  return bytes.length
+}

@@ -1,0 +1,190 @@
+// The operations that storage workers serve, with their request and response types. These are plain data, because they cross threads and
+// nodes. The handlers are in ../worker/requests.ts and src/query/worker-query.ts.
+import type { ReplicaSize } from '../../../cluster/placement/disk-space.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import type { Histogram } from '../../model/histogram.ts'
+import type { Labels } from '../../model/labels.ts'
+import type { ChunkData } from '../../tsdb/chunks/encode.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import type { SeriesLimits } from '../../model/series-limits.ts'
+import type { PackedLabels } from '../../model/packed-labels.ts'
+import type { CopiedFile, MapsIn } from '../../../protocols/bus/peer-message.ts'
+import type { PackedLeafResult } from '../../promql/engine.ts'
+import type { LastSamples } from '../../rules/querying.ts'
+import type { WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
+import type { Exemplar } from '../../tsdb/head/exemplars.ts'
+import type { CardinalityRequest, HeadCardinality } from '../../tsdb/head/cardinality.ts'
+import type { LeavesRequest, QueryRequest, FinalResponse, ProvideRequest, ResponsePiece, StageResponse } from './query-protocol.ts'
+import type { Base } from './announced.ts'
+import type { DecisionRange } from './decisions.ts'
+import type { Gaps } from './gaps.ts'
+import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
+
+export type SelectRequest = Readonly<{ matchers: readonly (readonly Matcher[])[]; startMs: number; endMs: number; limit: number }>
+/** Label names, values of the label `name`, or label sets as a JSON array, at most `limit` of them. */
+export type ListRequest = SelectRequest & Readonly<{ kind: 'labelNames' | 'labelValues' | 'series'; name: string }>
+export type ListResponse = Readonly<{
+  data: readonly Uint8Array[]
+  truncated: boolean
+  warnings: readonly string[]
+  infos: readonly string[]
+  /** The other time ranges for which the response is valid, so that it can be cached; null if there are none. */
+  holds: Holds | null
+}>
+/**
+ * A response is valid for every range with startAfter < start ≤ startUntil and endFrom ≤ end < endBefore, while the worker's label stamp
+ * equals `stamp`.
+ */
+export type Holds = Readonly<{ stamp: number; startAfter: number; startUntil: number; endFrom: number; endBefore: number }>
+export type LatestResponse = Readonly<{
+  labels: readonly Labels[]
+  times: Float64Array
+  values: Float64Array
+  histograms: readonly (Histogram | null)[] | null
+}>
+export type RangeRequest = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number }>
+/** The request fails with TOO_LARGE if more than `samplesMax` samples match. Infinity means no limit. */
+export type SamplesRequest = RangeRequest & Readonly<{ samplesMax: number }>
+export type SeriesColumns = Readonly<{
+  labels: Labels
+  times: Float64Array
+  values: Float64Array
+  histograms: readonly (Histogram | null)[] | null
+  /** Undefined if none is known. */
+  startTimes?: Float64Array
+}>
+/** `bytesMax` 0 = no limit. */
+export type ChunksRequest = RangeRequest & Readonly<{ bytesMax: number }>
+export type SeriesChunks = Readonly<{ labels: Labels; chunks: readonly ChunkData[] }>
+export type SeriesWithExemplars = Readonly<{ seriesLabels: Labels; exemplars: readonly Exemplar[] }>
+
+/** `lastMs` has a wall time for each metric, or 0. Reads before `sinceMs` may be unknown. */
+export type QueriedResponse = Readonly<{ sinceMs: number; lastMs: readonly number[] }>
+
+/** `series` and `bytes` are those of the head. `active` counts for the total limit, if there is one, and `groups` for those of labels. */
+export type LimitUsage = Readonly<{
+  shards: number
+  series: number
+  /** Those of the series that would make room for new ones. */
+  ended: number
+  bytes: number
+  active: number
+  groups: readonly Readonly<{ by: string; value: string; used: number; limit: number }>[]
+}>
+
+export type RecordId = Readonly<{ publisher: number; sequence: number }>
+export type HintedRecord = RecordId & Readonly<{ bytes: Uint8Array }>
+
+export interface Operation<Q, A> {
+  readonly name: string
+  /** Never set: this field only carries the types. */
+  readonly shape?: (request: Q) => A
+}
+
+/** Everything that stores series: the storage workers of this node, or those of all nodes of a hive. */
+export interface SeriesHolders {
+  /**
+   * Sends a request to all workers or nodes. Each series is in only one of the responses. Shards that cannot be read are noted in `gaps`.
+   * If `gaps` is not given, or if nobody responds, such a failure throws UNAVAILABLE.
+   */
+  requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]>
+}
+
+/** Does not compile if the request or the response has a Map, because both may travel to other nodes. */
+export function operation<Q, A>(name: [MapsIn<Q | A>] extends [never] ? string : never): Operation<Q, A> {
+  return { name }
+}
+
+export const operations = {
+  /** Evaluates a whole query, if one worker has all shards. */
+  query: operation<QueryRequest, FinalResponse>('query'),
+  queryStart: operation<QueryRequest, StageResponse>('queryStart'),
+  runLeaves: operation<LeavesRequest, readonly PackedLeafResult[]>('runLeaves'),
+  queryProvide: operation<ProvideRequest, StageResponse>('queryProvide'),
+  /** Writes the next piece of a streamed response. `id` is the slot of the query's reservation. */
+  queryMore: operation<Readonly<{ id: number }>, ResponsePiece>('queryMore'),
+  queryDrop: operation<Readonly<{ id: number }>, null>('queryDrop'),
+  labelNames: operation<SelectRequest, readonly string[]>('labelNames'),
+  labelValues: operation<SelectRequest & Readonly<{ name: string }>, readonly string[]>('labelValues'),
+  series: operation<SelectRequest, PackedLabels>('series'),
+  /** Returns label names, label values or series as JSON, if one worker has all shards. */
+  listed: operation<ListRequest, ListResponse>('listed'),
+  latest: operation<SelectRequest, LatestResponse>('latest'),
+  lastFloats: operation<RangeRequest, LastSamples>('lastFloats'),
+  samples: operation<SamplesRequest, readonly SeriesColumns[]>('samples'),
+  chunks: operation<ChunksRequest, readonly SeriesChunks[]>('chunks'),
+  exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
+  /** A shard is idle if its newest sample is before `idleBeforeMs`. */
+  status: operation<Readonly<{ idleBeforeMs?: number; withLedger?: boolean }> | null, WorkerStatus>('status'),
+  cardinality: operation<CardinalityRequest, HeadCardinality>('cardinality'),
+  /** Like `cardinality`, with a scope. It has its own name so that older versions fail the request instead of ignoring the scope. */
+  scopedCardinality: operation<CardinalityRequest, HeadCardinality>('scopedCardinality'),
+  /** When the metrics with these names were last read. */
+  queriedMetrics: operation<readonly string[], QueriedResponse>('queriedMetrics'),
+  /** The number of a shard's series that count for the series limits; 0 if it is not on this node. */
+  activeSeries: operation<Readonly<{ shard: number }>, number>('activeSeries'),
+  limitUsage: operation<SeriesLimits, LimitUsage>('limitUsage'),
+  /** For each replica that has skipped records of the log: the time in ms before which samples may be missing. */
+  lacking: operation<null, readonly (readonly [shard: number, untilMs: number])[]>('lacking'),
+  /** meta.json of every block. */
+  blocks: operation<null, readonly Readonly<Record<string, unknown>>[]>('blocks'),
+  resizeExemplars: operation<Readonly<{ capacity: number }>, null>('resizeExemplars'),
+  setBlockOptions: operation<BlockOptions, null>('setBlockOptions'),
+  /** Makes a TSDB snapshot in a directory: hard-links the blocks, and writes the head as a block unless `skipHead` is set. */
+  snapshotTo: operation<Readonly<{ directory: string; skipHead: boolean }>, null>('snapshotTo'),
+  /** Hard-links a shard's files and blocks into a directory, in the state that a restart after a crash would find. */
+  linkShard: operation<Readonly<{ shard: number; directory: string; withManifest: boolean }>, readonly CopiedFile[]>('linkShard'),
+  /**
+   * Makes hinted records visible to queries before the log delivers them. Returns false, and does nothing, if the worker does not have the
+   * shard or lacks a record listed in `after`.
+   */
+  addHints: operation<Readonly<{ shard: number; after: readonly RecordId[]; records: readonly HintedRecord[] }>, boolean>('addHints'),
+  /** Writes the samples of those records that the local replica lacks as a block to a directory. The shard need not be on this node. */
+  sealRecords: operation<Readonly<{ shard: number; records: readonly HintedRecord[]; directory: string }>, null>('sealRecords'),
+  /** Which series the refs of a shard's publishers stand for. */
+  announced: operation<Readonly<{ shard: number }>, Base>('announced'),
+  /** What a shard did with the entries of its records from an offset on; null if it has not applied that record yet. */
+  decisions: operation<Readonly<{ shard: number; from: number }>, DecisionRange | null>('decisions'),
+  /** The time range of the samples that a shard received after the given offset. */
+  since: operation<Readonly<{ shard: number; offset: number }>, Readonly<{ fromMs: number; toMs: number }>>('since'),
+  /** Writes a snapshot of the shard's current state, unless there is one; false if this fails. */
+  save: operation<Readonly<{ shard: number }>, boolean>('save'),
+  /**
+   * Splits a shard: gives it the modulus, after creating the files of `child` unless that is null. Returns whether they were created.
+   * If it fails, the shard has not split.
+   */
+  split: operation<Readonly<{ shard: number; modulus: number; child: number | null }>, boolean>('split'),
+  /** Like `save`, but first finishes the cuts that would prevent a snapshot. */
+  saveSplit: operation<Readonly<{ shard: number }>, boolean>('saveSplit'),
+  /**
+   * If the worker's only shard takes more than `bytesMax`, writes its ended series to blocks; if that is not enough and `isAlone` is set,
+   * all of them. Returns their number, and the memory of the rest. With `isAlone`, all publishers must have ended.
+   */
+  shrinkHead: operation<Readonly<{ shard: number; bytesMax: number; isAlone: boolean }>, Readonly<{ series: number; bytes: number }>>(
+    'shrinkHead',
+  ),
+  /** Periodic upkeep: reloads blocks, retries tombstones and starts compaction. Returns what retention and uploads need to know. */
+  maintain: operation<null, MaintainResponse>('maintain'),
+  /** The disk space of each of the worker's shards. */
+  replicaSizes: operation<null, readonly ReplicaSize[]>('replicaSizes'),
+  /** Writes extra copies of the blocks, merged into one per window, for tools that reject overlapping blocks. */
+  writeWholeBlocks: operation<Readonly<{ directory: string; plan: WholeBlockPlan }>, null>('writeWholeBlocks'),
+  /** Writes the head of each given shard as a block to a directory, unless that block exists. Returns the names of the blocks. */
+  writeHeads: operation<Readonly<{ directory: string; shards: readonly number[] }>, readonly string[]>('writeHeads'),
+  /**
+   * For a hive's upload: writes the samples of the given shards in [startMs, endMs), from both head and blocks, as one block to a
+   * directory. Returns the name of the block; null if there are no samples.
+   */
+  writeWindow: operation<Readonly<{ directory: string; startMs: number; endMs: number }>, string | null>('writeWindow'),
+  dropBlocks: operation<Readonly<{ beyondTime: readonly string[]; beyondSize: readonly string[] }>, null>('dropBlocks'),
+  /** Adds the tombstones in the directory `from`, which are those of another node's copy, to a foreign block. */
+  mergeTombstones: operation<Readonly<{ ulid: string; from: string }>, null>('mergeTombstones'),
+  cleanTombstones: operation<null, null>('cleanTombstones'),
+} as const
+
+/** Makes the worker write a last snapshot of each shard and stop working. */
+export const closeWorker = operation<null, null>('close')
+
+export type Operations = typeof operations
+export type RequestOf<O> = O extends Operation<infer Q, unknown> ? Q : never
+export type ResponseOf<O> = O extends Operation<never, infer A> ? A : never

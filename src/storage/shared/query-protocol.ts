@@ -1,0 +1,118 @@
+// The messages that the query service (query-service.ts) and the storage workers (worker-query.ts) exchange. A query is planned into
+// leaves, which read samples and run in stages on all workers, and the rest, which one worker evaluates as the coordinator.
+import type { Histogram } from '../../model/histogram.ts'
+import type { Labels } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import type { PromqlFeatures } from '../../promql/ast.ts'
+import type { ExtendedLeaf, HiddenSteps, PackedLeafResult, QueryCost } from '../../promql/engine.ts'
+import type { Isolation } from './isolation.ts'
+
+/** A query for a storage worker. */
+export type QueryRequest = Readonly<{
+  query: string
+  startMs: number
+  endMs: number
+  /** 0 for an instant query. */
+  stepMs: number
+  /**
+   * The form of the result. `json` is the API's `data` as bytes, and `columns` is the same with a column for each series of a range query.
+   * `vector` is for rules, `cost` is only an estimate, and `plan` evaluates the query to report where its operations have run.
+   */
+  form: 'json' | 'columns' | 'vector' | 'cost' | 'plan'
+  /** Limit of series in the response; 0 = none. */
+  limit: number
+  stats: 'none' | 'basic' | 'all'
+  lookbackMs: number
+  timeoutMs: number
+  samplesMax: number
+  /** Limits of series and samples that all selectors may read; 0 = none. */
+  seriesMax: number
+  samplesReadMax: number
+  /** Estimated cost, which the response shows next to the actual cost. */
+  estimate: QueryCost | null
+  defaultSubqueryStepMs: number
+  /** See `PlanOptions`. */
+  plainLeaves?: boolean
+  /** See `ScheduleOptions`. Default: nothing is pushed down. */
+  pushdownFromMs?: number
+  promql: PromqlFeatures
+  /** Matchers that restrict the query to a tenant's series. */
+  scope?: readonly Matcher[] | undefined
+  /** External labels that the server's own series appear to have. Those named in `hidden` select series, but are not shown. */
+  external?: Readonly<{ labels: Labels; hidden: readonly string[] }> | undefined
+  /** Time that the query has waited in the queue, for the statistics. */
+  queuedMs: number
+  /** False: the query fails if some samples cannot be read. */
+  partialResponse?: boolean
+  /** Whether a large response may end after its first piece, so that the rest has to be fetched with `queryMore`. */
+  isStreamed?: boolean
+  bucket?: BucketOptions
+  isolation?: Isolation
+}>
+
+/** How the bucket is read. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest one in ms. */
+export type BucketOptions = Readonly<{ replicaLabels?: readonly string[]; resolution?: number | 'auto'; isRule?: boolean }>
+
+/** What a query has read. `perStep` is set if it was requested and promql-per-step-stats is on. */
+export type SampleCounts = Readonly<{
+  total: number
+  read: number
+  peak: number
+  series: number
+  perStep: Readonly<{ total: Float64Array; read: Float64Array }> | null
+}>
+
+type Timings = Readonly<{
+  prepareMs: number
+  evalMs: number
+  sortMs: number
+  samples: SampleCounts
+  /** Warnings about samples that could not be read; undefined if the result is complete. */
+  lacks?: readonly string[]
+}>
+export type ResponsePiece = Readonly<{ data: readonly Uint8Array[]; isLast: boolean }>
+export type QueryResponse = Timings &
+  ResponsePiece &
+  Readonly<{ truncated: boolean; warnings: readonly string[]; infos: readonly string[] }>
+/** The response for the form `cost`. */
+export type CostResponse = Timings & Readonly<{ cost: QueryCost; warnings: readonly string[] }>
+/** The response for the form `plan`: a QueryPlan (protocols/http/query-plan.ts) as JSON. */
+export type PlanResponse = Timings & Readonly<{ plan: string; warnings: readonly string[] }>
+export type VectorResponse = Timings &
+  Readonly<{
+    labels: readonly Labels[]
+    values: Float64Array
+    histograms: readonly (Histogram | null)[] | null
+    warnings: readonly string[]
+  }>
+export type FinalResponse = QueryResponse | VectorResponse | CostResponse | PlanResponse
+
+/** Leaves that every worker runs, with the budget of the request. `remote`: for each leaf, the series of other servers. */
+export type LeavesRequest = Readonly<{
+  leaves: readonly ExtendedLeaf[]
+  request: Pick<QueryRequest, 'samplesMax' | 'seriesMax' | 'samplesReadMax' | 'timeoutMs'>
+  isolation?: Isolation
+  remote?: readonly (readonly RemoteColumns[])[]
+  /** Sent by nodes of earlier releases: for each leaf, the time from which the storage is used, because `remote` has earlier samples. */
+  localFromMs?: readonly number[]
+}>
+export type RemoteColumns = Readonly<{
+  labels: Labels
+  times: Float64Array
+  values: Float64Array
+  histograms: readonly (Histogram | null)[] | null
+  /** For each sample, the number of samples that it stands for; undefined or null: 1. */
+  weights?: Float64Array | null
+}>
+/** A leaf's results from the bucket. They replace the storage's results at the steps that are marked with 1, and may add series. */
+export type LeafOverlay = Readonly<{ steps: Uint8Array; results: readonly PackedLeafResult[] }>
+/** Results of a stage's leaves, for each worker that ran them. `hidden`: steps for which some samples cannot be read. */
+export type ProvideRequest = Readonly<{
+  id: number
+  results: (readonly PackedLeafResult[])[]
+  overlays?: LeafOverlay[]
+  hidden?: HiddenSteps
+}>
+/** The coordinator's response after each stage: the leaves to run next, or the final result. */
+export type StageResponse =
+  Readonly<{ kind: 'leaves'; id: number; leaves: readonly ExtendedLeaf[] }> | Readonly<{ kind: 'answer'; answer: FinalResponse }>

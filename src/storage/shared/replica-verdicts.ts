@@ -1,0 +1,55 @@
+// Applies the choice between the servers of an HA pair (src/tsdb/head/ha-elected.ts) to a record. The log has the samples of both servers.
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import { growTo } from '../../base/grow-column.ts'
+import { origin } from '../../model/senders/sample-origin.ts'
+import { isStale, isStaleAt } from '../../model/staleness.ts'
+import { judgeWithElection } from '../../tsdb/head/ha-elected.ts'
+import { judgeWithoutElection } from '../../tsdb/head/ha-without-election.ts'
+import { verdict, type HaReplicas } from '../../tsdb/head/ha-replicas.ts'
+import { HistogramOrder } from './histogram-order.ts'
+
+export interface PublisherRefs {
+  /** Ref → series + 1; 0 = not announced. */
+  refs: Uint32Array
+  /** Ref → the replica that sends the series; 0 for none. Missing until a ref has one. */
+  replicas?: Uint32Array | undefined
+}
+
+/** Must be called for every announced ref, because it may have had a replica before. @param replica 0 for none. */
+export function setReplica(publisher: PublisherRefs, ref: number, replica: number): void {
+  if (ref >= (publisher.replicas?.length ?? 0)) {
+    if (replica === 0) return
+    publisher.replicas = growTo(publisher.replicas ?? new Uint32Array(0), publisher.refs.length)
+  }
+  publisher.replicas![ref] = replica
+}
+
+/** The verdict on each entry of a record: its floats, then its histograms. Null if all are `store`, and none is a standby's. */
+export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: PublisherRefs, choice: HaReplicas): Uint8Array | null {
+  if (replicas === undefined) return null
+  const { refs, times, bits, length, histograms, origins } = batch
+  let verdicts: Uint8Array | null = null
+  const judge = (entry: number, ref: number, timeMs: number, isMarker: boolean): void => {
+    const replica = replicas[ref] ?? 0
+    const series = (known[ref] ?? 0) - 1
+    const role = origins?.[entry] ?? origin.plain
+    if (replica === 0 || series < 0 || role === origin.synthetic) return
+    const result =
+      role === origin.plain
+        ? judgeWithoutElection(choice, series, replica, timeMs, isMarker)
+        : judgeWithElection(choice, series, replica, role === origin.elected, timeMs, isMarker)
+    if (result !== verdict.store || role === origin.standby) (verdicts ??= new Uint8Array(length + histograms.length))[entry] = result
+  }
+  const judgeHistogram = (index: number): void => {
+    const { ref, timeMs, histogram } = histograms[index]!
+    judge(length + index, ref, timeMs, isStale(histogram.sum))
+  }
+  const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (index) => histograms[index]!.ref)
+  for (let i = 0; i < length; i++) {
+    if (!replicas[refs[i]!]) continue
+    order?.before(refs[i]!, times[i]!, judgeHistogram)
+    judge(i, refs[i]!, times[i]!, isStaleAt(bits, i))
+  }
+  order?.rest(judgeHistogram)
+  return verdicts
+}

@@ -1,0 +1,318 @@
+// Reads, writes and links the files in `‹data›/promhive/shards/‹shard›/`: head snapshots (`snapshot-‹applied offset›`), `chunks/`,
+// `deletions` and `decisions-…`. Two snapshots are kept, so that a start can use the older one if the newer one is damaged.
+import { crc32 } from '../../base/crc32.ts'
+import { messageOf } from '../../base/errors.ts'
+import { freeColumn } from '../../base/short-lived-columns.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Steps } from '../../base/steps.ts'
+import { makeDurableDirectory, type Disk, type DiskFile } from '../../ports/disk.ts'
+import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
+import { listNumbered } from '../../ports/foreign-files.ts'
+import { blockNames, deleteBlock, linkBlock } from '../../tsdb/block/directory.ts'
+import { isOfOtherStorage, readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
+import type { Head } from '../../tsdb/head/head.ts'
+import { checkSnapshot, restoreSnapshot, snapshotHeadBytes, snapshotSize, type ShardState } from '../../tsdb/head/snapshot.ts'
+import { encodeSnapshot } from '../../tsdb/head/snapshot-write.ts'
+
+export function shardDirectory(dataDirectory: string, shard: number): string {
+  return `${dataDirectory}/promhive/shards/${shard}`
+}
+
+const prefix = 'snapshot-'
+const damagedPrefix = 'damaged-'
+
+/** Newest first. */
+function snapshotNames(disk: Disk, directory: string): string[] {
+  return disk
+    .list(directory)
+    .filter((name) => name.startsWith(prefix) && !name.endsWith('.tmp'))
+    .sort()
+    .reverse()
+}
+
+/** The files of ../worker/ingest/decision-journal.ts with the offsets of their first and last records, oldest first. */
+export function decisionFiles(disk: Disk, directory: string): Readonly<{ name: string; from: number; until: number }>[] {
+  const files = disk.list(directory).flatMap((name) => {
+    const match = /^decisions-(\d+)-(\d+)$/.exec(name)
+    return match === null ? [] : [{ name, from: Number(match[1]), until: Number(match[2]) }]
+  })
+  return files.sort((a, b) => a.from - b.from)
+}
+
+/** Offset of the last record in the newest snapshot; 0 if there is none. */
+export function newestSnapshotOffset(disk: Disk, dataDirectory: string, shard: number): number {
+  return Number(snapshotNames(disk, shardDirectory(dataDirectory, shard))[0]?.slice(prefix.length) ?? 0)
+}
+
+/** The snapshots that were renamed at startup because they could not be read, newest first. */
+export function setAsideNames(disk: Disk, dataDirectory: string, shard: number): string[] {
+  return disk
+    .list(shardDirectory(dataDirectory, shard))
+    .filter((name) => name.startsWith(damagedPrefix + prefix))
+    .sort()
+    .reverse()
+}
+
+/** Gives one of `setAsideNames` its original name. */
+export function takeBackSnapshot(disk: Disk, dataDirectory: string, shard: number, name: string): void {
+  const directory = shardDirectory(dataDirectory, shard)
+  disk.rename(`${directory}/${name}`, `${directory}/${name.slice(damagedPrefix.length)}`)
+  disk.syncDirectory(directory)
+}
+
+/** A reusable buffer for reading whole files. Each read overwrites the result of the previous one. */
+export class FileBuffer {
+  #bytes = new Uint8Array(0)
+
+  read(disk: Disk, path: string): Uint8Array {
+    const file = disk.open(path, 'read')
+    try {
+      const size = file.size()
+      // the next files are about as large
+      if (size > this.#bytes.length) this.#bytes = new Uint8Array(Math.ceil(size * 1.1))
+      return this.#bytes.subarray(0, file.read(this.#bytes.subarray(0, size), 0))
+    } finally {
+      file.close()
+    }
+  }
+}
+
+/**
+ * The number of series and full chunks in the newest snapshots of some shards, for reserving memory up front. Checksums are not verified
+ * here, so the numbers are capped by what the files could hold.
+ */
+export function snapshotSizes(disk: Disk, dataDirectory: string, shards: readonly number[]): { series: number; chunks: number } {
+  const sum = { series: 0, chunks: 0 }
+  const head = new Uint8Array(snapshotHeadBytes)
+  for (const shard of shards) {
+    const directory = shardDirectory(dataDirectory, shard)
+    const name = snapshotNames(disk, directory)[0]
+    if (name === undefined) continue
+    try {
+      const file = disk.open(`${directory}/${name}`, 'read')
+      try {
+        const size = snapshotSize(head.subarray(0, file.read(head, 0)))
+        if (size === null) continue
+        sum.series += Math.min(size.series, Math.floor(file.size() / seriesBytesMin))
+        sum.chunks += Math.min(size.chunks, Math.floor(file.size() / chunkBytesMin))
+      } finally {
+        file.close()
+      }
+    } catch {
+      // `loadSnapshot` reads the snapshot later, or sets it aside
+    }
+  }
+  return sum
+}
+
+/** The minimum size in a snapshot of a series (its hash) and of a full chunk. */
+const seriesBytesMin = 4
+const chunkBytesMin = 1
+
+/** State of a shard from a snapshot, and the number of series that were put into the head. */
+export type LoadedSnapshot = Readonly<{ state: ShardState; series: number }>
+
+/**
+ * Like `readSnapshot`, but for the owner of the directory: creates it if it is missing, renames damaged snapshots to `damaged-…`, and
+ * removes incomplete ones.
+ */
+export function loadSnapshot(
+  disk: Disk,
+  dataDirectory: string,
+  given: Readonly<{ shard: number; head: Head; log: Logger; buffer: FileBuffer; onDamaged: () => void }>,
+): LoadedSnapshot | null {
+  const { shard, log, onDamaged } = given
+  const directory = shardDirectory(dataDirectory, shard)
+  makeDurableDirectory(disk, `${directory}/chunks`)
+  for (const name of disk.list(directory)) if (name.endsWith('.tmp')) disk.remove(`${directory}/${name}`)
+  return readSnapshot(disk, dataDirectory, {
+    ...given,
+    onDamaged(name, problem) {
+      const path = `${directory}/${name}`
+      onDamaged()
+      log.error({ shard, path, problem }, 'a head snapshot is damaged and set aside; the one before and the log are used')
+      disk.rename(path, `${directory}/${damagedPrefix}${name}`)
+    },
+  })
+}
+
+/**
+ * Adds the series of the newest undamaged snapshot to the head and returns its state. Returns null if there is none, in which case the log
+ * is replayed from its start. Changes no file, and calls `onDamaged` for each skipped snapshot. `names` overrides which are tried.
+ */
+export function readSnapshot(
+  disk: Disk,
+  dataDirectory: string,
+  given: Readonly<{
+    shard: number
+    head: Head
+    buffer: FileBuffer
+    names?: readonly string[]
+    onDamaged: (name: string, problem: string) => void
+  }>,
+): LoadedSnapshot | null {
+  const { shard, head, buffer, onDamaged } = given
+  const directory = shardDirectory(dataDirectory, shard)
+  for (const name of given.names ?? snapshotNames(disk, directory)) {
+    const path = `${directory}/${name}`
+    let problem: string | null
+    try {
+      const bytes = buffer.read(disk, path)
+      problem = checkSnapshot(bytes)
+      const before = head.count
+      if (problem === null) return { state: restoreSnapshot(head, bytes, shard), series: head.count - before }
+    } catch (thrown) {
+      // nothing of this snapshot is in the head, because it is checked as a whole first
+      problem = messageOf(thrown)
+    }
+    onDamaged(name, problem)
+  }
+  return null
+}
+
+/** Removes snapshots with records after `applied`, because the log has lost these. */
+export function removeSnapshotsAfter(disk: Disk, dataDirectory: string, shard: number, applied: number): void {
+  const directory = shardDirectory(dataDirectory, shard)
+  for (const name of snapshotNames(disk, directory)) {
+    if (Number(name.slice(prefix.length)) > applied) disk.remove(`${directory}/${name}`)
+  }
+}
+
+/**
+ * Hard-links the newest snapshot, `deletions`, the decisions and the chunks into `directory`/shard, and returns them with their sizes.
+ * Links are safe because these files are replaced, never modified.
+ */
+export function linkShardFiles(disk: Disk, dataDirectory: string, shard: number, directory: string): CopiedFile[] {
+  const from = shardDirectory(dataDirectory, shard)
+  disk.makeDirectory(`${directory}/shard/chunks`)
+  const chunks = listNumbered(disk, `${from}/chunks`)
+  const decisions = decisionFiles(disk, from).map(({ name }) => name)
+  const names = [...snapshotNames(disk, from).slice(0, 1), 'deletions', ...decisions, ...chunks.map((name) => `chunks/${name}`)]
+  return names.flatMap((name) => {
+    if (!disk.exists(`${from}/${name}`)) return []
+    disk.link(`${from}/${name}`, `${directory}/shard/${name}`)
+    return [{ name: `shard/${name}`, bytes: disk.stat(`${from}/${name}`).sizeBytes }]
+  })
+}
+
+/** Hard-links blocks into `directory`/blocks. Returns their files with their sizes. */
+export function linkBlocks(disk: Disk, blocks: Iterable<Readonly<{ path: string; meta: BlockMeta }>>, directory: string): CopiedFile[] {
+  const out: CopiedFile[] = []
+  const note = (name: string): void => {
+    for (const entry of disk.list(`${directory}/${name}`)) {
+      const { isDirectory, sizeBytes } = disk.stat(`${directory}/${name}/${entry}`)
+      if (isDirectory) note(`${name}/${entry}`)
+      else out.push({ name: `${name}/${entry}`, bytes: sizeBytes })
+    }
+  }
+  for (const { path, meta } of blocks) {
+    linkBlock(disk, path, `${directory}/blocks/${meta.ulid}`)
+    note(`blocks/${meta.ulid}`)
+  }
+  return out
+}
+
+/** Removes all files of a shard except its blocks. */
+export function removeShardFiles(disk: Disk, dataDirectory: string, shard: number): void {
+  disk.remove(shardDirectory(dataDirectory, shard))
+  disk.syncDirectory(`${dataDirectory}/promhive/shards`)
+}
+
+/** Removes all files that an earlier replica of a shard may have left, including its blocks. */
+export function removeReplicaFiles(disk: Disk, dataDirectory: string, shard: number, hive: string | undefined): void {
+  disk.remove(shardDirectory(dataDirectory, shard))
+  for (const name of blockNames(disk, dataDirectory))
+    if (isBlockOf(disk, `${dataDirectory}/${name}`, shard, hive)) deleteBlock(disk, dataDirectory, name)
+}
+
+/** Whether a block belongs to a shard; false if its metadata can't be read. */
+export function isBlockOf(disk: Disk, path: string, shard: number, hive?: string): boolean {
+  try {
+    const meta = readMeta(disk, path)
+    return meta.shard?.shard === shard && !isOfOtherStorage(meta, hive)
+  } catch {
+    return false
+  }
+}
+
+export type WrittenSnapshot = Readonly<{ applied: number; series: number; bytes: number }>
+
+/**
+ * Writes a durable snapshot of the shard as it is at the first step, then removes all but the two newest snapshots. The caller must cancel
+ * it if anything is removed from the shard between two steps.
+ */
+export function* writeSnapshot(
+  disk: Disk,
+  dataDirectory: string,
+  given: Readonly<{ head: Head; state: ShardState; packs: boolean }>,
+): Steps<WrittenSnapshot> {
+  const { head, state, packs } = given
+  const directory = shardDirectory(dataDirectory, state.shard)
+  const name = prefix + String(state.applied).padStart(16, '0')
+  const temporary = `${directory}/${name}.tmp`
+  const file = disk.open(temporary, 'create')
+  const out = new PartWriter(file)
+  let series = 0
+  let size = 0
+  try {
+    series = yield* encodeSnapshot(head, state, (bytes) => out.put(bytes), packs)
+    const written = out.end()
+    if ((yield () => file.sync()) !== true) file.syncNow()
+    size = written
+  } finally {
+    file.close()
+    out.free()
+    if (size === 0) disk.remove(temporary)
+  }
+  disk.rename(temporary, `${directory}/${name}`)
+  disk.syncDirectory(directory)
+  for (const old of snapshotNames(disk, directory).slice(2)) disk.remove(`${directory}/${old}`)
+  return { applied: state.applied, series, bytes: size }
+}
+
+/** Joins many small parts into few writes, and adds a checksum at the end. */
+class PartWriter {
+  readonly #file: DiskFile
+  readonly #bytes = new Uint8Array(writeBytes)
+  #used = 0
+  #position = 0
+  #crc = 0
+
+  constructor(file: DiskFile) {
+    this.#file = file
+  }
+
+  put(bytes: Uint8Array): void {
+    for (let from = 0; from < bytes.length;) {
+      const part = bytes.subarray(from, from + writeBytes - this.#used)
+      this.#bytes.set(part, this.#used)
+      this.#used += part.length
+      from += part.length
+      if (this.#used === writeBytes) this.#flush()
+    }
+  }
+
+  /** Returns the size of the file. */
+  end(): number {
+    this.#flush()
+    const crc = new Uint8Array(4)
+    new DataView(crc.buffer).setUint32(0, this.#crc, true)
+    this.put(crc)
+    this.#flush()
+    return this.#position
+  }
+
+  free(): void {
+    freeColumn(this.#bytes)
+  }
+
+  #flush(): void {
+    const bytes = this.#bytes.subarray(0, this.#used)
+    this.#crc = crc32(bytes, this.#crc)
+    this.#file.write(bytes, this.#position)
+    this.#position += bytes.length
+    this.#used = 0
+  }
+}
+
+const writeBytes = 512 << 10

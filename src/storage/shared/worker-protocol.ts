@@ -1,0 +1,196 @@
+// The setup of a storage worker, and its messages to and from the main thread. The worker gets records in log order and requests, and sends
+// back acks and responses.
+import type { ErrorCode } from '../../base/errors.ts'
+import type { FloatEncoding } from '../../tsdb/chunks/join.ts'
+import type { BlockMeta } from '../../tsdb/block/meta.ts'
+import type { MemoryBudget } from '../../base/memory/memory-budget.ts'
+import type { MetricFamily } from '../../base/metrics.ts'
+import type { HeadMemory } from '../../tsdb/head/head.ts'
+import type { PoolSetup } from '../../base/query-memory/pool.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+
+/** The worker that writes to foreign blocks, compacts and removes them. Other workers only read them. */
+export const foreignBlocksWorker = 0
+
+/** Deletions that a worker has only hidden in foreign blocks. In a hive, the main thread passes them on to `foreignBlocksWorker`. */
+type ForeignDeletions = Readonly<{ kind: 'foreignDeletions'; deletions: readonly BatchDeletion[] }>
+
+export type WorkerSetup = Readonly<{
+  worker: number
+  dataDirectory: string
+  /** Shards that the worker opens at its start. */
+  shards: readonly number[]
+  /** The number of shards before any split. */
+  shardsTotal: number
+  /** The identity of the node's hive. */
+  hive?: string | undefined
+  samplesPerChunk: number
+  chunkRangeMs: number
+  /** Whether full chunks are discarded. Set in agent mode, which only forwards samples. */
+  forgetsChunks?: boolean
+  /** Largest size of a file of chunks in a block. */
+  blockSegmentBytesMax: number
+  /** Chunk bytes of the head kept in memory. */
+  residentBytesMax: number
+  /** The budget of the whole process; default: no limit. */
+  memory?: MemoryBudget
+  /** The number of workers that share the budget; default: 1. */
+  workers?: number
+  /** Size of a segment of head chunks; default: a mebibyte. */
+  headSegmentBytes?: number
+  exemplarsMax: number
+  snapshotEveryMs: number
+  /** A shard may get an early snapshot once replaying its log would take longer than this, in µs. */
+  snapshotTailUs: number
+  /** After this time without records or new series, a shard may get an early snapshot (see ../worker/snapshot-schedule.ts). */
+  snapshotQuietMs: number
+  /** Long work pauses after this time for records and requests; 0: after every step. */
+  sliceMs: number
+  /** One Int32 per request slot, which is nonzero if that request is cancelled. */
+  cancelFlags: SharedArrayBuffer
+  /**
+   * One Int32 per worker, which invalidates cached label responses. It changes when the worker's labels may have changed, or when its head
+   * or blocks cover other times.
+   */
+  labelStamps: SharedArrayBuffer
+  /** The memory that queries share; default: no limit. */
+  queryPool?: PoolSetup
+  blocks: BlockOptions
+}>
+
+export type BlockOptions = Readonly<{
+  /** 0 = none. */
+  retentionMs: number
+  retentionBytes: number
+  /** Percentage of the disk, 0–100; replaces `retentionBytes` unless it is 0. */
+  retentionPercentage: number
+  maxBlockMs: number
+  /** Whether blocks that overlap are merged. */
+  mergeOverlapping: boolean
+  /** A file that lists the uploaded blocks; compaction of the others waits. '' = none. */
+  uploadsFile?: string
+  /** Encoding of floats in new blocks; default: `xor`. */
+  floatEncoding?: FloatEncoding
+  /** Whether native histograms always use the encodings with start times. Default: only where start times are known. */
+  histogramStarts?: boolean
+}>
+
+/** What retention needs to know about a block. */
+export type BlockSize = Readonly<{ meta: BlockMeta; sizeBytes: number }>
+/** `fromMs` is the start of the shard's oldest uncut window; Infinity if its head is empty. `newestMs` is the time of its newest sample. */
+export type HeadState = Readonly<{ shard: number; fromMs: number; newestMs: number }>
+export type MaintainResponse = Readonly<{
+  heads: readonly HeadState[]
+  blocks: readonly BlockSize[]
+  headBytes: number
+  series: number
+  /** Stale series that can be written to separate blocks. */
+  staleSeries: number
+  /** Whether some shard will cut a block within about ten minutes. */
+  cutIsNear: boolean
+}>
+
+export type WorkerRecord = Readonly<{ shard: number; offset: number; publisher: number; sequence: number; bytes: Uint8Array }>
+
+export type ToWorker =
+  | Readonly<{ kind: 'records'; records: readonly WorkerRecord[] }>
+  /** Records up to and including `until` are lost, because the log is damaged: the shard skips them. */
+  | Readonly<{ kind: 'skip'; shard: number; until: number }>
+  /** The log has lost records that the shard has applied: new records get the offsets after `last`. */
+  | Readonly<{ kind: 'regressed'; shard: number; last: number }>
+  /** A new log has replaced the one before: it begins at offset `first`, after all records that the shard has now. */
+  | Readonly<{ kind: 'replaced'; shard: number; first: number }>
+  /** The log no longer has the records before `first`. */
+  | Readonly<{ kind: 'trimmed'; shard: number; first: number }>
+  /** The replay is over: all records that the log had at startup have been sent. */
+  | Readonly<{ kind: 'caughtUp'; shard: number }>
+  /** `shards` limits the request to the series of these shards; null means all. `reservation` is a slot of the query pool, or 0. */
+  | Readonly<{
+      kind: 'request'
+      id: number
+      slot: number
+      reservation: number
+      op: string
+      body: unknown
+      shards: readonly number[] | null
+    }>
+  /** Opens one more shard from its directory. It gets at least the given modulus. */
+  | Readonly<{ kind: 'adopt'; shard: number; modulus: number }>
+  /** Drops a shard and deletes its files. `keepsBlocks` spares the blocks, for a new replica that replaces this one and can reuse them. */
+  | Readonly<{ kind: 'abandon'; shard: number; keepsBlocks: boolean }>
+  | ForeignDeletions
+
+export type FromWorker =
+  /**
+   * The shard's snapshot is loaded, and its log is to be replayed after offset `applied`. `log` is the first offset of that log, and
+   * `publisher` the newest epoch in the snapshot. `headBytes` estimates the memory of all series of the worker.
+   */
+  | Readonly<{ kind: 'opened'; shard: number; applied: number; log: number; modulus: number; publisher: number; headBytes: number }>
+  | Readonly<{ kind: 'abandoned'; shard: number }>
+  /** All losses of the worker's shards, whenever they change. */
+  | Readonly<{ kind: 'losses'; losses: readonly Loss[] }>
+  | ForeignDeletions
+  /**
+   * Acks. `offsets` has a triple of shard, offset and publisher for each record. `refusals` is keyed by the index at which a triple starts.
+   */
+  | Readonly<{
+      kind: 'applied'
+      offsets: Float64Array
+      refusals: ReadonlyMap<number, Uint32Array> | null
+      /** For each record, whether all its entries were stored in order. */
+      areStored?: readonly boolean[]
+      headBytes?: number
+      recordBytes?: number
+    }>
+  /** A snapshot with all records up to offset `applied` is durable: the log before `trimBefore` is not needed any more. */
+  | Readonly<{ kind: 'snapshot'; shard: number; applied: number; trimBefore: number }>
+  | Readonly<{ kind: 'answer'; id: number; body: unknown }>
+  | Readonly<{ kind: 'failure'; id: number; code: ErrorCode; message: string; detail: Readonly<Record<string, unknown>> }>
+  | Readonly<{ kind: 'log'; level: 'debug' | 'info' | 'warn' | 'error'; fields: Readonly<Record<string, unknown>>; message: string }>
+
+/** A worker's statistics for /metrics and /status. The main thread adds them up over all workers. */
+export type WorkerStatus = Readonly<{
+  series: number
+  seriesCreated: number
+  seriesRemoved: number
+  staleSeries: number
+  /** Number of series whose newest sample is a native histogram, and of the buckets in these samples. */
+  histogramSeries: number
+  histogramBuckets: number
+  chunks: number
+  chunksCreated: number
+  chunksRemoved: number
+  minTime: number
+  maxTime: number
+  /** Start of the oldest block; Infinity if there is none. */
+  blocksFromMs: number
+  totals: readonly number[]
+  histogramsAppended: number
+  /** Of HA pairs: samples that were dropped as duplicates, and how often a series has changed its replica. */
+  replicaDuplicates: number
+  replicaChanges: number
+  headMemory: HeadMemory
+  chunkBytes: number
+  labelPairs: number
+  exemplars: number
+  exemplarSeries: number
+  exemplarsAppended: number
+  exemplarsOutOfOrder: number
+  exemplarCapacity: number
+  /** Time of the oldest exemplar; Infinity if there is none. */
+  exemplarsFromMs: number
+  /** On request, for the idle shards. Earlier releases do not send it. */
+  uncut?: readonly UncutSamples[]
+  /** On request. Releases before 0.4 do not send it. */
+  ledger?: readonly BatchDeletion[]
+  applied: readonly Readonly<{ shard: number; applied: number }>[]
+  /** The number of damaged files without a metric of their own. */
+  filesDamaged: number
+  families: readonly MetricFamily[]
+}>
+
+export const cancelSlots = 1024
+
+/** A closed range of time in which a head has samples. `key` changes with them. */
+export type UncutSamples = Readonly<{ key: string; startMs: number; endMs: number }>

@@ -1,0 +1,33 @@
+// Exports the series behind all refs of a shard's publishers, each with the time of its newest sample, encoded as records. A reader that
+// starts in the middle of the log, such as remote write, needs them because it has missed the announcements.
+import { ByteWriter } from '../../base/bytes.ts'
+import { writeReplicaTag } from '../../model/senders/replica-tag.ts'
+import { markModulus, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import type { Base } from '../shared/announced.ts'
+import type { Shard } from './shard.ts'
+
+/** Small records let a reader do other work in between. */
+const seriesPerRecord = 2_000
+
+export function announcedSeries({ publishers, head, applied, modulus }: Shard): Base {
+  const labels = new ByteWriter(1024)
+  const all = Array.from(publishers, ([publisher, { refs, replicas, lastSequence }]) => {
+    const records: Uint8Array[] = []
+    const builder = new WriteBatchBuilder()
+    let count = 0
+    refs.forEach((entry, ref) => {
+      if (entry === 0) return
+      labels.length = 0
+      if (replicas?.[ref]) writeReplicaTag(replicas[ref], labels, head.replicas.row(entry - 1))
+      head.writeLabels(entry - 1, labels)
+      builder.announce(ref, labels.written())
+      const newestMs = head.xor.times[entry - 1]!
+      if (newestMs > -Infinity) builder.add(ref, newestMs, 0)
+      if (++count % seriesPerRecord === 0) records.push(builder.encode(0))
+    })
+    if (!builder.empty || modulus > 1) records.push(builder.encode(0))
+    for (const record of records) markModulus(record, modulus)
+    return { publisher, sequence: lastSequence, records }
+  })
+  return { offset: applied, publishers: all }
+}

@@ -1,0 +1,197 @@
+// Merges the blocks of a storage worker, and rewrites blocks without their deleted samples or the series of other shards,
+// in steps between records and requests.
+// Retention, which removes old blocks, is decided for all workers together (src/server/storage/maintenance.ts).
+import type { Logger } from '../../base/logger.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { stepsWhile, type Steps } from '../../base/steps.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { compactBlocks, type SeriesFilter } from '../../tsdb/compact/merge.ts'
+import { blockGroups, blockRanges, planCompaction } from '../../tsdb/compact/plan.ts'
+import { writeWholeBlocks, type WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
+import type { BlockDeletions } from './block-deletions.ts'
+import type { BlockMetrics } from './block-metrics.ts'
+import { isForeign, overlap } from './block-owners.ts'
+import { hashFilterOf, passes } from './foreign-blocks.ts'
+import { waitingForUpload } from './uploaded-blocks.ts'
+import type { WorkerBlocks } from './blocks.ts'
+import type { Shard } from './shard.ts'
+import type { WorkerJobs } from './jobs.ts'
+import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
+import type { BlockDamage } from './repair/block-damage.ts'
+
+const compactionJob = 'compaction'
+const cleaningJob = 'clean tombstones'
+
+export type BlockCompactionDependencies = Readonly<{
+  disk: Disk
+  clock: Clock
+  jobs: WorkerJobs
+  setup: WorkerSetup
+  log: Logger
+  metrics: BlockMetrics
+  blocks: WorkerBlocks
+  deletions: BlockDeletions
+  damage: BlockDamage
+  /** Whether any shard still replays its log. */
+  isReplaying: () => boolean
+}>
+
+export class BlockCompaction {
+  readonly #deps: BlockCompactionDependencies
+  options: BlockOptions
+  /** Shards whose split a crash would undo. Their blocks must keep the child's series, so that the split can be repeated. */
+  readonly unsavedSplits = new WeakSet<Shard>()
+
+  constructor(deps: BlockCompactionDependencies) {
+    this.#deps = deps
+    this.options = deps.setup.blocks
+  }
+
+  start(): void {
+    this.#deps.jobs.start(compactionJob, this.#compactionSteps(), { urgent: false })
+  }
+
+  *#compactionSteps(): Steps {
+    for (;;) {
+      // blocks that still lack a deletion must get it before they are merged with others
+      if (this.#deps.isReplaying() || !this.#deps.deletions.areWritten) return
+      const plan = this.#plan()
+      if (plan.length === 0) return
+      this.#deps.metrics.compactionsTriggered++
+      const made = yield* this.#compact(plan)
+      if (made === 'failed') return
+      if (made === 'done' && plan.length > 1 && overlap(plan)) this.#deps.metrics.verticalCompactions++
+    }
+  }
+
+  #plan(): BlockReader[] {
+    const ranges = blockRanges(this.#deps.setup.chunkRangeMs, Math.max(this.#deps.setup.chunkRangeMs, this.options.maxBlockMs))
+    const isWaiting = waitingForUpload(this.#deps.disk, this.options.uploadsFile ?? '', this.#deps.log)
+    const metas = this.#deps.blocks
+      .inOrder()
+      .flatMap((block) => (isWaiting(block.meta) || block.isDamaged || this.#awaitsImport(block) ? [] : [block.meta]))
+    const { blocks } = this.#deps
+    const wide = metas.find(({ ulid, compaction }) => !compaction.failed && this.#filterFor(blocks.get(ulid)!) !== undefined)
+    if (wide !== undefined) return [blocks.get(wide.ulid)!]
+    for (const group of blockGroups(metas)) {
+      const plan = planCompaction(group, ranges, this.options.mergeOverlapping)
+      if (plan.length > 0) return plan.map(({ ulid }) => this.#deps.blocks.get(ulid)!)
+    }
+    return []
+  }
+
+  /** Such a block is not rewritten, because that would change its key. The import leaves out deleted samples and removes the block. */
+  #awaitsImport({ meta }: BlockReader): boolean {
+    return isForeign(meta) && this.#deps.setup.hive !== undefined
+  }
+
+  /** Merges blocks into one. If one of them is closed or gets tombstones in the meantime, the merge is cancelled and planned again. */
+  *#compact(plan: readonly BlockReader[]): Steps<'done' | 'failed' | 'changed'> {
+    const started = this.#deps.clock.monotonicMs()
+    const tombstones = plan.map((block) => block.tombstones)
+    const steps = compactBlocks(
+      this.#deps.disk,
+      this.#deps.setup.dataDirectory,
+      plan,
+      this.#deps.setup.blockSegmentBytesMax,
+      this.options.floatEncoding,
+      undefined,
+      this.#filterFor(plan[0]!),
+    )
+    const wasDamaged = plan.map((block) => block.isDamaged)
+    const isUnchanged = (block: BlockReader, i: number): boolean =>
+      this.#deps.blocks.get(block.meta.ulid) === block && block.tombstones === tombstones[i] && block.isDamaged === wasDamaged[i]
+    this.#deps.metrics.writing++
+    try {
+      const made = yield* stepsWhile(steps, () => plan.every(isUnchanged))
+      if (made === null) return 'changed'
+      const { value: meta } = made
+      if (meta !== null) this.#deps.blocks.addWritten(meta.ulid)
+      for (const block of plan) this.#deps.blocks.remove(block)
+      this.#deps.metrics.compactions++
+      this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - started) / 1000)
+      this.#deps.log.info({ parents: plan.map(({ meta: { ulid } }) => ulid), block: meta?.ulid ?? null }, 'compact blocks')
+      return 'done'
+    } catch (thrown) {
+      this.#deps.metrics.compactionFailures++
+      this.#deps.damage.note(thrown)
+      this.#deps.log.error({ err: messageOf(thrown) }, 'compaction failed: the blocks stay as they are')
+      return 'failed'
+    } finally {
+      this.#deps.metrics.writing--
+    }
+  }
+
+  /** Undefined unless the block is wide and may be narrowed. All blocks of a plan have the same shard and generation. */
+  #filterFor(block: BlockReader): SeriesFilter | undefined {
+    const owner = this.#deps.blocks.ownerOfWide(block)
+    if (owner === null || this.unsavedSplits.has(owner)) return undefined
+    const filter = hashFilterOf([owner], this.#deps.setup.shardsTotal)
+    return { shard: { ...block.meta.shard!, generation: owner.modulus }, keeps: (labels) => passes(filter, labels) }
+  }
+
+  /** Replaces a damaged block by what can be read of it. Does nothing if this worker does not manage it, or cannot open it. */
+  async rewrite(ulid: string): Promise<void> {
+    const { jobs } = this.#deps
+    const failure = new PromhiveError('UNAVAILABLE', `cannot rewrite block ${ulid} now`)
+    if (jobs.has(ulid) || (await jobs.promised(ulid, failure, this.#rewriteSteps(ulid), false)) !== 'done') throw failure
+  }
+
+  *#rewriteSteps(ulid: string): Steps<string> {
+    const block = this.#deps.blocks.get(ulid)
+    return block === undefined ? 'done' : yield* this.#compact([block])
+  }
+
+  /** Rewrites every block with tombstones, without its deleted samples. Resolves when all are rewritten. */
+  cleanTombstones(): Promise<void> {
+    const done = Promise.withResolvers<void>()
+    if (this.#deps.jobs.has(cleaningJob))
+      return Promise.reject(new PromhiveError('UNAVAILABLE', 'cannot clean tombstones: this is already in progress'))
+    const outcome = { failure: new PromhiveError('UNAVAILABLE', 'cannot clean tombstones: the storage is closing') as PromhiveError | null }
+    this.#deps.jobs.start(cleaningJob, this.#cleanSteps(outcome), {
+      urgent: false,
+      done: () => (outcome.failure === null ? done.resolve() : done.reject(outcome.failure)),
+    })
+    return done.promise
+  }
+
+  *#cleanSteps(outcome: { failure: PromhiveError | null }): Steps {
+    const started = this.#deps.clock.monotonicMs()
+    const seen = new Set<string>()
+    for (;;) {
+      const block = this.#deps.blocks
+        .inOrder()
+        .find((one) => one.tombstones.count > 0 && !seen.has(one.meta.ulid) && !this.#awaitsImport(one))
+      if (block === undefined) break
+      const made = yield* this.#compact([block])
+      if (made === 'changed') continue
+      seen.add(block.meta.ulid)
+      if (made === 'failed') {
+        outcome.failure = new PromhiveError('INTERNAL', `cannot clean tombstones of block ${block.meta.ulid}`)
+        return
+      }
+    }
+    outcome.failure = null
+    this.#deps.metrics.cleanup.observe((this.#deps.clock.monotonicMs() - started) / 1000)
+  }
+
+  /** Begins to write additional copies, one block per window, to a separate directory, unless this is already in progress. */
+  startWholeBlocks(directory: string, plan: WholeBlockPlan): void {
+    this.#deps.jobs.start('whole blocks', this.#wholeSteps(directory, plan), { urgent: false })
+  }
+
+  *#wholeSteps(directory: string, plan: WholeBlockPlan): Steps {
+    const { dataDirectory, blockSegmentBytesMax } = this.#deps.setup
+    try {
+      yield* writeWholeBlocks(this.#deps.disk, dataDirectory, directory, plan, blockSegmentBytesMax)
+      this.#deps.log.info({ directory, written: plan.missing.length, removed: plan.obsolete.length }, 'Windows are written as whole blocks')
+    } catch (thrown) {
+      // A compaction may have replaced a block since the plan was made. The next plan has the new block
+      const isOutdated = plan.missing.some(({ parts }) => parts.some((part) => !this.#deps.disk.exists(`${dataDirectory}/${part}`)))
+      if (!isOutdated) this.#deps.damage.note(thrown)
+      this.#deps.log[isOutdated ? 'debug' : 'error']({ directory, err: messageOf(thrown) }, 'cannot write whole blocks: it is tried again')
+    }
+  }
+}

@@ -1,0 +1,308 @@
+// Cuts blocks: writes samples of the head to disk as blocks, in short steps. A window is the time range of one block, and has passed when
+// it is too old to get in-order samples. Late (out-of-order) samples are written first, in one block per window, and then its own.
+//
+//   window passed ─▶ steps: series by series into ‹ULID›.tmp-for-creation ─▶ visible ─▶ dropped from the head ─▶ snapshot
+//
+// Only deletions can change a passed window, so the block is started over after a deletion. A block's name is derived from its window. A
+// cut that is repeated after a crash thus finds that its block exists, or has been compacted into another one.
+import { largest, smallest } from '../../base/extremes.ts'
+import { stepsWhile, type Steps } from '../../base/steps.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { blockHints, newCompaction } from '../../tsdb/block/meta.ts'
+import { blockUlid, derivedUlid, lateBlockUlid } from '../../tsdb/block/ulid.ts'
+import { BlockWriter } from '../../tsdb/block/writer.ts'
+import { chunkEncoding, decodeChunk } from '../../tsdb/chunks/decode.ts'
+import { encodeChunks, type ChunkData } from '../../tsdb/chunks/encode.ts'
+import { joinChunks, type FloatEncoding } from '../../tsdb/chunks/join.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import { readSeries } from '../../tsdb/head/read.ts'
+import { headChunks } from '../../tsdb/head/chunks.ts'
+import type { Head } from '../../tsdb/head/head.ts'
+import type { FrozenChunks } from '../../tsdb/head/out-of-order.ts'
+import type { BlockMetrics } from './block-metrics.ts'
+import { seriesByLabels } from './series-by-labels.ts'
+import type { Shard } from './shard.ts'
+
+/** Series written between two pauses. */
+const seriesPerStep = 32
+
+type Bounds = Readonly<{ minTime: number; maxTime: number }>
+/** `bounds` is called when all series are written. */
+type Target = Readonly<{ directory: string; ulid: string; bounds: () => Bounds; hints: readonly string[] }>
+
+export type Destination = Readonly<{
+  directory: string
+  chunkRangeMs: number
+  /** Whether a block already exists. */
+  present: (ulid: string) => boolean
+  /** Called when a new block is visible. If it throws, the samples stay in the head. */
+  written: (ulid: string) => void
+  /** Further hints for a block that is begun now. */
+  hints: () => readonly string[]
+}>
+
+export type BlockCutDependencies = Readonly<{
+  disk: Disk
+  clock: Clock
+  metrics: BlockMetrics
+  segmentBytesMax: number
+  hive?: string | undefined
+}>
+
+export class BlockCut {
+  readonly #disk: Disk
+  readonly #clock: Clock
+  readonly #metrics: BlockMetrics
+  readonly #segmentBytesMax: number
+  readonly #hive: string | undefined
+  /** Encoding of floats in new blocks. */
+  floats: FloatEncoding = 'xor'
+  /** Whether native histograms are written in the encodings that have room for start times. */
+  histogramStarts = false
+  readonly #columns = new SampleColumns()
+  constructor({ disk, clock, metrics, segmentBytesMax, hive }: BlockCutDependencies) {
+    this.#hive = hive
+    this.#disk = disk
+    this.#clock = clock
+    this.#metrics = metrics
+    this.#segmentBytesMax = segmentBytesMax
+  }
+
+  /** Joins chunks into full ones, encoded as compactly as possible, for a block. */
+  #packed(head: Head, chunks: readonly ChunkData[]): ChunkData[] {
+    return joinChunks(chunks, head.options.samplesPerChunk, true, this.floats)
+  }
+
+  /** Like `#packed`, but also adds the start times, which the head stores outside its chunks. */
+  #completed(head: Head, series: number, chunks: readonly ChunkData[]): ChunkData[] {
+    const needsStarts = this.histogramStarts && chunks.some(({ encoding }) => encoding !== chunkEncoding.xor)
+    if (!needsStarts && !head.starts.has(series)) return this.#packed(head, chunks)
+    const columns = this.#columns
+    columns.clear()
+    for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, -Infinity, Infinity, columns)
+    return this.#encoded(head, series, columns)
+  }
+
+  #encoded(head: Head, series: number, columns: SampleColumns): ChunkData[] {
+    head.starts.fill(series, columns, 0)
+    return this.#packed(head, encodeChunks(columns, 0, columns.length, this.histogramStarts))
+  }
+
+  /** Writes the shard's oldest window and its late samples to blocks, and drops them from the head. */
+  *oldestWindow(shard: Shard, destination: Destination): Steps {
+    const start = shard.windowStart
+    // A late sample may be in order in a replay, if its series has left the head sooner there. The replay drops it with the window as soon
+    // as the window's block exists, so it must be in a block by then.
+    yield* this.lateSamples(shard, destination)
+    yield* restartedOnChange([shard], () => this.#writeWindow(shard, start, destination))
+    yield* this.#collect(shard.dropUntil(start + destination.chunkRangeMs))
+    this.#metrics.cuts++
+    yield
+  }
+
+  *#writeWindow(shard: Shard, start: number, { directory, chunkRangeMs, present, written, hints }: Destination): Steps {
+    const end = start + chunkRangeMs
+    const ulid = blockUlid(shard.id, start, end, 'head', shard.rewoundAt)
+    if (!present(ulid)) {
+      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: hints() }
+      const mine = yield* seriesByLabels([shard])
+      if (yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))) written(ulid)
+    }
+    yield
+  }
+
+  /**
+   * Writes the `stale` series to blocks, one per window. Then drops those from the head that are still in the shard's `retiring`.
+   * `offset` is that of the record that requested this. With `kind` it determines the names of the blocks. A replay of that record finds
+   * the blocks by name and drops all `stale` series, so the blocks must also have the series that were announced again meanwhile.
+   */
+  *staleSeries(shard: Shard, stale: ReadonlySet<number>, offset: number, destination: Destination, kind: string): Steps {
+    const nameOf = (start: number, end: number): string => blockUlid(shard.id, start, end, kind, offset)
+    yield* restartedOnChange([shard], () => this.#writeStale(shard, stale, nameOf, destination))
+    yield* this.#collect(shard.dropRetiring())
+  }
+
+  *#writeStale(shard: Shard, stale: ReadonlySet<number>, nameOf: (start: number, end: number) => string, destination: Destination): Steps {
+    const { directory, chunkRangeMs, present, written, hints } = destination
+    const mine = (yield* seriesByLabels([shard])).filter((series) => stale.has(series))
+    let oldest = Infinity
+    let newest = -Infinity
+    for (const series of mine) {
+      oldest = Math.min(oldest, shard.head.oldestTime(series))
+      newest = Math.max(newest, shard.head.xor.times[series]!)
+    }
+    for (let start = Math.floor(oldest / chunkRangeMs) * chunkRangeMs; start <= newest; start += chunkRangeMs) {
+      yield
+      const end = start + chunkRangeMs
+      const ulid = nameOf(start, end)
+      if (present(ulid)) continue
+      // A block that reached into the future would be read by every rule and instant query
+      const bounds = (): Bounds => ({ minTime: start, maxTime: Math.min(end, shard.maxTime + 1) })
+      const target: Target = { directory, ulid, bounds, hints: [blockHints.staleSeries, ...hints()] }
+      if (yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))) written(ulid)
+    }
+    yield
+  }
+
+  *#collect(drop: Steps): Steps {
+    const started = this.#clock.monotonicMs()
+    yield* drop
+    this.#metrics.collection.observe((this.#clock.monotonicMs() - started) / 1000)
+  }
+
+  /**
+   * Writes all head samples of some shards as one block to another directory, unless the block exists. Samples that arrive meanwhile may or
+   * may not be included. Returns the block's name; null if there are no samples.
+   */
+  whole(shards: readonly Shard[], directory: string): Steps<string | null> {
+    return restartedOnChange(shards, () => this.#writeWhole(shards, directory))
+  }
+
+  *#writeWhole(shards: readonly Shard[], directory: string): Steps<string | null> {
+    const [first] = shards
+    if (first === undefined) return null
+    const { head } = first
+    const late = head.outOfOrder
+    const columns = new SampleColumns()
+    const bounds = (): Bounds => ({
+      minTime: smallest(shards.map((shard) => Math.min(shard.minTime, late.oldestTime(shard.id)))),
+      maxTime: largest(shards.map((shard) => Math.max(shard.maxTime, late.newestTime(shard.id)))) + 1,
+    })
+    const chunksOf = (series: number): ChunkData[] => {
+      if (!late.has(series)) return this.#completed(head, series, headChunks(head, series, -Infinity, Infinity))
+      columns.clear()
+      readSeries(head, series, -Infinity, Infinity, columns)
+      return this.#encoded(head, series, columns)
+    }
+    const { minTime, maxTime } = bounds()
+    if (!(maxTime > minTime)) return null
+    // The snapshots of a hive's nodes are restored into one directory, so blocks of different shards need different names.
+    const kind = ['snapshot', ...shards.slice(1).map(({ id }) => id)].join(' ')
+    const ulid = blockUlid(first.id, minTime, maxTime, kind, largest(shards.map(({ applied }) => applied)))
+    const isWritten = (): boolean => this.#disk.exists(`${directory}/${ulid}`)
+    if (isWritten()) return ulid
+    const mine = yield* seriesByLabels(shards)
+    yield* this.#write(shards, { directory, ulid, bounds, hints: [] }, mine, chunksOf)
+    return isWritten() ? ulid : null
+  }
+
+  /**
+   * Writes all samples of a shard that was loaded from an old snapshot at `offset`, one block per window, unless it exists. Like blocks of
+   * late samples, they may overlap other blocks and the head. Returns their names.
+   */
+  *recovered(shard: Shard, offset: number, directory: string, chunkRangeMs: number): Steps<string[]> {
+    const { head } = shard
+    const members = yield* seriesByLabels([shard])
+    const columns = new SampleColumns()
+    const read = (series: number, startMs: number, endMs: number): SampleColumns => {
+      columns.clear()
+      readSeries(head, series, startMs, endMs, columns)
+      return columns
+    }
+    const starts = new Set<number>()
+    for (const series of members) {
+      const { times, length } = read(series, -Infinity, Infinity)
+      for (let i = 0; i < length; i++) starts.add(Math.floor(times[i]! / chunkRangeMs) * chunkRangeMs)
+    }
+    const names: string[] = []
+    for (const start of starts) {
+      const end = start + chunkRangeMs
+      const ulid = blockUlid(shard.id, start, end, 'recovered', offset)
+      names.push(ulid)
+      if (this.#disk.exists(`${directory}/${ulid}`)) continue
+      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.outOfOrder] }
+      yield* this.#write([shard], target, members, (series) => this.#encoded(head, series, read(series, start, end - 1)))
+    }
+    return names
+  }
+
+  #inOrder(shard: Shard, series: number, start: number, end: number): ChunkData[] {
+    const { head } = shard
+    if (head.openFrom(series) < end) head.closeChunk(series)
+    const chunks = this.#completed(head, series, headChunks(head, series, start, end - 1))
+    for (const chunk of chunks) this.#metrics.firstCut(chunk)
+    return chunks
+  }
+
+  /** Writes the shard's late samples to blocks, one per window, and drops them from the head. */
+  lateSamples(shard: Shard, destination: Destination): Steps {
+    return restartedOnChange([shard], () => this.#cutLate(shard, destination))
+  }
+
+  *#cutLate(shard: Shard, { directory, chunkRangeMs, present, written, hints }: Destination): Steps {
+    const late = shard.head.outOfOrder
+    const { applied } = shard
+    const frozen: FrozenChunks = late.freeze(shard.id)
+    if (frozen.size === 0) return
+    const mine = (yield* seriesByLabels([shard])).filter((series) => frozen.has(series))
+    for (const start of late.windowsOf(frozen, chunkRangeMs)) {
+      const end = start + chunkRangeMs
+      // A block from before a crash may have other samples, or a replay may have repeated a deletion in it. Compaction removes duplicates.
+      let ulid = lateBlockUlid(shard.id, start, end, applied)
+      while (present(ulid)) ulid = derivedUlid(ulid, '')
+      const bounds = (): Bounds => ({ minTime: start, maxTime: end })
+      const target: Target = { directory, ulid, bounds, hints: [blockHints.outOfOrder, ...hints()] }
+      const range = { startMs: start, endMs: end - 1 }
+      const chunksOf = (series: number): ChunkData[] => this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
+      if (yield* this.#write([shard], target, mine, chunksOf)) written(ulid)
+      yield
+    }
+    shard.head.views.beforeRemoval()
+    late.drop(frozen)
+    // Another cut may have frozen the same chunks, and must start over
+    shard.collections++
+  }
+
+  /** Returns false if there are no samples, and thus no block. */
+  *#write(
+    shards: readonly Shard[],
+    { directory, ulid, bounds, hints }: Target,
+    members: readonly number[],
+    chunksOf: (series: number) => ChunkData[],
+  ): Steps<boolean> {
+    const [first] = shards
+    const writer = new BlockWriter(this.#disk, directory, ulid, this.#segmentBytesMax)
+    let finished = false
+    this.#metrics.writing++
+    try {
+      let steps = 0
+      for (const series of members) {
+        const chunks = chunksOf(series)
+        if (chunks.length > 0) writer.add(first!.head.labels(series), chunks)
+        if (++steps % seriesPerStep === 0) yield
+      }
+      yield
+      const shard = shards.length === 1 && first !== undefined ? { shard: first.id, generation: first.modulus, hive: this.#hive } : null
+      const description = { compaction: newCompaction(ulid, hints), shard }
+      const meta = yield* writer.finishing(() => ({ ...bounds(), ...description }))
+      finished = true
+      return meta !== null
+    } finally {
+      this.#metrics.writing--
+      if (!finished) abort(writer)
+    }
+  }
+}
+
+/**
+ * Runs steps that read the head, and starts them over after a deletion or when series or chunks have left it. The numbers of series and
+ * chunks that they hold may then belong to others. Blocks that they have finished stay, and get tombstones like all blocks.
+ */
+function* restartedOnChange<T>(shards: readonly Shard[], steps: () => Steps<T>): Steps<T> {
+  const changes = (): number => shards.reduce((sum, { deletions, collections }) => sum + deletions + collections, 0)
+  for (;;) {
+    const before = changes()
+    const result = yield* stepsWhile(steps(), () => changes() === before)
+    if (result !== null) return result.value
+  }
+}
+
+/** Removes an unfinished block. Files that cannot be removed now are removed at the next start, or when the block is written again. */
+function abort(writer: BlockWriter): void {
+  try {
+    writer.abort()
+  } catch {
+    // the error that led here is reported instead
+  }
+}

@@ -1,0 +1,55 @@
+// Helpers for the ownership and order of blocks. A block belongs to the shard that cut it. A foreign block, such as one that Prometheus
+// wrote, has series of all shards. It is listed with shard 0, and the first worker of every node manages its files.
+import { byPrecedence, isPartOfWindow, type BlockMeta } from '../../tsdb/block/meta.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import type { Shard } from './shard.ts'
+import { ulidFrom } from '../../tsdb/block/ulid.ts'
+
+/** The end of the newest window that a shard has completely written to a block. */
+export function cutUntil(blocks: Iterable<BlockReader>, shard: number): number {
+  let until = -Infinity
+  for (const { meta } of blocks) if (meta.shard?.shard === shard && !isPartOfWindow(meta)) until = Math.max(until, meta.maxTime)
+  return until
+}
+
+/** The shard that a block is listed with; shard 0 for foreign blocks. */
+export function shardOf(meta: BlockMeta): number {
+  return isForeign(meta) ? 0 : meta.shard!.shard
+}
+
+/** Whether a block was written by another program, or comes from a snapshot of a hive. */
+export function isForeign({ shard }: BlockMeta): boolean {
+  return shard === null
+}
+
+/**
+ * See `ForeignBlock.key`. The sources do not identify a block, because all parts of a split one have the same. Nor does the name alone,
+ * because all servers name their blocks after their windows.
+ */
+export function importKey(meta: BlockMeta): string {
+  const { ulid, minTime, maxTime, stats } = meta
+  let key = importKeys.get(meta)
+  if (key === undefined) importKeys.set(meta, (key = ulidFrom(maxTime, `${minTime} ${ulid} ${stats.numSeries} ${stats.numSamples}`)))
+  return key
+}
+/** Each query needs the keys. */
+const importKeys = new WeakMap<BlockMeta, string>()
+
+/** Whether a shard's block is older than its last split, and so may also have series of other shards. */
+export function isWide({ shard }: BlockMeta, owner: Pick<Shard, 'modulus'>): boolean {
+  return shard !== null && shard.generation < owner.modulus
+}
+
+export function byStart({ meta: a }: BlockReader, { meta: b }: BlockReader): number {
+  return a.minTime - b.minTime || (a.ulid < b.ulid ? -1 : 1)
+}
+
+/** The order in which queries merge blocks. Of several samples with the same timestamp, that of the last block wins. */
+export function byRank(a: BlockReader, b: BlockReader): number {
+  return byPrecedence(b.meta, a.meta)
+}
+
+export function overlap(blocks: readonly BlockReader[]): boolean {
+  const metas = blocks.map(({ meta }): BlockMeta => meta).sort((a, b) => a.minTime - b.minTime)
+  return metas.some((meta, i) => i > 0 && meta.minTime < metas[i - 1]!.maxTime)
+}

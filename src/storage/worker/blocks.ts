@@ -1,0 +1,422 @@
+// The open blocks of one storage worker: those that its shards have cut, and foreign ones that other programs left in the data directory.
+// `reload` detects blocks that were added or removed. head-cuts.ts creates blocks, and block-compaction.ts merges them.
+import type { Logger } from '../../base/logger.ts'
+import { cacheBytes, memoryBudget } from '../../base/memory/memory-budget.ts'
+import type { MetricFamily } from '../../base/metrics.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { utf8Text } from '../../base/bytes.ts'
+import type { CompiledMatcher } from '../../model/matching.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { canLink, deleteBlock, setAsideBlock, visitBlocks } from '../../tsdb/block/directory.ts'
+import { encodeMeta, isOfOtherStorage, isOfStaleSeries, readMeta, repairHint, type BlockMeta } from '../../tsdb/block/meta.ts'
+import { PageCache } from '../../tsdb/block/pages.ts'
+import { BlockReader } from '../../tsdb/block/reader.ts'
+import { needsIndexRepair, repairIndexVersion } from '../../tsdb/block/repair.ts'
+import type { ReadViews } from '../../tsdb/head/read-view.ts'
+import type { SeriesPart } from '../../tsdb/query/merged-source.ts'
+import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import { byRank, byStart, cutUntil, importKey, isForeign, isWide, shardOf } from './block-owners.ts'
+import type { BlockMetrics } from './block-metrics.ts'
+import { filteredPart, ForeignBlocks, hashFilterOf, type BlockPart, type HashFilter } from './foreign-blocks.ts'
+import { foreignBlocksWorker, type WorkerSetup } from '../shared/worker-protocol.ts'
+import type { Shard } from './shard.ts'
+import { linkBlocks } from '../shared/shard-files.ts'
+import type { SeriesSet } from '../../model/samples.ts'
+import type { Manifests } from './repair/manifests.ts'
+import { overlaps, spanOf } from '../shared/losses.ts'
+
+const pageCacheBytes = 64 << 20
+
+export type WorkerBlocksDependencies = Readonly<{
+  disk: Disk
+  views: ReadViews
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker' | 'memory' | 'workers' | 'hive'>
+  log: Logger
+  metrics: BlockMetrics
+  shards: ReadonlyMap<number, Shard>
+  /** Called when a block was added or removed. */
+  onChange: () => void
+  onReload: () => void
+  manifests: Manifests
+}>
+
+export class WorkerBlocks {
+  readonly #disk: Disk
+  readonly #views: ReadViews
+  readonly #setup: WorkerBlocksDependencies['setup']
+  readonly #log: Logger
+  readonly #metrics: BlockMetrics
+  readonly #shards: ReadonlyMap<number, Shard>
+  readonly #onChange: () => void
+  readonly #onReload: () => void
+  readonly #manifests: Manifests
+  readonly #cache: PageCache
+  readonly #blocks = new Map<string, BlockReader>()
+  readonly #foreign: ForeignBlocks
+  #parts: readonly BlockPart[] | null = null
+  /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
+  readonly broken = new Map<string, Readonly<{ why: string; meta: BlockMeta | null }>>()
+
+  constructor({ disk, views, setup, log, metrics, shards, onChange, onReload, manifests }: WorkerBlocksDependencies) {
+    this.#disk = disk
+    this.#views = views
+    this.#setup = setup
+    this.#log = log
+    this.#metrics = metrics
+    this.#shards = shards
+    this.#onChange = onChange
+    this.#onReload = onReload
+    this.#manifests = manifests
+    const { memory = memoryBudget(Infinity), workers = 1 } = setup
+    this.#cache = new PageCache(cacheBytes(memory, 'blockPages', pageCacheBytes * workers) / workers)
+    this.#foreign = new ForeignBlocks({
+      disk,
+      cache: this.#cache,
+      directory: setup.dataDirectory,
+      log,
+      beforeClosing: () => views.beforeRemoval(),
+    })
+  }
+
+  close(): void {
+    this.#views.beforeRemoval()
+    for (const block of this.#blocks.values()) block.close()
+    this.#blocks.clear()
+    this.#foreign.close()
+    this.#changed()
+  }
+
+  get(ulid: string): BlockReader | undefined {
+    return this.#blocks.get(ulid)
+  }
+
+  isOpen(block: BlockReader): boolean {
+    return this.#blocks.get(block.meta.ulid) === block || this.#foreign.blocks().some((other) => other === block)
+  }
+
+  /** Blocks that a shard has cut; for the first shard, also those of other programs. */
+  *of(shard: number): Generator<BlockReader> {
+    for (const block of this.#blocks.values()) if (shardOf(block.meta) === shard) yield block
+  }
+
+  /** The foreign blocks, if this worker manages them. */
+  foreign(): BlockReader[] {
+    return [...this.#blocks.values()].filter(({ meta }) => isForeign(meta))
+  }
+
+  /** The blocks of all this worker's shards, as in `of`, oldest first. So in a hive, only replicas of shard 0 list foreign blocks. */
+  ofShards(): BlockReader[] {
+    return this.inOrder().filter(({ meta }) => this.#shards.has(shardOf(meta)))
+  }
+
+  /** The blocks that this worker manages, oldest first. */
+  inOrder(): BlockReader[] {
+    return [...this.#blocks.values()].sort(byStart)
+  }
+
+  /** All blocks, including the foreign ones that another worker manages. */
+  all(): BlockReader[] {
+    return [...this.#blocks.values(), ...this.#foreign.blocks()]
+  }
+
+  /** Like `all`, for callers that use the blocks' paths: a foreign block stays open here after another worker has replaced it. */
+  onDisk(): BlockReader[] {
+    if (this.#foreign.blocks().some(({ path }) => !this.#disk.exists(path))) this.reload()
+    return this.all()
+  }
+
+  /** The blocks in the order in which queries merge them. @param shards 1 for each shard that is read; null: all. */
+  parts(shards: Uint8Array | null = null): readonly SeriesPart[] {
+    this.#parts ??= this.all()
+      .sort(byRank)
+      .map((block): BlockPart => ({
+        shard: isForeign(block.meta) ? null : shardOf(block.meta),
+        block,
+        minTime: block.meta.minTime,
+        maxTime: block.meta.maxTime - 1,
+        isRetired: isOfStaleSeries(block.meta),
+        select: (matchers, startMs, endMs, hints) => block.selectCompiled(matchers, startMs, endMs, hints),
+      }))
+    const { shardsTotal } = this.#setup
+    const hasAll = shards === null && this.#shards.size === shardsTotal && this.#shards.values().every(({ modulus }) => modulus === 1)
+    if (hasAll && this.#setup.hive === undefined) return this.#parts
+    return this.#parts.flatMap((part) => {
+      if (part.shard === null) {
+        const readers = this.#readersOf(part.block).filter(({ id }) => shards === null || shards[id] === 1)
+        return readers.length === 0 ? [] : [filteredPart(part, hashFilterOf(readers, shardsTotal))]
+      }
+      const owner = this.#shards.get(part.shard)
+      if (owner === undefined || (shards !== null && shards[owner.id] !== 1)) return []
+      return [isWide(part.block.meta, owner) ? filteredPart(part, hashFilterOf([owner], shardsTotal)) : part]
+    })
+  }
+
+  /** The shards that read a foreign block, because they have not imported it. */
+  #readersOf({ meta }: BlockReader): Shard[] {
+    return [...this.#shards.values()].filter(({ id }) => !this.#manifests.of(id).imported.includes(importKey(meta)))
+  }
+
+  /** Selects the series of this worker's shards. @param shards as for `parts`. */
+  hashFilter(shards: Uint8Array | null): HashFilter {
+    const meant = [...this.#shards.values()].filter(({ id }) => shards === null || shards[id] === 1)
+    return hashFilterOf(meant, this.#setup.shardsTotal)
+  }
+
+  /** The shard of a block that is wide (shard-split.ts); null for other blocks. */
+  ownerOfWide({ meta }: BlockReader): Shard | null {
+    const owner = this.#shards.get(shardOf(meta))
+    return owner !== undefined && isWide(meta, owner) ? owner : null
+  }
+
+  /** The size of a block for retention. A wide block counts in part, because its files are shared and it is about to shrink. */
+  sizeOf(block: BlockReader): number {
+    if (block.meta.compaction.hints.includes(repairHint)) {
+      // Duplicates that compaction is about to remove must not make retention delete history.
+      const others = [...this.of(shardOf(block.meta))].filter((one) => one !== block && overlaps(spanOf(one.meta), spanOf(block.meta)))
+      return Math.max(0, block.sizeBytes - others.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
+    }
+    const owner = this.ownerOfWide(block)
+    if (owner === null) return block.sizeBytes
+    return Math.ceil((block.sizeBytes * Math.max(this.#setup.shardsTotal, block.meta.shard!.generation)) / owner.modulus)
+  }
+
+  /** Hides deleted samples in foreign blocks until the worker that manages them has written the tombstones. */
+  hide(deletions: readonly BatchDeletion[]): void {
+    this.#foreign.hide(deletions)
+  }
+
+  /** Hard-links the files of a shard's blocks and of the foreign blocks that it reads. Returns them with their sizes. */
+  linkTo(shard: number, directory: string): CopiedFile[] {
+    const isRead = (block: BlockReader): boolean =>
+      isForeign(block.meta) ? this.#readersOf(block).some(({ id }) => id === shard) : shardOf(block.meta) === shard
+    const blocks = this.onDisk().filter((block) => isRead(block) && canLink(this.#disk, block))
+    return linkBlocks(this.#disk, blocks, directory)
+  }
+
+  /** Closes the blocks of a shard, and deletes their files unless `keepsFiles` is set. */
+  abandon(shard: number, keepsFiles: boolean): void {
+    const damaged = this.#manifests.of(shard).losses.flatMap(({ block }) => block ?? [])
+    this.#manifests.close(shard)
+    for (const ulid of damaged) this.setAside(ulid)
+    for (const block of this.of(shard)) {
+      // blocks of other programs have series of other shards, too
+      if (keepsFiles || isForeign(block.meta)) this.#forget(block)
+      else this.remove(block)
+    }
+  }
+
+  #changed(): void {
+    this.#parts = null
+    this.#onChange()
+  }
+
+  /** Whether the time range of any block overlaps the closed range. */
+  overlap(startMs: number, endMs: number): boolean {
+    return this.parts().some((part) => part.minTime <= endMs && part.maxTime >= startMs)
+  }
+
+  /** The end of the newest window that this shard has written to a block. A shard that has lost its snapshot resumes from there. */
+  cutUntil(shard: number): number {
+    return cutUntil(this.#blocks.values(), shard)
+  }
+
+  /** Whether the block, or one compacted from it, is open. A damaged block is renamed, so that it can be written again from the head. */
+  isPresent(ulid: string): boolean {
+    for (const { meta } of this.#blocks.values()) if (meta.ulid === ulid || meta.compaction.sources.includes(ulid)) return true
+    const path = `${this.#setup.dataDirectory}/${ulid}`
+    if (!this.#disk.exists(path)) return false
+    this.add(ulid)
+    if (this.#blocks.has(ulid)) return true
+    setAsideBlock(this.#disk, this.#setup.dataDirectory, ulid)
+    this.#log.error({ block: ulid }, 'a damaged block is renamed, and written again from the head')
+    return false
+  }
+
+  /** Deletes blocks that retention does not keep. */
+  drop(ulids: readonly string[], reason: 'time' | 'size'): void {
+    for (const ulid of ulids) {
+      const block = this.#blocks.get(ulid)
+      if (block === undefined) continue
+      if (!isForeign(block.meta)) this.#manifests.expire(shardOf(block.meta), block.meta.maxTime)
+      this.remove(block, true)
+      if (reason === 'time') this.#metrics.timeRetentions++
+      else this.#metrics.sizeRetentions++
+    }
+  }
+
+  /** Stops serving a block and deletes its files. A damaged one is set aside, unless its retention has ended. */
+  remove(block: BlockReader, isExpired = false): void {
+    const { ulid } = block.meta
+    if (block.isDamaged && !isExpired) return this.setAside(ulid)
+    this.#forget(block)
+    this.#manifests.unlist(ulid)
+    try {
+      deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
+      this.#log.info({ block: ulid }, 'Deleting obsolete block')
+    } catch (thrown) {
+      this.#log.error({ block: ulid, err: messageOf(thrown) }, 'cannot delete a block: it is tried again')
+    }
+  }
+
+  /** Stops serving a block that may be open, broken or missing, and keeps its files under another name. */
+  setAside(ulid: string): void {
+    const { dataDirectory, worker } = this.#setup
+    const isOwn = this.#blocks.has(ulid) || this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((one) => one.ulid === ulid))
+    const isManaged = isOwn || worker === foreignBlocksWorker || (this.broken.get(ulid)?.meta?.shard ?? null) !== null
+    this.#close(ulid)
+    this.#manifests.unlist(ulid)
+    if (!isManaged || !this.#disk.exists(`${dataDirectory}/${ulid}`)) return
+    try {
+      setAsideBlock(this.#disk, dataDirectory, ulid)
+      this.#disk.syncDirectory(dataDirectory)
+      this.#log.warn({ path: `${dataDirectory}/damaged-${ulid}` }, 'a damaged block is set aside')
+    } catch (thrown) {
+      this.#log.error({ block: ulid, err: messageOf(thrown) }, 'cannot set a damaged block aside')
+    }
+  }
+
+  reopen(ulid: string): void {
+    this.#close(ulid)
+    this.reload()
+  }
+
+  #close(ulid: string): void {
+    const block = this.#blocks.get(ulid)
+    if (block !== undefined) this.#forget(block)
+    this.#foreign.forget(ulid)
+    this.broken.delete(ulid)
+    this.#changed()
+  }
+
+  /** Stops serving a block. */
+  #forget(block: BlockReader): void {
+    this.#views.beforeRemoval()
+    block.close()
+    this.#blocks.delete(block.meta.ulid)
+    this.#changed()
+  }
+
+  labelNames(selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Iterable<string> {
+    return this.#collect(startMs, endMs, selectors, (block, matchers) => block.labelNames(matchers))
+  }
+
+  labelValues(name: string, selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Iterable<string> {
+    return this.#collect(startMs, endMs, selectors, (block, matchers) => block.labelValues(name, matchers))
+  }
+
+  selectEach(selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number, use: (set: SeriesSet) => void): void {
+    this.#collect(startMs, endMs, selectors, (block, matchers) => {
+      use(block.selectCompiled(matchers, startMs, endMs))
+      return []
+    })
+  }
+
+  #collect<T>(
+    startMs: number,
+    endMs: number,
+    selectors: readonly (readonly CompiledMatcher[])[],
+    each: (block: BlockReader, matchers: readonly CompiledMatcher[]) => readonly T[],
+  ): T[] {
+    const out: T[] = []
+    // In a hive, shard 0 may have imported a foreign block that other shards still read.
+    const isListed = (block: BlockReader): boolean =>
+      isForeign(block.meta) && this.#setup.hive !== undefined ? this.#readersOf(block).length > 0 : this.#shards.has(shardOf(block.meta))
+    for (const block of this.all()) {
+      if (endMs < block.meta.minTime || startMs >= block.meta.maxTime || !isListed(block)) continue
+      for (const matchers of selectors.length === 0 ? [[]] : selectors) for (const found of each(block, matchers)) out.push(found)
+    }
+    return out
+  }
+
+  /** meta.json of every block, oldest first. @param shards as for `parts`. */
+  metas(shards: Uint8Array | null): Readonly<Record<string, unknown>>[] {
+    return this.ofShards()
+      .filter(({ meta }) => shards === null || shards[shardOf(meta)] === 1)
+      .map(({ meta }) => JSON.parse(utf8Text(encodeMeta(meta))) as Record<string, unknown>)
+  }
+
+  metrics(): MetricFamily[] {
+    let bytes = 0
+    for (const block of this.#blocks.values()) bytes += block.sizeBytes
+    return this.#metrics.families(this.#blocks.size, bytes)
+  }
+
+  /** Opens blocks that were added to the directory, and closes removed ones. Must also be called when the worker gains or loses a shard. */
+  reload(): void {
+    this.#metrics.reloads++
+    const present = new Set(visitBlocks(this.#disk, this.#setup.dataDirectory, (ulid) => this.add(ulid)))
+    for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
+    for (const ulid of this.broken.keys()) if (!present.has(ulid)) this.broken.delete(ulid)
+    // a crash may have left the sources of a compaction next to its result
+    const intact = [...this.#blocks.values()].filter(({ meta }) => !this.#manifests.losses.some(({ block }) => block === meta.ulid))
+    const parents = new Set(intact.flatMap(({ meta }) => meta.compaction.parents.map(({ ulid }) => ulid)))
+    for (const block of this.#blocks.values()) {
+      if (parents.has(block.meta.ulid) || block.meta.compaction.deletable) this.remove(block)
+    }
+    for (const ulid of this.broken.keys()) {
+      if (!parents.has(ulid)) continue
+      deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
+      this.broken.delete(ulid)
+    }
+    if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
+    this.#onReload()
+  }
+
+  /** Reads a block's meta.json. Only worker 0 repairs that of an old Prometheus; until then, the others return null. */
+  #metaOf(path: string): BlockMeta | null {
+    try {
+      return readMeta(this.#disk, path)
+    } catch (thrown) {
+      if (this.#setup.worker > 0) return needsIndexRepair(this.#disk, path) ? null : readMeta(this.#disk, path)
+      if (!repairIndexVersion(this.#disk, path)) throw thrown
+      this.#log.warn({ path }, 'corrected the versions in a block of an old Prometheus')
+      return readMeta(this.#disk, path)
+    }
+  }
+
+  /**
+   * Opens a block that this worker has just written. If that fails, deletes it and throws, so that the caller keeps the source of its
+   * samples. Left on disk, the block would be opened later, without the deletions in between.
+   */
+  addWritten(ulid: string): BlockReader {
+    this.add(ulid)
+    const block = this.#blocks.get(ulid)
+    if (block !== undefined) return block
+    const why = this.broken.get(ulid)?.why ?? 'its meta.json is unreadable'
+    deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
+    this.broken.delete(ulid)
+    throw new PromhiveError('UNAVAILABLE', `cannot open the new block ${ulid}: ${why}`)
+  }
+
+  /** Opens a block. If it can't be read, it is ignored and logged; all others are served. */
+  add(ulid: string): void {
+    if (this.#blocks.has(ulid)) return
+    const path = `${this.#setup.dataDirectory}/${ulid}`
+    let meta: BlockMeta | null = null
+    try {
+      meta = this.#metaOf(path)
+      if (meta === null) return
+      // The main thread turns it into a foreign block (cluster/replication/repair/block-origins.ts)
+      if (isOfOtherStorage(meta, this.#setup.hive)) return void this.broken.delete(ulid)
+      if (isForeign(meta) ? this.#setup.worker !== foreignBlocksWorker : !this.#shards.has(shardOf(meta))) {
+        if (isForeign(meta) && this.#foreign.open(ulid)) this.#changed()
+        this.broken.delete(ulid)
+        return
+      }
+      const block = BlockReader.open(this.#disk, this.#cache, path)
+      this.#blocks.set(ulid, block)
+      this.#manifests.list(meta)
+      this.#changed()
+      this.broken.delete(ulid)
+    } catch (thrown) {
+      const why = messageOf(thrown)
+      // another worker has deleted it
+      if (!this.#disk.exists(path)) return
+      this.#metrics.reloadFailures++
+      if (this.broken.get(ulid)?.why !== why)
+        this.#log.error({ block: ulid, err: why }, 'cannot open a block: it is left alone and not served')
+      this.broken.set(ulid, { why, meta })
+    }
+  }
+}

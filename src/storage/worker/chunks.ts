@@ -1,0 +1,45 @@
+// Serves remote reads that accept chunks, which take a tenth of the memory of raw samples. It reads each series from the head and the
+// blocks, encodes it again, and pauses regularly for other work.
+import { PromhiveError } from '../../base/errors.ts'
+import { compareLabels } from '../../model/labels.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import type { Steps } from '../../promql/steps.ts'
+import { encodeChunks } from '../../tsdb/chunks/encode.ts'
+import { storedSeries } from './stored-series.ts'
+import type { ChunksRequest, SeriesChunks } from '../shared/operations.ts'
+import type { WorkerResponse, RequestContext, WorkerState } from './state.ts'
+import { copiedBytes } from '../../base/query-memory/estimate.ts'
+
+export function* chunksOf(
+  state: WorkerState,
+  { matchers, startMs, endMs, bytesMax }: ChunksRequest,
+  context: RequestContext,
+): Steps<WorkerResponse<readonly SeriesChunks[]>> {
+  const { shards } = context
+  const view = state.head.views.open()
+  try {
+    const source = storedSeries(state, { view, shards })
+    const set = source.select({ matchers, startMs, endMs, reserve: (bytes) => context.memory.reserve(bytes) })
+    const out: SeriesChunks[] = []
+    const columns = new SampleColumns()
+    let bytes = 0
+    for (let i = 0; i < set.length; i++) {
+      if ((i & 31) === 0 && context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
+      set.read(i, columns)
+      if (columns.length === 0) continue
+      // the remote read protocol has no chunk encodings with start times
+      columns.startTimes = null
+      const chunks = encodeChunks(columns)
+      for (const chunk of chunks) bytes += chunk.bytes.length
+      if (bytesMax > 0 && bytes > bytesMax) throw new PromhiveError('TOO_LARGE', `the answer has more than ${bytesMax} bytes`, { bytesMax })
+      const series = { labels: set.labels(i), chunks }
+      // twice, because the main thread gets a copy
+      context.memory.reserve(2 * copiedBytes(series))
+      out.push(series)
+      if ((i & 31) === 0 && context.pause(() => view.freeze())) yield
+    }
+    return { body: out.sort((a, b) => compareLabels(a.labels, b.labels)) }
+  } finally {
+    view.close()
+  }
+}

@@ -1,0 +1,114 @@
+// Reads foreign blocks: those written by Prometheus or another program, which contain series of all shards. The first worker of each node
+// manages their files. Each worker reads only its own shards' series from them, so that all samples of a series come from one worker.
+// The same hash filter applies to the blocks that a shard wrote before it split.
+import { ByteWriter } from '../../base/bytes.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { largest } from '../../base/extremes.ts'
+import type { Logger } from '../../base/logger.ts'
+import { encodeLabels, placementHash } from '../../model/label-bytes.ts'
+import type { Labels } from '../../model/labels.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { PageCache } from '../../tsdb/block/pages.ts'
+import { BlockReader } from '../../tsdb/block/reader.ts'
+import type { SeriesPart } from '../../tsdb/query/merged-source.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { Shard } from './shard.ts'
+
+export type ForeignBlocksDependencies = Readonly<{
+  disk: Disk
+  cache: PageCache
+  directory: string
+  log: Logger
+  /** Called before a block is closed. */
+  beforeClosing: () => void
+}>
+
+/** The foreign blocks that this worker reads and another one manages. */
+export class ForeignBlocks {
+  readonly #deps: ForeignBlocksDependencies
+  readonly #open = new Map<string, Readonly<{ block: BlockReader; deleted: number }>>()
+
+  constructor(deps: ForeignBlocksDependencies) {
+    this.#deps = deps
+  }
+
+  *blocks(): Generator<BlockReader> {
+    for (const { block } of this.#open.values()) yield block
+  }
+
+  /** Opens a block, or opens it again if samples were deleted in it since. Returns whether this changed anything. */
+  open(ulid: string): boolean {
+    const { disk, cache, directory } = this.#deps
+    const path = `${directory}/${ulid}`
+    // a deletion that widens an earlier one may leave the size unchanged, and the file's own checksum would make this one constant
+    const tombstones = disk.exists(`${path}/tombstones`) ? disk.read(`${path}/tombstones`) : new Uint8Array(0)
+    const deleted = crc32c(tombstones, 0, Math.max(0, tombstones.length - 4))
+    if (this.#open.get(ulid)?.deleted === deleted) return false
+    const block = BlockReader.open(disk, cache, path)
+    // keep the files open, because the managing worker may delete the block at any time
+    block.hold()
+    this.forget(ulid)
+    this.#open.set(ulid, { block, deleted })
+    return true
+  }
+
+  /** Closes deleted blocks. Returns whether there were any. */
+  keep(present: ReadonlySet<string>): boolean {
+    const gone = [...this.#open.keys()].filter((ulid) => !present.has(ulid))
+    for (const ulid of gone) this.forget(ulid)
+    return gone.length > 0
+  }
+
+  /** Hides deleted samples until the tombstones are in the blocks' files. */
+  hide(deletions: readonly BatchDeletion[]): void {
+    for (const [ulid, { block }] of this.#open) {
+      try {
+        for (const { matchers, startMs, endMs } of deletions) block.hide(matchers, startMs, endMs)
+      } catch (thrown) {
+        if (!(thrown instanceof PromhiveError)) throw thrown
+        this.#deps.log.error({ block: ulid, err: thrown.message }, 'cannot delete in a damaged block')
+      }
+    }
+  }
+
+  close(): void {
+    for (const ulid of this.#open.keys()) this.forget(ulid)
+  }
+
+  forget(ulid: string): void {
+    const known = this.#open.get(ulid)
+    if (known === undefined) return
+    this.#deps.beforeClosing()
+    known.block.close()
+    this.#open.delete(ulid)
+  }
+}
+
+const labelBytes = new ByteWriter(1024)
+
+/** `shard` null: the block has series of all shards. */
+export type BlockPart = SeriesPart & Readonly<{ shard: number | null; block: BlockReader }>
+
+/** The series of some shards: those whose placement hash, modulo `total`, is a number for which `isMeant` is true. */
+export type HashFilter = Readonly<{ total: number; isMeant: (remainder: number) => boolean }>
+
+/** @param shardsTotal the modulus of shards that have never split. */
+export function hashFilterOf(shards: readonly Pick<Shard, 'id' | 'modulus'>[], shardsTotal: number): HashFilter {
+  const mask = new Uint8Array(Math.max(shardsTotal, largest(shards.map(({ modulus }) => modulus))))
+  for (const { id, modulus } of shards) for (let at = id; at < mask.length; at += Math.max(shardsTotal, modulus)) mask[at] = 1
+  return { total: mask.length, isMeant: (remainder) => mask[remainder] === 1 }
+}
+
+export function passes({ total, isMeant }: HashFilter, labels: Labels): boolean {
+  labelBytes.length = 0
+  encodeLabels(labels, labelBytes)
+  return isMeant(placementHash(labelBytes) & (total - 1))
+}
+
+/** Limits a part to the series that pass a filter. */
+export function filteredPart({ block, minTime, maxTime, isRetired = false }: BlockPart, filter: HashFilter): SeriesPart {
+  const select: SeriesPart['select'] = (matchers, startMs, endMs, hints) =>
+    block.selectCompiled(matchers, startMs, endMs, hints).filtered((ref) => passes(filter, block.labelsOf(ref)))
+  return { minTime, maxTime, isRetired, select }
+}

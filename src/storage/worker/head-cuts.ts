@@ -1,0 +1,327 @@
+// Runs the background jobs that write head samples to blocks: for windows that have passed, for stale series and, on request, for whole
+// heads. This file starts, retries and cancels the jobs; block-cut.ts does the writing.
+import type { Logger } from '../../base/logger.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { finishSteps, type Steps } from '../../base/steps.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { isDamaged, linkBlock } from '../../tsdb/block/directory.ts'
+import { headBytes } from '../../tsdb/head/series-usage.ts'
+import { BlockCut, type Destination } from './block-cut.ts'
+import type { BlockDeletions } from './block-deletions.ts'
+import type { BlockMetrics } from './block-metrics.ts'
+import type { Shard } from './shard.ts'
+import { windowSteps, type Window } from './window-block.ts'
+import type { WorkerBlocks } from './blocks.ts'
+import type { WorkerJobs } from './jobs.ts'
+import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
+import { BlockReader } from '../../tsdb/block/reader.ts'
+import { PageCache } from '../../tsdb/block/pages.ts'
+
+/** The wait before a failed cut is tried again, for example because the disk was full. */
+const cutRetryMs = 60_000
+/** If the head spans more windows than this, the cut is finished synchronously, to limit memory. */
+const windowsBehindMax = 4
+
+export type HeadCutsDependencies = Readonly<{
+  disk: Disk
+  clock: Clock
+  jobs: WorkerJobs
+  setup: WorkerSetup
+  log: Logger
+  metrics: BlockMetrics
+  blocks: WorkerBlocks
+  deletions: BlockDeletions
+  /** Called when the windows of a shard are cut. */
+  onCut: () => void
+}>
+
+/** Whether stale series, or a passed window that ends by `untilMs`, have yet to be cut. */
+export function awaitsCut({ windowPassed, windowStart, retiring, head }: Shard, untilMs: number): boolean {
+  return retiring !== null || (windowPassed && windowStart + head.options.chunkRangeMs <= untilMs)
+}
+
+function retiredSeries(shard: Shard): number[] {
+  return shard.members().filter((series) => shard.limiter.usage.isRetired(series))
+}
+
+/** Series that no longer count for the limits, but stay in the head for their late samples. */
+function unusedLateSeries(shard: Shard): number[] {
+  return shard.members().filter((series) => shard.head.outOfOrder.has(series) && !shard.limiter.usage.isKept(series))
+}
+
+export class HeadCuts {
+  readonly #deps: HeadCutsDependencies
+  readonly #cut: BlockCut
+  /** For each shard with a failed cut, when it may be tried again. */
+  readonly #afterMs = new Map<number, number>()
+
+  constructor(deps: HeadCutsDependencies) {
+    const { disk, clock, metrics, setup } = deps
+    this.#deps = deps
+    this.#cut = new BlockCut({ disk, clock, metrics, segmentBytesMax: setup.blockSegmentBytesMax, hive: setup.hive })
+    this.setOptions(setup.blocks)
+  }
+
+  setOptions({ floatEncoding, histogramStarts }: BlockOptions): void {
+    this.#cut.floats = floatEncoding ?? 'xor'
+    this.#cut.histogramStarts = histogramStarts ?? false
+  }
+
+  /** Cancels the work in progress for a shard. */
+  abandon(shard: number): void {
+    for (const job of ['cut', 'stale cut', 'late cut']) this.#deps.jobs.cancel(`${job} ${shard}`)
+    this.#afterMs.delete(shard)
+  }
+
+  /** Whether the oldest window of the shard can be cut now. */
+  canCut(shard: Shard): boolean {
+    return shard.windowPassed && !this.#hasJustFailed(shard)
+  }
+
+  #hasJustFailed({ id }: Shard): boolean {
+    return this.#deps.clock.monotonicMs() < (this.#afterMs.get(id) ?? -Infinity)
+  }
+
+  /**
+   * Begins to write the passed windows of a shard, and out-of-order samples, to blocks. `done` is called at the end, even after an error.
+   * Samples that could not be written remain in the head, and are written later.
+   */
+  startCut(shard: Shard, done: () => void): void {
+    const name = `cut ${shard.id}`
+    this.#deps.metrics.compactionsTriggered++
+    this.#deps.jobs.start(name, this.#cutSteps(shard), { urgent: true, done })
+    this.catchUp(shard)
+  }
+
+  /** Finishes the cut of a shard synchronously if too many samples have arrived in the meantime. */
+  catchUp(shard: Shard): void {
+    if (this.isFarBehind(shard)) this.#deps.jobs.finish(`cut ${shard.id}`)
+  }
+
+  /** Synchronously finishes all cuts that are running or due, because they may hold up a snapshot. */
+  finish(shard: Shard): void {
+    for (const job of ['late cut', 'stale cut', 'cut']) this.#deps.jobs.finish(`${job} ${shard.id}`)
+    if (this.canCut(shard)) finishSteps(this.#cutSteps(shard))
+  }
+
+  /** Whether the head must not grow before its windows are cut. */
+  isFarBehind(shard: Shard): boolean {
+    return shard.maxTime - shard.windowStart > this.#deps.setup.chunkRangeMs * windowsBehindMax
+  }
+
+  /**
+   * Starts writing the series that were stale at record `offset` to separate blocks, and dropping them from the head. During a replay this
+   * is synchronous, so that later records have the same results as they had originally.
+   */
+  startStaleCut(shard: Shard, offset: number, replaying: boolean): void {
+    const name = `stale cut ${shard.id}`
+    if (this.#deps.jobs.has(name)) return
+    // a running cut holds series numbers, which may be reused once the stale series are dropped
+    if (replaying) this.#deps.jobs.finish(`cut ${shard.id}`)
+    const stale = shard.endedSeries()
+    if (stale.length === 0) return
+    const steps = this.#retire(shard, stale, offset, 'stale')
+    this.#deps.jobs.start(name, this.#reported(shard, stale.length, steps), { urgent: true, done: () => (shard.retiring = null) })
+    if (replaying) this.#deps.jobs.finish(name)
+  }
+
+  /**
+   * Removes the series that no longer count for the limits from the head. Those with samples are written to blocks first. This is
+   * synchronous during a replay, and when new series arrive faster than it makes room.
+   * @param all the shards that share the head.
+   */
+  removeUnused(shard: Shard, replaying: boolean, all: readonly Shard[]): void {
+    const { jobs } = this.#deps
+    const name = `stale cut ${shard.id}`
+    if (this.#hasJustFailed(shard)) return
+    if (!jobs.has(name)) jobs.start(name, this.#unusedSteps(shard), { urgent: true, done: () => (shard.retiring = null) })
+    // All shards fill up at the same time. Cutting one makes room for the others, so that scrapes and rules need not wait for all cuts
+    const isShort = (shards: readonly Shard[]): boolean => shards.reduce((sum, { limiter }) => sum + (limiter.spareBytes ?? 0), 0) < 0
+    if (!replaying && !(isShort([shard]) && isShort(all))) return
+    jobs.finish(`cut ${shard.id}`)
+    jobs.finish(name)
+  }
+
+  /** Writes late samples to blocks when they take half of their memory, and synchronously when they take all of it. */
+  limitLateSamples(shard: Shard): void {
+    const { jobs, deletions } = this.#deps
+    const used = shard.head.outOfOrder.bytesOf(shard.id) / shard.limiter.lateBytesMax
+    if (used < 0.5 || this.#hasJustFailed(shard) || deletions.areAhead(shard.id, shard.applied)) return
+    jobs.start(`late cut ${shard.id}`, this.#lateSteps(shard), { urgent: true })
+    if (used >= 1) jobs.finish(`late cut ${shard.id}`)
+  }
+
+  *#lateSteps(shard: Shard): Steps {
+    const { clock, log, metrics, onCut } = this.#deps
+    try {
+      yield* this.#cut.lateSamples(shard, this.#target(shard))
+      onCut()
+    } catch (thrown) {
+      metrics.compactionFailures++
+      this.#afterMs.set(shard.id, clock.monotonicMs() + cutRetryMs)
+      log.error({ shard: shard.id, err: messageOf(thrown) }, 'cannot cut late samples: they stay in the head')
+    }
+  }
+
+  *#unusedSteps(shard: Shard): Steps {
+    const { unusedBytes } = shard.limiter
+    shard.dropUnused()
+    const { size } = new Set([...retiredSeries(shard), ...unusedLateSeries(shard)])
+    if (size > 0) yield* this.#reported(shard, size, this.#retireSteps(shard))
+    if (!this.#hasJustFailed(shard)) shard.limiter.unusedBytes -= unusedBytes
+  }
+
+  *#retireSteps(shard: Shard): Steps {
+    const { head } = shard
+    const target = this.#target(shard)
+    if (unusedLateSeries(shard).length > 0) {
+      yield* this.#cut.lateSamples(shard, target)
+      shard.dropUnused()
+    }
+    const retired = retiredSeries(shard).filter((series) => !head.outOfOrder.has(series))
+    yield* this.#retire(shard, retired, shard.applied, 'retired')
+  }
+
+  /** Marks series as retiring, and returns the steps that move them to blocks. A replay trusts any block that has the same name. */
+  #retire(shard: Shard, members: readonly number[], offset: number, why: string): Steps {
+    const { clock, deletions } = this.#deps
+    // A replay may choose other series at this offset
+    const digest = members.reduce((sum, series) => (sum + shard.head.hashes[series]!) % 2 ** 52, 0)
+    // A replay repeats unfinished deletions in these blocks, which hides the samples that were appended after them
+    const unique = deletions.retry(shard.id) ? '' : ` ${clock.nowMs()}`
+    shard.retiring = new Set(members)
+    return this.#cut.staleSeries(shard, new Set(members), offset, this.#target(shard), `${members.length} ${why} series ${digest}${unique}`)
+  }
+
+  /** Runs a cut of `count` stale series, and reports how it ends. */
+  *#reported(shard: Shard, count: number, steps: Steps): Steps {
+    const started = this.#deps.clock.monotonicMs()
+    try {
+      yield* steps
+      const seconds = (this.#deps.clock.monotonicMs() - started) / 1000
+      this.#deps.metrics.staleDuration.observe(seconds)
+      this.#deps.log.info({ shard: shard.id, series: count, seconds }, 'stale series are cut into blocks')
+    } catch (thrown) {
+      this.#deps.metrics.staleFailures++
+      this.#afterMs.set(shard.id, this.#deps.clock.monotonicMs() + cutRetryMs)
+      this.#deps.log.error({ shard: shard.id, series: count, err: messageOf(thrown) }, 'cannot cut stale series: they stay in the head')
+    }
+  }
+
+  /** See the operation `shrinkHead`. It is synchronous, because the worker has nothing else to do. */
+  shrink(shard: Shard, bytesMax: number, isAlone: boolean): Readonly<{ series: number; bytes: number }> {
+    const { head } = shard
+    this.#deps.jobs.finish(`cut ${shard.id}`)
+    const { live } = head
+    if (headBytes(head) > bytesMax) {
+      if (isAlone) shard.forgetRefs()
+      const ended = shard.endedSeries()
+      const takesAll = isAlone && headBytes(head) * (1 - ended.length / live) > bytesMax
+      shard.retiring = new Set(takesAll ? shard.members().filter((series) => !head.outOfOrder.has(series)) : ended)
+      try {
+        finishSteps(
+          this.#cut.staleSeries(shard, shard.retiring, shard.applied, this.#target(shard), takesAll ? 'all series' : 'ended series'),
+        )
+      } finally {
+        shard.retiring = null
+        shard.limiter.samplesRemoved(0)
+      }
+    }
+    return { series: live - head.live, bytes: headBytes(head) }
+  }
+
+  #target(shard: Shard): Destination {
+    const { setup, blocks, deletions } = this.#deps
+    return {
+      directory: setup.dataDirectory,
+      chunkRangeMs: setup.chunkRangeMs,
+      present: (ulid) => blocks.isPresent(ulid),
+      written: (ulid) => deletions.wasCut(blocks.addWritten(ulid), shard.applied),
+      hints: () => deletions.hintsFor(shard.id, shard.applied),
+    }
+  }
+
+  /** The next window may have samples that were appended after a deletion, so a replay must not repeat that deletion in its block. */
+  #finishDeletions({ id, retiring }: Shard): void {
+    const { deletions, jobs } = this.#deps
+    if (deletions.retry(id) || retiring === null) return
+    jobs.finish(`stale cut ${id}`)
+    deletions.retry(id)
+  }
+
+  *#cutSteps(shard: Shard): Steps {
+    for (;;) {
+      this.#finishDeletions(shard)
+      if (!this.canCut(shard)) break
+      const started = this.#deps.clock.monotonicMs()
+      try {
+        yield* this.#cut.oldestWindow(shard, this.#target(shard))
+        this.#afterMs.delete(shard.id)
+        this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - started) / 1000)
+      } catch (thrown) {
+        this.#deps.metrics.compactionFailures++
+        this.#deps.metrics.truncationFailures++
+        this.#afterMs.set(shard.id, this.#deps.clock.monotonicMs() + cutRetryMs)
+        this.#deps.log.error(
+          { shard: shard.id, err: messageOf(thrown) },
+          'cannot cut a block: the samples stay in the head, it is tried again in a minute',
+        )
+      }
+    }
+    this.#deps.onCut()
+  }
+
+  /** Makes a TSDB snapshot in `directory`: writes the heads as one block, and hard-links all blocks, including those cut meanwhile. */
+  snapshotTo(directory: string, heads: readonly Shard[]): Promise<void> {
+    const closing = new PromhiveError('UNAVAILABLE', 'cannot make a snapshot: the storage is closing')
+    return this.#deps.jobs.promised(`snapshot ${directory}`, closing, this.#snapshotSteps(directory, heads))
+  }
+
+  *#snapshotSteps(directory: string, heads: readonly Shard[]): Steps {
+    // A block that was restored from a snapshot of the same head has the same name
+    const linked = new Set([yield* this.#cut.whole(heads, directory)])
+    for (;;) {
+      const block = this.#deps.blocks.inOrder().find(({ meta }) => !linked.has(meta.ulid))
+      if (block === undefined) break
+      linked.add(block.meta.ulid)
+      // Finds a lost file of tombstones, which a copy that belongs to no shard may lack
+      if (!block.isDamaged) BlockReader.open(this.#deps.disk, new PageCache(0), block.path).close()
+      else if (isDamaged(this.#deps.disk, block.path)) continue
+      linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)
+      yield
+    }
+    this.#deps.disk.syncDirectory(directory)
+  }
+
+  /** Writes the whole head of each shard as a block, unless it exists. Returns the names of these blocks. */
+  writeHeads(directory: string, shards: readonly Shard[]): Promise<string[]> {
+    const closing = new PromhiveError('UNAVAILABLE', 'cannot write heads: the storage is closing')
+    return this.#deps.jobs.promised(`heads ${directory}`, closing, this.#headSteps(directory, shards), false)
+  }
+
+  *#headSteps(directory: string, shards: readonly Shard[]): Steps<string[]> {
+    makeDurableDirectory(this.#deps.disk, directory)
+    const names: string[] = []
+    for (const shard of shards) {
+      const ulid = yield* this.#cut.whole([shard], directory)
+      if (ulid !== null) names.push(ulid)
+    }
+    return names
+  }
+
+  /** Writes all samples of some shards in a window as one block. See windowSteps. */
+  writeWindow(window: Window, shards: readonly Shard[]): Promise<string | null> {
+    const { worker, blockSegmentBytesMax: segmentBytesMax } = this.#deps.setup
+    const steps = windowSteps(window, {
+      disk: this.#deps.disk,
+      worker,
+      shards,
+      segmentBytesMax,
+      writeHeads: (heads, directory) => this.#cut.whole(heads, directory),
+      blocks: () => this.#deps.blocks.onDisk(),
+    })
+    const closing = new PromhiveError('UNAVAILABLE', 'cannot write a window: the storage is closing')
+    return this.#deps.jobs.promised(`window ${window.directory}`, closing, steps, false)
+  }
+}

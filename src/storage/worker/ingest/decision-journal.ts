@@ -1,0 +1,118 @@
+// Keeps a shard's decisions (../../shared/decisions.ts) for as long as the log has their records. The newest ones are only in memory,
+// because a replay makes them again. Before each snapshot they go to a file in the shard's directory, which new replicas copy too:
+//
+//   decisions-‹first offset›-‹last offset›   ┌ CRC-32C of the rest <u32 LE> │ a list of RecordDecisions as MessagePack ┐
+import { msgpackCodec } from '../../../../protocols/msgpack.ts'
+import { ByteWriter } from '../../../base/bytes.ts'
+import { crc32c } from '../../../base/crc32c.ts'
+import { messageOf } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { replaceFile, type Disk } from '../../../ports/disk.ts'
+import { corrupt } from '../../../tsdb/block/corrupt.ts'
+import { encodeDecisions, type DecisionRange, type RecordDecisions } from '../../shared/decisions.ts'
+import { decisionFiles } from '../../shared/shard-files.ts'
+
+/** Decisions that take more memory than this are written without waiting for a snapshot. */
+const unsavedBytesMax = 512 << 10
+const [recordBytes, runBytes] = [256, 8]
+
+const codec = msgpackCodec()
+
+export class DecisionJournal {
+  readonly #disk: Disk
+  readonly #directory: string
+  readonly #log: Logger
+  /** The decisions on the records from `from` to `until`, which are in no file yet. */
+  #unsaved: { readonly from: number; until: number; bytes: number; readonly records: RecordDecisions[] } | null = null
+
+  constructor(disk: Disk, directory: string, log: Logger) {
+    this.#disk = disk
+    this.#directory = directory
+    this.#log = log
+  }
+
+  /** Must be called for each applied record. @param decisions null if all entries were stored in order. */
+  add(offset: number, decisions: Uint8Array | null): void {
+    if (this.#unsaved !== null && (offset !== this.#unsaved.until + 1 || this.#unsaved.bytes > unsavedBytesMax)) this.#saveOrDiscard()
+    const unsaved = (this.#unsaved ??= { from: offset, until: offset, bytes: 0, records: [] })
+    unsaved.until = offset
+    if (decisions === null) return
+    const runs = encodeDecisions(decisions)
+    unsaved.records.push([offset, runs])
+    unsaved.bytes += recordBytes + runBytes * runs.length
+  }
+
+  /** Makes all decisions durable. Throws the errors of the disk. */
+  save(): void {
+    if (this.#unsaved === null) return
+    const { from, until, records } = this.#unsaved
+    const packed = codec.pack(records)
+    const out = new ByteWriter(4 + packed.length)
+    out.u32(crc32c(packed))
+    out.raw(packed)
+    // The name changes with each record, so every failed attempt would otherwise leave a temporary file.
+    replaceFile(this.#disk, this.#pathOf(from, until), out.written(), `${this.#directory}/decisions.tmp`)
+    this.#unsaved = null
+  }
+
+  /** The decisions from the record at `from` on. That record must not be after `applied`, the shard's last one. */
+  read(from: number, applied: number): DecisionRange {
+    const unsaved = this.#unsaved
+    if (unsaved !== null && unsaved.from <= from && from <= unsaved.until)
+      return { until: unsaved.until, records: recordsFrom(unsaved.records, from) }
+    const file = decisionFiles(this.#disk, this.#directory).find(({ until }) => until >= from)
+    if (file === undefined || file.from > from) {
+      const nextKnown = Math.min(file?.from ?? Infinity, unsaved !== null && unsaved.from > from ? unsaved.from : Infinity)
+      return { until: Math.min(applied, nextKnown - 1), records: null }
+    }
+    const records = this.#try('read', () => recordsFrom(this.#readFile(this.#pathOf(file.from, file.until)), from))
+    return { until: file.until, records }
+  }
+
+  /** Called when the log begins at `first`. */
+  trim(first: number): void {
+    this.#try('remove', () => {
+      for (const { from, until } of decisionFiles(this.#disk, this.#directory))
+        if (until < first) this.#disk.remove(this.#pathOf(from, until))
+    })
+  }
+
+  /** Called when the log has lost its records after `last`, whose offsets new records will reuse. */
+  regress(last: number): void {
+    this.#saveOrDiscard()
+    for (const { from, until } of decisionFiles(this.#disk, this.#directory)) {
+      if (from > last) this.#disk.remove(this.#pathOf(from, until))
+      else if (until > last) this.#disk.rename(this.#pathOf(from, until), this.#pathOf(from, last))
+    }
+  }
+
+  #saveOrDiscard(): void {
+    this.#try('write', () => this.save())
+    this.#unsaved = null
+  }
+
+  #readFile(path: string): RecordDecisions[] {
+    const bytes = this.#disk.read(path)
+    if (bytes.length <= 4 || new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true) !== crc32c(bytes, 4))
+      throw corrupt(path, 0, 'checksum does not match')
+    return codec.unpack(bytes.subarray(4)) as RecordDecisions[]
+  }
+
+  #pathOf(from: number, until: number): string {
+    return `${this.#directory}/decisions-${from}-${until}`
+  }
+
+  /** A failure must not end the worker, because remote write can send records without their decisions. */
+  #try<T>(verb: string, action: () => T): T | null {
+    try {
+      return action()
+    } catch (thrown) {
+      this.#log.error({ err: messageOf(thrown) }, `cannot ${verb} the list of rejected samples that is kept for remote write`)
+      return null
+    }
+  }
+}
+
+function recordsFrom(records: readonly RecordDecisions[], from: number): RecordDecisions[] {
+  return records.slice(records.findLastIndex(([offset]) => offset < from) + 1)
+}

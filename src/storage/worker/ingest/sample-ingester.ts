@@ -1,0 +1,266 @@
+// Appends the floats and histograms of a shard's records to the head. It decides for each sample whether it is in order, late, a duplicate
+// or rejected. Samples in order take the head's fast paths, many in one call. Remote write follows these decisions.
+import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
+import type { Histogram } from '../../../model/histogram.ts'
+import { origin } from '../../../model/senders/sample-origin.ts'
+import { isStale, isStaleAt, staleNaN } from '../../../model/staleness.ts'
+import { staleHistogram } from '../../../tsdb/chunks/histogram.ts'
+import { chunkTimeMax } from '../../../tsdb/chunks/xor-append.ts'
+import { verdict } from '../../../tsdb/head/ha-replicas.ts'
+import { outcome, type Head } from '../../../tsdb/head/head.ts'
+import type { SeriesLimiter } from '../../../tsdb/head/series-limiter.ts'
+import type { SeriesPart } from '../../../tsdb/query/merged-source.ts'
+import { mayBeBacklog, mayHaveLate, type Bounds } from '../../shared/record-bounds.ts'
+import { isCovered } from './replica-gaps.ts'
+import type { PublisherRefs } from '../../shared/replica-verdicts.ts'
+import { counted } from '../../shared/counts.ts'
+import { decision, receiverBoundMs, type Decision } from '../../shared/decisions.ts'
+import { HistogramOrder, orderKey } from '../../shared/histogram-order.ts'
+import { type OverLimitList, refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, unannounced } from '../../shared/refusals.ts'
+
+/** Staleness marker of a histogram series. */
+const staleMarker = { ...staleHistogram, isFloat: false, sum: staleNaN }
+
+const keyOf = ({ refs, replicas }: PublisherRefs, ref: number): number => orderKey(ref, refs[ref], replicas)
+
+type LateSample = Readonly<{
+  entry: number
+  series: number
+  time: number
+  given: Readonly<{ high: number; low: number; histogram: Histogram | null }>
+}>
+
+/** A decoded record, and the lists that get the results of its samples. */
+type Applying = Readonly<{
+  publisherId: number
+  /** The record was made before the shard's last split, so it may have samples of other shards. */
+  isWide: boolean
+  overLimit: OverLimitList
+  publisher: PublisherRefs
+  batch: WriteBatch
+  bounds: Bounds
+  verdicts: Uint8Array | null
+  counts: Float64Array
+  refusals: number[]
+}>
+
+/** What the ingester needs of its shard (../shard.ts). It updates the three times. */
+interface IngestingShard {
+  readonly id: number
+  readonly head: Head
+  readonly limiter: SeriesLimiter
+  readonly blocks: () => readonly SeriesPart[]
+  minTime: number
+  maxTime: number
+  lacksUntilMs: number
+}
+
+export class SampleIngester {
+  histogramsAppended = 0
+  /** Samples that were dropped in favour of the other server of their HA pair. */
+  replicaDuplicates = 0
+  /** Called for every sample that is older than its series' newest one, with its distance from the newest sample of the head in ms. */
+  onLate: ((behindMs: number) => void) | null = null
+  readonly #shard: IngestingShard
+  /** Time of the oldest sample that was accepted from the record being applied. */
+  #oldestMs = Infinity
+  #decisions: Uint8Array | null = null
+
+  constructor(shard: IngestingShard) {
+    this.#shard = shard
+  }
+
+  /** Returns the time of the oldest sample that was accepted; Infinity if there is none. */
+  ingest(applying: Applying): number {
+    const { batch, publisher } = applying
+    this.#oldestMs = Infinity
+    const order =
+      batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (index) => keyOf(publisher, batch.histograms[index]!.ref))
+    this.#floats(applying, order)
+    order?.rest((index) => this.#histogram(applying, index))
+    return this.#oldestMs
+  }
+
+  /** Notes an entry of the record being applied that is not stored in order. */
+  decide({ length, histograms, exemplars }: WriteBatch, entry: number, made: Decision): void {
+    this.#decisions ??= new Uint8Array(length + histograms.length + exemplars.length)
+    this.#decisions[entry] = made
+  }
+
+  /** Must be called after each record. Null if all its entries were stored in order. */
+  takeDecisions(): Uint8Array | null {
+    const decisions = this.#decisions
+    this.#decisions = null
+    return decisions
+  }
+
+  #floats(applying: Applying, order: HistogramOrder | null): void {
+    const { publisher, batch, bounds, verdicts, counts } = applying
+    const { head } = this.#shard
+    const { refs, bits, times, length } = batch
+    const hasStarts = batch.startTimes !== null || !head.starts.isEmpty
+    const known = publisher.refs
+    const { minValidMs } = bounds
+    let { maxTime } = this.#shard
+    let oldestMs = Infinity
+    // The index after the current run of samples with the same ref. Remote write sends many samples of one series in a row.
+    let end = 0
+    for (let i = 0; i < length;) {
+      const ref = refs[i]!
+      const series = (known[ref] ?? 0) - 1
+      const time = times[i]!
+      if (series < 0) {
+        this.#lack(applying, i++, ref, time)
+        continue
+      }
+      if (verdicts !== null && this.#isDuplicate(applying, i, series, time, isStaleAt(bits, i))) {
+        i++
+        continue
+      }
+      if (i >= end) for (end = i + 1; end < length && refs[end] === ref && (verdicts === null || verdicts[end] === verdict.store);) end++
+      let next = i
+      if (order !== null) order.before(keyOf(publisher, ref), time, (index) => this.#histogram(applying, index))
+      else if (!hasStarts && time >= minValidMs) {
+        const isOfScrape = verdicts === null && end === i + 1 && end < length && times[end] === time
+        next = isOfScrape ? head.appendAcross(known, batch, i) : head.appendRun(series, times, bits, i, end)
+      }
+      if (next > i) counts[counted.appended]! += next - i
+      else if (!this.#float(applying, series, i, hasStarts)) {
+        i++
+        continue
+      } else next = i + 1
+      if (times[next - 1]! > maxTime) maxTime = times[next - 1]!
+      if (time < oldestMs) oldestMs = time
+      i = next
+    }
+    this.#shard.maxTime = Math.max(this.#shard.maxTime, maxTime)
+    this.#shard.minTime = Math.min(this.#shard.minTime, oldestMs)
+    this.#oldestMs = Math.min(this.#oldestMs, oldestMs)
+  }
+
+  /** The slow path, for a sample that may start a chunk, be late or be rejected. Returns whether it is now the newest of its series. */
+  #float(applying: Applying, series: number, i: number, hasStarts: boolean): boolean {
+    const { batch, bounds, counts, refusals } = applying
+    const { head } = this.#shard
+    const { bits, times, startTimes } = batch
+    const time = times[i]!
+    let result: number
+    if (isStaleAt(bits, i) && head.isHistogram(series)) result = head.appendHistogram(series, time, staleMarker, bounds.minValidMs)
+    else result = head.append(series, times, bits, i, time >= bounds.minValidMs)
+    if (result === outcome.appended) {
+      if (hasStarts) head.starts.append(series, times, startTimes, i)
+      counts[counted.appended]!++
+      return true
+    }
+    if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
+    if (this.#mayBeLate(applying, series)) {
+      const given = { high: bits[i * 2 + 1]!, low: bits[i * 2]!, histogram: null }
+      result = this.#late(result, { entry: i, series, time, given }, applying)
+      if (hasStarts && result === outcome.appended) head.starts.insert(series, time, startTimes?.[i] ?? 0)
+    }
+    counts[result]!++
+    if (result !== outcome.appended) this.decide(batch, i, decision.dropped)
+    if (result === outcome.unchanged || result === outcome.appended) return false
+    if (result !== outcome.duplicate) refusals.push(i, result)
+    else if (head.isHistogram(series)) refuseDuplicate(refusals, i, refusedBesideHistogram, time, batch, 0, 0)
+    else refuseDuplicate(refusals, i, refusedBesideFloat, time, batch, head.xor.values[series * 2]!, head.xor.values[series * 2 + 1]!)
+    return false
+  }
+
+  #histogram(applying: Applying, index: number): void {
+    const { publisher, batch, bounds, counts, refusals } = applying
+    const { ref, timeMs: time, startTimeMs, histogram } = batch.histograms[index]!
+    const { starts } = this.#shard.head
+    const series = (publisher.refs[ref] ?? 0) - 1
+    if (series < 0) return this.#lack(applying, batch.length + index, ref, time)
+    if (this.#isDuplicate(applying, batch.length + index, series, time, isStale(histogram.sum))) return
+    this.#shard.limiter.beforeHistogram(series, histogram)
+    let result: number = this.#shard.head.appendHistogram(series, time, histogram, bounds.minValidMs)
+    if (result === outcome.appended) {
+      this.histogramsAppended++
+      if (startTimeMs !== 0 || !starts.isEmpty) starts.change(series, time, startTimeMs)
+      this.#shard.maxTime = Math.max(this.#shard.maxTime, time)
+      this.#shard.minTime = Math.min(this.#shard.minTime, time)
+      this.#oldestMs = Math.min(this.#oldestMs, time)
+      counts[result]!++
+      return
+    }
+    if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
+    if (this.#mayBeLate(applying, series)) {
+      result = this.#late(result, { entry: batch.length + index, series, time, given: { high: 0, low: 0, histogram } }, applying)
+      if (result === outcome.appended) {
+        this.histogramsAppended++
+        if (startTimeMs !== 0 || !starts.isEmpty) starts.insert(series, time, startTimeMs)
+      }
+    }
+    counts[result]!++
+    if (result !== outcome.appended) this.decide(batch, batch.length + index, decision.dropped)
+    if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + index, result)
+  }
+
+  /** Whether an entry of the record is dropped in favour of the other server of its HA pair. This is counted, but is no error. */
+  #isDuplicate(applying: Applying, entry: number, series: number, time: number, isMarker: boolean): boolean {
+    if (!isCovered(this.#shard, applying, entry, series, time, isMarker)) return false
+    this.decide(applying.batch, entry, decision.dropped)
+    this.replicaDuplicates++
+    return true
+  }
+
+  /**
+   * Rejects a sample whose ref stands for no series. Either a limit has refused the series, or this replica never received the record that
+   * announced it. The writer then announces its series again. In a wide record, the series is another shard's, which gets the record too.
+   */
+  #lack({ publisherId, isWide, overLimit, batch, counts, refusals }: Applying, index: number, ref: number, time: number): void {
+    const cause = this.#shard.limiter.refusalOf(publisherId, ref)
+    // Other replicas may know a ref that this one lacks, and have stored the sample
+    if (cause !== 0) this.decide(batch, index, decision.dropped)
+    if (cause !== 0) return overLimit.add(index, ref, cause)
+    if (isWide) return
+    counts[counted.unknownRef]!++
+    refusals.push(index, unannounced)
+    this.#shard.lacksUntilMs = Math.max(this.#shard.lacksUntilMs, time + 1)
+  }
+
+  #mayBeLate({ batch, bounds }: Applying, series: number): boolean {
+    const { head, limiter } = this.#shard
+    return mayHaveLate(batch, bounds) || limiter.usage.mayBeRemoved(series) || head.options.forgetsChunks === true
+  }
+
+  #noteLate(time: number): void {
+    const behindMs = this.#shard.head.maxTime - time
+    if (behindMs > 0 && behindMs < Infinity) this.onLate?.(behindMs)
+  }
+
+  /** Accepts or rejects a late sample, and returns the outcome. Source: prometheus tsdb/head_append.go (appendable). */
+  #late(refused: number, { entry, series, time, given }: LateSample, { batch, bounds, verdicts, counts }: Applying): number {
+    const isReturning = this.#shard.limiter.usage.isInOrderElsewhere(series, time)
+    const isResumed = isReturning && time >= bounds.minValidMs && Math.abs(time) < chunkTimeMax
+    if (isResumed) this.#shard.limiter.usage.resume(series, time, given)
+    if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax)) return refused
+    const { head } = this.#shard
+    if (batch.origins?.[entry] === origin.synthetic && !isResumed) {
+      // A marker may have waited in a spool, or the clock may have been set back
+      const isMarker = given.histogram === null ? isStaleAt(batch.bits, entry) : isStale(given.histogram.sum)
+      if (!isMarker || !(time > head.xor.times[series]! || this.#isInTime(series, time, bounds))) return refused
+    }
+    const isMissing = isReturning || time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
+    const newestMs = head.xor.times[series]!
+    const isAgent = head.options.forgetsChunks === true
+    // An agent compares a sample only with its own series. Source: prometheus tsdb/agent/db.go (minValidTime)
+    const isInWindow = isAgent ? time > newestMs - batch.outOfOrderWindowMs : time >= bounds.oldestMs
+    const isAccepted = isInWindow || isResumed || (isMissing && mayBeBacklog(batch, entry, time, bounds))
+    if (!isAccepted && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
+    if (!isAgent && !head.outOfOrder.insert(this.#shard.id, series, time, given)) return outcome.unchanged
+    if (time <= newestMs || time < this.#shard.maxTime - receiverBoundMs) this.decide(batch, entry, decision.late)
+    counts[counted.appendedOutOfOrder]!++
+    this.#oldestMs = Math.min(this.#oldestMs, time)
+    if (time < head.minTime) head.minTime = time
+    return outcome.appended
+  }
+
+  /** Whether a sample would be in order if it were not for the samples written before the clock was set back. */
+  #isInTime(series: number, time: number, { setBackToMs }: Bounds): boolean {
+    const newest = this.#shard.head.xor.times[series]!
+    return time >= setBackToMs - this.#shard.head.options.chunkRangeMs / 2 && (newest < time || newest > setBackToMs)
+  }
+}

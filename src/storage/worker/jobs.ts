@@ -1,0 +1,136 @@
+// Runs a storage worker's background jobs, such as snapshots and compactions, in time slices between records and requests. A job is a
+// generator. Urgent jobs run first, one after the other; while one waits for the disk, a non-urgent job may run.
+import { PromhiveError } from '../../base/errors.ts'
+import type { Pause, Steps } from '../../base/steps.ts'
+import type { Clock } from '../../ports/clock.ts'
+
+/** A job's steps handle their own errors. */
+type Job = {
+  readonly name: string
+  readonly steps: Steps
+  readonly urgent: boolean
+  readonly done: () => void
+  /** Whether the job waits for a promise that a step has returned. */
+  waiting: boolean
+}
+
+export class WorkerJobs {
+  readonly #clock: Clock
+  readonly #sliceMs: number
+  #jobs: Job[] = []
+  #scheduled = false
+
+  /** @param sliceMs the length of a time slice; 0 runs one step per slice. */
+  constructor(clock: Clock, sliceMs: number) {
+    this.#clock = clock
+    this.#sliceMs = sliceMs
+  }
+
+  has(name: string): boolean {
+    return this.#jobs.some((job) => job.name === name)
+  }
+
+  /** Starts a job, unless one with this name exists. Urgent jobs run before the others. */
+  start(name: string, steps: Steps, given: Readonly<{ urgent: boolean; done?: () => void }>): void {
+    if (this.has(name)) return
+    this.#jobs.push({ name, steps, urgent: given.urgent, done: given.done ?? (() => {}), waiting: false })
+    this.#schedule()
+  }
+
+  /** Runs a job, before others if it is urgent. Rejects with its error, or with `closing` if it is cancelled. */
+  promised<T>(name: string, closing: Error, steps: Steps<T>, urgent = true): Promise<T> {
+    if (this.has(name)) return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot start the job "${name}": it is already running`))
+    const done = Promise.withResolvers<T>()
+    let outcome: { result: T } | { failure: unknown } = { failure: closing }
+    const guarded = function* (): Steps {
+      try {
+        outcome = { result: yield* steps }
+      } catch (thrown) {
+        outcome = { failure: thrown }
+      }
+    }
+    const settle = (): void => {
+      if ('result' in outcome) done.resolve(outcome.result)
+      else done.reject(outcome.failure instanceof Error ? outcome.failure : closing)
+    }
+    this.start(name, guarded(), { urgent, done: settle })
+    return done.promise
+  }
+
+  /** Runs a job to its end now, without waiting for anything. */
+  finish(name: string): void {
+    const job = this.#jobs.find((one) => one.name === name)
+    if (job === undefined) return
+    while (this.#jobs.includes(job)) {
+      if (job.steps.next().done === true) this.#end(job)
+    }
+  }
+
+  /** Cancels all jobs, and removes incomplete results. */
+  stop(): void {
+    const jobs = this.#jobs
+    this.#jobs = []
+    for (const job of jobs) {
+      job.steps.return()
+      job.done()
+    }
+  }
+
+  /** Cancels one job. */
+  cancel(name: string): void {
+    const job = this.#jobs.find((one) => one.name === name)
+    if (job === undefined) return
+    this.#jobs = this.#jobs.filter((one) => one !== job)
+    job.steps.return()
+    job.done()
+  }
+
+  /** The first urgent job or, while that waits, the first non-urgent one. So at most one of each is in progress. */
+  #next(): Job | undefined {
+    const urgent = this.#jobs.find((job) => job.urgent)
+    if (urgent !== undefined && !urgent.waiting) return urgent
+    const other = this.#jobs.find((job) => !job.urgent)
+    return other?.waiting === false ? other : undefined
+  }
+
+  #schedule(): void {
+    if (this.#scheduled || this.#next() === undefined) return
+    this.#scheduled = true
+    this.#clock.after(1, () => {
+      this.#scheduled = false
+      this.#slice()
+      this.#schedule()
+    })
+  }
+
+  #slice(): void {
+    const until = this.#clock.monotonicMs() + this.#sliceMs
+    for (let job = this.#next(); job !== undefined; job = this.#next()) {
+      this.#took(job, job.steps.next())
+      if (this.#clock.monotonicMs() >= until) return
+    }
+  }
+
+  #took(job: Job, { done, value: pause }: IteratorResult<Pause, void>): void {
+    if (done === true) return this.#end(job)
+    if (pause === undefined) return
+    job.waiting = true
+    pause().then(
+      () => this.#resume(job, () => job.steps.next(true)),
+      (thrown: unknown) => this.#resume(job, () => job.steps.throw(thrown)),
+    )
+  }
+
+  /** A job that was finished or cancelled in the meantime is no longer in the list. */
+  #resume(job: Job, go: () => IteratorResult<Pause, void>): void {
+    if (!job.waiting || !this.#jobs.includes(job)) return
+    job.waiting = false
+    this.#took(job, go())
+    this.#schedule()
+  }
+
+  #end(job: Job): void {
+    this.#jobs = this.#jobs.filter((one) => one !== job)
+    job.done()
+  }
+}

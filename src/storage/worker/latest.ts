@@ -1,0 +1,70 @@
+// Reads the newest sample of each series, for /federate. That may be all series of the head, so it pauses for other requests.
+import type { MemoryAccount } from '../../base/query-memory/account.ts'
+import { copiedBytes, labelSetBytes } from '../../base/query-memory/estimate.ts'
+import type { Steps } from '../../promql/steps.ts'
+import type { Histogram } from '../../model/histogram.ts'
+import { labelsKey, type Labels } from '../../model/labels.ts'
+import { SampleColumns, type SeriesSource } from '../../model/samples.ts'
+import { isStale, isStaleAt } from '../../model/staleness.ts'
+import { storedSeries } from './stored-series.ts'
+import type { LatestResponse, SelectRequest } from '../shared/operations.ts'
+import type { RequestContext, WorkerResponse, WorkerState } from './state.ts'
+
+export function* latestOf(state: WorkerState, request: SelectRequest, context: RequestContext): Steps<WorkerResponse<LatestResponse>> {
+  const { shards, memory } = context
+  const view = state.head.views.open()
+  try {
+    const source = storedSeries(state, { view, shards })
+    return { body: yield* latest(source, request, memory, () => context.pause(() => view.freeze())) }
+  } finally {
+    view.close()
+  }
+}
+
+/** The newest sample of every series in the range, unless the series has ended. */
+function* latest(
+  source: SeriesSource,
+  { matchers, startMs, endMs }: SelectRequest,
+  memory: MemoryAccount,
+  pause: () => boolean,
+): Steps<LatestResponse> {
+  const labels: Labels[] = []
+  const times: number[] = []
+  const values: number[] = []
+  const histograms: (Histogram | null)[] = []
+  const seen = new Set<string>()
+  const columns = new SampleColumns()
+  for (const selector of matchers) {
+    let setBytes = 0
+    const reserve = (bytes: number): void => {
+      memory.reserve(bytes)
+      setBytes += bytes
+    }
+    const set = source.select({ matchers: selector, startMs, endMs, reserve })
+    for (let i = 0; i < set.length; i++) {
+      if ((i & 255) === 255 && pause()) yield
+      set.read(i, columns)
+      const last = columns.length - 1
+      if (last < 0 || isStaleAt(columns.bits, last)) continue
+      const own = set.labels(i)
+      const key = labelsKey(own)
+      if (seen.has(key)) continue
+      const histogram = columns.histograms?.[last] ?? null
+      if (histogram !== null && isStale(histogram.sum)) continue
+      memory.reserve(labelSetBytes(own) + key.length + copiedBytes(own) + 2 * copiedBytes(histogram))
+      seen.add(key)
+      labels.push(own)
+      times.push(columns.times[last]!)
+      values.push(columns.values[last]!)
+      histograms.push(histogram)
+    }
+    set.close?.()
+    memory.release(setBytes)
+  }
+  return {
+    labels,
+    times: Float64Array.from(times),
+    values: Float64Array.from(values),
+    histograms: histograms.some((histogram) => histogram !== null) ? histograms : null,
+  }
+}

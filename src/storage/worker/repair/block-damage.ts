@@ -1,0 +1,254 @@
+// Turns damaged and missing blocks into losses (docs/internals/repair.md). A damaged block stays in use without its unreadable series
+// until its loss ends. Setting it aside at once would make one flipped bit cost days of all series, where no other replica has them.
+import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
+import { messageOf, PromhiveError } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Disk } from '../../../ports/disk.ts'
+import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
+import { readMeta, type BlockMeta } from '../../../tsdb/block/meta.ts'
+import type { BlockReader } from '../../../tsdb/block/reader.ts'
+import { ulidTimeMs } from '../../../tsdb/block/ulid.ts'
+import { spanOf } from '../../shared/losses.ts'
+import type { ListedBlock } from '../../shared/manifest-file.ts'
+import { foreignBlocksWorker, type WorkerSetup } from '../../shared/worker-protocol.ts'
+import { importKey, isForeign, shardOf } from '../block-owners.ts'
+import type { WorkerBlocks } from '../blocks.ts'
+import type { Manifests } from './manifests.ts'
+import type { Shard } from '../shard.ts'
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import { deletionsFor, precedes } from '../../shared/ledger.ts'
+import { integer, object, text } from '../../../base/shape.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import { readState, writeState } from '../../../ports/state-file.ts'
+
+export type BlockDamageDependencies = Readonly<{
+  disk: Disk
+  clock: Pick<Clock, 'nowMs'>
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'hive' | 'worker'>
+  log: Logger
+  shards: ReadonlyMap<number, Shard>
+  blocks: WorkerBlocks
+  manifests: Manifests
+}>
+
+const arrivalFormat = { shape: object({ hive: text, arrivedMs: integer }) }
+
+export class BlockDamage {
+  readonly #deps: BlockDamageDependencies
+  /** How often an open block was found damaged. */
+  found = 0
+  /** For each foreign block, the deletions that `deleteInForeign` has applied, as JSON. */
+  readonly #applied = new WeakMap<BlockReader, Set<string>>()
+  readonly #arrivals = new WeakMap<BlockMeta, number>()
+
+  constructor(deps: BlockDamageDependencies) {
+    this.#deps = deps
+  }
+
+  /** Notes the damage that an error shows. Returns whether it concerns an open block, which from now on skips what it cannot read. */
+  note(thrown: unknown): boolean {
+    const { blocks, log } = this.#deps
+    const file = damagedFileOf(thrown)
+    // The path may be that of a hard link in another directory.
+    const block = blocks.all().find(({ meta }) => file?.includes(`/${meta.ulid}/`))
+    if (block === undefined) return false
+    if (block.isDamaged) return true
+    if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND' && !this.#lacksFile(block, file!)) return false
+    block.isDamaged = true
+    this.found++
+    log.error({ file, err: messageOf(thrown) }, 'a file of a block is damaged: reads use another replica, or get a warning')
+    const { meta } = block
+    this.#lose(isForeign(meta) ? null : shardOf(meta), meta.ulid, spanOf(meta), messageOf(thrown))
+    this.#save()
+    return true
+  }
+
+  /** A link also fails if its target directory is gone, or if another worker has just replaced a foreign block. */
+  #lacksFile(block: BlockReader, file: string): boolean {
+    const { disk, blocks } = this.#deps
+    const { ulid } = block.meta
+    if (blocks.get(ulid) !== block && !disk.exists(block.path)) return false
+    return !disk.exists(block.path + file.slice(file.lastIndexOf(ulid) + ulid.length))
+  }
+
+  /** Sets a block aside in which a deletion has failed, because other queries might still find the deleted samples. */
+  discard(block: BlockReader, thrown: unknown): void {
+    this.note(thrown)
+    this.#deps.blocks.setAside(block.meta.ulid)
+  }
+
+  /** Compares the blocks with the manifests. To be called after each reload. */
+  reconcile(): void {
+    const { setup, log, shards, blocks, manifests } = this.#deps
+    for (const shard of shards.keys()) {
+      for (const listed of manifests.of(shard).blocks) {
+        const { ulid, startMs, endMs } = listed
+        if (blocks.get(ulid) !== undefined) continue
+        if (this.#wasCompacted(shard, listed)) manifests.unlist(ulid)
+        else if (this.#lose(shard, ulid, { startMs, endMs }, blocks.broken.get(ulid)?.why ?? `block ${ulid} is missing or unreadable`))
+          log.error({ shard, block: ulid }, 'a replica lacks a block: reads use another replica, or get a warning')
+      }
+    }
+    for (const [ulid, { meta, why }] of blocks.broken) {
+      if (meta !== null) this.#lose(meta.shard?.shard ?? null, ulid, spanOf(meta), why)
+      else this.#lose(null, ulid, this.#guessSpan(ulid), why)
+    }
+    for (const { shard, id, block } of manifests.losses) {
+      if (block === undefined) continue
+      if (setup.hive === undefined && !this.#mayBeReadHere(block)) manifests.removeLoss(shard, id)
+      else this.#distrust(shard, block)
+    }
+    if (setup.hive !== undefined) for (const shard of shards.keys()) this.expect(shard, this.foreignBlocks())
+    this.deleteInForeign(manifests.ledger())
+    this.#save()
+  }
+
+  /**
+   * Outside a hive, an operator who removes a damaged block accepts its loss. A block without a readable meta.json counts as a loss of all
+   * shards here, but may turn out to be another worker's, which no scrub of this worker would heal.
+   */
+  #mayBeReadHere(ulid: string): boolean {
+    const { disk, setup, shards } = this.#deps
+    const path = `${setup.dataDirectory}/${ulid}`
+    try {
+      const meta = readMeta(disk, path)
+      return isForeign(meta) || shards.has(shardOf(meta))
+    } catch {
+      return disk.exists(path)
+    }
+  }
+
+  /** Applies deletions to a hive's earlier foreign blocks. They are passed again and again, which also retries a failed write. */
+  deleteInForeign(deletions: readonly BatchDeletion[]): void {
+    const { blocks, setup, log } = this.#deps
+    for (const block of blocks.all().filter(({ meta }) => isForeign(meta) && setup.hive !== undefined)) {
+      const foreign = { key: importKey(block.meta), arrivedMs: this.#arrivedMs(block.meta) }
+      const applied = this.#applied.get(block) ?? new Set()
+      for (const deletion of deletions) {
+        if (!precedes(foreign, deletion) || !blocks.isOpen(block)) continue
+        const json = JSON.stringify([deletion.matchers, deletion.startMs, deletion.endMs])
+        try {
+          if (!applied.has(json)) this.#delete(block, deletion)
+          this.#applied.set(block, applied.add(json))
+        } catch (thrown) {
+          if (damagedFileOf(thrown) !== null) this.discard(block, thrown)
+          else log.debug({ block: block.meta.ulid, err: messageOf(thrown) }, 'cannot write tombstones of a foreign block')
+        }
+      }
+    }
+  }
+
+  /** When this node first saw a foreign block. The time is stored in the block's directory, so that it lasts as long as this copy. */
+  #arrivedMs(meta: BlockMeta): number {
+    const { disk, clock, setup, manifests, log } = this.#deps
+    if (this.#arrivals.has(meta)) return this.#arrivals.get(meta)!
+    const [path, hive] = [`${setup.dataDirectory}/${meta.ulid}/arrival.json`, setup.hive ?? '']
+    const stored = readState(disk, path, arrivalFormat)
+    const isStored = typeof stored !== 'string' && stored?.hive === hive
+    // It follows all known deletions, even if the clock has been set back
+    const arrivedMs = isStored
+      ? stored.arrivedMs
+      : manifests.ledger().reduce((ms, one) => Math.max(ms, one.arrivedBeforeMs ?? ms), Math.floor(clock.nowMs()))
+    try {
+      if (!isStored && setup.worker === foreignBlocksWorker) writeState(disk, path, arrivalFormat, { hive, arrivedMs })
+    } catch (thrown) {
+      log.warn({ path, err: messageOf(thrown) }, 'cannot note the arrival of a foreign block: it counts as new after a restart')
+    }
+    this.#arrivals.set(meta, arrivedMs)
+    return arrivedMs
+  }
+
+  /** Only the worker that manages a block writes its tombstones. */
+  #delete(block: BlockReader, { matchers, startMs, endMs }: BatchDeletion): void {
+    if (this.#deps.blocks.get(block.meta.ulid) === block) block.delete(matchers, startMs, endMs)
+    else block.hide(matchers, startMs, endMs)
+  }
+
+  /** The foreign blocks that this worker reads, and those that it cannot open. */
+  foreignBlocks(): ForeignBlock[] {
+    const { blocks } = this.#deps
+    const open = blocks.all().map(({ meta, isDamaged }) => ({ meta, isDamaged }))
+    const broken = [...blocks.broken.values()].flatMap(({ meta }) => (meta === null ? [] : [{ meta, isDamaged: true }]))
+    return [...open, ...broken]
+      .filter(({ meta }) => isForeign(meta))
+      .map(({ meta, isDamaged }) => ({
+        ...spanOf(meta),
+        key: importKey(meta),
+        ulid: meta.ulid,
+        bytes: blocks.get(meta.ulid)?.sizeBytes ?? 0,
+        isDamaged,
+        arrivedMs: this.#arrivedMs(meta),
+      }))
+  }
+
+  /** Notes that a replica must import its series from these blocks, unless it has done so. */
+  expect(shard: number, foreign: readonly ForeignBlock[]): void {
+    const { manifests } = this.#deps
+    for (const { key, ulid, startMs, endMs, arrivedMs } of foreign)
+      manifests.addLoss(shard, { id: key, startMs, endMs, arrivedMs, isImport: true, cause: `block ${ulid} has yet to be imported` })
+  }
+
+  /** Called when a damaged block has passed a scrub, because its files were restored or have now been copied completely. */
+  heal({ meta: { ulid } }: BlockReader): void {
+    const { blocks, manifests, log } = this.#deps
+    blocks.reopen(ulid)
+    const block = blocks.all().find(({ meta }) => meta.ulid === ulid)
+    if (block === undefined) return
+    block.isDamaged = false
+    for (const loss of manifests.losses) if (loss.block === ulid) manifests.removeLoss(loss.shard, loss.id)
+    this.#save()
+    log.info({ block: ulid }, 'a block that was damaged is intact again')
+  }
+
+  /** Ends a loss that is repaired, accepted or beyond the retention, and sets its block aside. */
+  end({ shard, id, block, isImport }: Loss): void {
+    const { blocks, manifests } = this.#deps
+    if (block !== undefined) blocks.setAside(block)
+    if (isImport === true) manifests.change(shard, { imported: [...manifests.of(shard).imported, id] })
+    manifests.removeLoss(shard, id)
+    manifests.save(shard)
+  }
+
+  /** @param shard null if the block may have series of all shards. In a hive, their pending imports stand for such a loss. */
+  #lose(shard: number | null, ulid: string, span: TimeSpan, cause: string): boolean {
+    const { setup, shards, manifests } = this.#deps
+    const all = setup.hive !== undefined ? [] : [...shards.keys()]
+    let isNew = false
+    for (const id of shard === null ? all : [shard]) isNew = manifests.addLoss(id, { ...span, id: ulid, block: ulid, cause }) || isNew
+    return isNew
+  }
+
+  /** A block with a loss that has just been opened counts as damaged until a scrub says otherwise, and may have missed deletions. */
+  #distrust(shard: number, ulid: string): void {
+    const { blocks, manifests } = this.#deps
+    const block = blocks.all().find(({ meta }) => meta.ulid === ulid)
+    if (block === undefined || block.isDamaged) return
+    block.isDamaged = true
+    try {
+      const { losses, ledger } = manifests.of(shard)
+      for (const deletion of losses.flatMap((loss) => (loss.block === ulid ? deletionsFor(loss, ledger) : [])))
+        this.#delete(block, deletion)
+    } catch (thrown) {
+      this.discard(block, thrown)
+    }
+  }
+
+  /** The manifest misses a compaction if the disk was full, or if an older release has used the directory since. */
+  #wasCompacted(shard: number, { source, startMs, endMs }: ListedBlock): boolean {
+    return this.#deps.blocks
+      .of(shard)
+      .some(({ meta }) => meta.minTime <= startMs && meta.maxTime > endMs && meta.compaction.sources.includes(source))
+  }
+
+  /** Without its meta.json, all that is known of a block is that it ends before the time in its name, and normally before the heads. */
+  #guessSpan(ulid: string): TimeSpan {
+    const headsFromMs = this.#deps.shards.values().reduce((least, { minTime }) => Math.min(least, minTime), Infinity)
+    return { startMs: -Infinity, endMs: Math.min(ulidTimeMs(ulid), headsFromMs) - 1 }
+  }
+
+  #save(): void {
+    const { shards, blocks, manifests } = this.#deps
+    manifests.cover(new Set(blocks.all().flatMap(({ meta, isDamaged }) => (isForeign(meta) && !isDamaged ? [importKey(meta)] : []))))
+    for (const shard of shards.keys()) manifests.save(shard)
+  }
+}

@@ -1,0 +1,153 @@
+// The manifests of a storage worker's shards (../../shared/manifest-file.ts). A change takes effect at once, even on a full disk. `save`
+// makes it durable, and must succeed before anything that would hide a loss from the next start, such as a head snapshot.
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import type { Loss } from '../../../../protocols/bus/repair-messages.ts'
+import { messageOf } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Disk } from '../../../ports/disk.ts'
+import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
+import type { BlockMeta } from '../../../tsdb/block/meta.ts'
+import { spanOf } from '../../shared/losses.ts'
+import { emptyManifest, readManifest, writeManifest, type Manifest, type StoredLoss } from '../../shared/manifest-file.ts'
+import { shardDirectory } from '../../shared/shard-files.ts'
+import type { WorkerSetup } from '../../shared/worker-protocol.ts'
+import { distinct } from '../../shared/ledger.ts'
+
+export type ManifestsDependencies = Readonly<{
+  disk: Disk
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'hive'>
+  log: Logger
+  /** Called with all losses of the worker when they have changed. */
+  onLosses: (losses: readonly Loss[]) => void
+}>
+
+export class Manifests {
+  readonly #deps: ManifestsDependencies
+  readonly #manifests = new Map<number, Manifest>()
+  readonly #unsaved = new Set<number>()
+  #covered: ReadonlySet<string> = new Set()
+  losses: readonly Loss[] = []
+  filesDamaged = 0
+
+  constructor(deps: ManifestsDependencies) {
+    this.#deps = deps
+  }
+
+  open(shard: number): void {
+    this.#manifests.set(shard, this.#read(shard) ?? emptyManifest)
+    this.#publish()
+  }
+
+  /** Leaves the file as it is, so that a replica whose removal is interrupted knows what it lacks. */
+  close(shard: number): void {
+    this.#manifests.delete(shard)
+    this.#unsaved.delete(shard)
+    this.#publish()
+  }
+
+  of(shard: number): Manifest {
+    return this.#manifests.get(shard) ?? emptyManifest
+  }
+
+  change(shard: number, change: Partial<Manifest>): void {
+    if (!this.#manifests.has(shard)) return
+    this.#manifests.set(shard, { ...this.of(shard), ...change })
+    this.#unsaved.add(shard)
+    if (change.losses !== undefined) this.#publish()
+  }
+
+  /** Returns whether all changes are durable. */
+  save(shard: number): boolean {
+    const { disk, setup, log } = this.#deps
+    if (!this.#unsaved.has(shard)) return true
+    try {
+      writeManifest(disk, shardDirectory(setup.dataDirectory, shard), this.of(shard))
+      return this.#unsaved.delete(shard)
+    } catch (thrown) {
+      log.error({ shard, err: messageOf(thrown) }, 'cannot write the manifest of a shard: it is tried again')
+      return false
+    }
+  }
+
+  /** Writes the file again if it is damaged or missing. */
+  verify(shard: number): void {
+    if (this.of(shard) !== emptyManifest && this.#read(shard) === null) this.#unsaved.add(shard)
+    this.save(shard)
+  }
+
+  list(meta: BlockMeta): void {
+    if (meta.shard === null || this.#deps.setup.hive === undefined) return
+    const { ulid, compaction } = meta
+    const { blocks } = this.of(meta.shard.shard)
+    if (blocks.some((block) => block.ulid === ulid)) return
+    this.change(meta.shard.shard, { blocks: [...blocks, { ulid, source: compaction.sources[0] ?? ulid, ...spanOf(meta) }] })
+  }
+
+  expire(shard: number, untilMs: number): void {
+    if (this.#deps.setup.hive !== undefined && untilMs > this.of(shard).expiredMs) this.change(shard, { expiredMs: untilMs })
+  }
+
+  /** To be called before a block is removed on purpose. Its losses stay, because a block that was compacted from it lacks the same. */
+  unlist(ulid: string): void {
+    const detached = ({ block: _, ...loss }: StoredLoss): StoredLoss => loss
+    for (const [shard, { blocks, losses }] of this.#manifests) {
+      if (blocks.some((block) => block.ulid === ulid)) this.change(shard, { blocks: blocks.filter((block) => block.ulid !== ulid) })
+      if (losses.some(({ block }) => block === ulid))
+        this.change(shard, { losses: losses.map((loss) => (loss.block === ulid ? detached(loss) : loss)) })
+      this.save(shard)
+    }
+  }
+
+  /** Returns false if the loss is known, or is that of a foreign block that has been imported. */
+  addLoss(shard: number, loss: Omit<StoredLoss, 'ledgerLength' | 'deletions'>): boolean {
+    const { losses, imported, ledger } = this.of(shard)
+    if (imported.includes(loss.id) || losses.some(({ id }) => id === loss.id)) return false
+    this.change(shard, { losses: [...losses, { ...loss, ledgerLength: ledger.length, deletions: [] }] })
+    return true
+  }
+
+  removeLoss(shard: number, id: string): void {
+    this.change(shard, { losses: this.of(shard).losses.filter((loss) => loss.id !== id) })
+  }
+
+  /** Forgets foreign blocks that no node has any more. */
+  forgetImports(shard: number, keys: readonly string[]): void {
+    const { imported, ledger } = this.of(shard)
+    const isKept = (key: string): boolean => !keys.includes(key)
+    if (imported.every(isKept) && ledger.every(({ imports = [] }) => imports.every(isKept))) return
+    const narrowed = ledger.map(({ imports = [], ...deletion }) => ({ ...deletion, imports: imports.filter(isKept) }))
+    this.change(shard, { imported: imported.filter(isKept), ledger: narrowed })
+  }
+
+  /** The deletions of some shards, each once. @param shards 1 for each shard that is meant; null: all. */
+  ledger(shards: Uint8Array | null = null): BatchDeletion[] {
+    return distinct([...this.#manifests].flatMap(([shard, { ledger }]) => (shards === null || shards[shard] === 1 ? ledger : [])))
+  }
+
+  /** Sets the keys of the intact foreign blocks that this worker reads. */
+  cover(keys: ReadonlySet<string>): void {
+    this.#covered = keys
+    this.#publish()
+  }
+
+  #publish(): void {
+    const before = this.losses
+    this.losses = [...this.#manifests].flatMap(([shard, { losses }]) =>
+      losses.map(({ deletions: _, ledgerLength: __, ...loss }) => ({ ...loss, shard, isCovered: this.#covered.has(loss.id) })),
+    )
+    if (before.length + this.losses.length > 0) this.#deps.onLosses(this.losses)
+  }
+
+  #read(shard: number): Manifest | null {
+    const { disk, setup, log } = this.#deps
+    try {
+      return readManifest(disk, shardDirectory(setup.dataDirectory, shard))
+    } catch (thrown) {
+      if (damagedFileOf(thrown) === null) throw thrown
+      this.filesDamaged++
+      this.#unsaved.add(shard)
+      log.error({ shard, err: messageOf(thrown) }, 'the manifest of a shard is damaged, and is written again')
+      return null
+    }
+  }
+}

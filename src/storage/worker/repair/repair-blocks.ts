@@ -1,0 +1,179 @@
+// The two ends of a repair or import: one node extracts a shard's samples in a time range as a block, and another adds that block to its
+// replica. Nothing is replaced, so two replicas with different damage can complete each other. Compaction removes the duplicates.
+import type { TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
+import { smallest } from '../../../base/extremes.ts'
+import { stepsWhile, type Steps } from '../../../base/steps.ts'
+import type { Labels } from '../../../model/labels.ts'
+import { blockHints, byPrecedence, newCompaction, repairHint, writeMeta } from '../../../tsdb/block/meta.ts'
+import { PageCache } from '../../../tsdb/block/pages.ts'
+import { BlockReader } from '../../../tsdb/block/reader.ts'
+import { derivedUlid, lateBlockUlid } from '../../../tsdb/block/ulid.ts'
+import { verifyBlock } from '../../../tsdb/block/verify.ts'
+import { BlockWriter } from '../../../tsdb/block/writer.ts'
+import { sampleCount } from '../../../tsdb/chunks/decode.ts'
+import { mergedSeries } from '../../../tsdb/compact/merge.ts'
+import { overlaps, spanOf } from '../../shared/losses.ts'
+import type { StoredLoss } from '../../shared/manifest-file.ts'
+import type { Extraction, Installation } from '../../shared/repair-operations.ts'
+import { byStart, importKey, isForeign } from '../block-owners.ts'
+import { hashFilterOf, passes } from '../foreign-blocks.ts'
+import type { Shard } from '../shard.ts'
+import type { WorkerState } from '../state.ts'
+import { deletionsFor } from '../../shared/ledger.ts'
+
+const cacheBytes = 1 << 20
+const seriesPerStep = 64
+
+/** The time of the oldest sample in a shard's head. */
+export function headFromMs({ id, minTime, head }: Shard): number {
+  return Math.min(minTime, head.outOfOrder.oldestTime(id))
+}
+
+/** Writes the block, unless there are no samples. Returns the times in which it may be incomplete. */
+export async function extractFromReplica(state: WorkerState, shard: Shard, request: Extraction): Promise<readonly TimeSpan[]> {
+  const { ports, cuts, scrub, manifests } = state
+  const { span, directory } = request
+  const lacking = (): TimeSpan[] => manifests.losses.filter((loss) => loss.shard === shard.id && overlaps(loss, span))
+  const before = lacking()
+  const heads = `${directory}/heads`
+  // The head comes first: samples that are cut meanwhile are then in both parts instead of neither.
+  const names = headFromMs(shard) <= span.endMs ? await cuts.writeHeads(heads, [shard]) : []
+  const ofHead = names.map((name) => BlockReader.open(ports.disk, new PageCache(cacheBytes), `${heads}/${name}`))
+  try {
+    const write = (blocks: readonly BlockReader[]): Steps => writeSteps(state, [...blocks, ...ofHead], request)
+    await scrub.run(withBlocks(state, () => blocksIn(state, shard, span), write))
+  } finally {
+    for (const block of ofHead) block.close()
+    ports.disk.remove(heads)
+  }
+  return [...before, ...lacking()]
+}
+
+/** Like `extractFromReplica`, for the foreign block with this key. */
+export function* extractFromForeign(state: WorkerState, key: string, request: Extraction): Steps<readonly TimeSpan[]> {
+  const find = (): BlockReader[] => state.blocks.foreign().filter(({ meta }) => importKey(meta) === key)
+  return yield* withBlocks(state, find, function* (blocks) {
+    const late = blocks.find(({ meta }) => meta.compaction.hints.includes(blockHints.outOfOrder))
+    yield* writeSteps(state, blocks, request, late?.meta.ulid)
+    return blocks.some(({ isDamaged }) => !isDamaged) ? [] : [request.span]
+  })
+}
+
+/** The number of samples in a shard's blocks, without duplicates and deleted ones. It does not depend on how they were compacted. */
+export function countSamples(state: WorkerState, shard: Shard, span: TimeSpan): Steps<number> {
+  const find = (): BlockReader[] => blocksIn(state, shard, span)
+  return withBlocks(state, find, (blocks) => countSteps(blocks, span, seriesOf(state, shard)))
+}
+
+/** The share of the foreign blocks' samples that an import keeps. A backup has the heads and the repaired blocks of all replicas. */
+export function distinctShare(state: WorkerState): Steps<number> {
+  const find = (): BlockReader[] => state.blocks.foreign()
+  return withBlocks(state, find, function* (blocks) {
+    let samples = 0
+    // Only blocks that overlap are read at once
+    const runs: BlockReader[][] = []
+    for (const block of blocks.toSorted(byStart))
+      if (runs.at(-1)?.some(({ meta }) => meta.maxTime > block.meta.minTime) === true) runs.at(-1)!.push(block)
+      else runs.push([block])
+    for (const run of runs) samples += yield* countSteps(run, { startMs: -Infinity, endMs: Infinity })
+    return Math.min(1, samples / blocks.reduce((sum, { meta }) => sum + meta.stats.numSamples, 0) || 1)
+  })
+}
+
+function* countSteps(blocks: readonly BlockReader[], span: TimeSpan, keeps?: (labels: Labels) => boolean): Steps<number> {
+  let samples = 0
+  let series = 0
+  for (const { chunks } of mergedSeries(blocks, span.startMs, span.endMs + 1, keeps)) {
+    for (const { encoding, bytes } of chunks) samples += sampleCount(encoding, bytes)
+    if (++series % seriesPerStep === 0) yield
+  }
+  return samples
+}
+
+/** Adds a downloaded block to a replica, and narrows or ends the loss for which it was requested. */
+export function* install(state: WorkerState, shard: Shard, { id, path, rest }: Installation): Steps {
+  const { ports, shards, manifests, damage, compaction } = state
+  if (path !== null) yield* verifyBlock(ports.disk, path)
+  // There is no pause from here on, so each deletion is either in the ledger or finds the new block.
+  const { losses } = manifests.of(shard.id)
+  const loss = losses.find((one) => one.id === id)
+  if (loss === undefined || shards.get(shard.id) !== shard) return
+  if (path !== null) addBlock(state, shard, path, loss)
+  if (rest === null) damage.end({ ...loss, shard: shard.id })
+  else manifests.change(shard.id, { losses: losses.map((one) => (one === loss ? { ...loss, ...rest } : one)) })
+  manifests.save(shard.id)
+  compaction.start()
+}
+
+function addBlock(
+  { ports: { disk }, setup, blocks, manifests, compaction }: WorkerState,
+  shard: Shard,
+  path: string,
+  loss: StoredLoss,
+): void {
+  const block = BlockReader.open(disk, new PageCache(cacheBytes), path)
+  try {
+    for (const { matchers, startMs, endMs } of deletionsFor(loss, manifests.of(shard.id).ledger)) block.delete(matchers, startMs, endMs)
+  } finally {
+    block.close()
+  }
+  const { meta } = block
+  // Replicas that import the same block choose the same name, so that a backup has it once.
+  let ulid = derivedUlid(meta.ulid, `${shard.id} ${meta.shard!.generation} ${loss.id} ${meta.stats.numSamples}`)
+  const taken = new Set([...blocks.of(shard.id)].flatMap((one) => one.meta.compaction.sources))
+  for (const { source } of manifests.of(shard.id).blocks) taken.add(source)
+  while (taken.has(ulid) || disk.exists(`${setup.dataDirectory}/${ulid}`)) ulid = derivedUlid(ulid, '')
+  // Like a block of late samples, it may overlap the head and other blocks. Retention must not count duplicates that are about to go.
+  const hints =
+    loss.isImport === true && !compaction.options.mergeOverlapping ? [blockHints.outOfOrder] : [blockHints.outOfOrder, repairHint]
+  writeMeta(disk, path, { ...meta, ulid, shard: { ...meta.shard!, hive: setup.hive }, compaction: newCompaction(ulid, hints) })
+  disk.rename(path, `${setup.dataDirectory}/${ulid}`)
+  blocks.addWritten(ulid)
+  disk.syncDirectory(setup.dataDirectory)
+}
+
+function blocksIn({ blocks }: WorkerState, shard: Shard, span: TimeSpan): BlockReader[] {
+  return [...blocks.of(shard.id)].filter(({ meta }) => !isForeign(meta) && overlaps(spanOf(meta), span))
+}
+
+function seriesOf({ setup }: WorkerState, shard: Pick<Shard, 'id' | 'modulus'>): (labels: Labels) => boolean {
+  const filter = hashFilterOf([shard], setup.shardsTotal)
+  return (labels) => passes(filter, labels)
+}
+
+/** Runs steps that read open blocks, and starts over when one of these is closed or turns out to be damaged. */
+function* withBlocks<T>(state: WorkerState, find: () => BlockReader[], steps: (blocks: readonly BlockReader[]) => Steps<T>): Steps<T> {
+  const { damage } = state
+  for (;;) {
+    const blocks = find().sort((a, b) => byPrecedence(a.meta, b.meta))
+    const { found } = damage
+    try {
+      const result = yield* stepsWhile(steps(blocks), () => blocks.every((block) => state.blocks.isOpen(block)))
+      if (result !== null) return result.value
+    } catch (thrown) {
+      if (!damage.note(thrown) || damage.found === found) throw thrown
+    }
+  }
+}
+
+/** @param name determines the block's precedence. By default it wins over all late samples, like the in-order ones that it stands for. */
+function* writeSteps(state: WorkerState, blocks: readonly BlockReader[], request: Extraction, name?: string): Steps {
+  const { ports, setup } = state
+  const { shard, modulus, span, directory } = request
+  const [minTime, maxTime] = [Math.max(span.startMs, smallest(blocks.map(({ meta }) => meta.minTime))), span.endMs + 1]
+  const ulid = name ?? lateBlockUlid(shard, minTime, maxTime, 0)
+  const writer = new BlockWriter(ports.disk, directory, ulid, setup.blockSegmentBytesMax)
+  let isFinished = false
+  try {
+    let series = 0
+    for (const { labels, chunks } of mergedSeries(blocks, minTime, maxTime, seriesOf(state, { id: shard, modulus }))) {
+      writer.add(labels, chunks)
+      if (++series % seriesPerStep === 0) yield
+    }
+    const generation = modulus > setup.shardsTotal ? modulus : 1
+    yield* writer.finishing(() => ({ minTime, maxTime, compaction: newCompaction(ulid), shard: { shard, generation } }))
+    isFinished = true
+  } finally {
+    if (!isFinished) writer.abort()
+  }
+}

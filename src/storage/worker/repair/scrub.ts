@@ -1,0 +1,116 @@
+// Reads all files of a storage worker's shards to find damage that no query has met: slowly once a day, and at full speed on request.
+// Head snapshots are left out, because they are replaced every few minutes.
+import { messageOf, PromhiveError } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { stepsWhile, type Steps } from '../../../base/steps.ts'
+import type { Clock, Timer } from '../../../ports/clock.ts'
+import type { Disk } from '../../../ports/disk.ts'
+import type { BlockReader } from '../../../tsdb/block/reader.ts'
+import { verifyBlock } from '../../../tsdb/block/verify.ts'
+import type { WorkerSetup } from '../../shared/worker-protocol.ts'
+import type { BlockDamage } from './block-damage.ts'
+import type { WorkerBlocks } from '../blocks.ts'
+import { WorkerJobs } from '../jobs.ts'
+import type { Manifests } from './manifests.ts'
+import type { Shard } from '../shard.ts'
+
+export type ScrubDependencies = Readonly<{
+  disk: Disk
+  clock: Clock
+  setup: Pick<WorkerSetup, 'sliceMs' | 'workers'>
+  log: Logger
+  shards: ReadonlyMap<number, Shard>
+  blocks: WorkerBlocks
+  damage: BlockDamage
+  manifests: Manifests
+}>
+
+export const firstScrubMs = 10 * 60_000
+export const scrubEveryMs = 24 * 3_600_000
+/** The share of the time in which any worker of a node scrubs. It includes waiting for the disk, and so limits both CPU and reads. */
+const timeShare = 0.02
+
+export class Scrub {
+  readonly #deps: ScrubDependencies
+  /** Apart from the worker's other jobs, so that a repair neither waits for a long compaction nor delays a snapshot. */
+  readonly #jobs: WorkerJobs
+  #started = 0
+  #timer: Timer
+  #pass: Steps | null = null
+  /** For each damaged block, the sizes and times of its files when it was last checked. */
+  readonly #checked = new WeakMap<BlockReader, string>()
+
+  constructor(deps: ScrubDependencies) {
+    this.#deps = deps
+    this.#jobs = new WorkerJobs(deps.clock, deps.setup.sliceMs)
+    this.#timer = deps.clock.after(firstScrubMs, this.#step)
+  }
+
+  /** Runs a part of a verification or repair. */
+  run<T>(steps: Steps<T>): Promise<T> {
+    return this.#jobs.promised(`${this.#started++}`, new PromhiveError('UNAVAILABLE', 'the storage is closing'), steps)
+  }
+
+  /** Checks the files of a shard now; null: all files. */
+  now(shard: number | null): Promise<void> {
+    return this.run(this.#steps(shard))
+  }
+
+  /** Checks the damaged blocks whose files have changed. */
+  recheck(): void {
+    const { disk, blocks } = this.#deps
+    const stats = (directory: string): unknown[] => disk.list(directory).map((name) => disk.stat(`${directory}/${name}`))
+    const check = async (block: BlockReader): Promise<void> => {
+      const files = JSON.stringify([stats(block.path), stats(`${block.path}/chunks`)])
+      if (this.#checked.get(block) === files) return
+      this.#checked.set(block, files)
+      await this.run(this.#blockSteps(block))
+    }
+    for (const block of blocks.all()) if (block.isDamaged) check(block).catch(() => this.#checked.delete(block))
+  }
+
+  stop(): void {
+    this.#timer.cancel()
+    this.#pass?.return()
+    this.#jobs.stop()
+  }
+
+  readonly #step = (): void => {
+    const { clock, setup, log } = this.#deps
+    const startMs = clock.monotonicMs()
+    let waitMs = scrubEveryMs
+    try {
+      this.#pass ??= this.#steps(null)
+      if (this.#pass.next().done === true) this.#pass = null
+      else waitMs = (Math.max(1, clock.monotonicMs() - startMs) * (setup.workers ?? 1)) / timeShare
+    } catch (thrown) {
+      this.#pass = null
+      waitMs = firstScrubMs
+      log.warn({ err: messageOf(thrown) }, 'cannot finish a scrub: it is tried again')
+    }
+    this.#timer = clock.after(waitMs, this.#step)
+  };
+
+  *#steps(only: number | null): Steps {
+    const { shards, blocks, manifests } = this.#deps
+    blocks.reload()
+    for (const { id, head } of shards.values()) {
+      if (only !== null && id !== only) continue
+      manifests.verify(id)
+      for (const _ of head.chunks.verify(id)) yield
+    }
+    // A block that replaces one of these meanwhile needs no check, because the compaction has read all samples.
+    for (const block of only === null ? blocks.inOrder() : [...blocks.of(only)]) yield* this.#blockSteps(block)
+  }
+
+  *#blockSteps(block: BlockReader): Steps {
+    const { disk, blocks, damage } = this.#deps
+    const isOpen = (): boolean => blocks.isOpen(block)
+    const wasDamaged = block.isDamaged
+    try {
+      if (isOpen() && (yield* stepsWhile(verifyBlock(disk, block.path), isOpen)) !== null && wasDamaged) damage.heal(block)
+    } catch (thrown) {
+      if (!damage.note(thrown)) throw thrown
+    }
+  }
+}

@@ -1,0 +1,38 @@
+// Collects the label sets for /api/v1/series from heads and blocks, without duplicates, and reserves their memory.
+import type { MemoryAccount } from '../../base/query-memory/account.ts'
+import { labelSetBytes } from '../../base/query-memory/estimate.ts'
+import { compareLabels, labelsKey, type Labels } from '../../model/labels.ts'
+import type { SeriesSet } from '../../model/samples.ts'
+
+/** With a limit, this many series are still collected, so that a short list has the first ones in the order of their labels. */
+const sortedMax = 20_000
+
+export class SeriesList {
+  readonly #memory: MemoryAccount
+  readonly #seriesMax: number
+  readonly #found = new Map<string, Labels>()
+
+  /** @param limit the number of series that the response shows; 0 for all. */
+  constructor(memory: MemoryAccount, limit: number) {
+    this.#memory = memory
+    this.#seriesMax = limit > 0 ? Math.max(limit + 1, sortedMax) : Infinity
+  }
+
+  add(set: Pick<SeriesSet, 'length' | 'labels'>): void {
+    const found = this.#found
+    for (let i = 0; i < set.length && found.size < this.#seriesMax; i++) {
+      const labels = set.labels(i)
+      const key = labelsKey(labels)
+      if (found.has(key)) continue
+      const bytes = labelSetBytes(labels) + key.length
+      // Estimating from the first series makes a request that is too large fail at once, and tells how much memory it needs in all.
+      if (found.size === 0) this.#memory.expect(bytes * Math.min(set.length, this.#seriesMax))
+      this.#memory.reserve(bytes)
+      found.set(key, labels)
+    }
+  }
+
+  sorted(): Labels[] {
+    return [...this.#found.values()].sort(compareLabels)
+  }
+}

@@ -1,0 +1,428 @@
+// One storage shard: applies the records of its log to the head, which it shares with the other shards of the worker. The result depends on
+// the log alone, so every replica gets the same series, rejects the same samples and cuts the same blocks.
+// A publisher (one run of a node's appender) announces each series once, and then identifies it by a number, its ref. The shard keeps the
+// refs of each publisher, and ignores duplicate records by their sequence numbers.
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Steps } from '../../base/steps.ts'
+import type { Logger } from '../../base/logger.ts'
+import { taggedReplica, untagged } from '../../model/senders/replica-tag.ts'
+import { hashOfLabelBytes } from '../../../protocols/bus/shard-numbers.ts'
+import type { ExemplarRing } from '../../tsdb/head/exemplars.ts'
+import { growTo } from '../../base/grow-column.ts'
+import { nextCapacity } from '../../tsdb/head/columns.ts'
+import type { Head } from '../../tsdb/head/head.ts'
+import { deleteSamples } from '../../tsdb/head/delete.ts'
+import { SeriesLimiter } from '../../tsdb/head/series-limiter.ts'
+import type { ShardState } from '../../tsdb/head/snapshot.ts'
+import type { SeriesPart } from '../../tsdb/query/merged-source.ts'
+import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
+import { BatchColumns, decodeWriteBatch, isClockCheck, modulusOfRecord, wasSpooled } from '../../../protocols/bus/write-batch.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import { Arrivals } from './arrivals.ts'
+import { boundsOf, setBackMsMax } from '../shared/record-bounds.ts'
+import type { RecentSamples } from './recent-samples.ts'
+import { decision } from '../shared/decisions.ts'
+import type { DecisionJournal } from './ingest/decision-journal.ts'
+import { SampleIngester } from './ingest/sample-ingester.ts'
+import { judgeRecord, setReplica, type PublisherRefs } from '../shared/replica-verdicts.ts'
+import { counted, countsLength } from '../shared/counts.ts'
+import { publisherEpochs, replaces, successorOf } from '../shared/publishers.ts'
+import { OverLimitList, superseded } from '../shared/refusals.ts'
+
+interface Publisher extends PublisherRefs {
+  lastSequence: number
+}
+
+/** The buffer for decoding records. All shards of a thread share it, because applying a record is never interrupted. */
+const columns = new BatchColumns()
+const retiredPerStep = 16_384
+
+export class Shard {
+  readonly id: number
+  readonly head: Head
+  readonly limiter: SeriesLimiter
+  readonly ingester: SampleIngester = new SampleIngester(this)
+  readonly publishers = new Map<number, Publisher>()
+  /** Offset of the last record applied. */
+  applied = 0
+  /** First offset of the shard's log: in a hive, a new log replaces a lost one. */
+  log = 1
+  /**
+   * The shard's modulus (protocols/bus/shard-numbers.ts) once it has split. Until then it is 1, and the shard takes all series of its log.
+   */
+  modulus = 1
+  #arrivals = new Arrivals()
+  /** The timestamp of the newest sample, in ms. */
+  maxTime = -Infinity
+  minTime = Infinity
+  /** End of the newest window that has been cut into a block: older samples are out of bounds. */
+  cutUntil = -Infinity
+  /** The offset at which the shard last rewound; 0 if never. It is part of block names, because a window may be cut again afterwards. */
+  rewoundAt = 0
+  readonly totals = new Float64Array(countsLength)
+  /** The number of applied deletions: if it changes while a block is being cut, the cut begins again. */
+  deletions = 0
+  /** Counts removals of series from the head, and rewinds. Long jobs start over when it changes. */
+  collections = 0
+  /** Called with the deletions of a record, because they concern blocks as well. */
+  onDeletions: ((offset: number, deletions: readonly BatchDeletion[]) => void) | null = null
+  /** Called for records that request that stale series are written to blocks. */
+  onCutStaleSeries: ((offset: number) => void) | null = null
+  /** Called before the shard rewinds: cuts in progress must be cancelled. */
+  beforeRewind: (() => void) | null = null
+  blocks: () => readonly SeriesPart[] = () => []
+  /** Null for a temporary shard, which remote write does not read. */
+  decisions: DecisionJournal | null = null
+  /** Null until queries read the shard. */
+  recent: RecentSamples | null = null
+  /** Stale series that are being written to blocks. They are then dropped from the head, unless they are announced again meanwhile. */
+  retiring: Set<number> | null = null
+  /** Offset of the last record that was not skipped. */
+  #lastRecord = 0
+  /** Whether records were skipped since the start: they may have announced refs. */
+  #hasSkipped = false
+  /** Whether dropped samples have been logged since the last skip. */
+  #hasWarnedOfLack = false
+  /**
+   * Samples before this time may be missing from this replica. Infinity after a skip, until the next record that was not spooled sets it.
+   */
+  lacksUntilMs = -Infinity
+  /** Records that could not be decoded. */
+  undecodable = 0
+  readonly #exemplars: ExemplarRing
+  readonly #log: Logger
+
+  constructor(id: number, head: Head, exemplars: ExemplarRing, log: Logger) {
+    this.id = id
+    this.head = head
+    this.limiter = new SeriesLimiter(head, id)
+    this.#exemplars = exemplars
+    this.#log = log
+  }
+
+  /**
+   * Applies one record and adds the results of its samples to `counts` (see `counted`). Rejected samples are
+   * appended to `refusals`, see readRefusals; histograms are indexed after the floats. A record that is not a batch is counted and skipped.
+   * Returns false if any entry was dropped or late.
+   */
+  apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): boolean {
+    this.#apply(offset, publisherId, sequence, bytes, counts, refusals)
+    const decisions = this.ingester.takeDecisions()
+    this.decisions?.add(offset, decisions)
+    return decisions === null
+  }
+
+  #apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): void {
+    this.applied = offset
+    this.#lastRecord = offset
+    const newer = successorOf(publisherId, this.publishers)
+    if (newer !== 0) return void refusals.push(newer % publisherEpochs, superseded)
+    const publisher = this.#publisher(publisherId)
+    if (sequence <= publisher.lastSequence) return
+    publisher.lastSequence = sequence
+    let batch: WriteBatch
+    try {
+      batch = decodeWriteBatch(bytes, columns)
+      if (batch.announcements.bytes.length > 0) this.#announce(publisherId, publisher, batch)
+    } catch (thrown) {
+      // the log's checksum was right, so this is a bug or a foreign writer. Every replica skips the record in the same way
+      this.undecodable++
+      this.#log.error({ shard: this.id, offset, bytes: bytes.length, err: messageOf(thrown) }, 'BUG: a record of the log is no write batch')
+      return
+    }
+    if (isClockCheck(bytes)) this.#checkClock(offset, batch.appendedMs)
+    if (this.lacksUntilMs === Infinity && !wasSpooled(bytes)) this.lacksUntilMs = batch.appendedMs
+    const before = counts.slice()
+    const bounds = boundsOf(batch, this)
+    const verdicts = judgeRecord(batch, publisher, this.head.replicas)
+    this.recent?.note(this.id, { publisher: publisherId, sequence }, batch, publisher.refs, verdicts)
+    const overLimit = new OverLimitList(refusals, (cause) => this.limiter.cause(cause))
+    const isWide = this.modulus > 1 && modulusOfRecord(bytes) < this.modulus
+    const oldestMs = this.ingester.ingest({ publisherId, isWide, overLimit, publisher, batch, bounds, verdicts, counts, refusals })
+    this.#addExemplars(batch, publisher, counts)
+    for (const deletion of batch.deletions) this.deleteSamples(deletion)
+    if (batch.deletions.length > 0) {
+      this.deletions += batch.deletions.length
+      this.onDeletions?.(offset, batch.deletions)
+    }
+    for (const ref of batch.released) this.#release(publisher, ref)
+    this.limiter.advance(this.maxTime)
+    if (batch.cutStaleSeries) this.limiter.cutStaleSeries(this.maxTime)
+    if (batch.cutStaleSeries) this.onCutStaleSeries?.(offset)
+    if (oldestMs < Infinity) this.#arrivals.note(offset, oldestMs)
+    for (let i = 0; i < counts.length; i++) this.totals[i]! += counts[i]! - before[i]!
+    const unknown = counts[counted.unknownRef]! - before[counted.unknownRef]!
+    if (unknown > 0 && !this.#hasWarnedOfLack) {
+      // unknown refs are expected after a gap or a replaced log, because writers that have exited cannot announce their series again
+      const mayLack = this.#hasSkipped || this.lacksUntilMs > -Infinity || this.log !== 1
+      this.#hasWarnedOfLack = mayLack
+      const why = mayLack
+        ? 'samples are dropped whose series were announced in records that are gone: their writers announce them again'
+        : 'BUG: samples of a ref that was not announced were dropped'
+      this.#log.error({ shard: this.id, offset, samples: unknown }, why)
+    }
+  }
+
+  #addExemplars(batch: WriteBatch, publisher: Publisher, counts: Float64Array): void {
+    const ring = this.#exemplars
+    batch.exemplars.forEach((exemplar, i) => {
+      const series = (publisher.refs[exemplar.ref] ?? 0) - 1
+      const replica = publisher.replicas?.[exemplar.ref] ?? 0
+      const isTaken = series >= 0 && (replica === 0 || replica === this.head.replicas.active(series))
+      const { appended } = ring
+      if (isTaken && !ring.add(series, exemplar, batch.appendedMs, batch.outOfOrderWindowMs)) counts[counted.exemplarsOutOfOrder]!++
+      // Without exemplar storage, remote write passes on all of them
+      if (!isTaken || (ring.capacity > 0 && ring.appended === appended))
+        this.ingester.decide(batch, batch.length + batch.histograms.length + i, decision.dropped)
+    })
+  }
+
+  /**
+   * Rewinds the shard if a wrong clock has left it far in the future, where it would reject all new samples. All samples of the head become
+   * late samples, which the next cut writes to blocks, and the shard accepts any time again. No sample is lost, even if it is the record's
+   * time that is wrong.
+   */
+  #checkClock(offset: number, nowMs: number): void {
+    const aheadMs = Math.max(this.maxTime, this.cutUntil) - nowMs
+    if (aheadMs < setBackMsMax) return
+    this.beforeRewind?.()
+    const members = this.members()
+    for (const series of members) this.head.rewind(series, nowMs)
+    this.#exemplars.forget(new Set(members))
+    this.minTime = Infinity
+    this.maxTime = this.cutUntil = -Infinity
+    this.limiter.cutStaleSeries(-Infinity)
+    this.limiter.advance(-Infinity)
+    this.rewoundAt = offset
+    this.collections++
+    this.#log.warn(
+      { shard: this.id, aheadHours: Math.round(aheadMs / 3_600_000) },
+      'the newest sample is far ahead of the clock, so a clock is or was wrong: new samples are stored beside the existing ones',
+    )
+  }
+
+  /**
+   * Skips records that the log has lost. A single lost record may have announced refs, whose samples are then rejected. Two may have
+   * released a ref and reassigned it, so all refs are then forgotten until they are announced again.
+   */
+  skip(until: number): void {
+    this.applied = until
+    this.#hasSkipped = true
+    this.#hasWarnedOfLack = false
+    this.lacksUntilMs = Infinity
+    if (until - this.#lastRecord >= 2) this.forgetRefs()
+  }
+
+  forgetRefs(): void {
+    for (const [id, publisher] of this.publishers) {
+      this.limiter.releaseAll(id, publisher.refs)
+      publisher.refs = new Uint32Array(1024)
+    }
+  }
+
+  /** Switches to a new log that replaces the previous one. It starts at offset `first`, after all records that the shard has now. */
+  follow(first: number): void {
+    this.log = first
+    this.applied = first - 1
+    this.#lastRecord = first - 1
+  }
+
+  /** The time of the oldest sample that arrived after the given offset. */
+  oldestSince(offset: number): number {
+    return this.#arrivals.oldestSince(offset)
+  }
+
+  /** Called when the log has lost applied records after `last`. New records will reuse their offsets. */
+  regress(last: number): void {
+    this.decisions?.regress(last)
+    this.applied = last
+    this.#lastRecord = last
+    // the publishers known here are from before this start, and the log has lost some of their records
+    this.skip(last)
+  }
+
+  /** Restores the shard from the state in a snapshot, whose series are in the head already. */
+  restore(state: ShardState): void {
+    this.applied = state.applied
+    this.#lastRecord = state.applied
+    this.log = state.log ?? 1
+    this.lacksUntilMs = state.lacksUntilMs ?? -Infinity
+    this.#arrivals = new Arrivals(state.arrivals ?? { from: state.applied, offsets: [], oldestMs: [] })
+    this.minTime = state.minTime
+    this.maxTime = state.maxTime
+    this.cutUntil = state.cutUntil
+    this.rewoundAt = state.rewoundAt ?? 0
+    this.modulus = state.modulus ?? 1
+    this.totals.set(state.totals)
+    this.limiter.restore(state.limiter, state.maxTime)
+    for (const { id, ...publisher } of state.publishers) this.publishers.set(id, publisher)
+    for (const { series, exemplar } of state.exemplars)
+      this.#exemplars.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs, Infinity)
+  }
+
+  /** The state of the shard, as a snapshot keeps it. */
+  state(): Readonly<{ head: Head; state: ShardState }> {
+    const { id, applied, log, minTime, maxTime, cutUntil, head } = this
+    const arrivals = this.#arrivals.state()
+    const limiter = this.limiter.state()
+    const lacksUntilMs = this.lacksUntilMs === -Infinity ? {} : { lacksUntilMs: this.lacksUntilMs }
+    const exemplars = [...this.#exemplars.entries()].filter(({ series }) => head.shards[series] === id)
+    const publishers = Array.from(this.publishers, ([number, publisher]) => ({ id: number, ...publisher }))
+    return {
+      head,
+      state: {
+        shard: id,
+        applied,
+        log,
+        arrivals,
+        ...lacksUntilMs,
+        ...(this.rewoundAt > 0 && { rewoundAt: this.rewoundAt }),
+        ...(this.modulus > 1 && { modulus: this.modulus }),
+        ...(limiter !== null && { limiter }),
+        minTime,
+        maxTime,
+        cutUntil,
+        totals: [...this.totals],
+        publishers,
+        exemplars,
+      },
+    }
+  }
+
+  /** The shard's series, by their numbers in the head. */
+  members(): number[] {
+    const { head, id } = this
+    const out: number[] = []
+    for (let series = 0; series < head.count; series++) if (head.alive[series] === 1 && head.shards[series] === id) out.push(series)
+    return out
+  }
+
+  /** Removes all series of the shard from the head, even those that publishers still use, because this node is dropping the shard. */
+  abandon(): void {
+    const { head } = this
+    head.views.beforeRemoval()
+    head.outOfOrder.drop(head.outOfOrder.freeze(this.id))
+    const series = new Set(this.members())
+    for (const one of series) head.holders[one] = 0
+    head.removeSeries(series)
+    this.forget(series)
+  }
+
+  /** Series that have ended, that no publisher uses and that have no late samples. They are the same on every replica. */
+  endedSeries(): number[] {
+    return this.members().filter((series) => this.head.hasEnded(series) && !this.limiter.usage.hasResumed(series))
+  }
+
+  /** Drops all samples before `endMs` from the head: they are in blocks now. */
+  *dropUntil(endMs: number): Steps {
+    this.cutUntil = Math.max(this.cutUntil, endMs)
+    yield* this.head.dropChunks(this.id, endMs)
+    this.dropUnused()
+  }
+
+  /** Removes the series that have neither samples nor refs. */
+  dropUnused(): void {
+    this.forget(this.head.removeUnused(this.id))
+  }
+
+  /** Drops the series in `retiring` from the head: they are in blocks now. */
+  *dropRetiring(): Steps {
+    const stale = [...this.retiring!]
+    for (let from = 0; from < stale.length; from += retiredPerStep) {
+      // series that were announced again are not in the set any more
+      const removed = new Set(stale.slice(from, from + retiredPerStep).filter((series) => this.retiring!.has(series)))
+      this.head.removeSeries(removed)
+      this.forget(removed)
+      yield
+    }
+  }
+
+  /** Must be called after series were removed from the head. */
+  forget(removed: ReadonlySet<number>): void {
+    this.collections++
+    if (removed.size > 0) this.#exemplars.forget(removed)
+    // new series will get the numbers of the removed ones
+    for (const series of removed) this.retiring?.delete(series)
+    let oldest = Infinity
+    for (const series of this.members()) oldest = Math.min(oldest, this.head.oldestTime(series))
+    this.minTime = oldest
+  }
+
+  /** Start of the oldest window that is not cut yet. */
+  get windowStart(): number {
+    const range = this.head.options.chunkRangeMs
+    return Math.floor(this.minTime / range) * range
+  }
+
+  /** True once samples span one and a half windows, as in Prometheus: the oldest window can be cut. */
+  get windowPassed(): boolean {
+    // When memory is short, the oldest window is cut as soon as it can get no more in-order samples, even if the samples span less.
+    if (this.limiter.awaitsCut && this.minTime < this.limiter.usage.keptFromMs) return true
+    return this.maxTime - this.minTime > this.head.options.chunkRangeMs * 1.5
+  }
+
+  /** Whether the oldest window can be cut within ten minutes, a twelfth of the usual window. */
+  get cutIsNear(): boolean {
+    const { chunkRangeMs } = this.head.options
+    return this.maxTime - this.minTime > chunkRangeMs * (1.5 - 1 / 12)
+  }
+
+  /** Samples older than this are late: they are rejected unless out-of-order samples are accepted. */
+  get minValidMs(): number {
+    return Math.max(this.cutUntil, this.maxTime - this.head.options.chunkRangeMs / 2)
+  }
+
+  /** Whether applying a record would change nothing: it is already applied, or a newer epoch of its node has superseded its publisher. */
+  hasPassed(publisherId: number, sequence: number): boolean {
+    return sequence <= (this.publishers.get(publisherId)?.lastSequence ?? -Infinity) || successorOf(publisherId, this.publishers) !== 0
+  }
+
+  /** Finds or creates a publisher. A new one retires its node's older epochs. */
+  #publisher(id: number): Publisher {
+    const known = this.publishers.get(id)
+    if (known !== undefined) return known
+    for (const [other, publisher] of this.publishers) {
+      if (!replaces(id, other)) continue
+      this.limiter.releaseAll(other, publisher.refs)
+      this.publishers.delete(other)
+    }
+    const made: Publisher = { refs: new Uint32Array(1024), lastSequence: 0 }
+    this.publishers.set(id, made)
+    return made
+  }
+
+  #announce(id: number, publisher: Publisher, { announcements, limits, appendedMs }: WriteBatch): void {
+    const reader = new AnnouncementReader(announcements)
+    this.limiter.begin(limits)
+    for (let i = 0; reader.next(); i++) {
+      const isExempt = limits === null || (((limits.exempt[i >> 3] ?? 0) >> (i & 7)) & 1) === 1
+      this.#announceSeries(id, publisher, reader, appendedMs, isExempt)
+    }
+  }
+
+  #announceSeries(id: number, publisher: Publisher, reader: AnnouncementReader, appendedMs: number, isExempt: boolean): void {
+    const { ref, labels, from, to, createdUs } = reader
+    if (ref >= publisher.refs.length) publisher.refs = growTo(publisher.refs, nextCapacity(publisher.refs.length, ref + 1))
+    if (publisher.refs[ref] !== 0) this.#release(publisher, ref)
+    const start = untagged(labels, from, to)
+    setReplica(publisher, ref, start === from ? 0 : taggedReplica(labels, from))
+    const isOther = this.modulus > 1 && (hashOfLabelBytes(labels, start, to) & (this.modulus - 1)) !== this.id
+    if (!this.limiter.admits(id, ref, labels, start, to, isExempt || isOther) || isOther) return
+    const series = this.head.series(labels, start, to, this.id, createdUs || appendedMs * 1000)
+    publisher.refs[ref] = series + 1
+    this.limiter.hold(series, to - start)
+    this.retiring?.delete(series)
+  }
+
+  #release(publisher: Publisher, ref: number): void {
+    const entry = publisher.refs[ref] ?? 0
+    if (entry === 0) return
+    publisher.refs[ref] = 0
+    this.limiter.release(entry - 1)
+  }
+
+  deleteSamples(deletion: BatchDeletion): void {
+    this.limiter.samplesRemoved(deleteSamples(this.head, this.id, deletion))
+  }
+}

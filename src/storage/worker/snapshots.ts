@@ -1,0 +1,148 @@
+// Writes the head snapshots of a storage worker's shards, and notifies the main thread how much of each log can then be trimmed. Snapshots
+// are normally background jobs, but are written synchronously when a shard closes or its log changes.
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { finishSteps, stepsWhile, type Steps } from '../../base/steps.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { ChunkStore } from '../../tsdb/head/chunk-store.ts'
+import type { BlockDeletions } from './block-deletions.ts'
+import type { WorkerJobs } from './jobs.ts'
+import type { FromWorker } from '../shared/worker-protocol.ts'
+import type { Shard } from './shard.ts'
+import { removeSnapshotsAfter, writeSnapshot, type WrittenSnapshot } from '../shared/shard-files.ts'
+import type { SnapshotSchedule } from './snapshot-schedule.ts'
+import type { Manifests } from './repair/manifests.ts'
+
+export type WorkerSnapshotDependencies = Readonly<{
+  disk: Disk
+  dataDirectory: string
+  clock: Clock
+  jobs: WorkerJobs
+  chunks: ChunkStore
+  deletions: BlockDeletions
+  manifests: Manifests
+  schedule: SnapshotSchedule
+  log: Logger
+  send: (message: FromWorker) => void
+}>
+
+export class WorkerSnapshots {
+  readonly #deps: WorkerSnapshotDependencies
+  /**
+   * By shard: how far the next snapshot lets the log be trimmed. This is normally the offset of the snapshot before it, so that one damaged
+   * snapshot loses nothing.
+   */
+  readonly #applied = new Map<number, number>()
+  /** By shard: offset of the newest snapshot file. A snapshot with the same offset replaces this file, and the file before stays. */
+  readonly #newest = new Map<number, number>()
+  readonly #running = new Set<number>()
+  written = 0
+  failed = 0
+
+  constructor(deps: WorkerSnapshotDependencies) {
+    this.#deps = deps
+  }
+
+  /** @param applied offset of the snapshot from which the shard was restored; 0: there was none. */
+  opened(shard: number, applied: number): void {
+    this.#applied.set(shard, applied)
+    if (applied > 0) this.#newest.set(shard, applied)
+    else this.#newest.delete(shard)
+  }
+
+  /** Begins a snapshot. `ended` is called when it is written, has failed or may not be written now, but not when it is cancelled. */
+  start(shard: Shard, ended: () => void): void {
+    this.#running.add(shard.id)
+    const done = (): void => {
+      if (this.#running.delete(shard.id)) ended()
+    }
+    this.#deps.jobs.start(jobOf(shard), this.#steps(shard), { urgent: true, done })
+  }
+
+  giveUp(shard: Shard): void {
+    if (this.#running.delete(shard.id)) this.#deps.jobs.cancel(jobOf(shard))
+  }
+
+  /** Writes a snapshot synchronously, and cancels one in progress. */
+  now(shard: Shard): void {
+    this.giveUp(shard)
+    finishSteps(this.#steps(shard))
+  }
+
+  /** Writes a snapshot of the shard's present state, unless there is one. Returns whether there is one now. */
+  save(shard: Shard): boolean {
+    const isSaved = (): boolean => this.#newest.get(shard.id) === shard.applied
+    // An older snapshot may refer to lost chunks, so that the child of a split would report a loss that is already repaired.
+    if (!isSaved() || this.#deps.chunks.segmentsLost > 0) this.now(shard)
+    return isSaved() || shard.applied === 0
+  }
+
+  /** Called when the log has lost its records after `last`. Replaces the snapshots that are ahead of the log with a new one. */
+  regressed(shard: Shard, last: number): void {
+    // the snapshot being written has records that the log has lost
+    this.#deps.jobs.cancel(jobOf(shard))
+    this.#applied.set(shard.id, last)
+    this.#newest.delete(shard.id)
+    removeSnapshotsAfter(this.#deps.disk, this.#deps.dataDirectory, shard.id, last)
+    finishSteps(this.#steps(shard))
+  }
+
+  *#steps(shard: Shard): Steps {
+    const { clock, chunks, schedule, log, send } = this.#deps
+    if (!this.#mayBegin(shard)) return
+    const started = clock.monotonicMs()
+    let series: number | null = null
+    try {
+      const made = yield* this.#write(shard)
+      if (made === null) return
+      series = made.series
+      this.written++
+      const isAgain = this.#newest.get(shard.id) === made.applied
+      chunks.snapshotTaken(shard.id, isAgain)
+      const ms = Math.round(clock.monotonicMs() - started)
+      log.debug({ shard: shard.id, applied: made.applied, bytes: made.bytes, ms }, 'head snapshot written')
+      if (isAgain) return
+      send({ kind: 'snapshot', shard: shard.id, applied: made.applied, trimBefore: this.#applied.get(shard.id)! + 1 })
+      this.#applied.set(shard.id, made.applied)
+      this.#newest.set(shard.id, made.applied)
+    } catch (thrown) {
+      this.failed++
+      schedule.failed(shard.id)
+      log.error({ shard: shard.id, err: messageOf(thrown) }, 'cannot write a head snapshot: the log is kept')
+    } finally {
+      schedule.ended(shard.id, series)
+    }
+  }
+
+  /**
+   * False while a cut of stale series or a deletion is unfinished. A restart replays only the log after the snapshot, and would never
+   * finish them. Nor would it find a loss again that is not in the manifest.
+   */
+  #mayBegin(shard: Shard): boolean {
+    return shard.retiring === null && this.#deps.deletions.retry(shard.id) && this.#deps.manifests.save(shard.id)
+  }
+
+  /** Returns null if the snapshot may not be written now. */
+  *#write(shard: Shard): Steps<WrittenSnapshot | null> {
+    const { deletions, collections } = shard
+    const made = yield* stepsWhile(this.#begin(shard), () => shard.deletions === deletions && shard.collections === collections)
+    if (made !== null) return made.value
+    // samples or series were removed in the meantime: another snapshot is written, this time without a pause
+    return this.#mayBegin(shard) ? finishSteps(this.#begin(shard)) : null
+  }
+
+  #begin(shard: Shard): Steps<WrittenSnapshot> {
+    const { schedule, disk, dataDirectory } = this.#deps
+    // Compression saves four fifths of the file, but is not worth its time if the file is soon replaced
+    const packs = !schedule.isShortLived(shard.id)
+    schedule.began(shard.id)
+    // A restart does not apply the records before the snapshot again
+    shard.decisions?.save()
+    return writeSnapshot(disk, dataDirectory, { ...shard.state(), packs })
+  }
+}
+
+function jobOf(shard: Shard): string {
+  return `snapshot of shard ${shard.id}`
+}

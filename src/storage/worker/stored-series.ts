@@ -1,0 +1,13 @@
+// What every read of a storage worker sees: the head, the blocks, and records that came as hints.
+import type { SeriesSource } from '../../model/samples.ts'
+import { mergedSource, type SeriesPart, type SourceScope } from '../../tsdb/query/merged-source.ts'
+import type { RequestContext, WorkerState } from './state.ts'
+
+/** @param more parts from outside this worker, such as blocks of a bucket. */
+export function storedSeries(
+  { head, blocks, hinted }: WorkerState,
+  scope: SourceScope & Pick<RequestContext, 'shards'>,
+  more: readonly SeriesPart[] = [],
+): SeriesSource {
+  return mergedSource(head, () => [...more, ...blocks.parts(scope.shards), ...hinted.parts(scope.shards)], scope)
+}

@@ -1,0 +1,182 @@
+// Schedules a storage worker's long requests in time slices, as a multilevel feedback queue. Records and new requests are handled between
+// slices. The longer a task has run, the higher its level. The high levels finish one task before they start the next, which limits how
+// many large tasks hold memory.
+//
+//   request ──first slice──▶ response
+//                 └─▶ level 0 ──32 ms of work──▶ level 1 ──128 ms──▶ level 2 ──1 s──▶ level 3
+//                     round robin                round robin          one after the other, the oldest first
+//
+// If all levels have work, levels 0 to 3 get four, two, one and one of every eight turns, so no task starves. A task whose slice ends where
+// it cannot pause calls `serveOthers`, which runs a slice of a new request and one of a lower-level task, and then returns to it.
+import type { Clock } from '../../ports/clock.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Steps } from '../../promql/steps.ts'
+
+/** For each level, the total run time in ms after which a task moves on to the next level. */
+const levelMs = [32, 128, 1_000, Infinity]
+/** Number of levels on which all tasks take turns. */
+const roundRobin = 2
+/**
+ * A task whose response has grown to this many pages (4 MiB) moves to the last level, so that few large responses are incomplete at once.
+ */
+const pagesMax = 16
+/** The level of each turn. If that level has no work, the turn goes to the lowest one that has. */
+const turnLevels = [0, 1, 0, 2, 0, 1, 0, 3]
+
+interface Task {
+  readonly steps: Steps<unknown>
+  readonly cancelled: () => boolean
+  readonly done: (value: unknown) => void
+  readonly failed: (thrown: unknown) => void
+  /** Never moves to the levels where a task waits for all older ones. */
+  readonly isUrgent: boolean
+  workedMs: number
+  /** Shared pages that its response takes. */
+  pages: number
+  /** When its present time slice began. */
+  startedMs: number
+}
+
+export class WorkerTasks {
+  readonly #clock: Clock
+  readonly #sliceMs: number
+  readonly #nextTurn: (task: () => void) => void
+  /** Begins a waiting request; false if there is none. */
+  readonly #beginNext: () => boolean
+  readonly #levels: Task[][] = levelMs.map(() => [])
+  /** The tasks on the call stack: at most one, plus one that it runs through `serveOthers`. */
+  readonly #running: Task[] = []
+  #sliceEndMs = Infinity
+  #isScheduled = false
+  #turns = 0
+
+  /** @param sliceMs 0: a task pauses whenever it can. @param nextTurn runs a function after messages that wait. */
+  constructor(clock: Clock, sliceMs: number, nextTurn: (task: () => void) => void, beginNext: () => boolean) {
+    this.#clock = clock
+    this.#sliceMs = sliceMs
+    this.#nextTurn = nextTurn
+    this.#beginNext = beginNext
+  }
+
+  /** The number of paused tasks. */
+  get paused(): number {
+    return this.#levels.reduce((sum, level) => sum + level.length, 0)
+  }
+
+  /** True once the running task has used up its time slice. */
+  isSliceOver(): boolean {
+    return this.#clock.monotonicMs() >= this.#sliceEndMs
+  }
+
+  /**
+   * Runs the first slice now. `done` or `failed` is called when the task ends, possibly before this returns. If a paused task is cancelled,
+   * its `finally` blocks still run.
+   */
+  run<T>(steps: Steps<T>, cancelled: () => boolean, done: (value: T) => void, failed: (thrown: unknown) => void, isUrgent = false): void {
+    const task: Task = { steps, cancelled, done: done as (value: unknown) => void, failed, isUrgent, workedMs: 0, pages: 0, startedMs: 0 }
+    if (!this.#slice(task)) this.#queue(task, false)
+  }
+
+  /**
+   * Called by the running task where it cannot yield. Runs a slice of a new request and one of a lower-level task, then starts a new slice
+   * for the caller.
+   */
+  serveOthers(): void {
+    const task = this.#running[0]
+    if (task === undefined || this.#running.length > 1) return
+    const paused = this.#clock.monotonicMs()
+    task.workedMs += paused - task.startedMs
+    this.#beginNext()
+    this.#giveUpCancelled()
+    this.#turn(levelOf(task))
+    task.startedMs = this.#clock.monotonicMs()
+    this.#sliceEndMs = task.startedMs + this.#sliceMs
+  }
+
+  /** Called when the running task has taken a page for its response. */
+  tookPage(): void {
+    const task = this.#running.at(-1)
+    if (task !== undefined && ++task.pages >= pagesMax) task.workedMs = Math.max(task.workedMs, levelMs.at(-2)!)
+  }
+
+  /** Fails all paused tasks. */
+  stop(): void {
+    for (const level of this.#levels)
+      for (const task of level.splice(0)) giveUp(task, new PromhiveError('UNAVAILABLE', 'the storage is closing'))
+  }
+
+  /** Returns whether the task has ended. */
+  #slice(task: Task): boolean {
+    task.startedMs = this.#clock.monotonicMs()
+    const outerEndMs = this.#sliceEndMs
+    this.#sliceEndMs = task.startedMs + this.#sliceMs
+    this.#running.push(task)
+    let step: IteratorResult<void, unknown>
+    try {
+      step = task.steps.next()
+    } catch (thrown) {
+      this.#leave(outerEndMs)
+      task.failed(thrown)
+      return true
+    }
+    this.#leave(outerEndMs)
+    task.workedMs += this.#clock.monotonicMs() - task.startedMs
+    if (step.done === true) task.done(step.value)
+    return step.done === true
+  }
+
+  #leave(outerEndMs: number): void {
+    this.#running.pop()
+    this.#sliceEndMs = outerEndMs
+  }
+
+  #queue(task: Task, first: boolean): void {
+    const level = this.#levels[levelOf(task)]!
+    if (first) level.unshift(task)
+    else level.push(task)
+    this.#schedule()
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.paused === 0) return
+    this.#isScheduled = true
+    this.#nextTurn(() => {
+      this.#isScheduled = false
+      this.#giveUpCancelled()
+      this.#turn(levelMs.length)
+      this.#schedule()
+    })
+  }
+
+  #giveUpCancelled(): void {
+    for (const level of this.#levels) {
+      for (const task of level.filter(({ cancelled }) => cancelled())) {
+        level.splice(level.indexOf(task), 1)
+        giveUp(task, new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
+      }
+    }
+  }
+
+  /** Runs one slice of a task whose level is less than `levels`. */
+  #turn(levels: number): void {
+    const own = turnLevels[this.#turns++ % turnLevels.length]!
+    const hasWork = (level: number): boolean => level < levels && this.#levels[level]!.length > 0
+    const at = hasWork(own) ? own : this.#levels.findIndex((_, level) => hasWork(level))
+    if (at === -1) return
+    const task = this.#levels[at]!.shift()!
+    if (!this.#slice(task)) this.#queue(task, at >= roundRobin && levelOf(task) === at)
+  }
+}
+
+function levelOf({ workedMs, isUrgent }: Task): number {
+  const level = levelMs.findIndex((limit) => workedMs < limit)
+  return isUrgent ? Math.min(level, roundRobin - 1) : level
+}
+
+function giveUp(task: Task, why: PromhiveError): void {
+  try {
+    task.steps.return(undefined)
+  } finally {
+    task.failed(why)
+  }
+}

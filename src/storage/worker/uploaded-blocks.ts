@@ -1,0 +1,24 @@
+// Delays the compaction of blocks until another program, such as the Thanos sidecar, has uploaded them. That program lists its uploads in a
+// file. Source: prometheus cmd/prometheus, exludeBlocksPendingUpload.
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { utf8Text } from '../../base/bytes.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { BlockMeta } from '../../tsdb/block/meta.ts'
+
+/**
+ * Returns a predicate for the blocks that must wait. If the file cannot be read, none waits, as in Prometheus, so that compaction never
+ * stops for good.
+ */
+export function waitingForUpload(disk: Disk, path: string, logger: Logger): (meta: BlockMeta) => boolean {
+  if (path === '') return () => false
+  try {
+    const { uploaded } = JSON.parse(utf8Text(disk.read(path))) as Readonly<{ uploaded?: readonly string[] | null }>
+    const known = new Set(uploaded ?? [])
+    // blocks that were compacted before count as uploaded
+    return ({ ulid, compaction }) => compaction.level === 1 && !known.has(ulid)
+  } catch (thrown) {
+    logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the file of uploaded blocks')
+    return () => false
+  }
+}

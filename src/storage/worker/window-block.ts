@@ -1,0 +1,94 @@
+// Writes the samples that some shards have in one time window as a single block. For an upload, these blocks are collected from all
+// workers and nodes, and merged.
+//
+//   samples that are still in the head ─▶ a block ─┐
+//   the blocks of these shards ─────────── links ──┴─▶ ‹directory›/parts-‹worker›/ ─▶ merged ─▶ ‹directory›/‹ULID›/
+import type { Steps } from '../../base/steps.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { blockNames, linkBlock } from '../../tsdb/block/directory.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { blockUlid } from '../../tsdb/block/ulid.ts'
+import { writeWholeBlock } from '../../tsdb/compact/whole-blocks.ts'
+import { byRank, isForeign, shardOf } from './block-owners.ts'
+import type { Shard } from './shard.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import { outcome } from '../../tsdb/head/head.ts'
+import { readSeries } from '../../tsdb/head/read.ts'
+import type { UncutSamples } from '../shared/worker-protocol.ts'
+
+export type Window = Readonly<{ directory: string; startMs: number; endMs: number }>
+export type WindowDependencies = Readonly<{
+  disk: Disk
+  worker: number
+  shards: readonly Shard[]
+  segmentBytesMax: number
+  /** Writes all samples that shards have in the head as a block into a directory. */
+  writeHeads: (shards: readonly Shard[], directory: string) => Steps<unknown>
+  /** All present blocks. */
+  blocks: () => readonly BlockReader[]
+}>
+
+/** Whether the head still has samples before `endMs`. That is rare: it happens if a shard's series have all ended, or only just begun. */
+function isInHead({ id, minTime, head }: Shard, endMs: number): boolean {
+  return minTime < endMs || head.outOfOrder.oldestTime(id) < endMs
+}
+
+const described = new WeakMap<Shard, Readonly<{ applied: number; uncut: readonly UncutSamples[] }>>()
+
+/** Describes the head of a shard that gets no new samples. It cuts no blocks, so nothing else shows that it has received late ones. */
+export function uncutSamples(shard: Shard): readonly UncutSamples[] {
+  const { id, applied, head, minTime, maxTime, totals } = shard
+  if (described.get(shard)?.applied === applied) return described.get(shard)!.uncut
+  const { chunkRangeMs } = head.options
+  const [counts, columns] = [new Map<number, number>(), new SampleColumns()]
+  for (const series of shard.members()) {
+    if (!head.outOfOrder.has(series)) continue
+    columns.clear()
+    readSeries(head, series, -Infinity, Infinity, columns)
+    for (let i = 0; i < columns.length; i++) {
+      const startMs = Math.floor(columns.times[i]! / chunkRangeMs) * chunkRangeMs
+      counts.set(startMs, (counts.get(startMs) ?? 0) + 1)
+    }
+  }
+  const uncut = Array.from(counts, ([startMs, count]) => ({
+    key: `${id} ${startMs} ${count} ${shard.deletions}`,
+    startMs,
+    endMs: startMs + chunkRangeMs - 1,
+  }))
+  if (minTime <= maxTime) uncut.push({ key: `${id} ${totals[outcome.appended]}`, startMs: minTime, endMs: maxTime })
+  described.set(shard, { applied, uncut })
+  return uncut
+}
+
+/** @returns the name of the block; null: there are no samples. */
+export function* windowSteps(
+  { directory, startMs, endMs }: Window,
+  { disk, worker, shards, segmentBytesMax, writeHeads, blocks }: WindowDependencies,
+): Steps<string | null> {
+  const parts = `${directory}/parts-${worker}`
+  disk.remove(parts)
+  makeDurableDirectory(disk, parts)
+  try {
+    // first the heads: samples that are written to a block in the meantime are then in both parts instead of neither
+    yield* writeHeads(
+      shards.filter((shard) => isInHead(shard, endMs)),
+      parts,
+    )
+    const names = blockNames(disk, parts)
+    const isMeant = ({ meta }: BlockReader): boolean =>
+      meta.minTime < endMs && meta.maxTime > startMs && (isForeign(meta) || shards.some(({ id }) => id === shardOf(meta)))
+    // for equal timestamps, the merge prefers the first part but queries prefer the last block, so the order is reversed
+    for (const { path, meta } of blocks().filter(isMeant).sort(byRank)) {
+      linkBlock(disk, path, `${parts}/${meta.ulid}`)
+      names.unshift(meta.ulid)
+    }
+    yield
+    if (names.length === 0) return null
+    const ulid = blockUlid(worker, startMs, endMs, 'window', 0)
+    const window = { ulid, startMs, endMs, parts: names }
+    yield* writeWholeBlock(disk, parts, directory, window, segmentBytesMax)
+    return disk.exists(`${directory}/${ulid}`) ? ulid : null
+  } finally {
+    disk.remove(parts)
+  }
+}

@@ -1,0 +1,49 @@
+// Buffers a storage worker's JSON response for the main thread. A small response is copied; a large one stays in shared memory pages until
+// it has been sent to the client.
+import { releasePages, type SharedPages } from '../../base/memory/shared-pages.ts'
+import { JsonBytes } from '../../model/json-bytes.ts'
+
+/** The most pages that a worker keeps for responses (16 MiB). Unused ones are freed over time. */
+export const responsePagesMax = 64
+const copyBytesMax = 16 << 10
+
+/** A response being written. `finish` or `drop` ends it. */
+export class WrittenResponse {
+  readonly out: JsonBytes
+  readonly #taken: Uint8Array[] = []
+  /** @param beforePage called before each page is taken; may throw. */
+  constructor(pages: SharedPages, beforePage = (): void => {}) {
+    this.out = new JsonBytes(() => {
+      beforePage()
+      const page = pages.take()
+      this.#taken.push(page)
+      return page
+    })
+  }
+
+  /** Ends the response and returns its bytes. The receiver of `data` calls `releasePages` with it when it is sent. */
+  finish(): { data: Uint8Array[]; transfer: ArrayBuffer[] } {
+    if (this.out.length <= copyBytesMax) {
+      const copy = this.out.copy()
+      this.drop()
+      return { data: [copy], transfer: [] }
+    }
+    return this.#passOn(this.out.parts(), this.#taken.splice(0))
+  }
+
+  /** Like `finish` for the pages that are full. The response goes on. */
+  takeFullPages(): { data: Uint8Array[]; transfer: ArrayBuffer[] } {
+    return this.#passOn(this.out.takeFullParts(), this.#taken.splice(0, this.#taken.length - 1))
+  }
+
+  #passOn(data: Uint8Array[], pages: readonly Uint8Array[]): { data: Uint8Array[]; transfer: ArrayBuffer[] } {
+    // pages without a byte of the response are released here, because the receiver does not get them
+    releasePages(pages.slice(data.length))
+    return { data, transfer: data.flatMap(({ buffer }) => (buffer instanceof ArrayBuffer ? [buffer] : [])) }
+  }
+
+  /** Releases the pages of a response that is not needed. */
+  drop(): void {
+    releasePages(this.#taken.splice(0))
+  }
+}

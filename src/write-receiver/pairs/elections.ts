@@ -1,0 +1,152 @@
+// The elections for all targets of all HA pairs. One process runs them, in a hive too. It keeps them only in memory, because receivers
+// remind it of their last results, and the storage guards each series against a wrong one (src/tsdb/head/ha-elected.ts).
+//
+// Mimir elects one server for each value of a cluster label, and drops everything from the others. That loses data where the label is
+// missing or means something else. Here, servers compete only after they have sent an equal series, and only for targets that both send.
+//
+// A pair prefers the server whose last failure is the older one, and else the lower name. So it does not return to a server that has just
+// restarted, whose rules lack the samples that it missed.
+import { limits } from '../../base/limits.ts'
+import { TargetElection, type Claim, type Pair } from './target-election.ts'
+import type { Timeline } from './terms.ts'
+
+/** Returns a timeline for each claim. Never rejects. */
+export type Elect = (claims: readonly Claim[]) => Promise<readonly Timeline[]>
+
+/** A server's progress at one site. It counts as down while it has sent nothing after `dueMs`. It last failed at `failedMs`. */
+type Progress = { newestMs: number; dueMs: number; failedMs: number }
+
+const partnersMax = 16
+/** A new target does not wait for a server that is so far behind. */
+const behindMsMax = 300_000
+
+/** An election takes about 1,300 bytes in each of two generations, also for a target whose series a limit refuses. */
+const headBytesPerTarget = 16 << 10
+const targetsLeast = 5_000
+
+/** The number of targets whose elections are kept. @param headBytes the memory for series. */
+export function electedTargetsMax(headBytes: number): number {
+  return Math.min(limits.pairTargetsMax, Math.max(targetsLeast, Math.floor(headBytes / headBytesPerTarget)))
+}
+
+export class Elections {
+  /** Different pairs may have targets with equal labels, and each has its own election. */
+  readonly #targets: RecentMap<TargetElection[]>
+  readonly #partners: RecentMap<Set<string>>
+  readonly #progress: RecentMap<Progress>
+
+  constructor(targetsMax: number = limits.pairTargetsMax) {
+    this.#targets = new RecentMap(targetsMax, () => [])
+    this.#partners = new RecentMap(targetsMax, () => new Set())
+    this.#progress = new RecentMap(targetsMax, () => ({ newestMs: -Infinity, dueMs: -Infinity, failedMs: -Infinity }))
+  }
+
+  elect(claims: readonly Claim[], nowMs: number): Timeline[] {
+    for (const map of [this.#targets, this.#partners, this.#progress]) map.expire(nowMs)
+    const lists = claims.map(({ tenant, target }) => this.#targets.get(`${target} ${tenant}`))
+    claims.forEach((claim, i) => this.#findPartners(claim, lists[i]!))
+    for (const [i, claim] of claims.entries()) {
+      if (lists[i]!.length === 0) this.#recallFailure(claim)
+      const term = claim.known?.terms.at(-1)
+      if (term !== undefined) this.#noteProgress(claim, term.replica, term.toMs)
+    }
+    return claims.map((claim, i) => {
+      this.#noteProgress(claim, claim.replica, claim.times.at(-1)!)
+      const election = this.#electionOf(claim, lists[i]!)
+      return election.claim(claim, this.#pairOf(claim))
+    })
+  }
+
+  #pairOf(claim: Claim): Pair {
+    const failedMs = (replica: string): number => this.#progressOf(claim, replica).failedMs
+    return {
+      fail: (replica, dueMs, wasSending) => {
+        this.#progressOf(claim, replica).dueMs = dueMs
+        if (wasSending) this.#noteFailure(claim, replica, dueMs)
+      },
+      prefers: (replica, other) => (failedMs(replica) === failedMs(other) ? replica < other : failedMs(replica) < failedMs(other)),
+    }
+  }
+
+  #noteFailure(claim: Claim, replica: string, timeMs: number): void {
+    const progress = this.#progressOf(claim, replica)
+    progress.failedMs = Math.max(progress.failedMs, timeMs)
+  }
+
+  /** After a restart, a server counts as failed at the time at which it last lost a target. */
+  #recallFailure(claim: Claim): void {
+    const terms = claim.known?.hasEnded === false ? claim.known.terms : []
+    const lost = terms.findLast(({ replica }) => replica !== terms.at(-1)!.replica)
+    if (lost !== undefined) this.#noteFailure(claim, lost.replica, lost.toMs)
+  }
+
+  #partnersOf({ tenant }: Claim, replica: string): Set<string> {
+    return this.#partners.get(`${replica.length} ${replica}${tenant}`)
+  }
+
+  #progressOf({ tenant, site }: Claim, replica: string): Progress {
+    return this.#progress.get(`${site} ${replica.length} ${replica}${tenant}`)
+  }
+
+  #noteProgress(claim: Claim, replica: string, timeMs: number): void {
+    const progress = this.#progressOf(claim, replica)
+    progress.newestMs = Math.max(progress.newestMs, timeMs)
+  }
+
+  #findPartners(claim: Claim, elections: readonly TargetElection[]): void {
+    const add = (replica: string, partner: string): void => {
+      const partners = this.#partnersOf(claim, replica).add(partner)
+      if (partners.size > partnersMax) partners.delete(partners.values().next().value!)
+    }
+    const pairWith = (replica: string): void => {
+      add(replica, claim.replica)
+      add(claim.replica, replica)
+    }
+    const earlier = claim.known?.terms.findLast(({ replica }) => replica !== claim.replica)
+    if (earlier !== undefined) pairWith(earlier.replica)
+    for (const { candidates } of elections)
+      for (const [replica, { probeRank }] of candidates) if (replica !== claim.replica && probeRank === claim.probe?.rank) pairWith(replica)
+  }
+
+  /** Finds or starts an election. If a server had one of its own before its partner was known, the older one counts from then on. */
+  #electionOf(claim: Claim, elections: TargetElection[]): TargetElection {
+    const pair = [claim.replica, ...this.#partnersOf(claim, claim.replica)]
+    const known = elections.find(({ candidates }) => pair.some((replica) => candidates.has(replica)))
+    if (known !== undefined) return known
+    const working = pair.filter((replica) => {
+      const { newestMs, dueMs } = this.#progressOf(claim, replica)
+      return replica === claim.replica || newestMs > Math.max(dueMs, claim.times[0]! - behindMsMax)
+    })
+    if (elections.length === limits.pairsPerTargetMax) elections.shift()
+    elections.push(new TargetElection(working.reduce((best, replica) => (this.#pairOf(claim).prefers(replica, best) ? replica : best))))
+    return elections.at(-1)!
+  }
+}
+
+/** Creates values on demand, in two generations. A value that is not used during a whole generation is dropped. */
+class RecentMap<T> {
+  static readonly #generationMs = 6 * 3_600_000
+  readonly #sizeMax: number
+  readonly #create: () => T
+  #young = new Map<string, T>()
+  #old = new Map<string, T>()
+  #sinceMs = -Infinity
+
+  constructor(sizeMax: number, create: () => T) {
+    this.#sizeMax = sizeMax
+    this.#create = create
+  }
+
+  get(key: string): T {
+    let value = this.#young.get(key)
+    if (value === undefined) this.#young.set(key, (value = this.#old.get(key) ?? this.#create()))
+    return value
+  }
+
+  expire(nowMs: number): void {
+    if (this.#young.size <= this.#sizeMax && nowMs - this.#sinceMs < RecentMap.#generationMs) return
+    this.#old = this.#young
+    this.#young = new Map()
+    this.#sinceMs = nowMs
+  }
+}

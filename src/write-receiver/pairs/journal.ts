@@ -1,0 +1,227 @@
+// Keeps what a receiver knows about HA pairs on its own disk: the held samples (pair-writer.ts), which have been acknowledged, and the last
+// timeline of each source. The log of the shards has these samples too, but it is trimmed without regard to them.
+//
+// A record has timelines and a write batch whose refs are the receiver's handles. Labels are written only when a series is opened, so the
+// log is compacted: the announcements of open series and all timelines are copied to its end.
+//
+//   ─ trimmed ─┼─ `base`: announcements and timelines count ─┼─ `floor`: samples count too ─┤ the last record has both offsets
+import { growTo } from '../../base/grow-column.ts'
+import type { SeriesHandle } from '../../model/appender.ts'
+import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
+import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
+import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { msgpackCodec } from '../../../protocols/msgpack.ts'
+import { WriteColumns } from '../../../protocols/remote/write-columns.ts'
+import { isSameTimeline, type Timeline } from './terms.ts'
+
+export interface JournalLog {
+  /** The offset of the last record; 0 if there is none. */
+  end(): number
+  /** Resolves when the record is durable. If it rejects, the record has taken no offset. */
+  append(record: Uint8Array): Promise<void>
+  /** Reads up to the present end, or up to the first damage. */
+  read(from: number): AsyncIterable<Readonly<{ offset: number; bytes: Uint8Array }>>
+  /** Never rejects. */
+  trim(before: number): Promise<void>
+  close(): Promise<void>
+  /** The log is not compacted before it has grown by this size. */
+  readonly segmentBytes: number
+}
+
+type JournalRecord = Readonly<{ version: number; base: number; floor: number; timelines: [string, Timeline][]; batch: Uint8Array }>
+
+const version = 1
+const recordBytesMax = 256 << 10
+const timelinesPerRecordMax = 500
+const codec = msgpackCodec()
+
+export class Journal {
+  readonly #timelinesMax: number
+  /** By the key of the source, the least recently changed first. */
+  readonly #timelines = new Map<string, Timeline>()
+  /** Null until `open`; nothing is written without it. */
+  #log: JournalLog | null = null
+  /** The offset of the record that is being built. */
+  offset = 1
+  readonly #builder = new WriteBatchBuilder()
+  #changed: [string, Timeline][] = []
+  #base = 1
+  #floor = 1
+  #hasMoved = false
+  /** Records that are not durable yet. Those that the log refuses stay, because later ones need their announcements. */
+  readonly #queue: Uint8Array[] = []
+  #writing: Promise<void> = Promise.resolve()
+  /** Whether the last flush has failed. */
+  hasFailed = false
+  /** By handle: the offset of its announcement; 0 if it is not open. */
+  #announcedAt = new Float64Array(0)
+  #writtenBytes = 0
+  #compactsAtBytes = 0
+  /** The offsets that have the copies of a compaction. `from` becomes the base once no sample before `to` is held. */
+  #copies: Readonly<{ from: number; to: number }> | null = null
+
+  constructor(timelinesMax: number) {
+    this.#timelinesMax = timelinesMax
+  }
+
+  /**
+   * Reads what the previous run has left, and returns samples that it may have held. The caller must hold them again before it calls
+   * `advance`. @param reopen opens a series with the bytes that `announce` was given.
+   */
+  async open(log: JournalLog, reopen: (series: Uint8Array) => SeriesHandle): Promise<WriteColumns> {
+    this.#log = log
+    const from = (this.#base = this.#floor = this.offset = log.end() + 1)
+    for await (const { base, floor } of this.#read(Math.max(1, log.end()))) [this.#base, this.#floor] = [base, floor]
+    const wanted = new Set<number>()
+    for await (const { batch } of this.#read(this.#floor)) {
+      for (const ref of batch.refs) wanted.add(ref)
+      for (const { ref } of batch.histograms) wanted.add(ref)
+    }
+    const handles = new Map<number, SeriesHandle>()
+    const samples = new WriteColumns()
+    for await (const { offset, batch, timelines } of this.#read(this.#base)) {
+      for (const [key, timeline] of timelines) this.#remember(key, timeline)
+      readAnnouncements(batch.announcements, (ref, bytes, start, end) => {
+        if (wanted.has(ref)) handles.set(ref, reopen(bytes.subarray(start, end)))
+      })
+      if (offset >= this.#floor) addSamples(batch, handles, samples)
+    }
+    this.#endCopies(from, 0)
+    return samples
+  }
+
+  async *#read(from: number): AsyncGenerator<Omit<JournalRecord, 'batch'> & Readonly<{ offset: number; batch: WriteBatch }>> {
+    for await (const { offset, bytes } of this.#log!.read(from)) {
+      const record = codec.unpack(bytes) as JournalRecord
+      if (record.version === version) yield { ...record, offset, batch: decodeWriteBatch(record.batch) }
+    }
+  }
+
+  get timelines(): ReadonlyMap<string, Timeline> {
+    return this.#timelines
+  }
+
+  setTimeline(key: string, timeline: Timeline): void {
+    const known = this.#timelines.get(key)
+    if (known !== undefined && isSameTimeline(known, timeline)) return
+    this.#remember(key, timeline)
+    if (this.#log === null) return
+    this.#changed.push([key, timeline])
+    this.#sealIfFull()
+  }
+
+  #remember(key: string, timeline: Timeline): void {
+    this.#timelines.delete(key)
+    this.#timelines.set(key, timeline)
+    if (this.#timelines.size > this.#timelinesMax) this.#timelines.delete(this.#timelines.keys().next().value!)
+  }
+
+  announce(handle: SeriesHandle, series: Uint8Array): void {
+    if (this.#log === null) return
+    if (handle >= this.#announcedAt.length) this.#announcedAt = growTo(this.#announcedAt, Math.ceil(1.25 * (handle + 1)))
+    this.#announcedAt[handle] = this.offset
+    this.#builder.announce(handle, series)
+    this.#sealIfFull()
+  }
+
+  release(handle: SeriesHandle): void {
+    if (this.#log === null) return
+    this.#announcedAt[handle] = 0
+    // A record's announcements precede its samples, so the next series with this handle must be in a later record
+    if (!this.#builder.empty) this.#seal()
+  }
+
+  /** Adds a float, or a histogram, which are numbered after the floats. */
+  add({ length, handles, times, values, startTimes, histograms }: WriteColumns, entry: number): void {
+    if (this.#log === null) return
+    if (entry < length) {
+      this.#builder.add(handles[entry]!, times[entry]!, values[entry]!)
+      if (startTimes !== null) this.#builder.startedAt(startTimes[entry]!)
+    } else {
+      const { handle, timeMs, histogram, startTimeMs = 0 } = histograms[entry - length]!
+      this.#builder.addHistogram({ ref: handle, timeMs, histogram, startTimeMs })
+    }
+    this.#sealIfFull()
+  }
+
+  #sealIfFull(): void {
+    if (this.#builder.byteLength > recordBytesMax || this.#changed.length >= timelinesPerRecordMax) this.#seal()
+  }
+
+  #seal(): void {
+    const record: JournalRecord = {
+      version,
+      base: this.#base,
+      floor: this.#floor,
+      timelines: this.#changed,
+      batch: this.#builder.encode(0),
+    }
+    const bytes = new Uint8Array(codec.pack(record))
+    this.#queue.push(bytes)
+    this.#writtenBytes += bytes.length
+    this.#changed = []
+    this.#hasMoved = false
+    this.offset++
+  }
+
+  /** Resolves when everything so far is durable. Calls during a write share the next record. */
+  flush(): Promise<void> {
+    const { offset } = this
+    const write = async (): Promise<void> => {
+      if (offset === this.offset && (!this.#builder.empty || this.#changed.length > 0 || this.#hasMoved)) this.#seal()
+      for (; this.#queue.length > 0; this.#queue.shift()) await this.#log!.append(this.#queue[0]!)
+      this.hasFailed = false
+    }
+    const written = this.#writing.then(write)
+    this.#writing = written.catch(() => void (this.hasFailed = true))
+    return written
+  }
+
+  /** Gives up the samples before an offset, and compacts the log if it has grown enough. Calls must not overlap. */
+  async advance(floor: number): Promise<void> {
+    if (this.#log === null) return
+    this.#hasMoved ||= floor !== this.#floor
+    this.#floor = floor
+    if (this.#copies !== null && floor >= this.#copies.to) [this.#base, this.#copies, this.#hasMoved] = [this.#copies.from, null, true]
+    await this.flush()
+    await this.#log.trim(this.#base)
+    if (this.#copies === null && this.#writtenBytes > this.#compactsAtBytes) await this.#compact()
+  }
+
+  async close(): Promise<void> {
+    await this.#log?.close()
+  }
+
+  async #compact(): Promise<void> {
+    const [from, bytesBefore] = [this.offset, this.#writtenBytes]
+    await this.flush()
+    for await (const { offset, batch } of this.#read(this.#base)) {
+      readAnnouncements(batch.announcements, (ref, bytes, start, end) => {
+        if (this.#announcedAt[ref] === offset) this.announce(ref, bytes.subarray(start, end))
+      })
+    }
+    this.#endCopies(from, bytesBefore)
+    await this.flush()
+  }
+
+  #endCopies(from: number, bytesBefore: number): void {
+    for (const entry of this.#timelines) {
+      this.#changed.push(entry)
+      this.#sealIfFull()
+    }
+    this.#seal()
+    this.#copies = { from, to: this.offset }
+    this.#compactsAtBytes = this.#writtenBytes + Math.max(this.#log!.segmentBytes, 2 * (this.#writtenBytes - bytesBefore))
+  }
+}
+
+/** A ref lacks a handle only after damage. */
+function addSamples(batch: WriteBatch, handles: ReadonlyMap<number, SeriesHandle>, into: WriteColumns): void {
+  for (let i = 0; i < batch.length; i++) {
+    const handle = handles.get(batch.refs[i]!)
+    if (handle === undefined) continue
+    into.add(handle, batch.times[i]!, batch.values[i]!)
+    into.startedAt(batch.startTimes?.[i] ?? 0)
+  }
+  for (const { ref, ...sample } of batch.histograms) if (handles.has(ref)) into.histograms.push({ ...sample, handle: handles.get(ref)! })
+}

@@ -1,0 +1,340 @@
+// Writes the samples of HA pairs, each with the role that the election gives its server at the sample's time.
+//
+//   request ─▶ claims ─▶ election ─┬─ elected ───────────────────────────────────────────────▶ log
+//                                  ├─ standby ───────────────────────────────────────────────▶ log, for series that the other one lacks
+//                                  └─ undecided ─▶ as standby, and held ─ the leader fails ──▶ log again, as elected
+//
+// Held samples are those that the standby is ahead by: a scrape or two. They are in the journal before they are acknowledged.
+import { PromhiveError } from '../../base/errors.ts'
+import { Transaction, type Appender, type AppendResult, type SampleBatch, type SeriesHandle } from '../../model/appender.ts'
+import { failoverMs, unknownStepMs } from '../../model/senders/pair-timing.ts'
+import { origin, type Origin } from '../../model/senders/sample-origin.ts'
+import { isStale } from '../../model/staleness.ts'
+import { WriteColumns } from '../../../protocols/remote/write-columns.ts'
+import type { Elect } from './elections.ts'
+import type { Journal, JournalLog } from './journal.ts'
+import { reminderOf, type Source, type Sources } from './sources.ts'
+import type { Claim } from './target-election.ts'
+import { endOf, isUnreached, placeMarker, recentPart, roleOfSample, type Timeline } from './terms.ts'
+
+export type PairWriterDependencies = Readonly<{
+  appender: Appender
+  sources: Sources
+  journal: Journal
+  elect: Elect
+  clock: Readonly<{ monotonicMs(): number; after(delayMs: number, task: () => void): unknown }>
+  /** Further undecided samples are not held, and a failover then leaves a gap. */
+  heldMax: number
+}>
+
+type Held = {
+  readonly samples: WriteColumns
+  readonly times: Set<number>
+  /** Where the samples begin in the journal. */
+  readonly offset: number
+  /** The end of the last term when they were held. */
+  readonly endMs: number
+  /** What they count towards `heldMax`. */
+  size: number
+  hasMarkers: boolean
+  overdueAtMs: number
+}
+type Sorted = Readonly<{ elected: WriteColumns; standby: WriteColumns }>
+
+const noTimeline: Timeline = { terms: [], failures: [], stepMs: unknownStepMs, hasEnded: false }
+const pollEveryMs = 1_000
+const claimsPerPollMax = 1_000
+/** A native histogram takes about as much memory as this many floats. */
+const histogramSize = 50
+
+export class PairWriter {
+  readonly #deps: PairWriterDependencies
+  readonly #held = new Map<Source, Held>()
+  #heldSize = 0
+  /** Samples that were held and are being appended, with their offset in the journal. They are held again if that fails. */
+  readonly #appending = new Map<WriteColumns, number>()
+  /** Released handles, which stay open while samples refer to them. */
+  #released: SeriesHandle[] = []
+  /** Elections may return in any order, but samples must reach the log in the order of their requests. */
+  #turn: Promise<unknown> = Promise.resolve()
+  #isPolling = false
+  #polled: Promise<void> = Promise.resolve()
+  #advancing: Promise<void> | null = null
+  #isClosed = false
+  readonly #plain = new WriteColumns()
+  readonly #sorted: Sorted = { elected: new WriteColumns(), standby: new WriteColumns() }
+
+  constructor(deps: PairWriterDependencies) {
+    this.#deps = deps
+  }
+
+  /** Continues with the samples that the previous run has held. Must be called before any series is opened. */
+  async resume(log: JournalLog): Promise<void> {
+    const { appender, sources, journal, elect } = this.#deps
+    const timelines = new Map<Source, Timeline>()
+    const samples = await journal.open(log, (description) => {
+      const handle = sources.reopen(description, appender)
+      journal.announce(handle, description)
+      this.#released.push(handle)
+      timelines.set(sources.of(handle)!, noTimeline)
+      return handle
+    })
+    for (const source of timelines.keys()) timelines.set(source, journal.timelines.get(source.key) ?? noTimeline)
+    // Those that were elected already may not have reached the log
+    const sorted = { elected: new WriteColumns(), standby: new WriteColumns() }
+    this.#sort(samples, timelines, sorted, 'held')
+    this.#holdAgain(sorted.elected, timelines)
+    // The elected server never sends a target again that has ended, but its partner's backlog may
+    const reminders = [...journal.timelines].flatMap(([key, known]) => (known.terms.length === 0 ? [] : [reminderOf(key, known)]))
+    while (reminders.length > 0) await elect(reminders.splice(-claimsPerPollMax))
+    this.#pollLater()
+  }
+
+  /** Like `Appender.append`. Series without a replica label pass unchanged. */
+  async append(batch: SampleBatch): Promise<AppendResult> {
+    const { sources, journal } = this.#deps
+    const [plain, paired] = [this.#plain, new WriteColumns(batch.length)]
+    const columnsOf = (handle: SeriesHandle): WriteColumns => (sources.of(handle) === null ? plain : paired)
+    plain.clear()
+    plain.zeros = paired.zeros = batch.zeros
+    for (let i = 0; i < batch.length; i++) columnsOf(batch.handles[i]!).copy(batch, i)
+    for (const sample of batch.histograms ?? []) columnsOf(sample.handle).histograms.push(sample)
+    for (const exemplar of batch.exemplars ?? []) columnsOf(exemplar.handle).exemplars.push(exemplar)
+    if (paired.isEmpty) return this.#deps.appender.append(batch)
+    this.#pollLater()
+    // Retries of senders would otherwise pile up in the journal's queue
+    if (journal.hasFailed) throw new PromhiveError('UNAVAILABLE', 'cannot append: the journal of HA pairs cannot be written')
+
+    const transaction = batch.transaction?.join() ?? new Transaction()
+    const appending = this.#inTurn(this.#elect(sources.claims(paired, false)), (timelines) => {
+      const earlier = this.#resolveHeld(timelines, new Set(), transaction)
+      const { elected, standby } = this.#sorted
+      for (const columns of [elected, standby]) columns.clear()
+      this.#sort(paired, timelines, this.#sorted, 'new')
+      elected.exemplars = paired.exemplars
+      elected.zeros = paired.zeros
+      const writes = [this.#write(elected, origin.elected, transaction), this.#write(standby, origin.standby, transaction)]
+      transaction.leave()
+      return Promise.all([Promise.all(writes), earlier, journal.flush()])
+    })
+    const [ofPlain, [ofPair]] = await Promise.all([this.#write(plain, batch.origin ?? origin.plain, transaction), appending])
+    return [ofPlain, ...ofPair].filter((result) => result !== null).reduce(addResults, nothingAppended)
+  }
+
+  /** Only for handles that have a source. */
+  release(handle: SeriesHandle): void {
+    this.#released.push(handle)
+    this.#pollLater()
+  }
+
+  /** Stores the held samples that no leader has covered, because they were acknowledged. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await Promise.all([this.#turn, this.#polled])
+    await this.#advancing
+    await this.#poll(Infinity)
+    await this.#advancing
+    await this.#deps.journal.close()
+  }
+
+  /** Adds to the claims what the election may have forgotten. */
+  async #elect(claims: ReadonlyMap<Source, Claim>): Promise<ReadonlyMap<Source, Timeline>> {
+    const { elect, journal } = this.#deps
+    const results = await elect(
+      Array.from(claims, ([source, claim]) => {
+        const held = this.#held.get(source)
+        const times = held === undefined ? claim.times : [...new Set([...held.times, ...claim.times])].sort((a, b) => a - b)
+        return { ...claim, times, known: journal.timelines.get(source.key) }
+      }),
+    )
+    return new Map(claims.keys().map((source, i) => [source, results[i]!]))
+  }
+
+  /** Runs a task once its input is there and all earlier tasks have started their appends. */
+  async #inTurn<T, R>(input: Promise<T>, task: (input: T) => R): Promise<Awaited<R>> {
+    const started = Promise.all([input, this.#turn]).then(([value]) => ({ result: task(value) }))
+    this.#turn = started.catch(() => {}) // the caller gets the error
+    return await (
+      await started
+    ).result
+  }
+
+  async #write(columns: WriteColumns, role: Origin, transaction: Transaction | undefined): Promise<AppendResult | null> {
+    return columns.isEmpty ? null : this.#deps.appender.append({ ...columns.batch(), origin: role, transaction })
+  }
+
+  /** Distributes samples by their roles. Those that were held are in the log as the standby's already, except for staleness markers. */
+  #sort(samples: WriteColumns, timelines: ReadonlyMap<Source, Timeline>, into: Sorted, age: 'new' | 'held' | 'overdue'): void {
+    const { length, handles, times, values, histograms, zeros } = samples
+    const nowMs = this.#deps.clock.monotonicMs()
+    let source: Source | null = null
+    let timeline!: Timeline
+    let lastZero = -Infinity
+    for (let i = 0; i < length + histograms.length; i++) {
+      const sample = i < length ? null : histograms[i - length]!
+      const handle = sample?.handle ?? handles[i]!
+      const timeMs = sample === null ? times[i]! : sample.timeMs
+      if (zeros?.get(handle)?.has(timeMs)) {
+        lastZero = i
+        continue
+      }
+      const own = this.#deps.sources.of(handle)!
+      if (own !== source) timeline = timelines.get((source = own))!
+      const marker = isStale(sample === null ? values[i]! : sample.histogram.sum) ? placeMarker(timeline, own.replica, timeMs) : null
+      let role = marker?.role ?? roleOfSample(timeline, own.replica, timeMs)
+      // Failed scrapes do not cover a backlog. A held sample stays out, because another node may have dropped its marker already
+      if (role === 'standby' && age === 'new' && marker === null && isUnreached(timeline, timeMs)) role = 'elected'
+      if (role === 'undecided') {
+        const isHeld = age !== 'overdue' && this.#heldSize < this.#deps.heldMax
+        if (isHeld) this.#hold(own, samples, i, timeMs, marker !== null, timeline).overdueAtMs = nowMs + 2 * failoverMs(timeline.stepMs)
+        if (isHeld && marker !== null) continue
+        // The last samples of a dropped target would revive series that the leader has ended a little earlier
+        role = age === 'overdue' && (marker !== null || !timeline.hasEnded) ? 'elected' : 'standby'
+      }
+      // The start zero of a standby that is ahead would put the next samples of the elected server out of order
+      if (role === 'elected' && lastZero === i - 1) copyEntry(samples, lastZero, into.elected)
+      if (role === 'elected' || age === 'new' || marker !== null) copyEntry(samples, i, into[role], marker?.timeMs)
+    }
+  }
+
+  #hold(source: Source, samples: WriteColumns, entry: number, timeMs: number, isMarker: boolean, timeline: Timeline): Held {
+    let held = this.#held.get(source)
+    if (held === undefined) {
+      const { offset } = this.#deps.journal
+      held = { samples: new WriteColumns(8), times: new Set(), offset, endMs: endOf(timeline), size: 0, hasMarkers: false, overdueAtMs: 0 }
+      this.#held.set(source, held)
+      this.#pollLater()
+    }
+    copyEntry(samples, entry, held.samples)
+    held.times.add(timeMs)
+    this.#deps.journal.add(samples, entry)
+    const size = entry < samples.length ? 1 : histogramSize
+    held.size += size
+    this.#heldSize += size
+    held.hasMarkers ||= isMarker
+    return held
+  }
+
+  #holdAgain(samples: WriteColumns, timelines: ReadonlyMap<Source, Timeline>): void {
+    const undecided = new Map(timelines.entries().map(([source, timeline]) => [source, { ...timeline, terms: [] }]))
+    this.#sort(samples, undecided, { elected: new WriteColumns(8), standby: new WriteColumns(8) }, 'held')
+  }
+
+  /** Appends or drops the held samples on which these timelines decide. */
+  async #resolveHeld(timelines: ReadonlyMap<Source, Timeline>, overdue: ReadonlySet<Source>, transaction?: Transaction): Promise<void> {
+    let offset = Infinity
+    const sorted = { elected: new WriteColumns(8), standby: new WriteColumns(8) }
+    for (const [source, timeline] of timelines) {
+      this.#deps.journal.setTimeline(source.key, recentPart(timeline))
+      const held = this.#held.get(source)
+      // The many requests of one large scrape must not each go through the earlier ones
+      if (held === undefined || (endOf(timeline) === held.endMs && !overdue.has(source))) continue
+      this.#held.delete(source)
+      this.#heldSize -= held.size
+      offset = Math.min(offset, held.offset)
+      this.#sort(held.samples, timelines, sorted, overdue.has(source) ? 'overdue' : 'held')
+      const rest = this.#held.get(source)
+      if (rest !== undefined) rest.overdueAtMs = held.overdueAtMs
+    }
+    const { elected, standby } = sorted
+    this.#appending.set(elected, offset)
+    try {
+      await Promise.all([this.#write(elected, origin.elected, transaction), this.#write(standby, origin.standby, transaction)])
+    } catch (thrown) {
+      this.#holdAgain(elected, timelines)
+      throw thrown
+    } finally {
+      this.#appending.delete(elected)
+    }
+  }
+
+  #pollLater(): void {
+    if (this.#isPolling || this.#isClosed) return
+    this.#isPolling = true
+    this.#deps.clock.after(pollEveryMs, () => {
+      if (!this.#isClosed) this.#polled = this.#poll(this.#deps.clock.monotonicMs())
+    })
+  }
+
+  /** Looks after held samples whose server has stopped, or sends to other nodes now. Markers are urgent, because queries fail without. */
+  async #poll(nowMs: number): Promise<void> {
+    const due: Source[] = []
+    // On a full disk, each attempt would add the samples to the journal's queue again
+    if (!this.#deps.journal.hasFailed || this.#isClosed)
+      for (const [source, held] of this.#held) if (held.hasMarkers || held.overdueAtMs <= nowMs) due.push(source)
+    for (let from = 0; from < due.length; from += claimsPerPollMax) {
+      const claims = new Map<Source, Claim>()
+      for (const source of due.slice(from, from + claimsPerPollMax)) {
+        const held = this.#held.get(source)
+        if (held !== undefined) claims.set(source, this.#deps.sources.claims(held.samples, held.overdueAtMs <= nowMs).get(source)!)
+      }
+      await this.#inTurn(this.#elect(claims), (timelines) => {
+        const overdue = new Set<Source>()
+        for (const [source, { isOverdue }] of claims)
+          if (isOverdue && (this.#held.get(source)?.overdueAtMs ?? 0) <= nowMs) overdue.add(source)
+        return this.#resolveHeld(timelines, overdue)
+      }).catch(() => {}) // the samples are held again, and requests report the storage's failure
+    }
+    await this.#inTurn(Promise.resolve(this.#released.splice(0)), (handles) => this.#releaseUnused(handles))
+    this.#advancing ??= this.#advanceJournal().finally(() => (this.#advancing = null))
+    this.#isPolling = false
+    if (this.#held.size + this.#released.length > 0) this.#pollLater()
+  }
+
+  async #advanceJournal(): Promise<void> {
+    const { journal } = this.#deps
+    let floor = journal.offset
+    for (const { offset } of this.#held.values()) floor = Math.min(floor, offset)
+    for (const offset of this.#appending.values()) floor = Math.min(floor, offset)
+    await (journal.hasFailed ? journal.flush() : journal.advance(floor)).catch(() => this.#pollLater()) // requests report the failure
+  }
+
+  #releaseUnused(handles: readonly SeriesHandle[]): void {
+    const { sources, appender, journal } = this.#deps
+    const unused = new Set(handles)
+    const held = new Set(handles.flatMap((handle) => this.#held.get(sources.of(handle)!)?.samples ?? []))
+    for (const samples of [...held, ...this.#appending.keys()]) {
+      for (const handle of samples.handles.subarray(0, samples.length)) if (unused.delete(handle)) this.#released.push(handle)
+      for (const { handle } of samples.histograms) if (unused.delete(handle)) this.#released.push(handle)
+    }
+    for (const handle of unused) {
+      sources.remove(handle)
+      journal.release(handle)
+      appender.release(handle)
+    }
+  }
+}
+
+/** Copies a float, or a histogram, which are numbered after the floats. @param timeMs replaces its time. */
+function copyEntry(from: WriteColumns, entry: number, into: WriteColumns, timeMs?: number): void {
+  if (entry >= from.length) {
+    const sample = from.histograms[entry - from.length]!
+    into.histograms.push(timeMs === undefined ? sample : { ...sample, timeMs })
+    return
+  }
+  into.copy(from, entry)
+  if (timeMs !== undefined) into.times[into.length - 1] = timeMs
+}
+
+const noCounts = {
+  appended: 0,
+  outOfOrder: 0,
+  duplicate: 0,
+  outOfBounds: 0,
+  tooOld: 0,
+  overLimit: 0,
+  histogramsRefused: 0,
+  exemplarsOutOfOrder: 0,
+}
+const nothingAppended: AppendResult = { ...noCounts, firstOverLimit: null, pending: false, firstError: '' }
+
+function addResults(a: AppendResult, b: AppendResult): AppendResult {
+  const counts = { ...noCounts }
+  for (const name of Object.keys(counts) as (keyof typeof counts)[]) counts[name] = a[name] + b[name]
+  return {
+    ...counts,
+    firstOverLimit: a.firstOverLimit ?? b.firstOverLimit,
+    pending: a.pending || b.pending,
+    firstError: a.firstError || b.firstError,
+  }
+}

@@ -1,0 +1,87 @@
+// The appender of the remote-write receiver. When a series is opened, it replaces the replica label by a tag
+// (src/model/senders/replica-tag.ts), so that both servers of an HA pair write to one series. Their samples pass an election (pairs/).
+import { ByteWriter } from '../../base/bytes.ts'
+import type { Appender } from '../../model/appender.ts'
+import type { Scope } from '../../model/scope.ts'
+import { ReplicaLabels } from '../../model/senders/replica-tag.ts'
+import { origin } from '../../model/senders/sample-origin.ts'
+import { Journal, type JournalLog } from './journal.ts'
+import { PairWriter, type PairWriterDependencies } from './pair-writer.ts'
+import { Sources } from './sources.ts'
+
+export type ReplicaOptions = Pick<PairWriterDependencies, 'elect' | 'clock'> &
+  Readonly<{
+    /** The names of replica labels. Empty: all series are stored as they are sent. */
+    labels: readonly string[]
+    /** Whether the storage understands tags. In a hive, this is false until all nodes are upgraded. */
+    isSupported: () => boolean
+    /** The same for the results of elections. Until then, the storage chooses a server for each series on its own. */
+    isElecting: () => boolean
+    /** Called for the first series with a common replica label, if no replica labels are configured. */
+    onUnexpected: (label: string) => void
+  }>
+
+/** The defaults of Mimir and of prometheus-operator. */
+const commonLabels = new ReplicaLabels(['__replica__', 'prometheus_replica'])
+
+export class ReplicaAppender implements Appender {
+  /** The scope of the request whose series are being opened. Tenants have separate elections. */
+  scope: Scope | null = null
+  readonly #sources: Sources
+  readonly #journal: Journal
+  readonly #writer: PairWriter
+  readonly #appender: Appender
+  readonly #options: ReplicaOptions
+  readonly #labels: ReplicaLabels
+  readonly #tagged = new ByteWriter(1024)
+  #isTagging = false
+  #looksForCommon: boolean
+
+  constructor(appender: Appender, options: ReplicaOptions, heldMax: number, targetsMax: number) {
+    this.#journal = new Journal(2 * targetsMax)
+    this.#sources = new Sources(options.labels)
+    const { elect, clock } = options
+    this.#writer = new PairWriter({ appender, sources: this.#sources, journal: this.#journal, elect, clock, heldMax })
+    this.#appender = appender
+    this.#options = options
+    this.#labels = new ReplicaLabels(options.labels)
+    this.#looksForCommon = options.labels.length === 0
+  }
+
+  /** Must be called before each request. Returns true if tagging has started or stopped: all series must then be opened again. */
+  refresh(): boolean {
+    const wasTagging = this.#isTagging
+    this.#isTagging = this.#options.labels.length > 0 && this.#options.isSupported()
+    return this.#isTagging !== wasTagging
+  }
+
+  openBytes: Appender['openBytes'] = (labels) => {
+    const unexpected = this.#looksForCommon ? commonLabels.find(labels) : null
+    if (unexpected !== null) {
+      this.#looksForCommon = false
+      this.#options.onUnexpected(unexpected)
+    }
+    this.#tagged.length = 0
+    if (!this.#isTagging || !this.#labels.replace(labels, this.#tagged)) return this.#appender.openBytes(labels)
+    const tagged = this.#tagged.written()
+    const handle = this.#appender.openBytes(tagged)
+    this.#sources.add(handle, this.scope, labels, tagged)
+    this.#journal.announce(handle, this.#sources.describe(handle, tagged))
+    return handle
+  }
+  open: Appender['open'] = (labels) => this.#appender.open(labels)
+  isRefused: Appender['isRefused'] = (handle) => this.#appender.isRefused(handle)
+  release: Appender['release'] = (handle) => (this.#sources.of(handle) === null ? this.#appender : this.#writer).release(handle)
+  append: Appender['append'] = (batch) => {
+    const isElecting = this.#isTagging && batch.origin !== origin.synthetic && this.#options.isElecting()
+    return (isElecting ? this.#writer : this.#appender).append(batch)
+  }
+
+  resume(log: JournalLog): Promise<void> {
+    return this.#writer.resume(log)
+  }
+
+  close(): Promise<void> {
+    return this.#writer.close()
+  }
+}

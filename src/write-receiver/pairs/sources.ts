@@ -1,0 +1,170 @@
+// Groups the open series of HA pairs by their source: one target, as one server sends it. Remote write does not say which labels are a
+// target's, so the usual names count. Either mistake is tolerable: the parts of a divided target prefer the same server, and where targets
+// are mixed, the storage lets each series fail over on its own.
+import { ByteWriter } from '../../base/bytes.ts'
+import { growTo } from '../../base/grow-column.ts'
+import { limits } from '../../base/limits.ts'
+import type { Appender, SeriesHandle } from '../../model/appender.ts'
+import { decodeLabels, encodeLabels, hashBytes, labelBytes, labelEnd } from '../../model/label-bytes.ts'
+import { labelValue } from '../../model/labels.ts'
+import type { Scope } from '../../model/scope.ts'
+import { ReplicaLabels, taggedReplica, untagged } from '../../model/senders/replica-tag.ts'
+import { isStale } from '../../model/staleness.ts'
+import type { WriteColumns } from '../../../protocols/remote/write-columns.ts'
+import { upRanks, type Claim, type Probe } from './target-election.ts'
+import type { Timeline } from './terms.ts'
+
+export type Source = Pick<Claim, 'tenant' | 'site' | 'target' | 'replica'> & { readonly key: string; handles: number }
+
+const siteNames = ['cluster', 'prometheus', 'datacenter', 'dc', 'env', 'environment', 'region', 'site', 'vm_account_id', 'vm_project_id']
+const identifying = new ReplicaLabels([...siteNames, 'job', 'instance', 'metrics_path'])
+const upName = labelBytes(['__name__', 'up'])
+
+export class Sources {
+  readonly #replicaLabels: readonly string[]
+  readonly #byKey = new Map<string, Source>()
+  readonly #byHandle: (Source | null)[] = []
+  readonly #description = new ByteWriter(1024)
+  #ranks = new Uint32Array(0)
+
+  constructor(replicaLabels: readonly string[]) {
+    this.#replicaLabels = replicaLabels
+  }
+
+  /** Null for a series without a replica label. */
+  of(handle: SeriesHandle): Source | null {
+    return handle < this.#byHandle.length ? (this.#byHandle[handle] ?? null) : null
+  }
+
+  /** @param sent the canonical labels with replica labels. @param tagged the same with a replica tag instead. */
+  add(handle: SeriesHandle, scope: Scope | null, sent: Uint8Array, tagged: Uint8Array): void {
+    this.#add(handle, tagged, scope === null ? '' : this.#tenantOf(scope, sent), () => {
+      const labels = decodeLabels(sent)
+      return this.#replicaLabels
+        .toSorted()
+        .map((name) => labelValue(labels, name))
+        .join('\n')
+    })
+  }
+
+  /** What `reopen` needs of a series: its tenant and replica in the form of a label, then `tagged`. Valid until the next call. */
+  describe(handle: SeriesHandle, tagged: Uint8Array): Uint8Array {
+    const { tenant, replica } = this.#byHandle[handle]!
+    this.#description.length = 0
+    encodeLabels([tenant, replica], this.#description)
+    this.#description.raw(tagged)
+    return this.#description.written()
+  }
+
+  /** Opens and adds a series of an earlier run. */
+  reopen(description: Uint8Array, appender: Appender): SeriesHandle {
+    const end = labelEnd(description, 0)
+    const [tenant, replica] = decodeLabels(description.subarray(0, end))
+    const tagged = description.subarray(end)
+    const handle = appender.openBytes(tagged)
+    this.#add(handle, tagged, tenant!, () => replica!)
+    return handle
+  }
+
+  #add(handle: SeriesHandle, tagged: Uint8Array, tenant: string, replicaOf: () => string): void {
+    const start = untagged(tagged, 0, tagged.length)
+    let [site, high, low, isUp] = [0, 1, 2, false]
+    for (let at = start, end = at; at < tagged.length; at = end) {
+      end = labelEnd(tagged, at)
+      isUp ||= end - at === upName.length && upName.every((byte, i) => tagged[at + i] === byte)
+      const index = identifying.indexAt(tagged, at)
+      if (index < 0) continue
+      if (index < siteNames.length) site = hashBytes(tagged, at, end, site)
+      high = hashBytes(tagged, at, end, high)
+      low = hashBytes(tagged, at, end, low)
+    }
+    const keyOf = (target: number): string => `${target} ${taggedReplica(tagged, 0)} ${tenant}`
+    let target = (high >>> 12) * 2 ** 32 + (low >>> 0)
+    if (this.#byKey.size >= 2 * limits.pairTargetsMax && !this.#byKey.has(keyOf(target))) target = 0
+    const key = keyOf(target)
+    let source = this.#byKey.get(key)
+    if (source === undefined) {
+      this.#byKey.set(key, (source = { key, tenant, site, target, replica: replicaOf(), handles: 0 }))
+    }
+    source.handles++
+    while (this.#byHandle.length <= handle) this.#byHandle.push(null)
+    this.#byHandle[handle] = source
+    if (handle >= this.#ranks.length) this.#ranks = growTo(this.#ranks, 2 * (handle + 1))
+    this.#ranks[handle] = (hashBytes(tagged, start, tagged.length) & (upRanks - 1)) + (isUp ? 0 : upRanks)
+  }
+
+  /** The labels of a series that its scope restricts. A scope may allow several tenants, and `extra_label` may set the replica label. */
+  #tenantOf({ matchers }: Scope, sent: Uint8Array): string {
+    const restricted = matchers.filter(({ name }) => !this.#replicaLabels.includes(name))
+    const labels = restricted.map(({ name, kind, value }) => [name, kind === '=' ? value : labelValue(decodeLabels(sent), name)])
+    return [...new Set(labels.map((label) => JSON.stringify(label)))].sort().join()
+  }
+
+  remove(handle: SeriesHandle): void {
+    const source = this.#byHandle[handle]!
+    this.#byHandle[handle] = null
+    if (--source.handles === 0) this.#byKey.delete(source.key)
+  }
+
+  /** Summarizes samples, which must all have a source, for the election. */
+  claims({ length, handles, times, values, histograms, zeros }: WriteColumns, isOverdue: boolean): Map<Source, Claim> {
+    const drafts = new Map<Source, ClaimDraft>()
+    let draft: ClaimDraft | undefined
+    const add = (handle: SeriesHandle, timeMs: number, value: number): void => {
+      // A start zero is no scrape
+      if (zeros?.get(handle)?.has(timeMs)) return
+      const source = this.#byHandle[handle]!
+      if (draft?.source !== source) draft = drafts.get(source)
+      if (draft === undefined) drafts.set(source, (draft = new ClaimDraft(source)))
+      draft.add(this.#ranks[handle]!, timeMs, value)
+    }
+    for (let i = 0; i < length; i++) add(handles[i]!, times[i]!, values[i]!)
+    for (const { handle, timeMs, histogram } of histograms) add(handle, timeMs, histogram.sum)
+    return new Map(drafts.values().map((one) => [one.source, one.finish(isOverdue)]))
+  }
+}
+
+/** A claim without samples, which only passes on the last timeline of the source with this key. The timeline must have a term. */
+export function reminderOf(key: string, known: Timeline): Claim {
+  const [target, , ...tenant] = key.split(' ')
+  const { replica, toMs } = known.terms.at(-1)!
+  return {
+    tenant: tenant.join(' '),
+    site: 0,
+    target: Number(target),
+    replica,
+    times: [toMs],
+    sampleMs: null,
+    probe: null,
+    isOverdue: false,
+    known,
+  }
+}
+
+class ClaimDraft {
+  readonly source: Source
+  readonly #times = new Set<number>()
+  #lastMs = NaN
+  #sampleMs = -Infinity
+  #probe: Probe | null = null
+
+  constructor(source: Source) {
+    this.source = source
+  }
+
+  add(rank: number, timeMs: number, value: number): void {
+    if (timeMs !== this.#lastMs) this.#times.add((this.#lastMs = timeMs))
+    if (isStale(value)) return
+    if (timeMs > this.#sampleMs) this.#sampleMs = timeMs
+    if (this.#probe === null || rank < this.#probe.rank) this.#probe = { rank, times: [], values: [] }
+    if (rank !== this.#probe.rank) return
+    this.#probe.times.push(timeMs)
+    this.#probe.values.push(value)
+  }
+
+  finish(isOverdue: boolean): Claim {
+    const { tenant, site, target, replica } = this.source
+    const times = [...this.#times].sort((a, b) => a - b)
+    return { tenant, site, target, replica, times, sampleMs: this.#probe && this.#sampleMs, probe: this.#probe, isOverdue }
+  }
+}

@@ -1,0 +1,207 @@
+// Elects the server of an HA pair for one target. Only the leader's scrapes extend the terms (terms.ts); the newer scrapes of the others
+// wait. Another server becomes the leader
+//   - when it is far ahead, because the leader is down or slow. Its term begins with the scrapes that have waited, so there is no gap;
+//   - when it reaches the target and the leader does not;
+//   - when the pair prefers it (elections.ts) and it has caught up, so that all targets of a healthy pair come from one server.
+// A time between two terms goes to the first backlog that has it.
+import { limits } from '../../base/limits.ts'
+import { failoverMs, nextStepMs, unknownStepMs } from '../../model/senders/pair-timing.ts'
+import { endOf, mergeTerm, termAt, termsMax, type Term, type Timeline } from './terms.ts'
+
+/** What a request has of one target from one server. */
+export type Claim = Readonly<{
+  /** The tenant's labels, and hashes of the labels that identify the pair and the target (sources.ts). */
+  tenant: string
+  site: number
+  target: number
+  replica: string
+  /** The distinct timestamps, ascending; at least one. */
+  times: readonly number[]
+  /** The newest of them with a sample that is no staleness marker; null if there is none. */
+  sampleMs: number | null
+  /** The series with the lowest rank. It shows the interval, and which servers send equal series. */
+  probe: Probe | null
+  /** The samples have waited for so long that the leader is not expected to cover them. */
+  isOverdue: boolean
+  /** The last result that the receiver has for this source. It lets an election continue after a restart, or on another node. */
+  known?: Timeline | undefined
+}>
+export type Probe = Readonly<{ rank: number; times: number[]; values: number[] }>
+
+/** What an election shares with those for the pair's other targets. */
+export interface Pair {
+  /**
+   * Called with a leader that has failed, and the time at which its next scrape was due.
+   * @param wasSending false if it never had the target, or has dropped it.
+   */
+  fail(replica: string, dueMs: number, wasSending: boolean): void
+  prefers(replica: string, other: string): boolean
+}
+
+/** A rank is a hash of a series' labels. Those below this number belong to `up`, which every scrape has. */
+export const upRanks = 2 ** 29
+
+const failuresMax = 8
+const waitingMax = 1_024
+/** Scrapes that are further apart belong to different terms, so that the partner's backlog can fill the gap. */
+const gapSteps = 2.5
+/** The distances that a term keeps from the previous and the next one of another server. See src/tsdb/head/ha-elected.ts. */
+const [afterSteps, beforeSteps] = [0.5, 0.6]
+/** A server that is so far behind another is forgotten, because servers may get a new name with every start. */
+const forgetMs = 6 * 3_600_000
+
+class Candidate {
+  /** Times beyond the last term, ascending. */
+  waiting: readonly number[] = []
+  newestMs = -Infinity
+  sampleMs = -Infinity
+  /** Since when the server has scraped without interruption. It sends staleness markers only for series that it has seen since. */
+  steadyFromMs = -Infinity
+  probeRank = Infinity
+  probeMs = -Infinity
+  /** Whether the scrapes from `sameFromMs` to `probeMs` have succeeded. */
+  isUp = true
+  sameFromMs = -Infinity
+  /** The server cannot reach the target, although another one can. */
+  isCutOff = false
+
+  /** Whether the server has ended all series, because it has dropped the target. */
+  get hasEnded(): boolean {
+    return this.newestMs > this.sampleMs
+  }
+}
+
+export class TargetElection {
+  readonly candidates = new Map<string, Candidate>()
+  readonly #terms: Term[] = []
+  #failures: Timeline['failures'] = []
+  #leader: string
+  /** Adopted terms may be out of date, so the wait for their leader begins anew, with the next samples. Null until these arrive. */
+  #resumedMs: number | null = -Infinity
+  #learnedStepMs = 0
+  #distanceMs = 0
+
+  /** @param leader need not have sent the target yet. */
+  constructor(leader: string) {
+    this.#leader = leader
+  }
+
+  get #stepMs(): number {
+    return this.#learnedStepMs || unknownStepMs
+  }
+
+  claim(claim: Claim, pair: Pair): Timeline {
+    // Terms from a clock that was far ahead are given up
+    if (claim.known && endOf(claim.known) < claim.times.at(-1)! + limits.backlogMsMax) this.#adopt(claim.known)
+    this.#resumedMs ??= claim.sampleMs
+    const candidate = this.#note(claim)
+    const endMs = this.#terms.at(-1)?.toMs ?? candidate.waiting[0]!
+    if (claim.replica !== this.#leader && this.#hasLeaderFailed(claim, candidate, endMs)) {
+      pair.fail(this.#leader, endMs + this.#stepMs, this.#terms.length > 0 && this.candidates.get(this.#leader)?.hasEnded !== true)
+      this.#leader = claim.replica
+    } else if (this.#isPreferred(claim.replica, candidate, endMs, pair)) this.#leader = claim.replica
+    this.#settle(this.#leader)
+    for (const [replica, { newestMs }] of this.candidates) {
+      if (replica === this.#leader) continue
+      this.#settle(replica)
+      if (newestMs < candidate.newestMs - forgetMs) this.candidates.delete(replica)
+    }
+    const terms = this.#terms.map((term) => ({ ...term }))
+    this.#terms.splice(0, terms.length - termsMax)
+    return { terms, failures: this.#failures, stepMs: this.#stepMs, hasEnded: candidate.hasEnded }
+  }
+
+  #adopt(known: Timeline): void {
+    if (endOf(known) > endOf({ terms: this.#terms })) {
+      this.#leader = known.terms.at(-1)!.replica
+      this.#failures = known.failures
+      this.#resumedMs = null
+    }
+    if (this.#learnedStepMs === 0 && known.stepMs !== unknownStepMs) this.#learnedStepMs = this.#distanceMs = known.stepMs
+    for (const term of known.terms) mergeTerm(this.#terms, term)
+  }
+
+  #note({ replica, times, sampleMs, probe }: Claim): Candidate {
+    let candidate = this.candidates.get(replica)
+    if (candidate === undefined) this.candidates.set(replica, (candidate = new Candidate()))
+    if (probe !== null) this.#noteProbe(replica, candidate, probe)
+    for (const timeMs of times) {
+      if (timeMs - candidate.newestMs > 1.5 * this.#stepMs) candidate.steadyFromMs = timeMs
+      candidate.newestMs = Math.max(candidate.newestMs, timeMs)
+    }
+    candidate.sampleMs = Math.max(candidate.sampleMs, sampleMs ?? -Infinity)
+    candidate.waiting = candidate.waiting.length === 0 ? times : [...new Set(candidate.waiting.concat(times))].sort((a, b) => a - b)
+    return candidate
+  }
+
+  #noteProbe(replica: string, candidate: Candidate, { rank, times, values }: Probe): void {
+    const hasProbeEnded = times[0]! - candidate.probeMs > 3 * failoverMs(this.#stepMs)
+    if (rank > candidate.probeRank && !hasProbeEnded) return
+    if (rank !== candidate.probeRank) [candidate.probeRank, candidate.probeMs] = [rank, -Infinity]
+    for (const [i, timeMs] of times.entries()) {
+      const distanceMs = timeMs - candidate.probeMs
+      if (distanceMs <= 0) continue
+      if (distanceMs < Infinity) {
+        this.#learnedStepMs = nextStepMs(this.#learnedStepMs, this.#distanceMs, distanceMs)
+        this.#distanceMs = distanceMs
+      }
+      candidate.probeMs = timeMs
+      const isUp = rank >= upRanks || values[i] !== 0
+      if (isUp !== candidate.isUp || distanceMs === Infinity) [candidate.isUp, candidate.sameFromMs] = [isUp, timeMs]
+      else if (!isUp) this.#noteFailure({ replica, fromMs: candidate.sameFromMs, toMs: timeMs })
+      if (isUp && candidate.isCutOff) [candidate.isCutOff, candidate.steadyFromMs] = [false, timeMs]
+    }
+    // A target that goes down or comes up is seen so by one server first. Only a failure between two successes of another one counts.
+    for (const failed of this.candidates.values()) {
+      if (failed.isUp) continue
+      for (const { probeRank, isUp, sameFromMs, probeMs } of this.candidates.values())
+        failed.isCutOff ||= isUp && probeRank === failed.probeRank && sameFromMs < failed.probeMs && failed.sameFromMs <= probeMs
+    }
+  }
+
+  #noteFailure(failure: Term): void {
+    const others = this.#failures.filter(({ replica, fromMs }) => replica !== failure.replica || fromMs !== failure.fromMs)
+    this.#failures = [...others, failure].slice(-failuresMax)
+  }
+
+  #hasLeaderFailed({ isOverdue, times }: Claim, candidate: Candidate, endMs: number): boolean {
+    if (candidate.sampleMs - Math.max(endMs, this.#resumedMs ?? Infinity) > failoverMs(this.#stepMs)) return true
+    // The servers drop a target at different times, and the leader may never see one that exists only briefly
+    if (!isOverdue || (candidate.hasEnded && this.candidates.get(this.#leader)?.hasEnded !== false)) return false
+    return this.#terms.length === 0 || times.at(-1)! - endMs > afterSteps * this.#stepMs
+  }
+
+  #isPreferred(replica: string, candidate: Candidate, endMs: number, pair: Pair): boolean {
+    const isLeaderCutOff = this.candidates.get(this.#leader)?.isCutOff ?? false
+    if (candidate.isCutOff === isLeaderCutOff ? !pair.prefers(replica, this.#leader) : candidate.isCutOff) return false
+    // Less than the lag of a failure, so that a server that has only just caught up does not lose the target again at once
+    const lagMsMax = ((failoverMs(this.#stepMs) - this.#stepMs) * 2) / 3
+    return candidate.steadyFromMs <= endMs && candidate.sampleMs >= endMs - lagMsMax
+  }
+
+  /** Decides on the waiting times of a server, as far as that is possible. */
+  #settle(replica: string): void {
+    const candidate = this.candidates.get(replica)
+    if (candidate === undefined) return
+    const endMs = replica === this.#leader ? Infinity : (this.#terms.at(-1)?.toMs ?? -Infinity)
+    for (const timeMs of candidate.waiting) if (timeMs <= endMs) this.#cover(replica, timeMs)
+    candidate.waiting = candidate.waiting.filter((timeMs) => timeMs > endMs).slice(-waitingMax)
+  }
+
+  /** Adds a time to the server's terms, unless those of another one are too close. */
+  #cover(replica: string, timeMs: number): void {
+    const terms = this.#terms
+    const index = termAt(terms, timeMs)
+    const [previous, next] = [terms[index], terms[index + 1]]
+    const sinceSteps = (timeMs - (previous?.toMs ?? -Infinity)) / this.#stepMs
+    const untilSteps = ((next?.fromMs ?? Infinity) - timeMs) / this.#stepMs
+    if (sinceSteps <= (previous?.replica === replica ? 0 : afterSteps)) return
+    // One scrape before the first term is no backlog: this server has only reached a new target first
+    if (next?.replica !== replica && untilSteps < (previous === undefined ? 1.1 : beforeSteps)) return
+    const joinsPrevious = previous?.replica === replica && sinceSteps <= gapSteps
+    const joinsNext = next?.replica === replica && untilSteps <= gapSteps
+    if (joinsPrevious) previous.toMs = joinsNext ? terms.splice(index + 1, 1)[0]!.toMs : timeMs
+    else if (joinsNext) next.fromMs = timeMs
+    else terms.splice(index + 1, 0, { replica, fromMs: timeMs, toMs: timeMs })
+  }
+}

@@ -1,0 +1,96 @@
+// The result of an election: which server of an HA pair supplies a target at which time. Times are those of samples, not of their arrival,
+// so all series of a scrape are treated alike, whenever and wherever they arrive.
+//
+//   a       ● ● ● ●             ● ● ● ● ●
+//   b        ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○
+//   terms   ├─ a ─┤  ├──── b ────┤  ├ a ┤└ undecided, until a sends its next scrape or fails
+import { limits } from '../../base/limits.ts'
+
+export const termsMax = 32
+
+/** The closed range from a server's first elected scrape to its last. */
+export type Term = { readonly replica: string; fromMs: number; toMs: number }
+export type Timeline = Readonly<{
+  /** Sorted, and without overlaps. */
+  terms: readonly Readonly<Term>[]
+  /** The last ranges in which several scrapes in a row have failed. */
+  failures: readonly Readonly<Term>[]
+  /** The estimated scrape interval. */
+  stepMs: number
+  /** Whether the server has dropped the target. */
+  hasEnded: boolean
+}>
+export type Role = 'elected' | 'standby' | 'undecided'
+
+/** The index of the last term that begins at or before a time; −1 if there is none. */
+export function termAt(terms: Timeline['terms'], timeMs: number): number {
+  let low = 0
+  for (let high = terms.length; low < high;) {
+    const middle = (low + high) >> 1
+    if (terms[middle]!.fromMs <= timeMs) low = middle + 1
+    else high = middle
+  }
+  return low - 1
+}
+
+export function roleOfSample(timeline: Timeline, replica: string, timeMs: number): Role {
+  const { terms } = timeline
+  if (timeMs > endOf(timeline)) return 'undecided'
+  const term = terms[termAt(terms, timeMs)]
+  return term?.replica === replica && timeMs <= term.toMs ? 'elected' : 'standby'
+}
+
+/** Whether the server that is elected at a time could not reach the target then, or up to `marginMs` before. */
+export function isUnreached(timeline: Timeline, timeMs: number, marginMs = 0): boolean {
+  for (const { replica, fromMs, toMs } of timeline.failures)
+    if (fromMs < timeMs && timeMs < toMs + marginMs && roleOfSample(timeline, replica, timeMs) === 'elected') return true
+  return false
+}
+
+export function endOf({ terms }: Pick<Timeline, 'terms'>): number {
+  return terms[terms.length - 1]?.toMs ?? -Infinity
+}
+
+/** The part of a timeline that a backlog may still need. */
+export function recentPart(timeline: Timeline): Timeline {
+  const isRecent = ({ toMs }: Term): boolean => toMs >= endOf(timeline) - limits.backlogMsMax
+  return { ...timeline, terms: timeline.terms.slice(-termsMax).filter(isRecent), failures: timeline.failures.filter(isRecent) }
+}
+
+export function isSameTimeline(a: Timeline, b: Timeline): boolean {
+  const areSame = (x: Timeline['terms'], y: Timeline['terms']): boolean =>
+    x.length === y.length && x.every(({ fromMs, toMs }, i) => fromMs === y[i]!.fromMs && toMs === y[i]!.toMs)
+  return a.stepMs === b.stepMs && areSame(a.terms, b.terms) && areSame(a.failures, b.failures)
+}
+
+/** Adds a term of another election to sorted terms, as far as these leave room for it. */
+export function mergeTerm(terms: Term[], { replica, fromMs, toMs }: Term): void {
+  const index = termAt(terms, toMs)
+  const own = terms[index]
+  const startAfter = (previous: Term | undefined): number => Math.max(fromMs, (previous?.toMs ?? -Infinity) + 1)
+  if (own?.replica === replica && own.toMs >= fromMs) {
+    own.fromMs = Math.min(own.fromMs, startAfter(terms[index - 1]))
+    own.toMs = Math.max(own.toMs, toMs)
+  } else if (startAfter(own) <= toMs) terms.splice(index + 1, 0, { replica, fromMs: startAfter(own), toMs })
+}
+
+/**
+ * A server sends a staleness marker only once, possibly with a scrape that is skipped between two terms. The series would then overlap its
+ * successor for five minutes. So such a marker moves to just before the later term, where a sample of that term can still follow it.
+ */
+export function placeMarker(timeline: Timeline, replica: string, timeMs: number): Readonly<{ role: Role; timeMs: number }> {
+  const role = roleOfSample(timeline, replica, timeMs)
+  if (role !== 'standby') return { role, timeMs }
+  const { terms, stepMs } = timeline
+  const index = termAt(terms, timeMs)
+  const [current, next] = [terms[index], terms[index + 1]]
+  if (current === undefined) return { role, timeMs }
+  // After failed scrapes, a server does not know the series that its partner has supplied meanwhile
+  if (isUnreached(timeline, timeMs, 2 * stepMs)) return { role: 'elected', timeMs }
+  // Of two scrapes at nearly the same time, the earlier one may have seen the later state
+  const isAtEnd = timeMs > current.toMs - stepMs / 2
+  if (isAtEnd && next?.replica === replica) return { role: 'elected', timeMs: next.fromMs - 1 }
+  const [own, following] = current.replica === replica ? [current, next!] : [terms[index - 1], current]
+  if (own?.replica === replica && timeMs < following.fromMs + stepMs) return { role, timeMs: following.fromMs - 1 }
+  return { role: isAtEnd && next === undefined ? 'undecided' : role, timeMs }
+}
