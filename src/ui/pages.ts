@@ -1,7 +1,7 @@
 // All pages by their addresses, each with a function that loads it.
 import type { ComponentType } from 'preact'
 import { pagesOfAlertmanager, pagesOfPrometheus } from '../../protocols/http/pages.ts'
-import { serves } from './address.ts'
+import { serves } from './navigation/address.ts'
 
 export const pages = serves === 'alertmanager' ? pagesOfAlertmanager : pagesOfPrometheus
 

@@ -1,6 +1,6 @@
 // Formats numbers, times and labels for users.
-import { nowMs } from './clock.ts'
-import { remember, remembered } from './remembered.ts'
+import { nowMs } from './server/clock.ts'
+import { remember, remembered } from './browser/remembered.ts'
 
 export type LabelSet = Readonly<Record<string, string>>
 

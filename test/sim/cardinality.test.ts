@@ -9,7 +9,7 @@ import { stableFeatures } from '../../src/promql/parse/parse.ts'
 import { metricUse, seriesGrowth, tsdbStatus } from '../../src/server/prometheus/cardinality-backend.ts'
 import { parsed, queryLanguage } from '../../src/server/prometheus/language.ts'
 import { compileRegex } from '../../src/model/regex.ts'
-import { dropRule } from '../../src/ui/relabel-rule.ts'
+import { dropRule } from '../../src/ui/queries/relabel-rule.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 import { parse } from 'yaml'
 

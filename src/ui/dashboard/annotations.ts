@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { SeriesData, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import type { AnnotationData } from '../../../protocols/http/dashboards.ts'
-import { callApi } from '../api.ts'
+import { callApi } from '../server/api.ts'
 import { filtered } from './variables/filters.ts'
 import { legendOf } from './frames.ts'
 import type { Mark } from './marks.ts'

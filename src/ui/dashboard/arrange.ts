@@ -1,7 +1,7 @@
 // Arranges the panels of a dashboard. Repeated panels are copied for each value of their variable, and overlapping panels are moved.
 import { compacted, gridColumns, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import type { PanelData } from '../../../protocols/http/dashboards.ts'
-import { largest } from '../extremes.ts'
+import { largest } from '../graphs/extremes.ts'
 import type { Held, Scope } from './variables/variables.ts'
 
 export type Placed = Readonly<{

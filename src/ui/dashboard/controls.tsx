@@ -1,7 +1,7 @@
 // The controls of a dashboard: time range, refresh interval, and variables.
 import { useEffect, useState } from 'preact/hooks'
 import { useAway } from '../parts/away.ts'
-import { nowMs } from '../clock.ts'
+import { nowMs } from '../server/clock.ts'
 import { FilterControl } from './variables/filter-control.tsx'
 import { readTime, timeText } from '../text.ts'
 import type { Shown } from './queries.ts'

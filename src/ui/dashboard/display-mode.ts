@@ -1,6 +1,6 @@
 // Grafana's parameters for wall displays and embedded panels: `kiosk`, `theme`, and those of /d-solo.
 import { useEffect } from 'preact/hooks'
-import { applyTheme } from '../theme.ts'
+import { applyTheme } from '../browser/theme.ts'
 
 /** `kiosk` hides the application's header and the dashboard's controls, `tv` only the header, and `solo` everything but one panel. */
 export type DisplayMode = '' | 'tv' | 'kiosk' | 'solo'

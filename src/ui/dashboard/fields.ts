@@ -1,6 +1,6 @@
 // How a field is shown: combines the settings of the panel with overrides for the field, and formats values with unit, colour and mappings.
 import type { FieldData, MappingData, OverrideData, PanelData } from '../../../protocols/http/dashboards.ts'
-import { colorOf } from '../line-colors.ts'
+import { colorOf } from '../graphs/line-colors.ts'
 import { continuous, visible, type Theme } from './colors.ts'
 import { nameOf, type Field, type Frame } from './frames.ts'
 import { ofRow } from './links.ts'

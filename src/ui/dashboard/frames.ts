@@ -1,6 +1,6 @@
 // Converts query results to tables (frames): one for each series, or one for each query. Panels and transformations work only with frames.
 import type { QueryData, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
-import { timesOf } from '../columns.ts'
+import { timesOf } from '../graphs/columns.ts'
 import type { LabelSet } from '../text.ts'
 import { seriesText } from '../text.ts'
 import type { PanelRequest } from './queries.ts'

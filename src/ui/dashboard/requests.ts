@@ -1,5 +1,5 @@
 // Sends the queries of all panels: at most six at a time, equal ones only once. Queries that no panel needs any more are cancelled.
-import { callApi, type Parameters } from '../api.ts'
+import { callApi, type Parameters } from '../server/api.ts'
 import type { PanelRequest } from './queries.ts'
 import type { QueryData } from '../../../protocols/http/prometheus-responses.ts'
 

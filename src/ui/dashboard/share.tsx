@@ -1,6 +1,6 @@
 // Links that show others what this user sees.
 import { useState } from 'preact/hooks'
-import { copyText } from '../copy.ts'
+import { copyText } from '../browser/copy.ts'
 import { Button } from '../parts/elements.tsx'
 import type { Shown } from './queries.ts'
 import type { Held } from './variables/variables.ts'

@@ -1,7 +1,7 @@
 // Colours of the page for drawings on a canvas.
 // They are read once for each theme, because reading a colour makes the browser compute the layout of the page.
 import { useEffect, useState } from 'preact/hooks'
-import { colorNamed, onThemeChange } from '../theme.ts'
+import { colorNamed, onThemeChange } from '../browser/theme.ts'
 import { readColor, type Theme } from './colors.ts'
 
 export type PageColors = Readonly<{ theme: Theme; ink: string; quiet: string; rule: string; main: string; bad: string; waiting: string }>

@@ -1,5 +1,5 @@
 // Formats numbers with units, by Grafana's names for units. Names that follow a pattern are covered by rules instead of a list.
-import { nowMs } from '../clock.ts'
+import { nowMs } from '../server/clock.ts'
 import { durationText, timeText } from '../text.ts'
 
 export type Shown = Readonly<{ text: string; suffix: string }>

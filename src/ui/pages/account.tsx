@@ -1,5 +1,5 @@
 // /account: who the server takes the user for, and where the user's rights come from.
-import { caller } from '../caller.ts'
+import { caller } from '../server/caller.ts'
 import { Facts } from '../parts/elements.tsx'
 
 export default function AccountPage() {

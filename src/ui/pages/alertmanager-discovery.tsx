@@ -1,13 +1,13 @@
 // /alertmanager-discovery: the Alertmanagers to which alerts are sent.
 import { useEffect } from 'preact/hooks'
-import { goTo, useAddress } from '../address.ts'
-import { showsAlertmanager, useFlags } from '../flags.ts'
-import { useApi } from '../load.ts'
-import { newAddress } from '../old-links.ts'
+import { goTo, useAddress } from '../navigation/address.ts'
+import { showsAlertmanager, useFlags } from '../server/flags.ts'
+import { useApi } from '../server/load.ts'
+import { newAddress } from '../navigation/old-links.ts'
 import { Problem, State } from '../parts/elements.tsx'
 import { type Trouble, Troubles } from '../parts/troubles.tsx'
 import { webLink } from '../text.ts'
-import { ownAlertmanager } from '../where-alertmanagers-are.ts'
+import { ownAlertmanager } from '../server/where-alertmanagers-are.ts'
 
 type Alertmanagers = Readonly<Record<'activeAlertmanagers' | 'droppedAlertmanagers', readonly Readonly<{ url: string }>[]>>
 

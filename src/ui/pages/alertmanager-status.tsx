@@ -1,6 +1,6 @@
 // /status of an Alertmanager: its version, its peers and its configuration.
-import { isTenant } from '../caller.ts'
-import { useApi } from '../load.ts'
+import { isTenant } from '../server/caller.ts'
+import { useApi } from '../server/load.ts'
 import { Problem, State } from '../parts/elements.tsx'
 import { agoText } from '../text.ts'
 

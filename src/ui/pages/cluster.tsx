@@ -1,8 +1,8 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are behind the log.
 import { natsFullText, type ClusterNodeStatus, type ClusterStatus, type ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
-import { largest } from '../extremes.ts'
-import { isHive, useFlags } from '../flags.ts'
-import { useApi } from '../load.ts'
+import { largest } from '../graphs/extremes.ts'
+import { isHive, useFlags } from '../server/flags.ts'
+import { useApi } from '../server/load.ts'
 import { Facts, Problem, State } from '../parts/elements.tsx'
 import { bytesText, countText, durationText } from '../text.ts'
 

@@ -1,5 +1,5 @@
 // /config: the current configuration.
-import { useApi } from '../load.ts'
+import { useApi } from '../server/load.ts'
 import { Problem } from '../parts/elements.tsx'
 
 export default function ConfigPage() {

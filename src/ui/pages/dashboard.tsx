@@ -1,15 +1,15 @@
 // /dashboard?uid=…: loads one dashboard, and follows the changes of its file.
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { DashboardData } from '../../../protocols/http/dashboards.ts'
-import { go, useAddress } from '../address.ts'
-import { callApi } from '../api.ts'
-import { nowMs } from '../clock.ts'
+import { go, useAddress } from '../navigation/address.ts'
+import { callApi } from '../server/api.ts'
+import { nowMs } from '../server/clock.ts'
 import { valuesForLabels } from '../dashboard/variables/options.ts'
 import { Dashboard, shownTime } from '../dashboard/view.tsx'
-import { editsDashboards, useFlags } from '../flags.ts'
-import { useLater } from '../later.ts'
-import { useApi } from '../load.ts'
-import { useOutage } from '../outage.ts'
+import { editsDashboards, useFlags } from '../server/flags.ts'
+import { useLater } from '../navigation/later.ts'
+import { useApi } from '../server/load.ts'
+import { useOutage } from '../server/outage.ts'
 import { Button, Problem } from '../parts/elements.tsx'
 
 /** An unchanged dashboard costs a response with status 304. */

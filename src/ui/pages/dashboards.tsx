@@ -1,10 +1,10 @@
 // /dashboards: all dashboards of this server by folder, with filters for titles and tags.
 import { useState } from 'preact/hooks'
 import type { DashboardList, ListedDashboard } from '../../../protocols/http/dashboards.ts'
-import { useChoices, useParameter } from '../address.ts'
-import { editsDashboards, useFlags } from '../flags.ts'
-import { useLater } from '../later.ts'
-import { useApi } from '../load.ts'
+import { useChoices, useParameter } from '../navigation/address.ts'
+import { editsDashboards, useFlags } from '../server/flags.ts'
+import { useLater } from '../navigation/later.ts'
+import { useApi } from '../server/load.ts'
 import { Button, Chips, Filter, matches, Problem } from '../parts/elements.tsx'
 import { countText } from '../text.ts'
 

@@ -1,9 +1,9 @@
 // /explore: finds metrics without PromQL: first a list of metrics, then one metric with its labels.
 import { useMemo, useState } from 'preact/hooks'
-import { go, useAddress, useParameter } from '../address.ts'
-import { useApi } from '../load.ts'
-import { equalMatchers, matchersText } from '../matchers.ts'
-import { metricsOf, expressionOf, type Metadata, type Metric } from '../metrics.ts'
+import { go, useAddress, useParameter } from '../navigation/address.ts'
+import { useApi } from '../server/load.ts'
+import { equalMatchers, matchersText } from '../alerts/matchers.ts'
+import { metricsOf, expressionOf, type Metadata, type Metric } from '../queries/metrics.ts'
 import { Button, Chips, Choice, Filter, matches, MetricName, Problem } from '../parts/elements.tsx'
 import { SmallGraph } from '../parts/small-graph.tsx'
 import { countText } from '../text.ts'

@@ -1,6 +1,6 @@
 // /flags: the flags of this server.
-import { useParameter } from '../address.ts'
-import { useApi } from '../load.ts'
+import { useParameter } from '../navigation/address.ts'
+import { useApi } from '../server/load.ts'
 import { Filter, matches, Problem } from '../parts/elements.tsx'
 import { Rows } from '../parts/rows.tsx'
 

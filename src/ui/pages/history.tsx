@@ -1,7 +1,7 @@
 // /history: each server's blocks in the bucket, with time ranges and resolutions, waiting uploads, and problems.
 import type { HistoryGroup, HistoryOverview } from '../../../protocols/http/history-responses.ts'
-import { hasHistory, isHive, useFlags } from '../flags.ts'
-import { useApi } from '../load.ts'
+import { hasHistory, isHive, useFlags } from '../server/flags.ts'
+import { useApi } from '../server/load.ts'
 import { Facts, Labels, Problem, State } from '../parts/elements.tsx'
 import { agoText, bytesText, countText, durationText, timeText } from '../text.ts'
 

@@ -1,7 +1,7 @@
 // /monitors: the state of prometheus-operator's resources. Rejected ones come first, with the reason.
 import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
-import { useChoices, useParameter } from '../address.ts'
-import { useApi } from '../load.ts'
+import { useChoices, useParameter } from '../navigation/address.ts'
+import { useApi } from '../server/load.ts'
 import { Chips, Filter, matches, Problem, State } from '../parts/elements.tsx'
 import { countText } from '../text.ts'
 

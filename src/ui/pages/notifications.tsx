@@ -3,19 +3,28 @@
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { serves, useAddress, useParameter } from '../address.ts'
-import { deliveries, fateOf, fates, lostMessages, regrouped, type Fate, type SentAlert, type SentGroup } from '../alerts-of-alertmanager.ts'
-import { nowMs } from '../clock.ts'
-import { smallest } from '../extremes.ts'
-import { may } from '../caller.ts'
-import { takesOrders, useFlags } from '../flags.ts'
-import { useApi } from '../load.ts'
-import { alertmanagerPath } from '../where-alertmanagers-are.ts'
-import { equalMatchers, matchersText, matcherText, readMatchers } from '../matchers.ts'
+import { serves, useAddress, useParameter } from '../navigation/address.ts'
+import {
+  deliveries,
+  fateOf,
+  fates,
+  lostMessages,
+  regrouped,
+  type Fate,
+  type SentAlert,
+  type SentGroup,
+} from '../alerts/alerts-of-alertmanager.ts'
+import { nowMs } from '../server/clock.ts'
+import { smallest } from '../graphs/extremes.ts'
+import { may } from '../server/caller.ts'
+import { takesOrders, useFlags } from '../server/flags.ts'
+import { useApi } from '../server/load.ts'
+import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
+import { equalMatchers, matchersText, matcherText, readMatchers } from '../alerts/matchers.ts'
 import { DeadReceivers, DecisionList, quietText, Unreached, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { Button, Filter, Labels, matches, Problem, State, WebLink } from '../parts/elements.tsx'
 import { OrderButton } from '../parts/order-button.tsx'
-import { rankOf } from '../severity.ts'
+import { rankOf } from '../alerts/severity.ts'
 import { agoText, commonLabels, durationText, shortened, storyLink, webLink, type LabelSet } from '../text.ts'
 import { History } from './parts/notification-history.tsx'
 import { WhereTo } from './parts/notification-routes.tsx'

@@ -1,8 +1,8 @@
 // /query: panels with one or more expressions each. URLs are compatible with Prometheus: g0.expr, g0.tab, g0.range_input, g0.end_input …; a
 // panel with several expressions repeats g0.expr.
-import { go, useAddress } from '../address.ts'
-import { largest } from '../extremes.ts'
-import { useLater } from '../later.ts'
+import { go, useAddress } from '../navigation/address.ts'
+import { largest } from '../graphs/extremes.ts'
+import { useLater } from '../navigation/later.ts'
 import { Panel, type PanelValues } from './parts/query-panel.tsx'
 import { Button } from '../parts/elements.tsx'
 

@@ -1,8 +1,8 @@
 // /service-discovery: discovered targets by scrape pool, their labels after relabeling, and the rules that dropped targets.
 import { useState } from 'preact/hooks'
 import type { DiscoveredCounts, TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
-import { useChoices, useParameter } from '../address.ts'
-import { useApi } from '../load.ts'
+import { useChoices, useParameter } from '../navigation/address.ts'
+import { useApi } from '../server/load.ts'
 import { Button, Chips, Filter, Labels, matches, Problem, State } from '../parts/elements.tsx'
 import { type Trouble, Troubles } from '../parts/troubles.tsx'
 import { countText, type LabelSet } from '../text.ts'

@@ -1,17 +1,17 @@
 // /tsdb-status: what has grown and what has the most series, in all series or in those of a job, a metric or a label.
 import type { GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
 import type { TsdbStatusData } from '../../../protocols/http/prometheus-responses.ts'
-import { useAddress, useParameter } from '../address.ts'
-import { takesOrders, useFlags } from '../flags.ts'
-import { useLater } from '../later.ts'
-import { useApi } from '../load.ts'
+import { useAddress, useParameter } from '../navigation/address.ts'
+import { takesOrders, useFlags } from '../server/flags.ts'
+import { useLater } from '../navigation/later.ts'
+import { useApi } from '../server/load.ts'
 import { Choice, Long, Problem } from '../parts/elements.tsx'
 import { bytesText, clockText, countText, timeText } from '../text.ts'
 import { CountList, selectorOf } from './parts/cardinality-lists.tsx'
 import { DropRule, isUnused, MetricUses, UseMark } from './parts/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
 import { SeriesLimits, TenantLimits } from '../parts/limits.tsx'
-import { isTenant } from '../caller.ts'
+import { isTenant } from '../server/caller.ts'
 
 const windows = [
   ['10m', 'last 10 minutes'],

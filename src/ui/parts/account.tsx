@@ -1,8 +1,8 @@
 // The part of the header that shows who is signed in.
 import { useState } from 'preact/hooks'
-import { sendChange } from '../api.ts'
-import { caller } from '../caller.ts'
-import { discardDrafts } from '../drafts.ts'
+import { sendChange } from '../server/api.ts'
+import { caller } from '../server/caller.ts'
+import { discardDrafts } from '../browser/drafts.ts'
 import { Button } from './elements.tsx'
 
 export function Account() {

@@ -1,7 +1,7 @@
 // Links to dashboards about the subject of an alert, with its labels and the time before it began.
 import { useMemo } from 'preact/hooks'
 import type { DashboardList } from '../../../protocols/http/dashboards.ts'
-import { useApi } from '../load.ts'
+import { useApi } from '../server/load.ts'
 import type { LabelSet } from '../text.ts'
 
 type Tree = Readonly<{ type?: string; name?: string; matchers?: readonly Readonly<{ name: string; type: string; value: string }>[] }>

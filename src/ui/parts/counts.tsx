@@ -1,8 +1,8 @@
 // Shows the numbers of alerts, of failed targets and of silent nodes in the header of every page, with links to them.
-import { serves } from '../address.ts'
+import { serves } from '../navigation/address.ts'
 import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
-import { useApi } from '../load.ts'
-import { levelOf } from '../severity.ts'
+import { useApi } from '../server/load.ts'
+import { levelOf } from '../alerts/severity.ts'
 import { countText } from '../text.ts'
 
 type Mark = Readonly<{

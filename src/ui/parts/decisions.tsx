@@ -1,6 +1,6 @@
 // Describes the decisions of an Alertmanager in sentences: who was notified, who was not, and why.
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
-import { deadReceivers, type SentAlert } from '../alerts-of-alertmanager.ts'
+import { deadReceivers, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { agoText, clockText, countText, seriesText } from '../text.ts'
 import { State } from './elements.tsx'
 

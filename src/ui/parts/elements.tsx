@@ -1,7 +1,7 @@
 // Elements that several pages use.
 import { Fragment, type ComponentChildren, type ComponentProps } from 'preact'
 import { useState } from 'preact/hooks'
-import { unreachable } from '../api.ts'
+import { unreachable } from '../server/api.ts'
 import { countText, webLink, type LabelSet } from '../text.ts'
 
 /** Shows an error. @param waits true while the first answer is missing, which is shown if it takes long. */

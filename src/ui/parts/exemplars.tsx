@@ -1,7 +1,7 @@
 // Shows exemplars: single events that belong to samples, such as the trace of a slow request.
 import type { Answered } from '../pages/parts/query-answers.ts'
-import { useFlags } from '../flags.ts'
-import { useApi } from '../load.ts'
+import { useFlags } from '../server/flags.ts'
+import { useApi } from '../server/load.ts'
 import { seriesText, shortNumber, timeText, type LabelSet } from '../text.ts'
 import { Problem } from './elements.tsx'
 import { LongTable } from './long-table.tsx'

@@ -1,6 +1,6 @@
 // The input field for an expression. It is a plain text field until the editor has been loaded, or for good if loading fails.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { Editor } from '../editor.ts'
+import type { Editor } from '../queries/editor.ts'
 
 const hint = 'Expression, such as up or sum by (job) (rate(http_requests_total[5m]))'
 
@@ -30,7 +30,7 @@ export function Expression(props: Props) {
   useEffect(() => {
     if (!isWanted.current) return
     let isGone = false
-    import('../editor.ts').then(
+    import('../queries/editor.ts').then(
       ({ openEditor }) => {
         if (isGone || place.current === null) return
         const plain = field.current

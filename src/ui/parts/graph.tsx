@@ -1,8 +1,8 @@
 // A graph of lines over time, with a table as its legend. The table also replaces the graph for screen readers.
 import { useMemo, useState } from 'preact/hooks'
 import { commonLabels, durationText, seriesText, tellingLabels, timeText, type LabelSet } from '../text.ts'
-import { valueText } from '../values.ts'
-import { timesOf, type Columns } from '../columns.ts'
+import { valueText } from '../graphs/values.ts'
+import { timesOf, type Columns } from '../graphs/columns.ts'
 import { Button, CommonLabels } from './elements.tsx'
 import { fewRows, LongTable } from './long-table.tsx'
 import { colorOf, Plot, type LineStyle } from './plot.tsx'

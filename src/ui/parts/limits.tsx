@@ -1,6 +1,6 @@
 // Shows the memory budget of this node, and the limits of its series with what they have refused.
 import type { LimitsResponse, LimitUse, TenantLimitsResponse } from '../../../protocols/http/limit-responses.ts'
-import { useApi } from '../load.ts'
+import { useApi } from '../server/load.ts'
 import { agoText, bytesText, countText, durationText, quoted } from '../text.ts'
 import { Facts, Long, State } from './elements.tsx'
 import { ScopeLink } from './scope-link.tsx'

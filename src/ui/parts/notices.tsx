@@ -1,7 +1,7 @@
 // Messages about the server: its own notices, the progress of its start, and that it cannot be reached.
 import { useEffect } from 'preact/hooks'
-import { useApi } from '../load.ts'
-import { setOutage } from '../outage.ts'
+import { useApi } from '../server/load.ts'
+import { setOutage } from '../server/outage.ts'
 
 type Notice = Readonly<{ text: string; active: boolean; details?: readonly string[] }>
 type Replay = Readonly<{ min: number; max: number; current: number }>

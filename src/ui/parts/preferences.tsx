@@ -1,10 +1,10 @@
 // Settings that are stored in the browser: colours, time zone, what the pages show, keys.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { serves } from '../address.ts'
-import { remembered } from '../remembered.ts'
-import { isOn, pageSizes, showAtMost, shownMax, switchTo, type Setting } from '../settings.ts'
+import { serves } from '../navigation/address.ts'
+import { remembered } from '../browser/remembered.ts'
+import { isOn, pageSizes, showAtMost, shownMax, switchTo, type Setting } from '../browser/settings.ts'
 import { chooseZone } from '../text.ts'
-import { chosenTheme, chooseTheme, type Theme } from '../theme.ts'
+import { chosenTheme, chooseTheme, type Theme } from '../browser/theme.ts'
 import { Button, Choice } from './elements.tsx'
 
 export const keys: readonly (readonly [keys: string, what: string])[] = [

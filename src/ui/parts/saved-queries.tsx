@@ -1,6 +1,6 @@
 // Saves the present query under a name, opens saved ones, and exports or imports them as a file.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { exportedQueries, forgetQuery, importQueries, namedQueries, nameQuery, type NamedQuery } from '../named-queries.ts'
+import { exportedQueries, forgetQuery, importQueries, namedQueries, nameQuery, type NamedQuery } from '../queries/named-queries.ts'
 import { countText } from '../text.ts'
 import { Button, Filter, matches, Problem } from './elements.tsx'
 

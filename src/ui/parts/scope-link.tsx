@@ -1,6 +1,6 @@
 // A link to the cardinality page of a job, a metric or a label.
 import type { ComponentChildren } from 'preact'
-import { goTo } from '../address.ts'
+import { goTo } from '../navigation/address.ts'
 
 /** The series that the page counts, and the label whose values it lists; '' where nothing is chosen. */
 export type Scope = Readonly<{ job: string; metric: string; label: string }>

@@ -1,9 +1,9 @@
 // A small graph without axes, for lists. Its data is requested when it comes into view.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
-import { nowMs } from '../clock.ts'
-import { largest, smallest } from '../extremes.ts'
-import { useApi } from '../load.ts'
+import { nowMs } from '../server/clock.ts'
+import { largest, smallest } from '../graphs/extremes.ts'
+import { useApi } from '../server/load.ts'
 import { tickTexts } from '../text.ts'
 import { colorOf } from './plot.tsx'
 

@@ -1,6 +1,6 @@
 // Lets a member of several tenants choose the one that something new belongs to.
 import type { Right } from '../../../protocols/http/caller.ts'
-import { tenantsWith } from '../caller.ts'
+import { tenantsWith } from '../server/caller.ts'
 import { Choice } from './elements.tsx'
 
 /** '' if the right is not restricted to tenants. */

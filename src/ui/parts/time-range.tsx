@@ -1,6 +1,6 @@
 // Inputs for the time range of a panel: length, end and step. Everything that can be selected by dragging in a graph can also be typed.
-import { nowMs } from '../clock.ts'
-import { densities, resolutionText, typedResolution, type Resolution } from '../resolution.ts'
+import { nowMs } from '../server/clock.ts'
+import { densities, resolutionText, typedResolution, type Resolution } from '../graphs/resolution.ts'
 import { readDuration, readTime, timeText } from '../text.ts'
 import { Button } from './elements.tsx'
 

@@ -1,8 +1,8 @@
 // How /alerts stays quiet: the order of alerts, and which of them are one line.
 import { expect, it } from 'vitest'
-import { condensed } from '../../../src/ui/condensed-decisions.ts'
+import { condensed } from '../../../src/ui/alerts/condensed-decisions.ts'
 import { alikeOf, linesOf, rowsOf, spreadOf } from '../../../src/ui/pages/parts/alert-rows.ts'
-import { levelOf } from '../../../src/ui/severity.ts'
+import { levelOf } from '../../../src/ui/alerts/severity.ts'
 import { shortened } from '../../../src/ui/text.ts'
 
 const alert = (labels, state = 'firing') => ({ labels, annotations: {}, state, activeAt: '2026-01-02T03:04:05Z', value: '1' })

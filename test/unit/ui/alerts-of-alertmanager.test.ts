@@ -1,7 +1,7 @@
 // What the pages conclude from an Alertmanager's groups and history.
 import { expect, it } from 'vitest'
 import { runScript, upstreamOptions } from '../../../src/promql/promqltest/runner.ts'
-import { alertsOf, beginsQuery, deadReceivers, finderOf, lostMessages } from '../../../src/ui/alerts-of-alertmanager.ts'
+import { alertsOf, beginsQuery, deadReceivers, finderOf, lostMessages } from '../../../src/ui/alerts/alerts-of-alertmanager.ts'
 
 it('an alert is muted where all its groups are', () => {
   const group = (fingerprint, ...mutedBy) => ({ alerts: [{ fingerprint, status: { mutedBy } }] })

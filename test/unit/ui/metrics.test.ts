@@ -1,6 +1,6 @@
 // What the metrics explorer makes of names and metadata.
 import { expect, it } from 'vitest'
-import { expressionOf, metricsOf } from '../../../src/ui/metrics.ts'
+import { expressionOf, metricsOf } from '../../../src/ui/queries/metrics.ts'
 
 const metadata = {
   requests: [{ type: 'counter', help: 'Requests.', unit: '' }],

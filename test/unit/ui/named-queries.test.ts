@@ -1,7 +1,7 @@
 // Queries that people name, and the file that takes them elsewhere.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { exportedQueries, forgetQuery, importQueries, namedMax, namedQueries, nameQuery } from '../../../src/ui/named-queries.ts'
-import { noteQuery, pastQueries } from '../../../src/ui/query-history.ts'
+import { exportedQueries, forgetQuery, importQueries, namedMax, namedQueries, nameQuery } from '../../../src/ui/queries/named-queries.ts'
+import { noteQuery, pastQueries } from '../../../src/ui/queries/query-history.ts'
 
 let kept: Map<string, string>
 let room = Infinity

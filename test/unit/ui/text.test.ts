@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { countText, durationText, readTime, seriesText, shortNumber, tickTexts, timeText } from '../../../src/ui/text.ts'
 import { valueText } from '../../../src/ui/pages/parts/query-value.ts'
-import { ticksWithUnit, loadUnits } from '../../../src/ui/values.ts'
+import { ticksWithUnit, loadUnits } from '../../../src/ui/graphs/values.ts'
 
 it.each([
   [0, '0'],

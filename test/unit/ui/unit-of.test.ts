@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { parseExpr } from '../../../src/promql/parse/parse.ts'
 import { queryParts } from '../../../src/server/prometheus/query-parts.ts'
-import { unitOf } from '../../../src/ui/unit-of.ts'
+import { unitOf } from '../../../src/ui/graphs/unit-of.ts'
 
 const features = { experimentalFunctions: false, binopFillModifiers: false, delayedNameRemoval: false, printsUnquotedNames: false }
 

@@ -1,7 +1,7 @@
 // Dialogs that create a dashboard: an empty one, a copy, or one from a file or pasted JSON.
 import { useState } from 'preact/hooks'
 import { tenantUid, type DashboardData } from '../../../../protocols/http/dashboards.ts'
-import { goTo } from '../../address.ts'
+import { goTo } from '../../navigation/address.ts'
 import { Problem } from '../../parts/elements.tsx'
 import { FormDialog, TitleInput } from './fields.tsx'
 import { fileText } from './file-text.ts'

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks'
 import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
-import { useApi } from '../../load.ts'
+import { useApi } from '../../server/load.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import { timeText } from '../../text.ts'
 import type { Draft } from './draft.ts'

@@ -1,5 +1,5 @@
 // Draws bars with their names: for the newest values, for the rows of a table, or for a histogram of values.
-import { largest } from '../../extremes.ts'
+import { largest } from '../../graphs/extremes.ts'
 import { visible } from '../colors.ts'
 import { rangeOf, shownValue, singlesOf, type Item } from '../fields.ts'
 import { choiceOf, Linked, type Linking } from './data-links.tsx'

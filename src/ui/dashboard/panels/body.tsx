@@ -72,7 +72,7 @@ export function WhyEmpty({ answer, shown }: { answer: PanelAnswer; shown: Shown 
   useEffect(() => {
     const own = new AbortController()
     const explain = async (): Promise<void> => {
-      const text = await (await import('../../why-empty.ts')).whyEmpty(expr, shown.endMs, own.signal)
+      const text = await (await import('../../queries/why-empty.ts')).whyEmpty(expr, shown.endMs, own.signal)
       if (!own.signal.aborted) setReason(text)
     }
     if (expr !== '') explain().catch(() => {})

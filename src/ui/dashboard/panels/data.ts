@@ -1,8 +1,8 @@
 // Requests the data of a panel, while it is in view, and again as time passes.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { PanelData } from '../../../../protocols/http/dashboards.ts'
-import { againMs, isPassing } from '../../api.ts'
-import { nowMs } from '../../clock.ts'
+import { againMs, isPassing } from '../../server/api.ts'
+import { nowMs } from '../../server/clock.ts'
 import { framesOf, type Frame } from '../frames.ts'
 import { itemsOf, type Item } from '../fields.ts'
 import { settlePatterns } from '../patterns/patterns.ts'

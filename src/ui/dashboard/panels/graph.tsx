@@ -1,7 +1,7 @@
 // Draws lines, areas, bars and points over time. All graphs of a page share the pointer and the zoom.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
-import { largest } from '../../extremes.ts'
+import { largest } from '../../graphs/extremes.ts'
 import { timeText } from '../../text.ts'
 import { fitted, inChosenZone, timeTicks, zoomBy } from '../../parts/canvas.ts'
 import { choiceOf } from './data-links.tsx'

@@ -1,7 +1,7 @@
 // Draws the distribution of values over time: the colour of a cell shows how many values it has.
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
-import { largest } from '../../extremes.ts'
+import { largest } from '../../graphs/extremes.ts'
 import { drawCells, fitted, inChosenZone, timeTicks, zoomBy } from '../../parts/canvas.ts'
 import { useHeatScale } from './heat-colors.ts'
 import { heatOf } from './heat-rows.ts'

@@ -1,6 +1,6 @@
 // Converts series to columns for uPlot: negated or stacked if wanted, each with the scale for its unit.
 import type { FieldData } from '../../../../protocols/http/dashboards.ts'
-import { largest, smallest } from '../../extremes.ts'
+import { largest, smallest } from '../../graphs/extremes.ts'
 import type { Theme } from '../colors.ts'
 import { colorFor, rangeOf, type Item } from '../fields.ts'
 import { joined } from '../frames.ts'

@@ -2,7 +2,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { AlertsData } from '../../../../protocols/http/prometheus-responses.ts'
 import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
-import { useApi } from '../../load.ts'
+import { useApi } from '../../server/load.ts'
 import { Problem, State } from '../../parts/elements.tsx'
 import { agoText, alertLink, seriesText } from '../../text.ts'
 import { settlePatterns } from '../patterns/patterns.ts'

@@ -1,7 +1,7 @@
 // A panel with its title and menu. It sends its queries when it comes into view, and says which of its features are not supported.
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import { useLater } from '../../later.ts'
+import { useLater } from '../../navigation/later.ts'
 import { useAway } from '../../parts/away.ts'
 import { clockText } from '../../text.ts'
 import { ChosenLinks, type LinkChoice } from './data-links.tsx'

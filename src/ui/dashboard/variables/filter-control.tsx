@@ -1,6 +1,6 @@
 // Shows the filters that users have added to all queries of a dashboard, and a form for adding another one.
 import { useEffect, useId, useState } from 'preact/hooks'
-import { callApi } from '../../api.ts'
+import { callApi } from '../../server/api.ts'
 import { operators, printFilter, readFilter, type Filter } from './filters.ts'
 import type { Held } from './variables.ts'
 import { Button, Choice } from '../../parts/elements.tsx'

@@ -2,7 +2,7 @@
 // and their values are in the address.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
-import { callApi, isPassing } from '../../api.ts'
+import { callApi, isPassing } from '../../server/api.ts'
 import type { Shown } from '../queries.ts'
 import { durationOf } from '../times.ts'
 import { matchingOptions, optionsRequestOf } from './options.ts'

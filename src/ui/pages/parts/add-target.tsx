@@ -1,5 +1,5 @@
 // Says how to add a target to this server, with the file and the kind of reload that it was started with.
-import { useFlags } from '../../flags.ts'
+import { useFlags } from '../../server/flags.ts'
 
 const example = `scrape_configs:
   - job_name: my-app

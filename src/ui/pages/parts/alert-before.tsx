@@ -1,7 +1,7 @@
 // Events in the half hour before an alert: restarts, failed targets, reloaded configurations, and other alerts.
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
-import { smallest } from '../../extremes.ts'
-import { useApi } from '../../load.ts'
+import { smallest } from '../../graphs/extremes.ts'
+import { useApi } from '../../server/load.ts'
 import { State } from '../../parts/elements.tsx'
 import { alertLink, clockText, durationText, seriesText, type LabelSet } from '../../text.ts'
 

@@ -1,14 +1,14 @@
 // The lines of /alerts. Each is an alert, or all alerts with the same name, and opens on a click.
 import { useMemo, useState } from 'preact/hooks'
 import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
-import { smallest } from '../../extremes.ts'
+import { smallest } from '../../graphs/extremes.ts'
 import { quietText, Unreached, type Known } from '../../parts/decisions.tsx'
 import { Button, Labels, Long, State, WebLink } from '../../parts/elements.tsx'
-import { levelOf } from '../../severity.ts'
-import { isOn, shownMax } from '../../settings.ts'
+import { levelOf } from '../../alerts/severity.ts'
+import { isOn, shownMax } from '../../browser/settings.ts'
 import { agoText, alertLink, countText, shortened } from '../../text.ts'
-import { useUnit } from '../../use-unit.ts'
-import { valueText } from '../../values.ts'
+import { useUnit } from '../../graphs/use-unit.ts'
+import { valueText } from '../../graphs/values.ts'
 import { linesOf, receiversOf, spreadOf, type Row } from './alert-rows.ts'
 
 type Shared = Readonly<{ lost: ReadonlyMap<string, DecisionResponse>; known: Known }>

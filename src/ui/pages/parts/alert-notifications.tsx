@@ -1,17 +1,17 @@
 // A summary of an alert's notifications: who was notified, who was not, and why. Single decisions open on a click.
 import { useState } from 'preact/hooks'
 import type { DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
-import { alertsOf, finderOf, type SentGroup } from '../../alerts-of-alertmanager.ts'
-import { nowMs } from '../../clock.ts'
-import { condensed } from '../../condensed-decisions.ts'
-import { smallest } from '../../extremes.ts'
-import { showsAlertmanager, useFlags } from '../../flags.ts'
-import { useApi } from '../../load.ts'
-import { equalMatchers, matcherText } from '../../matchers.ts'
+import { alertsOf, finderOf, type SentGroup } from '../../alerts/alerts-of-alertmanager.ts'
+import { nowMs } from '../../server/clock.ts'
+import { condensed } from '../../alerts/condensed-decisions.ts'
+import { smallest } from '../../graphs/extremes.ts'
+import { showsAlertmanager, useFlags } from '../../server/flags.ts'
+import { useApi } from '../../server/load.ts'
+import { equalMatchers, matcherText } from '../../alerts/matchers.ts'
 import { DecisionList, quietText, type Known, type NamedSilence } from '../../parts/decisions.tsx'
 import { Button, Problem, State } from '../../parts/elements.tsx'
 import { durationText, type LabelSet } from '../../text.ts'
-import { useAlertmanagers } from '../../where-alertmanagers-are.ts'
+import { useAlertmanagers } from '../../server/where-alertmanagers-are.ts'
 
 export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isFiring: boolean }) {
   const filter = equalMatchers(labels).map(matcherText)

@@ -1,9 +1,9 @@
 // The times when an alert was firing in the last thirty days.
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
-import { alertsSelector } from '../../alerts-of-alertmanager.ts'
-import { nowMs } from '../../clock.ts'
-import { useApi } from '../../load.ts'
+import { alertsSelector } from '../../alerts/alerts-of-alertmanager.ts'
+import { nowMs } from '../../server/clock.ts'
+import { useApi } from '../../server/load.ts'
 import { Problem } from '../../parts/elements.tsx'
 import { clockText, durationText, type LabelSet } from '../../text.ts'
 

@@ -1,7 +1,7 @@
 // Combines the alerts of /alerts with an Alertmanager's decisions about them, sorts them, and groups them to lines.
 import type { AlertData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
-import { fateOf, finderOf, type Fate, type SentAlert } from '../../alerts-of-alertmanager.ts'
-import { rankOf } from '../../severity.ts'
+import { fateOf, finderOf, type Fate, type SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
+import { rankOf } from '../../alerts/severity.ts'
 import { commonLabels, valueCounts, type LabelSet } from '../../text.ts'
 
 /** `fate` is `silenced`, `inhibited` or `muted` if notifications are suppressed. */

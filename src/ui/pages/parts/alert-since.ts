@@ -1,8 +1,8 @@
 // Finds the start of an alert, or its last occurrence, in the series ALERTS, because the times in rules restart with the server.
 import { useMemo } from 'preact/hooks'
-import { alertsSelector, beginsQuery, finderOf } from '../../alerts-of-alertmanager.ts'
-import { nowMs } from '../../clock.ts'
-import { useApi } from '../../load.ts'
+import { alertsSelector, beginsQuery, finderOf } from '../../alerts/alerts-of-alertmanager.ts'
+import { nowMs } from '../../server/clock.ts'
+import { useApi } from '../../server/load.ts'
 import type { LabelSet } from '../../text.ts'
 
 type Vector = Readonly<{ result: readonly Readonly<{ metric: LabelSet; value: readonly [number, string] }>[] }>

@@ -1,6 +1,6 @@
 // Forms for deleting samples, and for freeing the space that deleted samples take. Only for servers with --web.enable-admin-api.
 import { useState } from 'preact/hooks'
-import { callApi, formOf, sendChange } from '../../api.ts'
+import { callApi, formOf, sendChange } from '../../server/api.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import { Sure } from '../../parts/sure.tsx'
 import { countText } from '../../text.ts'

@@ -1,6 +1,6 @@
 // Reads the form for deleting samples.
-import type { Parameters } from '../../api.ts'
-import { nowMs } from '../../clock.ts'
+import type { Parameters } from '../../server/api.ts'
+import { nowMs } from '../../server/clock.ts'
 import { readTime, timeText } from '../../text.ts'
 
 /** The parameters of a deletion and what it deletes in words, or what is wrong. */

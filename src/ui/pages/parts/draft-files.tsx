@@ -1,7 +1,7 @@
 // A drafted rule as files to copy. The server writes the unit test, from the samples of a time at which the rule fired.
 import { useState } from 'preact/hooks'
-import { copyText } from '../../copy.ts'
-import { useApi } from '../../load.ts'
+import { copyText } from '../../browser/copy.ts'
+import { useApi } from '../../server/load.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import { seriesText } from '../../text.ts'
 import type { Firing } from './draft-results.tsx'

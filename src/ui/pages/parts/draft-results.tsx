@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import type { AlertPeriod, Backtest, BacktestNotification, RuleBacktest } from '../../../../protocols/http/backtest.ts'
 import { Button, Facts, Labels, Long, State } from '../../parts/elements.tsx'
 import { clockText, countText, durationText, type LabelSet } from '../../text.ts'
-import { valueText } from '../../values.ts'
+import { valueText } from '../../graphs/values.ts'
 
 export type Firing = AlertPeriod & Readonly<{ firedAtMs: number; labels: LabelSet }>
 

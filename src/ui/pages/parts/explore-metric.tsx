@@ -1,12 +1,12 @@
 // One metric of /explore: its graph, and all labels with their values. A click groups by a label, or selects a value.
 import { useMemo } from 'preact/hooks'
-import { go, useAddress, useParameter } from '../../address.ts'
-import { useApi } from '../../load.ts'
-import { matchersText, readMatchers, type Matcher } from '../../matchers.ts'
-import { expressionOf, selectorOf, type Metric } from '../../metrics.ts'
+import { go, useAddress, useParameter } from '../../navigation/address.ts'
+import { useApi } from '../../server/load.ts'
+import { matchersText, readMatchers, type Matcher } from '../../alerts/matchers.ts'
+import { expressionOf, selectorOf, type Metric } from '../../queries/metrics.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import { queryLink, type LabelSet } from '../../text.ts'
-import { stepOf } from '../../resolution.ts'
+import { stepOf } from '../../graphs/resolution.ts'
 import { useQueries } from './query-answers.ts'
 import { Results } from './query-results.tsx'
 

@@ -1,8 +1,8 @@
 // The machines of the overview, from one query over the metrics of node_exporter. A query, unlike the list of targets, also finds
 // machines whose samples arrive by remote write, and the server restricts it to the caller's tenants.
 import type { WireSample } from '../../../../protocols/http/prometheus-responses.ts'
-import { largest } from '../../extremes.ts'
-import { levelOf } from '../../severity.ts'
+import { largest } from '../../graphs/extremes.ts'
+import { levelOf } from '../../alerts/severity.ts'
 import { commonLabels, type LabelSet } from '../../text.ts'
 import type { Row } from './alert-rows.ts'
 

@@ -1,9 +1,9 @@
 // The table of machines on the overview. A server without node exporters shows nothing.
 import { useMemo, useState } from 'preact/hooks'
-import { useChoices, useParameter } from '../../address.ts'
-import { formOf, unreachable } from '../../api.ts'
+import { useChoices, useParameter } from '../../navigation/address.ts'
+import { formOf, unreachable } from '../../server/api.ts'
 import { printFilter } from '../../dashboard/variables/filters.ts'
-import { useApi } from '../../load.ts'
+import { useApi } from '../../server/load.ts'
 import { Button, Chips, Choice, Filter, Labels, matches, Problem, State, stateChips } from '../../parts/elements.tsx'
 import { alertLink, countText } from '../../text.ts'
 import type { Row } from './alert-rows.ts'

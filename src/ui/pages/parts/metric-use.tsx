@@ -1,9 +1,9 @@
 // Shows who uses a metric, and the relabelling rule that would drop it.
 import { useState } from 'preact/hooks'
 import type { MetricUse, MetricUseData } from '../../../../protocols/http/cardinality-responses.ts'
-import { copyText } from '../../copy.ts'
+import { copyText } from '../../browser/copy.ts'
 import { Button, Long, State } from '../../parts/elements.tsx'
-import { dropRule } from '../../relabel-rule.ts'
+import { dropRule } from '../../queries/relabel-rule.ts'
 import { agoText, clockText } from '../../text.ts'
 
 export const isUnused = ({ rules, dashboards, queriedMs, isGenerated }: MetricUse): boolean =>

@@ -1,7 +1,7 @@
 // The first thing that a server still lacks: something to monitor, a rule, an Alertmanager, or a receiver.
 import type { ComponentChildren } from 'preact'
-import { hasAlertmanager, showsAlertmanager, useFlags } from '../../flags.ts'
-import { useApi } from '../../load.ts'
+import { hasAlertmanager, showsAlertmanager, useFlags } from '../../server/flags.ts'
+import { useApi } from '../../server/load.ts'
 
 const ownJobs = ['prometheus', 'promhive', 'alertmanager']
 

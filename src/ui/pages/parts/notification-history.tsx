@@ -1,9 +1,9 @@
 // The newest notifications of an Alertmanager, including failed and suppressed ones, each with its reason.
 import type { ComponentChildren } from 'preact'
-import { useChoices, useParameter } from '../../address.ts'
+import { useChoices, useParameter } from '../../navigation/address.ts'
 import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
-import { useApi } from '../../load.ts'
-import { alertmanagerPath } from '../../where-alertmanagers-are.ts'
+import { useApi } from '../../server/load.ts'
+import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { DecisionList, wordOf, type Known } from '../../parts/decisions.tsx'
 import { Chips, Filter, Problem } from '../../parts/elements.tsx'
 

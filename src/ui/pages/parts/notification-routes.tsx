@@ -1,9 +1,9 @@
 // Shows the receivers of an alert with given labels, and the matching routes.
 import type { ComponentChildren } from 'preact'
-import { useParameter } from '../../address.ts'
-import { useApi } from '../../load.ts'
-import { alertmanagerPath } from '../../where-alertmanagers-are.ts'
-import { readMatchers } from '../../matchers.ts'
+import { useParameter } from '../../navigation/address.ts'
+import { useApi } from '../../server/load.ts'
+import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
+import { readMatchers } from '../../alerts/matchers.ts'
 import { Problem } from '../../parts/elements.tsx'
 import { durationText } from '../../text.ts'
 

@@ -1,7 +1,7 @@
 // The button that makes a panel of a query. Its dialog is loaded when it is opened.
 import { useState } from 'preact/hooks'
-import { editsDashboards, useFlags } from '../../flags.ts'
-import { useLater } from '../../later.ts'
+import { editsDashboards, useFlags } from '../../server/flags.ts'
+import { useLater } from '../../navigation/later.ts'
 import { Button } from '../../parts/elements.tsx'
 
 export function AddToDashboard({ exprs }: Readonly<{ exprs: readonly string[] }>) {

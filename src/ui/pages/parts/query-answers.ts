@@ -1,8 +1,8 @@
 // Runs the expressions of a panel, and repeats them if the server is unavailable; the previous results are kept until then.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { againMs, callApi, isPassing } from '../../api.ts'
-import { nowMs, useClockOffset } from '../../clock.ts'
-import { columnOf } from '../../columns.ts'
+import { againMs, callApi, isPassing } from '../../server/api.ts'
+import { nowMs, useClockOffset } from '../../server/clock.ts'
+import { columnOf } from '../../graphs/columns.ts'
 import type { QueryData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 
 export type Asked = Readonly<{

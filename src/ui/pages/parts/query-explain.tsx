@@ -1,8 +1,8 @@
 // The parts of an expression, with the number of series in each result: the first part without series explains an empty result.
 import { useEffect, useState } from 'preact/hooks'
 import type { QueryPart, QueryParts } from '../../../../protocols/http/query-parts.ts'
-import { callApi } from '../../api.ts'
-import { useApi } from '../../load.ts'
+import { callApi } from '../../server/api.ts'
+import { useApi } from '../../server/load.ts'
 import { Problem, State } from '../../parts/elements.tsx'
 import { countText, durationText, queryLink, valueCounts } from '../../text.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'

@@ -1,7 +1,7 @@
 // Links in notifications lead to an alert's expression. This adds a link to the alert's page, which is more useful.
 import { Fragment } from 'preact'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
-import { useApi } from '../../load.ts'
+import { useApi } from '../../server/load.ts'
 import { alertLink, commonLabels, seriesText } from '../../text.ts'
 
 const shownMax = 3

@@ -1,13 +1,13 @@
 // Displays results as a graph, a heat map, a table or a large number, or explains why there are none.
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { callApi } from '../../api.ts'
-import { useLater } from '../../later.ts'
+import { callApi } from '../../server/api.ts'
+import { useLater } from '../../navigation/later.ts'
 import { Problem } from '../../parts/elements.tsx'
 import { Exemplars } from '../../parts/exemplars.tsx'
 import type { Line } from '../../parts/graph.tsx'
-import { isOn } from '../../settings.ts'
+import { isOn } from '../../browser/settings.ts'
 import { countText, timeText } from '../../text.ts'
-import { useUnit } from '../../use-unit.ts'
+import { useUnit } from '../../graphs/use-unit.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import type { Answered } from './query-answers.ts'
 import { ResultTable } from './query-table.tsx'
@@ -96,7 +96,7 @@ function Empty({ expr, timeMs }: { expr: string; timeMs: number }) {
   useEffect(() => {
     const own = new AbortController()
     setReason('')
-    import('../../why-empty.ts')
+    import('../../queries/why-empty.ts')
       .then(({ whyEmpty }) => whyEmpty(expr, timeMs, own.signal))
       .then(
         (text) => own.signal.aborted || setReason(text),

@@ -1,6 +1,6 @@
 // Displays results as a table that can be filtered, sorted and downloaded.
 import { useMemo, useState } from 'preact/hooks'
-import { csvText, download } from '../../download.ts'
+import { csvText, download } from '../../browser/download.ts'
 import { Button, CommonLabels, Filter, matches } from '../../parts/elements.tsx'
 import { fewRows, LongTable } from '../../parts/long-table.tsx'
 import { commonLabels, seriesText, tellingLabels, type LabelSet } from '../../text.ts'

@@ -1,11 +1,11 @@
 // A dialog with the form for a silence, filled in for the alert on the page below.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { sendChange } from '../../api.ts'
-import { useLater } from '../../later.ts'
-import { equalMatchers, matchersText } from '../../matchers.ts'
+import { sendChange } from '../../server/api.ts'
+import { useLater } from '../../navigation/later.ts'
+import { equalMatchers, matchersText } from '../../alerts/matchers.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import type { LabelSet } from '../../text.ts'
-import { alertmanagerPath } from '../../where-alertmanagers-are.ts'
+import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 
 export function SilenceDialog({ labels, close }: { labels: LabelSet; close: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null)

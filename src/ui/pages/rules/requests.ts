@@ -1,9 +1,9 @@
 // Requests for saved rule groups. All of them throw ApiFailure.
 import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
 import type { SavedGroupData, SavedRuleData } from '../../../../protocols/http/saved-rules.ts'
-import { exchange, formOf } from '../../api.ts'
-import { may, tenantHeader, tenantsWith } from '../../caller.ts'
-import type { Flags } from '../../flags.ts'
+import { exchange, formOf } from '../../server/api.ts'
+import { may, tenantHeader, tenantsWith } from '../../server/caller.ts'
+import type { Flags } from '../../server/flags.ts'
 
 export type GroupAddress = Pick<SavedGroupData, 'tenant' | 'namespace' | 'name'>
 type Namespace = Omit<GroupAddress, 'name'>

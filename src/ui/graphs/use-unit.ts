@@ -1,7 +1,7 @@
 // Finds the unit for a graph. The server parses its expressions.
 import { useEffect, useState } from 'preact/hooks'
-import type { QueryParts } from '../../protocols/http/query-parts.ts'
-import { callApi } from './api.ts'
+import type { QueryParts } from '../../../protocols/http/query-parts.ts'
+import { callApi } from '../server/api.ts'
 import { loadUnits } from './values.ts'
 
 /** Units by expression, because many alerts have the same expression. */

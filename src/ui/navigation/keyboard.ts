@@ -1,7 +1,7 @@
 // Keyboard shortcuts for all pages. They do nothing while the user is typing, and those without a modifier key can be switched off.
 import { useEffect, useRef } from 'preact/hooks'
 import { go, serves } from './address.ts'
-import { isOn } from './settings.ts'
+import { isOn } from '../browser/settings.ts'
 
 const pages: Readonly<Record<string, string>> =
   serves === 'alertmanager'

@@ -1,5 +1,5 @@
 // Summarizes the decisions of an Alertmanager about an alert in a few lines.
-import type { DecisionResponse } from '../../protocols/http/decision-responses.ts'
+import type { DecisionResponse } from '../../../protocols/http/decision-responses.ts'
 
 /**
  * Decisions that are not shown: that an alert has joined a group, that another peer notifies first,

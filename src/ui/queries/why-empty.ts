@@ -1,7 +1,7 @@
 // Explains why an expression has no result: finds the first selector without series, and the matcher that excludes everything.
-import { callApi } from './api.ts'
-import type { QueryPart, QueryParts } from '../../protocols/http/query-parts.ts'
-import { clockText, quoted, shortNumber } from './text.ts'
+import { callApi } from '../server/api.ts'
+import type { QueryPart, QueryParts } from '../../../protocols/http/query-parts.ts'
+import { clockText, quoted, shortNumber } from '../text.ts'
 
 type Matcher = Readonly<{ name: string; type: string; value: string }>
 type Vector = Readonly<{ result: readonly Readonly<{ value: readonly [number, string] }>[] }>

@@ -1,6 +1,6 @@
 // Flags of the server, which show which parts it has. They are requested once.
 import { useEffect, useState } from 'preact/hooks'
-import { serves } from './address.ts'
+import { serves } from '../navigation/address.ts'
 import { againMs, callApi, isPassing } from './api.ts'
 import { caller, may } from './caller.ts'
 

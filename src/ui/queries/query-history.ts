@@ -1,5 +1,5 @@
 // The queries that were run in this browser, newest first.
-import { remember, remembered } from './remembered.ts'
+import { remember, remembered } from '../browser/remembered.ts'
 
 const queriesMax = 100
 const textMax = 5_000

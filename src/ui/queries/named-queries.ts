@@ -1,6 +1,6 @@
 // Queries that the user has named. They are stored in the browser, and can be exported as a file.
 import { pastQueries, noteQuery } from './query-history.ts'
-import { remember, remembered } from './remembered.ts'
+import { remember, remembered } from '../browser/remembered.ts'
 
 export type NamedQuery = Readonly<{ name: string; exprs: readonly string[] }>
 

@@ -8,7 +8,7 @@ import { Parser, type Input, type PartialParse, type TreeFragment } from '@lezer
 import { styleTags, tags } from '@lezer/highlight'
 import type { PromQLExtension } from '@prometheus-io/codemirror-promql'
 import { Atan2, parser } from '@prometheus-io/lezer-promql'
-import { isOn } from './settings.ts'
+import { isOn } from '../browser/settings.ts'
 
 /** Finds strings, comments, numbers and names. */
 const tokens =

@@ -1,5 +1,5 @@
 // Ranks alerts by the usual names for severities.
-import type { LabelSet } from './text.ts'
+import type { LabelSet } from '../text.ts'
 
 /** Names from the worst to the least severity. Unknown names rank between warnings and lower severities. */
 const severities = [/^(critical|page|disaster|emergency|fatal)$/i, /^(error|high|major)$/i, /^(warning|warn|medium|minor)$/i]

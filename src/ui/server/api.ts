@@ -1,5 +1,5 @@
 // Requests to the server of this page. Addresses are relative, so they work behind any prefix or proxy.
-import { ownPageHeader } from '../../protocols/http/own-page.ts'
+import { ownPageHeader } from '../../../protocols/http/own-page.ts'
 import { caller } from './caller.ts'
 import { syncClock } from './clock.ts'
 

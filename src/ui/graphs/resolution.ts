@@ -1,5 +1,5 @@
 // The time between two points of a graph, as addresses of Prometheus' query page have it.
-import { readDuration } from './text.ts'
+import { readDuration } from '../text.ts'
 
 /** How many points a graph has if their number is chosen, not the time between them. */
 export const densities = { low: 100, medium: 250, high: 750 } as const

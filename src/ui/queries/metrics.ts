@@ -1,5 +1,5 @@
 // Lists metrics by the names that programs gave them, each with a useful expression.
-import { matcherText, type Matcher } from './matchers.ts'
+import { matcherText, type Matcher } from '../alerts/matchers.ts'
 
 export type MetricType = 'counter' | 'gauge' | 'histogram' | 'summary' | 'unknown'
 export type Metric = Readonly<{

@@ -1,8 +1,8 @@
 // Alerts in an Alertmanager, and its decisions about them.
-import type { DecisionResponse, HistoryResponse } from '../../protocols/http/decision-responses.ts'
-import type { Parameters } from './api.ts'
+import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
+import type { Parameters } from '../server/api.ts'
 import { equalMatchers, matcherText } from './matchers.ts'
-import type { LabelSet } from './text.ts'
+import type { LabelSet } from '../text.ts'
 
 export type SentAlert = Readonly<{
   labels: LabelSet

@@ -1,11 +1,11 @@
 // Formats values with the units of their expressions.
-import type { withUnit } from './dashboard/units.ts'
-import { shortNumber, tickTexts, timeText } from './text.ts'
+import type { withUnit } from '../dashboard/units.ts'
+import { shortNumber, tickTexts, timeText } from '../text.ts'
 
 /** Loaded after the first graph, because units are not known earlier either. */
 let print: typeof withUnit | null = null
 export async function loadUnits(): Promise<void> {
-  print ??= (await import('./dashboard/units.ts')).withUnit
+  print ??= (await import('../dashboard/units.ts')).withUnit
 }
 
 const isTimestamp = (seconds: number): boolean => seconds > 0 && seconds < 1e11

@@ -1,7 +1,7 @@
 // Prepares native histograms for drawing.
-import type { WireHistogram, WireSeries } from '../../protocols/http/prometheus-responses.ts'
+import type { WireHistogram, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { largest } from './extremes.ts'
-import { shortNumber } from './text.ts'
+import { shortNumber } from '../text.ts'
 
 /** The buckets at one time. `share` is relative to the largest bucket of all times. */
 export type Field = Readonly<{ low: number; high: number; count: number }>

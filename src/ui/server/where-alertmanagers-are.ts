@@ -1,9 +1,9 @@
 // The addresses at which a browser reaches the Alertmanagers of a Prometheus.
-import { serves } from './address.ts'
+import { serves } from '../navigation/address.ts'
 import { useFlags, type Flags } from './flags.ts'
 import { useApi } from './load.ts'
-import { equalMatchers, matchersText } from './matchers.ts'
-import type { LabelSet } from './text.ts'
+import { equalMatchers, matchersText } from '../alerts/matchers.ts'
+import type { LabelSet } from '../text.ts'
 
 /** The path of a request to the Alertmanager that these pages show: this server itself, or the Alertmanager inside it. */
 export const alertmanagerPath = (path: string): string => (serves === 'alertmanager' ? path : `alertmanager/${path}`)
