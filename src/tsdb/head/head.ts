@@ -1,37 +1,28 @@
 // The head of a storage worker: the newest samples of all its series, in columns, with one open chunk for each series.
 // The shards of a worker share one head, because a head for each shard would repeat every label and posting list.
 //
-//   series i   labels → pair ids   open chunk: arena address, size class, first time, XOR state (its newest time and value stay when the chunk closes)
+//   series i   labels: head-index.ts
+//              open chunk: arena address, size class, first time, XOR state (its newest time and value stay when the chunk closes)
 //              full chunks: a list in the chunk store, newest first
 //
 // A float sample costs a few reads of columns, and its bits in the open chunk. Native histograms are in open-histograms.ts.
 // The head knows neither logs nor threads: shards apply batches in the order of the log, and the result depends only on the batches.
-import { viewOf } from '../../base/byte-ranges.ts'
 import { assert } from '../../base/assert.ts'
-import type { ByteWriter } from '../../base/bytes.ts'
 import { firstCapacity, lengthen } from '../../base/grow-column.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Histogram } from '../../model/histogram.ts'
-import { hashRange, labelEnd } from '../../model/label-bytes.ts'
-import type { JsonBytes } from '../../model/json-bytes.ts'
-import { trimmed, type Labels } from '../../model/labels.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { highAt, isStale, isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
 import { chunkEncoding } from '../chunks/decode.ts'
 import { chunkTimeMax } from '../chunks/xor-append.ts'
 import { chunkWindowMs, type ChunkStore } from './chunk-store.ts'
-import { nextCapacity } from './columns.ts'
 import { HaReplicas } from './ha-replicas.ts'
-import { KnownLabels } from './known-labels.ts'
-import { LabelLists } from './label-lists.ts'
-import { LabelPairs } from './label-pairs.ts'
+import { HeadIndex } from './head-index.ts'
 import { OpenFloats, type RefSamples } from './open-floats.ts'
 import type { HistogramSlot } from './histogram-slot.ts'
 import { OpenHistograms } from './open-histograms.ts'
 import { OutOfOrder } from './out-of-order.ts'
-import { Postings } from './postings.ts'
 import { ReadViews } from './read-view.ts'
-import { SeriesTable } from './series-table.ts'
 import { StartRuns } from './start-runs.ts'
 
 /** What happened to a sample. */
@@ -49,9 +40,7 @@ export type HeadOptions = Readonly<{
 /** Memory of a head in bytes. */
 export type HeadMemory = Readonly<Record<'series' | 'labels' | 'postings' | 'open_chunks' | 'full_chunks', number>>
 
-export class Head {
-  readonly pairs = new LabelPairs()
-  readonly postings = new Postings()
+export class Head extends HeadIndex {
   readonly chunks: ChunkStore
   /** Late samples: those older than the newest sample of their series. */
   readonly outOfOrder: OutOfOrder
@@ -60,25 +49,12 @@ export class Head {
   readonly options: HeadOptions
   /** The views of paused queries. */
   readonly views = new ReadViews(() => this.xor.times.slice(0, this.count))
-  /** Length of the columns that is in use, including entries of removed series. */
-  count = 0
-  /** Number of series. */
-  live = 0
   /** Time range of all samples, in ms; Infinity and −Infinity if there are none. */
   minTime = Infinity
   maxTime = -Infinity
-  seriesCreated = 0
-  /** Called when a series was added or removed, so that lists of labels may have changed. */
-  onLabels: () => void = () => {}
-  seriesRemoved = 0
   chunksCreated = 0
   chunksRemoved = 0
 
-  alive = new Uint8Array(firstCapacity)
-  /** When each series was created, in µs. Gives series of all shards an order. */
-  created = new Float64Array(firstCapacity)
-  shards = new Uint16Array(firstCapacity)
-  hashes = new Uint32Array(firstCapacity)
   firstTimes = new Float64Array(firstCapacity)
   readonly #open = new OpenFloats(firstCapacity)
   /**
@@ -91,21 +67,13 @@ export class Head {
   newestChunk = new Uint32Array(firstCapacity)
   /** 1 if the open float chunk of a series may have staleness markers. */
   marked = new Uint8Array(firstCapacity)
-  readonly labelLists = new LabelLists()
-  readonly knownLabels = new KnownLabels(this)
-  readonly #freeSeries: number[] = []
-  readonly #table = new SeriesTable()
-  #isIndexed = false
   /** Memory of open float chunks. */
   readonly arena = this.#open.arena
   readonly histograms: OpenHistograms
   readonly #windowMs: number
-  readonly #pairScratch: number[] = []
-  /** The bytes that `series` was last called with, which most callers use again, and a view of them. */
-  #labelBytes: Uint8Array = new Uint8Array(0)
-  #labelView = viewOf(this.#labelBytes)
 
   constructor(chunks: ChunkStore, options: HeadOptions) {
+    super()
     this.chunks = chunks
     this.outOfOrder = new OutOfOrder(chunks)
     this.options = options
@@ -115,95 +83,6 @@ export class Head {
       windowMs: this.#windowMs,
       onClosed: (series, chunk) => this.#keepChunk(series, chunk.encoding, chunk.data(), chunk.minTime, chunk.maxTime, 0),
     })
-  }
-
-  // ---- series
-
-  /** The series with these canonical label bytes. Creates it on this shard if it is new. */
-  series(bytes: Uint8Array, from: number, to: number, shard: number, createdUs = 0): number {
-    if (bytes !== this.#labelBytes) this.#labelView = viewOf((this.#labelBytes = bytes))
-    const view = this.#labelView
-    const hash = hashRange(view, from, to, 0) >>> 0
-    // Still has the pairs of the series before. New series come one target after the other, so that most of their pairs are the same
-    const pairs = this.#pairScratch
-    let n = 0
-    for (let i = from; i < to; n++) {
-      const end = labelEnd(bytes, i)
-      if (n === pairs.length) pairs.push(this.pairs.intern(bytes, i, end))
-      else if (!this.pairs.isPair(pairs[n]!, view, i, end)) pairs[n] = this.pairs.intern(bytes, i, end)
-      i = end
-    }
-    if (pairs.length !== n) pairs.length = n
-    const known = this.#table.find(hash, pairs, this, shard)
-    if (known >= 0) return known
-    return this.#create(hash, pairs, shard, createdUs)
-  }
-
-  /**
-   * Like `series`, but creates nothing; −1 if the series is new.
-   * @param pairs receives the ids of its label pairs, −1 for new ones. It must have those of the previous call, which are tried first.
-   */
-  find(bytes: Uint8Array, from: number, to: number, pairs: number[]): number {
-    if (bytes !== this.#labelBytes) this.#labelView = viewOf((this.#labelBytes = bytes))
-    const view = this.#labelView
-    let n = 0
-    for (let i = from; i < to; n++) {
-      const end = labelEnd(bytes, i)
-      if (n === pairs.length || pairs[n]! < 0 || !this.pairs.isPair(pairs[n]!, view, i, end)) pairs[n] = this.pairs.findBytes(bytes, i, end)
-      i = end
-    }
-    if (pairs.length !== n) pairs.length = n
-    return pairs.includes(-1) ? -1 : this.#table.find(hashRange(view, from, to, 0) >>> 0, pairs, this)
-  }
-
-  labels(series: number): Labels {
-    const page = this.labelLists.page(series)
-    const start = this.labelLists.start(series)
-    const n = page[start]!
-    const out = new Array<string>(n * 2)
-    for (let k = 0; k < n; k++) {
-      const pair = page[start + 1 + k]!
-      out[k * 2] = this.pairs.name(pair)
-      out[k * 2 + 1] = this.pairs.value(pair)
-    }
-    return out
-  }
-
-  /** The labels whose names are marked in the mask. */
-  someLabels(series: number, wanted: Uint8Array): Labels {
-    const page = this.labelLists.page(series)
-    const start = this.labelLists.start(series)
-    const end = start + page[start]!
-    const out: string[] = []
-    for (let at = start + 1; at <= end; at++) {
-      const pair = page[at]!
-      if (wanted[this.pairs.nameId(pair)] === 1) out.push(this.pairs.name(pair), this.pairs.value(pair))
-    }
-    return trimmed(out)
-  }
-
-  /** Pair ids of a series, sorted by name, as a view. */
-  pairsOf(series: number): Uint32Array {
-    const page = this.labelLists.page(series)
-    const start = this.labelLists.start(series)
-    return page.subarray(start + 1, start + 1 + page[start]!)
-  }
-
-  writeLabels(series: number, into: ByteWriter): void {
-    for (const pair of this.pairsOf(series)) this.pairs.write(pair, into)
-  }
-
-  /** Appends the labels as `{"name":"value",…}`. */
-  writeLabelsJson(series: number, into: JsonBytes): void {
-    const page = this.labelLists.page(series)
-    const start = this.labelLists.start(series)
-    const end = start + 1 + page[start]!
-    into.byte(123)
-    for (let k = start + 1; k < end; k++) {
-      if (k > start + 1) into.byte(44)
-      this.pairs.writeJson(page[k]!, into)
-    }
-    into.byte(125)
   }
 
   // ---- samples
@@ -383,16 +262,12 @@ export class Head {
   #removeAll(removed: ReadonlySet<number>): void {
     if (removed.size === 0) return
     this.views.removed(removed)
-    const keep = new Uint8Array(this.count).fill(1)
-    const pairsTouched = new Set<number>()
     for (const series of removed) {
-      keep[series] = 0
-      for (const pair of this.pairsOf(series)) pairsTouched.add(pair)
+      this.starts.clear(series)
+      this.replicas.clear(series)
+      this.xor.times[series] = -Infinity
     }
-    for (const pair of pairsTouched) this.postings.filter(pair, keep)
-    this.pairs.release([...pairsTouched].filter((pair) => this.postings.count(pair) === 0))
-    for (const series of removed) this.#remove(series)
-    this.#rebuildTable()
+    this.removeFromIndex(removed)
   }
 
   /** Time of the first sample in the open chunk; Infinity if there is none. */
@@ -458,57 +333,19 @@ export class Head {
     }
   }
 
-  #remove(series: number): void {
-    this.labelLists.release(series)
-    this.starts.clear(series)
-    this.replicas.clear(series)
-    this.alive[series] = 0
-    this.xor.times[series] = -Infinity
-    this.#freeSeries.push(series)
-    this.live--
-    this.onLabels()
-    this.seriesRemoved++
-  }
-
-  #create(hash: number, pairs: readonly number[], shard: number, createdUs: number): number {
-    let series = this.#freeSeries.pop()
-    if (series === undefined) {
-      series = this.count++
-      if (series >= this.alive.length) this.#grow(series + 1)
-    }
-    this.labelLists.set(series, pairs)
-    for (const pair of pairs) this.postings.add(pair, series)
-    this.alive[series] = 1
-    this.shards[series] = shard
-    this.created[series] = createdUs
-    this.hashes[series] = hash
+  protected resetSamples(series: number): void {
     this.xor.clear(series)
     this.xor.times[series] = -Infinity
     this.holders[series] = 0
     this.newestChunk[series] = 0
-    this.live++
-    this.onLabels()
-    this.seriesCreated++
-    if (this.#table.hasRoomFor(this.live)) this.#table.add(series, hash)
-    else this.#rebuildTable()
-    return series
   }
 
-  #rebuildTable(): void {
-    this.#table.rebuild(this.live, this.count, this.alive, this.hashes)
-  }
-
-  #grow(need: number, n = nextCapacity(this.alive.length, need)): void {
-    this.alive = lengthen(this.alive, n)
-    this.created = lengthen(this.created, n)
-    this.shards = lengthen(this.shards, n)
-    this.hashes = lengthen(this.hashes, n)
+  protected growSamples(n: number): void {
     this.firstTimes = lengthen(this.firstTimes, n)
     this.#open.grow(n)
     this.holders = lengthen(this.holders, n)
     this.newestChunk = lengthen(this.newestChunk, n)
     this.marked = lengthen(this.marked, n)
-    this.labelLists.grow(n)
   }
 
   /** Whether a series is stale and has neither refs nor late samples, so that it may be removed. */
@@ -520,7 +357,7 @@ export class Head {
   get memory(): HeadMemory {
     const perSeries = 1 + 8 + 2 + 4 + 8 + 32 + 4 + 4 + 1 + 4 + 1 + 4
     return {
-      series: this.alive.length * perSeries + this.#table.byteLength + this.starts.byteLength + this.replicas.byteLength,
+      series: this.alive.length * perSeries + this.table.byteLength + this.starts.byteLength + this.replicas.byteLength,
       labels: this.labelLists.byteLength + this.pairs.byteLength,
       postings: this.postings.byteLength,
       open_chunks: this.arena.byteLength + this.histograms.byteLength,
@@ -551,49 +388,6 @@ export class Head {
   trim(): void {
     this.chunks.trim()
     this.#open.trim()
-  }
-
-  /** Makes room for this number of series at once. */
-  reserve(series: number): void {
-    if (this.count + series > this.alive.length) this.#grow(this.count + series, this.count + series)
-  }
-
-  /**
-   * Adds the series of a snapshot, and returns the number of the first; the others follow it. The caller sets their columns.
-   * They cannot be found before `index` is called or, if the head has been in use, `indexFrom`.
-   * @param labels for each series, the number of its pairs and their indexes in `pairs`, which has ids of this head. @param uses number of
-   *   series with each of the pairs.
-   */
-  restoreSeries(shard: number, hashes: Uint32Array, labels: Uint32Array, pairs: Uint32Array, uses: Uint32Array): number {
-    const n = hashes.length
-    const first = this.count
-    this.reserve(n)
-    if (!this.#isIndexed) this.postings.expect(pairs, uses)
-    this.labelLists.setAll(first, n, labels, pairs)
-    this.count += n
-    this.live += n
-    this.seriesCreated += n
-    this.alive.fill(1, first, this.count)
-    this.shards.fill(shard, first, this.count)
-    this.hashes.set(hashes, first)
-    this.views.advance()
-    return first
-  }
-
-  /** Builds the table and the posting lists, when all series of the head come from snapshots. */
-  index(): void {
-    this.postings.build(this.count, this.pairs.count, this.labelLists)
-    this.#rebuildTable()
-    this.#isIndexed = true
-  }
-
-  /** Adds the series from `first` on, which come from a snapshot, to the table and the posting lists of a head that has been in use. */
-  indexFrom(first: number): void {
-    for (let series = first; series < this.count; series++) for (const pair of this.pairsOf(series)) this.postings.add(pair, series)
-    if (this.#table.hasRoomFor(this.live))
-      for (let series = first; series < this.count; series++) this.#table.add(series, this.hashes[series]!)
-    else this.#rebuildTable()
-    this.onLabels()
   }
 }
 
