@@ -9,34 +9,21 @@
 import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
-import { isUtf8Name, labelsKey, metricNameLabel, quote } from '../../model/labels.ts'
+import { isUtf8Name, metricNameLabel, quote } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
-import type {
-  Aggregate,
-  AtModifier,
-  Binary,
-  Call,
-  DurationExpr,
-  Expr,
-  MatrixSelector,
-  PromqlFeatures,
-  Span,
-  Subquery,
-  ValueType,
-  VectorSelector,
-} from '../ast.ts'
+import type { Aggregate, Binary, Call, Expr, MatrixSelector, PromqlFeatures, Span, Subquery, VectorSelector } from '../ast.ts'
 import { executionError } from '../budget.ts'
-import { durationValue, type DurationContext } from '../duration-value.ts'
 import { documentedType, valueType } from '../check.ts'
 import type { RangeCall } from '../functions/range.ts'
 import { traitsOf } from '../functions/signatures.ts'
 import type { Grid, Leaf, LookbackMode } from '../leaf/leaf.ts'
 import { stableFeatures } from '../parse/parse.ts'
-import { leafKey, nonFinite } from './keys.ts'
-import { leafAggregateOf } from './leaf-aggregate.ts'
-import { childrenOf, type Node, type NodeBody, type Plan, type PlannedLeaf } from './node.ts'
-import { sharedReference, type TimesOfQuery } from '../info-reference.ts'
+import { nonFinite } from './keys.ts'
+import type { Node, Plan } from './node.ts'
+import { sharedReference } from '../info-reference.ts'
 import { hasOneName, perSeries, type PerSeries } from './per-series.ts'
+import { PlanGraph } from './graph.ts'
+import { QueryTimes, type SelectorTimes } from './query-times.ts'
 import { InvarianceFinder, withoutParens } from './time.ts'
 
 export type PlanOptions = Readonly<{
@@ -66,9 +53,8 @@ export function plan(expr: Expr, options: PlanOptions): Plan {
       `invalid expression type ${quote(documentedType(type))} for range query, must be Scalar or instant Vector`,
     )
   const grid = gridOf(startMs, isInstant ? startMs : endMs, isInstant ? 1 : stepMs)
-  const builder = new PlanBuilder(options)
-  const root = builder.build(expr, grid)
-  return builder.finish(root, grid, isInstant, type)
+  const graph = new PlanGraph({ ...stableFeatures, ...options.features }, options.scope)
+  return graph.finish(new PlanBuilder(options, graph).build(expr, grid), grid, isInstant, type)
 }
 
 function gridOf(startMs: number, endMs: number, stepMs: number): Grid {
@@ -96,58 +82,19 @@ const histogramsPass: ReadonlySet<string> = new Set([
 class PlanBuilder {
   readonly #options: PlanOptions
   readonly #features: PromqlFeatures
-  readonly #timesOfQuery: TimesOfQuery = {
-    durationMs: (duration) => this.#durationMs(duration, true),
-    atMs: (at) => this.#atTime(at),
-  }
-  readonly #invariance = new InvarianceFinder(this.#timesOfQuery)
-  readonly #times: DurationContext
-  readonly #nodes = new Map<string, Node>()
-  readonly #leaves: PlannedLeaf[] = []
-  readonly #leafOf = new Map<string, number>()
-  readonly #stageOfNode = new Map<Node, number>()
+  readonly #times: QueryTimes
+  readonly #invariance: InvarianceFinder
+  readonly #graph: PlanGraph
   /** True inside histogram_count and similar functions, which need only count and sum, as long as nothing in between needs more. */
   #statsSuffice = false
   #subqueries = 0
-  constructor(options: PlanOptions) {
+
+  constructor(options: PlanOptions, graph: PlanGraph) {
     this.#options = options
-    this.#times = { stepMs: options.stepMs, rangeMs: options.stepMs === 0 ? 0 : options.endMs - options.startMs }
-    this.#features = { ...stableFeatures, ...options.features }
-  }
-
-  /** Throws PROMQL_PARSE with the position, as Prometheus does. */
-  #durationMs(duration: DurationExpr, mayBeNegative: boolean): number {
-    const { ms, problem } = durationValue(duration, this.#times, mayBeNegative)
-    if (problem !== null) throw new PromhiveError('PROMQL_PARSE', problem)
-    return ms
-  }
-
-  finish(root: Node, grid: Grid, isInstant: boolean, type: ValueType): Plan {
-    this.#markVectors(root, new Set())
-    const stages: number[][] = []
-    this.#leaves.forEach(({ stage }, i) => (stages[stage] ??= []).push(i))
-    return {
-      root,
-      leaves: this.#leaves,
-      stages: Array.from(stages, (stage) => stage ?? []),
-      grid,
-      isInstant,
-      type,
-      features: this.#features,
-      nodeCount: this.#nodes.size,
-    }
-  }
-
-  /** Marks the leaves whose series are read by a node. The other leaves return only their aggregations. */
-  #markVectors(node: Node, seen: Set<Node>): void {
-    if (seen.has(node)) return
-    seen.add(node)
-    if (node.kind === 'leaf') {
-      const planned = this.#leaves[node.leaf]!
-      if (node.part < 0 && planned.leaf.work.kind !== 'raw') planned.leaf = { ...planned.leaf, wantsVector: true }
-      for (const param of planned.params) this.#markVectors(param, seen)
-    }
-    for (const child of childrenOf(node)) this.#markVectors(child, seen)
+    this.#features = graph.features
+    this.#graph = graph
+    this.#times = new QueryTimes(options)
+    this.#invariance = new InvarianceFinder(this.#times)
   }
 
   build(expr: Expr, grid: Grid): Node {
@@ -162,7 +109,7 @@ class PlanBuilder {
       case 'number':
         return this.#number(expr.value, grid)
       case 'string':
-        return this.#node(grid, 'string', { kind: 'string', value: expr.value }, JSON.stringify(expr.value))
+        return this.#graph.node(grid, 'string', { kind: 'string', value: expr.value }, JSON.stringify(expr.value))
       case 'selector':
         return this.#lookback(expr, grid, expr.smoothed ? 'smoothed' : 'value')
       case 'matrix':
@@ -176,7 +123,7 @@ class PlanBuilder {
       case 'unary': {
         const of = this.build(expr.expr, grid)
         if (expr.op === '+') return of
-        return this.#node(grid, of.type, { kind: 'negate', of }, `${of.id}`)
+        return this.#graph.node(grid, of.type, { kind: 'negate', of }, `${of.id}`)
       }
       case 'binary':
         return this.#binary(expr, grid)
@@ -204,35 +151,19 @@ class PlanBuilder {
 
   #constant(expr: Expr, grid: Grid): Node {
     const of = this.build(expr, { startMs: grid.startMs, stepMs: grid.stepMs, steps: 1 })
-    return this.#node(grid, of.type, { kind: 'constant', of }, `${of.id}`)
-  }
-
-  /** Returns the node with this content. Equal nodes are created only once. */
-  #node(grid: Grid, type: ValueType, body: NodeBody, key: string): Node {
-    const whole = `${body.kind} ${grid.startMs} ${grid.stepMs} ${grid.steps} ${key}`
-    const known = this.#nodes.get(whole)
-    if (known !== undefined) {
-      if ('spans' in known && 'spans' in body) known.spans.list = body.spans.list
-      return known
-    }
-    const node: Node = { ...body, id: this.#nodes.size, grid, type }
-    this.#nodes.set(whole, node)
-    let stage = body.kind === 'leaf' ? this.#leaves[body.leaf]!.stage + 1 : 0
-    for (const child of childrenOf(node)) stage = Math.max(stage, this.#stageOfNode.get(child)!)
-    this.#stageOfNode.set(node, stage)
-    return node
+    return this.#graph.node(grid, of.type, { kind: 'constant', of }, `${of.id}`)
   }
 
   #number(value: number, grid: Grid): Node {
-    return this.#node(grid, 'scalar', { kind: 'number', value }, Object.is(value, -0) ? '-0' : `${value}`)
+    return this.#graph.node(grid, 'scalar', { kind: 'number', value }, Object.is(value, -0) ? '-0' : `${value}`)
   }
 
   // ── selectors ──
 
   #lookback(expr: VectorSelector, grid: Grid, mode: LookbackMode, operations: Operations = []): Node {
     const { lookbackMs } = this.#options
-    const selectorTimes = this.#selectorTimesOf(expr, grid)
-    return this.#leafNode('vector', [], {
+    const selectorTimes = this.#times.ofSelector(expr, grid)
+    return this.#graph.leafNode('vector', [], {
       ...this.#leafBase(expr, grid, selectorTimes),
       startMs: selectorTimes.firstMs - lookbackMs + 1,
       endMs: selectorTimes.lastMs + (mode === 'smoothed' ? lookbackMs : 0),
@@ -243,10 +174,10 @@ class PlanBuilder {
 
   #raw(expr: MatrixSelector, grid: Grid): Node {
     const { selector } = expr
-    const rangeMs = this.#durationMs(expr.range, false)
-    const selectorTimes = this.#selectorTimesOf(selector, grid)
+    const rangeMs = this.#times.durationMs(expr.range, false)
+    const selectorTimes = this.#times.ofSelector(selector, grid)
     const reach = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
-    return this.#leafNode('matrix', [], {
+    return this.#graph.leafNode('matrix', [], {
       ...this.#leafBase(selector, grid, selectorTimes),
       startMs: selectorTimes.firstMs - rangeMs - reach + 1,
       endMs: selectorTimes.lastMs + (selector.smoothed ? reach : 0),
@@ -272,54 +203,14 @@ class PlanBuilder {
     }
   }
 
-  #selectorTimesOf(expr: VectorSelector, grid: Grid): SelectorTimes {
-    const offset = expr.offset === null ? 0 : this.#durationMs(expr.offset, true)
-    return this.#selectorTimes(expr.at, offset, grid)
-  }
-
-  #selectorTimes(at: AtModifier | null, offset: number, grid: Grid): SelectorTimes {
-    if (at !== null) {
-      const fixed = this.#atTime(at) - offset
-      return { shiftMs: 0, fixedMs: fixed, firstMs: fixed, lastMs: fixed }
-    }
-    const firstMs = grid.startMs - offset
-    return { shiftMs: offset, fixedMs: null, firstMs, lastMs: firstMs + Math.max(0, grid.steps - 1) * grid.stepMs }
-  }
-
-  #atTime(at: AtModifier): number {
-    return at.kind === 'time' ? at.timeMs : at.kind === 'start' ? this.#options.startMs : this.#queryEnd()
-  }
-
-  #queryEnd(): number {
-    return this.#options.stepMs === 0 ? this.#options.startMs : this.#options.endMs
-  }
-
-  #leafNode(type: ValueType, params: readonly Node[], written: Leaf): Node {
-    const { scope } = this.#options
-    const leaf = scope === undefined ? written : { ...written, matchers: [...written.matchers, ...scope] }
-    const key = leafKey(leaf, params)
-    let index = this.#leafOf.get(key)
-    if (index === undefined) {
-      let stage = 0
-      for (const param of params) stage = Math.max(stage, this.#stageOfNode.get(param)!)
-      index = this.#leaves.push({ leaf, params, stage }) - 1
-      this.#leafOf.set(key, index)
-    } else {
-      const planned = this.#leaves[index]!
-      const selectors = planned.leaf.selectors + leaf.selectors
-      planned.leaf = { ...planned.leaf, span: leaf.span, work: leaf.work, operations: leaf.operations ?? [], selectors } // the last position in the query counts
-    }
-    return this.#node(leaf.grid, type, { kind: 'leaf', leaf: index, part: -1 }, `${index} -1`)
-  }
-
   // ── calls ──
 
   #call(expr: Call, grid: Grid, operations: Operations = []): Node {
     const { func } = expr
     const traits = traitsOf(func)
     const args = expr.args.map(withoutParens)
-    if (traits.isOfQuery === true) return this.#number(this.#contextValue(func), grid)
-    if (func === 'time') return this.#node(grid, 'scalar', { kind: 'time' }, '')
+    if (traits.isOfQuery === true) return this.#number(this.#times.secondsOf(func), grid)
+    if (func === 'time') return this.#graph.node(grid, 'scalar', { kind: 'time' }, '')
     const first = args[0]
     if ((func === 'timestamp' || func === 'start_timestamp') && first !== undefined && first.kind === 'selector') {
       if (func === 'start_timestamp' && !this.#features.useStartTimestamps) return this.#plainCall(expr, args, grid)
@@ -331,15 +222,6 @@ class PlanBuilder {
     const node = rangeAt < 0 ? this.#plainCall(expr, args, grid) : this.#rangeCall(expr, args, rangeAt, grid, operations)
     this.#statsSuffice = before
     return node
-  }
-
-  #contextValue(func: string): number {
-    const { startMs } = this.#options
-    const endMs = this.#queryEnd()
-    if (func === 'start') return startMs / 1000
-    if (func === 'end') return endMs / 1000
-    if (func === 'range') return (endMs - startMs) / 1000
-    return startMs === endMs ? 0 : this.#options.stepMs / 1000
   }
 
   #plainCall(expr: Call, args: readonly Expr[], grid: Grid): Node {
@@ -356,11 +238,11 @@ class PlanBuilder {
     } else {
       if (func === 'absent' && args[0]!.kind === 'selector') matchers = args[0].matchers
       nodes = args.filter((arg) => arg.kind !== 'string').map((arg) => this.build(arg, grid))
-      if (nodes.length === 0 && traitsOf(func).dependsOnTime === true) nodes = [this.#node(grid, 'scalar', { kind: 'time' }, '')]
+      if (nodes.length === 0 && traitsOf(func).dependsOnTime === true) nodes = [this.#graph.node(grid, 'scalar', { kind: 'time' }, '')]
     }
     const spans = { list: [expr.span, ...args.map((arg) => arg.span)] }
     const key = JSON.stringify([func, nodes.map((node) => node.id), strings, matchers])
-    return this.#node(grid, valueType(expr), { kind: 'call', func, args: nodes, strings, matchers, spans }, key)
+    return this.#graph.node(grid, valueType(expr), { kind: 'call', func, args: nodes, strings, matchers, spans }, key)
   }
 
   /**
@@ -368,7 +250,7 @@ class PlanBuilder {
    * `merged` joins equal series that never have samples at the same step.
    */
   #checked(node: Node, func: 'distinct' | 'merged'): Node {
-    return this.#node(
+    return this.#graph.node(
       node.grid,
       'vector',
       { kind: 'call', func, args: [node], strings: [], matchers: [], spans: { list: [] } },
@@ -393,7 +275,7 @@ class PlanBuilder {
       range.kind === 'matrix' ? this.#selectorCall(call, range, params, grid, operations) : this.#subqueryCall(call, range, params, grid)
     if (func !== 'absent_over_time') return this.#checked(node, 'distinct')
     const matchers = range.kind === 'matrix' ? range.selector.matchers : []
-    return this.#node(
+    return this.#graph.node(
       grid,
       'vector',
       { kind: 'call', func, args: [node], strings: [], matchers, spans: { list: [expr.span, range.span] } },
@@ -408,11 +290,11 @@ class PlanBuilder {
     grid: Grid,
     operations: Operations,
   ): Node {
-    const rangeMs = this.#durationMs(range.range, false)
+    const rangeMs = this.#times.durationMs(range.range, false)
     const { selector } = range
-    const selectorTimes = this.#selectorTimesOf(selector, grid)
+    const selectorTimes = this.#times.ofSelector(selector, grid)
     const back = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
-    return this.#leafNode('vector', params, {
+    return this.#graph.leafNode('vector', params, {
       ...this.#leafBase(selector, grid, selectorTimes),
       startMs: selectorTimes.firstMs - rangeMs - back + 1,
       endMs: selectorTimes.lastMs + (selector.smoothed ? back : 0),
@@ -425,7 +307,7 @@ class PlanBuilder {
     const { of, rangeMs, selectorTimes, offsetMs } = this.#subquery(range, grid)
     const stepMs = selectorTimes.fixedMs === null ? grid.stepMs : 0
     const spans = { list: [call.span] }
-    return this.#node(
+    return this.#graph.node(
       grid,
       'vector',
       {
@@ -443,13 +325,13 @@ class PlanBuilder {
   }
 
   #subquery(expr: Subquery, grid: Grid): { of: Node; rangeMs: number; selectorTimes: SelectorTimes; offsetMs: number } {
-    const rangeMs = this.#durationMs(expr.range, false)
-    const offsetMs = expr.offset === null ? 0 : this.#durationMs(expr.offset, true)
-    const written = expr.step === null ? 0 : this.#durationMs(expr.step, false)
+    const rangeMs = this.#times.durationMs(expr.range, false)
+    const offsetMs = expr.offset === null ? 0 : this.#times.durationMs(expr.offset, true)
+    const written = expr.step === null ? 0 : this.#times.durationMs(expr.step, false)
     const { defaultSubqueryStepMs } = this.#options
     const fallback = typeof defaultSubqueryStepMs === 'number' ? defaultSubqueryStepMs : defaultSubqueryStepMs(rangeMs)
     const stepMs = written > 0 ? written : Math.max(1, fallback)
-    const selectorTimes = this.#selectorTimes(expr.at, offsetMs, grid)
+    const selectorTimes = this.#times.shifted(expr.at, offsetMs, grid)
     // Steps are multiples of the step. The first one is the first multiple in the left-open range
     const low = selectorTimes.firstMs - rangeMs
     let startMs = stepMs * Math.trunc(low / stepMs) + 0
@@ -464,7 +346,7 @@ class PlanBuilder {
 
   #subqueryResult(expr: Subquery, grid: Grid): Node {
     const { of } = this.#subquery(expr, grid)
-    return this.#node(grid, 'matrix', { kind: 'subquery', of }, `${of.id}`)
+    return this.#graph.node(grid, 'matrix', { kind: 'subquery', of }, `${of.id}`)
   }
 
   /**
@@ -480,9 +362,9 @@ class PlanBuilder {
       if (!positive) all.push({ name: metricNameLabel, kind: '=~', value: '.+_info' })
       appendAll(all, names)
     }
-    const { fixed, ms } = sharedReference(expr, this.#timesOfQuery) ?? { fixed: false, ms: 0 }
-    const selectorTimes = fixed ? { shiftMs: 0, fixedMs: ms, firstMs: ms, lastMs: ms } : this.#selectorTimes(null, ms, grid)
-    return this.#leafNode('vector', [], {
+    const { fixed, ms } = sharedReference(expr, this.#times) ?? { fixed: false, ms: 0 }
+    const selectorTimes = fixed ? { shiftMs: 0, fixedMs: ms, firstMs: ms, lastMs: ms } : this.#times.shifted(null, ms, grid)
+    return this.#graph.leafNode('vector', [], {
       matchers: all,
       grid,
       shiftMs: selectorTimes.shiftMs,
@@ -524,34 +406,7 @@ class PlanBuilder {
     const spans = { list: [expr.span, inner.span, param === null ? expr.span : withoutParens(expr.param!).span] }
     const body = { kind: 'aggregate', op, of, param, label, grouping, without, spans } as const
     const key = JSON.stringify([op, of.id, param === null ? -1 : param.id, label, grouping, without])
-    return this.#foldAggregate(body) ?? this.#node(grid, 'vector', body, key)
-  }
-
-  /** Lets the leaf do an aggregation that can be divided. */
-  #foldAggregate(body: NodeBody & { kind: 'aggregate' }): Node | null {
-    const { of } = body
-    let source = of
-    if (source.kind === 'call' && (source.func === 'distinct' || source.func === 'merged')) source = source.args[0]!
-    if (source.kind !== 'leaf' || source.part >= 0) return null
-    const planned = this.#leaves[source.leaf]!
-    const { leaf } = planned
-    if (leaf.work.kind === 'raw') return null
-    const dropsNames = leaf.work.kind === 'range' || leaf.work.mode === 'time' || leaf.work.mode === 'startTime'
-    // Series that may be equal without their names must be checked first
-    if (dropsNames && !leaf.sameName && !this.#features.delayedNameRemoval) return null
-    const aggregate = leafAggregateOf(body)
-    if (aggregate === null) return null
-    const { op, k, without, grouping } = aggregate
-    // Series that differ only in type or unit become equal too, and topk and bottomk would return both
-    if ((op === 'topk' || op === 'bottomk') && source !== of && this.#features.typeAndUnitLabels) return null
-    const same = leaf.aggregates.findIndex(
-      (known) => known.op === op && known.k === k && known.without === without && labelsKey(known.grouping) === labelsKey(grouping),
-    )
-    const part = same >= 0 ? same : leaf.aggregates.length
-    const aggregates = [...leaf.aggregates]
-    aggregates[part] = aggregate
-    planned.leaf = { ...leaf, aggregates }
-    return this.#node(of.grid, 'vector', { kind: 'leaf', leaf: source.leaf, part }, `${source.leaf} ${part}`)
+    return this.#graph.foldAggregate(body) ?? this.#graph.node(grid, 'vector', body, key)
   }
 
   #binary(expr: Binary, grid: Grid): Node {
@@ -561,7 +416,7 @@ class PlanBuilder {
     const right = this.build(expr.right, grid)
     this.#statsSuffice = before
     const { op, returnBool, matching } = expr
-    return this.#node(
+    return this.#graph.node(
       grid,
       valueType(expr),
       { kind: 'binary', op, left, right, returnBool, matching, spans: { list: [expr.span] } },
@@ -571,4 +426,3 @@ class PlanBuilder {
 }
 
 type Operations = PerSeries['operations']
-type SelectorTimes = Readonly<{ shiftMs: number; fixedMs: number | null; firstMs: number; lastMs: number }>

@@ -1,0 +1,53 @@
+// Resolves the `@` modifiers, offsets and duration expressions of a query to milliseconds.
+import { PromhiveError } from '../../base/errors.ts'
+import type { AtModifier, DurationExpr, VectorSelector } from '../ast.ts'
+import { durationValue, type DurationContext } from '../duration-value.ts'
+import type { Grid } from '../leaf/leaf.ts'
+import type { TimesOfQuery } from '../info-reference.ts'
+
+type QueryRange = Readonly<{ startMs: number; endMs: number; stepMs: number }>
+export type SelectorTimes = Readonly<{ shiftMs: number; fixedMs: number | null; firstMs: number; lastMs: number }>
+
+export class QueryTimes implements TimesOfQuery {
+  readonly #range: QueryRange
+  readonly #durations: DurationContext
+
+  constructor({ startMs, endMs, stepMs }: QueryRange) {
+    this.#range = { startMs, endMs: stepMs === 0 ? startMs : endMs, stepMs }
+    this.#durations = { stepMs, rangeMs: this.#range.endMs - startMs }
+  }
+
+  /** Throws PROMQL_PARSE with the position, as Prometheus does. */
+  durationMs(duration: DurationExpr, mayBeNegative = true): number {
+    const { ms, problem } = durationValue(duration, this.#durations, mayBeNegative)
+    if (problem !== null) throw new PromhiveError('PROMQL_PARSE', problem)
+    return ms
+  }
+
+  ofSelector(expr: VectorSelector, grid: Grid): SelectorTimes {
+    const offset = expr.offset === null ? 0 : this.durationMs(expr.offset, true)
+    return this.shifted(expr.at, offset, grid)
+  }
+
+  shifted(at: AtModifier | null, offset: number, grid: Grid): SelectorTimes {
+    if (at !== null) {
+      const fixed = this.atMs(at) - offset
+      return { shiftMs: 0, fixedMs: fixed, firstMs: fixed, lastMs: fixed }
+    }
+    const firstMs = grid.startMs - offset
+    return { shiftMs: offset, fixedMs: null, firstMs, lastMs: firstMs + Math.max(0, grid.steps - 1) * grid.stepMs }
+  }
+
+  atMs(at: AtModifier): number {
+    return at.kind === 'time' ? at.timeMs : at.kind === 'start' ? this.#range.startMs : this.#range.endMs
+  }
+
+  /** The value of `start()`, `end()`, `range()` or `step()`, in seconds. */
+  secondsOf(func: string): number {
+    const { startMs, endMs } = this.#range
+    if (func === 'start') return startMs / 1000
+    if (func === 'end') return endMs / 1000
+    if (func === 'range') return (endMs - startMs) / 1000
+    return startMs === endMs ? 0 : this.#range.stepMs / 1000
+  }
+}
