@@ -3,7 +3,8 @@
 import { compareText, keyPart, metricName, type Labels } from '../../src/model/labels.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
-import { decodeHelp, entry, LineReader, terminated, type Dialect } from './line-reader.ts'
+import { lineReaderFor } from './dialects.ts'
+import { entry, type LineReader, terminated, type Dialect } from './line-reader.ts'
 import { decodeEscaped } from './line-text.ts'
 import { parseNumber, printBoundLabel } from './numbers.ts'
 
@@ -62,7 +63,7 @@ export function* readTextEntries(body: Uint8Array, dialect: Dialect, options: Re
 }
 
 function* plainTextEntries(body: Uint8Array, dialect: Dialect, typeAndUnit: boolean): Generator<MetricEntry> {
-  const reader = new LineReader(dialect)
+  const reader = lineReaderFor(dialect)
   reader.open(terminated(body), body.length)
   if ((yield* bodyEntries(reader, unknownFamily(), typeAndUnit)) === 'problem') throw reader.failure()
 }
@@ -92,7 +93,7 @@ export function* bodyEntries(
     } else if (kind === entry.type) {
       state.type = reader.type
       yield { kind: 'type', family: readFamily(reader), type: state.type }
-    } else if (kind === entry.help) yield { kind: 'help', family: readFamily(reader), help: decodeHelp(reader) }
+    } else if (kind === entry.help) yield { kind: 'help', family: readFamily(reader), help: reader.help() }
     else if (kind === entry.unit) {
       state.unit = decodeEscaped(reader.bytes, reader.textStart, reader.textEnd)
       yield { kind: 'unit', family: readFamily(reader), unit: state.unit }

@@ -6,7 +6,8 @@ import { messageOf } from '../../src/base/errors.ts'
 import { labelsKey, labelValue, withLabel, type Labels } from '../../src/model/labels.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
 import { readExemplar, readFamily, readLabels } from './entries.ts'
-import { entry, LineReader, terminated } from './line-reader.ts'
+import { lineReaderFor } from './dialects.ts'
+import { entry, type LineReader, terminated } from './line-reader.ts'
 import { decodeEscaped } from './line-text.ts'
 import { parseNumber, parseNumberBytes } from './numbers.ts'
 
@@ -26,7 +27,7 @@ const plain: readonly string[] = ['']
 /** Returns the first problem of a body, because later ones may only follow from it; empty if the body is valid. Never throws. */
 export function checkOpenMetrics(body: Uint8Array): readonly ExpositionProblem[] {
   const checker = new Checker()
-  const reader = new LineReader('openmetrics')
+  const reader = lineReaderFor('openmetrics')
   const bytes = terminated(body)
   reader.open(bytes, body.length)
   let line = 1

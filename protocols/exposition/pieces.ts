@@ -1,7 +1,7 @@
 // Reads an OpenMetrics text of any size in bounded memory, piece by piece. A piece may end within an entry: reading this entry then fails,
 // and the next piece begins with it.
 import { bodyEntries, unknownFamily, type MetricEntry } from './entries.ts'
-import { LineReader } from './line-reader.ts'
+import { lineReaderFor } from './dialects.ts'
 
 /** A text whose size is known. `read` fills `into` from a position on, except at the end of the text. */
 export type TextSource = Readonly<{ size: () => number; read: (into: Uint8Array, position: number) => number }>
@@ -22,7 +22,7 @@ export const textOf = (bytes: Uint8Array): TextSource => ({
 export function* readTextPieces(source: TextSource, pieceBytes: number): Generator<MetricEntry> {
   const size = source.size()
   const bytes = new Uint8Array(Math.min(pieceBytes, size) + 1)
-  const reader = new LineReader('openmetrics')
+  const reader = lineReaderFor('openmetrics')
   const family = unknownFamily()
   for (let offset = 0, line = 0; ;) {
     const length = source.read(bytes.subarray(0, -1), offset)

@@ -5,7 +5,8 @@ import { assert } from '../base/assert.ts'
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import { Serial } from '../base/serial.ts'
 import { freeColumn } from '../base/short-lived-columns.ts'
-import { LineReader, type Dialect } from '../../protocols/exposition/line-reader.ts'
+import { lineReaderFor } from '../../protocols/exposition/dialects.ts'
+import { type LineReader, type Dialect } from '../../protocols/exposition/line-reader.ts'
 import { BatchBuilder } from './batch.ts'
 import { FlatLayout, PrefixIndex } from './layout.ts'
 
@@ -27,7 +28,7 @@ export class LayoutScratch {
   fresh = new PrefixIndex()
   seen = new Uint8Array(1024)
   readonly number = new Float64Array(1)
-  readonly readers: Readonly<Record<Dialect, LineReader>> = { text: new LineReader('text'), openmetrics: new LineReader('openmetrics') }
+  readonly readers: Readonly<Record<Dialect, LineReader>> = { text: lineReaderFor('text'), openmetrics: lineReaderFor('openmetrics') }
   constructor(hashSeed = 0) {
     this.hashSeed = hashSeed
   }

@@ -2,7 +2,8 @@
 import type { Steps } from '../base/steps.ts'
 import type { MetricType } from '../model/metadata.ts'
 import { readFamily } from '../../protocols/exposition/entries.ts'
-import { decodeHelp, entry, LineReader, type Dialect } from '../../protocols/exposition/line-reader.ts'
+import { lineReaderFor } from '../../protocols/exposition/dialects.ts'
+import { entry, type Dialect } from '../../protocols/exposition/line-reader.ts'
 import { decodeText } from '../../protocols/exposition/line-text.ts'
 import { flag, type FlatLayout, type Layout } from './layout.ts'
 import type { FamilyMetadata, MetadataSize } from './series-cache.ts'
@@ -37,14 +38,14 @@ export function metadataLines(layout: FlatLayout): Uint8Array {
 /** @param newer lines that replace those of the layout. */
 export function readMetadata(layout: Layout, newer: Uint8Array, dialect: Dialect): readonly FamilyMetadata[] {
   const families = new Map<string, { family: string; type: MetricType; help: string; unit: string }>()
-  const reader = new LineReader(dialect)
+  const reader = lineReaderFor(dialect)
   const take = (kind: number): void => {
     if (kind !== entry.type && kind !== entry.help && kind !== entry.unit) return
     const family = readFamily(reader)
     let known = families.get(family)
     if (known === undefined) families.set(family, (known = { family, type: 'unknown', help: '', unit: '' }))
     if (kind === entry.type) known.type = reader.type
-    else if (kind === entry.help) known.help = decodeHelp(reader)
+    else if (kind === entry.help) known.help = reader.help()
     else known.unit = decodeText(reader.bytes, reader.textStart, reader.textEnd)
   }
   layout.forEachText((line) => {
@@ -58,7 +59,7 @@ export function readMetadata(layout: Layout, newer: Uint8Array, dialect: Dialect
 
 /** Counts the families and the bytes of their metadata. The lines of a family are next to each other. */
 export function* measureMetadata(layout: FlatLayout, dialect: Dialect): Steps<MetadataSize> {
-  const reader = new LineReader(dialect)
+  const reader = lineReaderFor(dialect)
   let entries = 0
   let bytes = 0
   let family = ''

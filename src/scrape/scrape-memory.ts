@@ -2,7 +2,8 @@
 // that it exceeds the job's `sample_limit`, or that reading it would take more memory than there is. Small responses are not watched, nor
 // those of a size that the target has delivered before, so a flood from other targets does not affect them.
 import { readLabels } from '../../protocols/exposition/entries.ts'
-import { entry, LineReader } from '../../protocols/exposition/line-reader.ts'
+import { lineReaderFor } from '../../protocols/exposition/dialects.ts'
+import { entry } from '../../protocols/exposition/line-reader.ts'
 import { memoryBudget, type MemoryBudget } from '../base/memory/memory-budget.ts'
 import type { Labels } from '../model/labels.ts'
 import { sourceOf, sourceText } from '../model/series-limits.ts'
@@ -147,7 +148,7 @@ function isText(bytes: Uint8Array): boolean {
 
 /** The labels of lines that are spread evenly over a text. */
 function sampleOfSeries(bytes: Uint8Array): Labels[] {
-  const reader = new LineReader('text')
+  const reader = lineReaderFor('text')
   const sample: Labels[] = []
   for (let i = 0; i < sampleLength; i++) {
     const from = bytes.indexOf(lineFeed, Math.floor((bytes.length * i) / sampleLength)) + 1

@@ -11,7 +11,8 @@ import { SampleLabels } from '../../src/scrape/sample-labels.ts'
 import { labelBytes } from '../../src/model/label-bytes.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
 import { plainReading, readLabels } from '../../protocols/exposition/entries.ts'
-import { entry, LineReader, terminated } from '../../protocols/exposition/line-reader.ts'
+import { lineReaderFor } from '../../protocols/exposition/dialects.ts'
+import { entry, terminated } from '../../protocols/exposition/line-reader.ts'
 import { checkOpenMetrics } from '../../protocols/exposition/openmetrics-strict.ts'
 import { readEntries } from '../../protocols/exposition/read.ts'
 import { defaultScrapeOptions } from '../support/default-options.ts'
@@ -129,7 +130,7 @@ it('labels straight from a line are those that strings would have given', () => 
   for (let i = 0; i < roundsOf(6_000); i++) {
     const format = rng.chance(0.5) ? 'text' : 'openmetrics'
     const body = terminated(rng.chance(0.3) ? seeds[format] : mutate(seeds[format], rng))
-    const reader = new LineReader(format)
+    const reader = lineReaderFor(format)
     reader.open(body, body.length)
     let type: MetricType = 'unknown'
     for (let kind = reader.next(); kind > 0 && kind !== entry.eof; kind = reader.next()) {
