@@ -29,6 +29,7 @@ it.each([
   [{ windowMs: 3 * hourMs }, [2 * hourMs, hourMs + 1, hourMs, 5], [2 * hourMs, hourMs + 1, hourMs, 5]],
   [{ isAgent: true }, [2 * hourMs, 5], [2 * hourMs, 5]],
   [{ isAgent: true }, [5, 5, 6], [5]],
+  [{ isAgent: true }, [8 * hourMs, 8 * hourMs, 9 * hourMs, 7 * hourMs], [8 * hourMs, 7 * hourMs]],
   [{ isAgent: true, windowMs: 10 }, [100, 110, 109], [100, 109]],
 ])('a storage with %j and samples of the ages %j', async (storage, agesMs, expected) => {
   expect(await withOther(sending({}, storage), agesMs)).toEqual(expected)

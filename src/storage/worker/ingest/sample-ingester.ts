@@ -250,7 +250,11 @@ export class SampleIngester {
     const isInWindow = isAgent ? time > newestMs - batch.outOfOrderWindowMs : time >= bounds.oldestMs
     const isAccepted = isInWindow || isResumed || (isMissing && mayBeBacklog(batch, entry, time, bounds))
     if (!isAccepted && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
-    if (!isAgent && !head.outOfOrder.insert(this.#shard.id, series, time, given)) return outcome.unchanged
+    if (isAgent) {
+      // It keeps no late samples, but the series' newest one decides on the next, however old it is
+      if (given.histogram === null) head.append(series, batch.times, batch.bits, entry, true)
+      else head.appendHistogram(series, time, given.histogram, -Infinity)
+    } else if (!head.outOfOrder.insert(this.#shard.id, series, time, given)) return outcome.unchanged
     if (time <= newestMs || time < this.#shard.maxTime - receiverBoundMs) this.decide(batch, entry, decision.late)
     counts[counted.appendedOutOfOrder]!++
     this.#oldestMs = Math.min(this.#oldestMs, time)
