@@ -41,7 +41,7 @@ describe.skipIf(missing).each(seeds)(`seed %d ${missing}`, (seed) => {
       const [reference, subject] = await Promise.all([ofReference, observeMost(subjects[name], settings)])
       const { differences, equal, excused } = compare(reference, subject, settings)
       const delayed = reference.delayed.union(subject.delayed).size
-      if (isFull) console.log(name, settings, { equal, excused, delayed })
+      if (isFull) console.log(name, settings, { equal, excused, delayed, moved: subject.moved.size })
       if (differences.length > 0) {
         const path = join(mkdtempSync(join(tmpdir(), 'promhive-twin-')), 'differences.log')
         const byCase = [...Map.groupBy(differences, ({ job }) => job)]
@@ -52,6 +52,7 @@ describe.skipIf(missing).each(seeds)(`seed %d ${missing}`, (seed) => {
         const firsts = byCase.slice(0, 10).map(([, all]) => printDifference(all[0]))
         expect.fail(`${byCase.length} cases differ, all with their input in ${path}:\n${firsts.join('\n')}`)
       }
+      expect(subject.moved.size).toBeLessThanOrEqual(jobs / 4)
       expect(delayed).toBeLessThanOrEqual(jobs / 2)
       expect(Object.keys(equal)).toEqual(
         expect.arrayContaining(['response', 'target', 'metadata', ...(settings.isAgent ? [] : ['pushed', 'stored'])]),

@@ -27,6 +27,7 @@ export function compare(reference: Observed, subject: Observed, settings: Settin
       ...reference.cases.get(fact.job),
       settings,
       isReference: subject.isReference,
+      hasMoved: subject.moved.has(fact.job),
       baseMs: reference.baseMs,
       theirs: (other) => valueIn(reference, other),
       series: (view) =>

@@ -16,6 +16,7 @@ export type Context = Difference &
     settings: Settings
     baseMs: number
     isReference: boolean
+    hasMoved: boolean
     theirs: Lookup
     ours: Lookup
     series: (view: string) => Fact[]

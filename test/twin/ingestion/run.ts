@@ -20,6 +20,8 @@ export type Observed = Readonly<{
   facts: Map<string, Fact>
   /** Jobs that the machine has delayed so much that they cannot be judged. */
   delayed: Set<string>
+  /** Jobs whose target a hive has moved to another node for the sake of balance. */
+  moved: Set<string>
   log: string
 }>
 
@@ -51,6 +53,7 @@ class Run {
   readonly #deployment: Deployment
   readonly #facts = new Map<string, Fact>()
   readonly #delayed = new Set<string>()
+  readonly #owners = new Map<string, Set<Server>>()
   /** The scrapes of each job, from step 0 on. */
   readonly #scrapes = new Map<string, { timeMs: number; step: number }[]>()
   /** The time in which a scrape that times out can change a fact. */
@@ -77,6 +80,7 @@ class Run {
       await sleep(Math.max(0, this.#draws.baseMs - Date.now()))
       this.#judged.startMs = Date.now() - this.#intervalMs
       await targets.serve(-1, 1)
+      await this.#noteOwners()
       await targets.serve(reloadStep, 3)
       await this.#noteTargets(reloadStep)
       await this.#reload(address, 1)
@@ -102,6 +106,7 @@ class Run {
       cases,
       facts: this.#facts,
       delayed: this.#delayed,
+      moved: new Set(this.#owners.keys().filter((job) => this.#owners.get(job).size > 1)),
       log: deployment.log,
     }
   }
@@ -149,7 +154,17 @@ class Run {
       this.#note({ job, view: 'pushed', subject, at: `#${step}`, value: subject.startsWith('push_') ? String(value !== '0') : value })
   }
 
+  /** Never called right after a reload, so a target that a reload moves away and back does not count as moved. */
+  async #noteOwners(): Promise<void> {
+    for (const node of this.#deployment.nodes) {
+      const text = await (await fetch(`${node.url}/metrics`)).text()
+      for (const [, job] of text.matchAll(/^prometheus_target_scrape_pool_targets\{scrape_job="(.*)"\} 1$/gm))
+        this.#owners.set(job, (this.#owners.get(job) ?? new Set()).add(node))
+    }
+  }
+
   async #noteTargets(step: number): Promise<void> {
+    await this.#noteOwners()
     const [server] = this.#deployment.nodes
     const at = `#${step}`
     for (const { scrapePool: job, health, lastError } of (await server.api('targets')).activeTargets) {
