@@ -7,6 +7,7 @@ import type { Decisions } from '../../src/alerting/notifying/decisions.ts'
 import type { Pipeline } from '../../src/alerting/notifying/pipeline.ts'
 import { AlertGroup } from '../../src/alerting/routing/alert-group.ts'
 import type { Route } from '../../src/alerting/routing/route.ts'
+import { assert } from '../../src/base/assert.ts'
 import { labelsKey } from '../../src/model/labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
@@ -26,7 +27,7 @@ export type RouteDependencies = Readonly<{
 
 /** A timer cannot run for more than a few weeks, so longer waits are split into days. */
 const timerMsMax = 86_400_000
-const groupsPerTurn = 32
+const groupsPerSlice = 32
 
 type Entry = {
   readonly group: AlertGroup
@@ -127,6 +128,7 @@ export class RouteActor implements RouteWork {
   }
 
   #enqueue(group: AlertGroup): void {
+    assert(Number.isFinite(group.dueMs), 'a group would never be flushed')
     const { first } = this.#queue
     this.#queue.add(group)
     if (first === undefined || group.dueMs < first.dueMs) this.#actor.send({ type: 'changed' })
@@ -154,6 +156,8 @@ export class RouteActor implements RouteWork {
     // Another request may have started a flush as well
     while (entry.flushing !== null) await entry.flushing
     const { group } = entry
+    // That flush may have emptied and removed the group
+    if (this.entryOf(group) !== entry) return true
     this.#queue.remove(group)
     group.dueMs = this.#deps.clock.monotonicMs()
     await this.#flush(entry)
@@ -173,12 +177,13 @@ export class RouteActor implements RouteWork {
   /** Starts flushes for some of the due groups. The others follow after other routes had their turn. */
   flushDue(): void {
     const nowMs = this.#deps.clock.monotonicMs()
-    for (let i = 0; i < groupsPerTurn && this.#queue.first !== undefined && this.#queue.first.dueMs <= nowMs; i++) {
+    for (let i = 0; i < groupsPerSlice && this.#queue.first !== undefined && this.#queue.first.dueMs <= nowMs; i++) {
       void this.#flush(this.entryOf(this.#queue.take()!)!)
     }
   }
 
   #flush(entry: Entry): Promise<void> {
+    assert(entry.flushing === null, 'a group is flushed twice at once')
     return (entry.flushing = this.#deps.pipeline.flush(entry.group).then(() => this.#flushed(entry)))
   }
 

@@ -7,7 +7,7 @@ import { requestMany, requestOne, claims, noReply, type ReplyTarget } from './re
 import { Subjects, type Listener } from './subjects.ts'
 
 /** After this many deliveries, the bus yields to the event loop. */
-const deliveriesPerTurn = 2048
+const deliveriesPerSlice = 2048
 
 type Handler = (message: BusMessage, reply: ReplyTarget) => void
 type Delivery = { subject: string; message: BusMessage; target: ReplyTarget }
@@ -27,7 +27,7 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
     queueMicrotask(drain)
   }
   const drain = (): void => {
-    for (let left = deliveriesPerTurn; head < queue.length && left > 0; left--) deliver(queue[head++]!)
+    for (let left = deliveriesPerSlice; head < queue.length && left > 0; left--) deliver(queue[head++]!)
     if (head === queue.length) {
       queue = []
       head = 0

@@ -62,7 +62,7 @@ export class Prober {
   /** Probes the next member. Each one has its turn once a round, in a new random order. */
   async #probeNext(): Promise<void> {
     const { members } = this.#options
-    for (let turn = 0; turn < 2; turn++) {
+    for (let attempt = 0; attempt < 2; attempt++) {
       for (let name = this.#order.pop(); name !== undefined; name = this.#order.pop()) {
         const member = members.find(name)
         if (member?.state === 'alive' || member?.state === 'suspect') return this.#probe(name)

@@ -59,7 +59,7 @@ export class NatsLink {
   /** The reasons that were logged since the connection was lost. */
   readonly #reconnectFailures = new Set<string>()
   #responses: StoreResponses | null = null
-  readonly #turns = new Set<(connected: boolean) => void>()
+  readonly #connectionListeners = new Set<(connected: boolean) => void>()
   readonly #subscriptions = new Set<Readonly<{ subject: string; renew: () => void }>>()
   #payloadBytesMax = 1 << 20
 
@@ -118,8 +118,8 @@ export class NatsLink {
 
   /** Calls back whenever the connection is lost or restored. Returns a function that unsubscribes. */
   onConnectionChange(task: (connected: boolean) => void): () => void {
-    this.#turns.add(task)
-    return () => this.#turns.delete(task)
+    this.#connectionListeners.add(task)
+    return () => this.#connectionListeners.delete(task)
   }
 
   /**
@@ -173,8 +173,8 @@ export class NatsLink {
 
   async close(): Promise<void> {
     this.#closed = true
-    this.#turn(false)
-    this.#turns.clear()
+    this.#setConnected(false)
+    this.#connectionListeners.clear()
     await this.connection?.close()
   }
 
@@ -216,7 +216,7 @@ export class NatsLink {
     this.connection = connection
     this.fullStorage.attach(connection, this.subscribe.bind(this))
     this.#responses = new StoreResponses(connection, this.subscribe.bind(this), hiveNames(options.hive).inbox, options.clock)
-    this.#turn(true)
+    this.#setConnected(true)
     void this.#watch(connection)
   }
 
@@ -240,11 +240,11 @@ export class NatsLink {
     for await (const status of connection.status()) {
       if (status.type === 'disconnect') {
         if (this.connected && !this.#closed) logger.warn({ server: status.server }, 'Lost the connection to NATS')
-        this.#turn(false)
+        this.#setConnected(false)
       } else if (status.type === 'reconnect') {
         logger.info({ server: status.server }, 'Connected to NATS again')
         this.#reconnectFailures.clear()
-        this.#turn(true)
+        this.#setConnected(true)
       }
     }
   }
@@ -280,11 +280,11 @@ export class NatsLink {
     }
   }
 
-  #turn(connected: boolean): void {
+  #setConnected(connected: boolean): void {
     if (this.connected === connected) return
     this.connected = connected
     if (!connected) this.#responses?.lost()
-    for (const task of this.#turns) task(connected)
+    for (const task of this.#connectionListeners) task(connected)
   }
 }
 

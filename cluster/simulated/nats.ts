@@ -91,7 +91,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const stores = [new Store(), new Store()] as const
   const moved = new Set<string>()
   let firstScope: string | undefined
-  const connections = new Map<string, SimulatedConnection & { store: Store; turn(connected: boolean): void }>()
+  const connections = new Map<string, SimulatedConnection & { store: Store; setConnected(connected: boolean): void }>()
   const cuts = new Set<string>()
   let allDown = false
   const cutServers = new Set<string>()
@@ -153,26 +153,26 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
         if (!store.others.has(scope)) store.others.set(scope, new Store())
         return streamsIn(store.others.get(scope)!)
       },
-      turn: bus.turn,
+      setConnected: bus.setConnected,
       close() {
         open = false
-        bus.turn(false)
+        bus.setConnected(false)
         if (connections.get(node) === connection) connections.delete(node)
       },
     }
     connections.set(node, connection)
-    turn()
+    updateConnections()
     return connection
   }
   /** Applies changes of connections: messages between disconnected nodes are lost, and subscriptions are renewed. */
-  const turn = (): void => {
+  const updateConnections = (): void => {
     for (const [name, connection] of connections) {
       for (const other of connections.keys()) {
         const broken = !connected(name) || !connected(other) || connection.store !== connections.get(other)!.store
         network.partition(name, other, broken)
         network.partition(other, name, broken)
       }
-      connection.turn(hasServer(name))
+      connection.setConnected(hasServer(name))
     }
     wake()
   }
@@ -184,16 +184,16 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     cut(node, cut) {
       if (cut) cuts.add(node)
       else cuts.delete(node)
-      turn()
+      updateConnections()
     },
     cutServer(node, cut) {
       if (cut) cutServers.add(node)
       else cutServers.delete(node)
-      turn()
+      updateConnections()
     },
     setDown(isDown) {
       allDown = isDown
-      turn()
+      updateConnections()
     },
     loseLeader(shard, forMs) {
       for (const { table, stream } of stores) {

@@ -7,7 +7,7 @@ import type { Bus } from '../ports.ts'
 
 export interface ReconnectingBus extends Bus {
   /** To be called when `connected` has changed. */
-  turn(connected: boolean): void
+  setConnected(connected: boolean): void
 }
 
 export function reconnectingBus(inner: Bus, connected: () => boolean, clock: Clock, rng: Rng): ReconnectingBus {
@@ -40,7 +40,7 @@ export function reconnectingBus(inner: Bus, connected: () => boolean, clock: Clo
       if (!connected()) await refuse(subject, deadlineMs)
       yield* inner.stream(subject, message, deadlineMs)
     },
-    turn(on) {
+    setConnected(on) {
       for (const subscription of subscriptions) {
         if (on) subscription.cancel ??= subscription.begin()
         else {

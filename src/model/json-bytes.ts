@@ -57,10 +57,10 @@ export class JsonBytes {
 
   /** Makes room for `count` consecutive bytes, at most `jsonPageBytesMin`. */
   room(count: number): void {
-    if (this.at + count > this.bytes.length) this.#turn()
+    if (this.at + count > this.bytes.length) this.#nextPage()
   }
 
-  #turn(): void {
+  #nextPage(): void {
     if (this.at > 0) this.#parts.push(this.bytes.subarray(0, this.at))
     this.#before += this.at
     this.bytes = this.#pages()
@@ -69,7 +69,7 @@ export class JsonBytes {
   }
 
   byte(code: number): void {
-    if (this.at === this.bytes.length) this.#turn()
+    if (this.at === this.bytes.length) this.#nextPage()
     this.bytes[this.at++] = code
   }
 

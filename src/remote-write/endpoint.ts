@@ -28,7 +28,7 @@ import { Wake } from './wake.ts'
 const pollMs = 200
 const logRetryMs = 5_000
 /** The endpoint yields to the event loop after this many samples. */
-const samplesPerTurn = 4_000
+const samplesPerSlice = 4_000
 
 /** All readers of a thread share these columns, because each handles a record synchronously. */
 const columns = new BatchColumns()
@@ -50,7 +50,7 @@ export class Endpoint {
   readonly #stateless: StatelessSeries | null
   #wantedWriteShards: number
   #stopping = false
-  #sinceTurn = 0
+  #samplesInSlice = 0
   /** The time at which the record that was read last had been written to the log. */
   #appendedMs = 0
   readonly ended: Promise<void>
@@ -202,8 +202,8 @@ export class Endpoint {
         continue
       }
       await this.#take(next)
-      if (this.#sinceTurn < samplesPerTurn) continue
-      this.#sinceTurn = 0
+      if (this.#samplesInSlice < samplesPerSlice) continue
+      this.#samplesInSlice = 0
       await clock.sleep(0)
     }
     // A partly rebuilt request would differ from the original, so it is not sent.
@@ -272,8 +272,8 @@ export class Endpoint {
           continue
         }
         await this.#take(next)
-        if (this.#sinceTurn < samplesPerTurn) continue
-        this.#sinceTurn = 0
+        if (this.#samplesInSlice < samplesPerSlice) continue
+        this.#samplesInSlice = 0
         await clock.sleep(0)
       } catch (thrown) {
         logger.error({ err: messageOf(thrown) }, 'Error reading the log: it is tried again')
@@ -285,7 +285,7 @@ export class Endpoint {
   async #take({ shard, record, decisions: known }: DecidedRecord): Promise<void> {
     const { offset, publisher, sequence, bytes, isRebuilt } = record
     const announced = this.#announced[shard]!
-    this.#sinceTurn += 50
+    this.#samplesInSlice += 50
     const isNew = offset >= this.#at[shard * 2]!
     announced.followSplit(bytes)
     if (announced.accepts(publisher, sequence)) {
@@ -342,7 +342,7 @@ export class Endpoint {
     const { shard, batch } = record
     const reader = { series: this.#series, announced: this.#announced[shard]!, reading: this.#reading, writeShards: this.#writeShards }
     this.#router.route(record, reader)
-    this.#sinceTurn += batch.length
+    this.#samplesInSlice += batch.length
   }
 
   #countWriteShards(tookMs: number): void {

@@ -45,7 +45,7 @@ export class OtlpReceiver {
   #decoder: OtlpDecoder | null = null
   #options: OtlpOptions | null = null
   /** Messages are handled one at a time, because they share the decoder's columns. */
-  #turn: Promise<void> | null = null
+  #lock: Promise<void> | null = null
 
   constructor(deps: OtlpReceiverDependencies) {
     this.#deps = deps
@@ -73,10 +73,10 @@ export class OtlpReceiver {
         message: `a request in JSON may have ${limits.otlpJsonBytesMax} bytes, and this one has ${body.length}`,
       }
     }
-    while (this.#turn !== null) await this.#turn
+    while (this.#lock !== null) await this.#lock
     noteWork('otlp')
-    const turn = Promise.withResolvers<void>()
-    this.#turn = turn.promise
+    const lock = Promise.withResolvers<void>()
+    this.#lock = lock.promise
     let appending: Promise<OtlpOutcome>
     try {
       this.#deps.appender.admit?.()
@@ -93,15 +93,15 @@ export class OtlpReceiver {
         thrown instanceof PromhiveError && thrown.code !== 'UNAVAILABLE' ? refused(thrown.message) : this.#failed(thrown),
       )
     } finally {
-      this.#turn = null
-      turn.resolve()
+      this.#lock = null
+      lock.resolve()
     }
     return appending
   }
 
   /** Releases ended, idle and refused series. Must be called every `refusedRetryMs`. */
   async sweep(idleMs?: number): Promise<void> {
-    while (this.#turn !== null) await this.#turn
+    while (this.#lock !== null) await this.#lock
     this.#decoder?.sweep(this.#deps.clock.nowMs(), idleMs)
   }
 

@@ -47,7 +47,7 @@ type ShardPosition = {
   /** The highest offset of the shared log that has been acked. An ack may arrive before its record is in `taken`. */
   acked: Offset
   /** Incremented by `again`, so that sends and timers that began earlier can tell that sending has started over. */
-  turn: number
+  generation: number
   /** The id of the last record for which `keep` or `keepCopy` has succeeded. At a start, it is that of the last record on disk. */
   newest: Promise<RecordId | null>
 }
@@ -90,7 +90,7 @@ export class Spool {
     for (let next = this.#positions.length; next <= shard; next++) {
       const before = log.first(next) - 1
       const newest = lastOf(log, next)
-      this.#positions.push({ sent: before, applied: before, trimmed: before, coming: 0, taken: [], acked: 0, turn: 0, newest })
+      this.#positions.push({ sent: before, applied: before, trimmed: before, coming: 0, taken: [], acked: 0, generation: 0, newest })
       if (this.#waits(next)) this.#begin(next)
     }
     return this.#positions[shard]!
@@ -140,12 +140,12 @@ export class Spool {
     // Other nodes may write newer samples to the shard while this record waits, so allow its samples to arrive out of order.
     markSpooled(record, lateWindowMs)
     const position = this.#of(shard)
-    const { turn } = position
+    const { generation } = position
     if (taken === null) position.coming++
     const outcome = await log.append(shard, record, id)
     if (taken === null) position.coming--
     if (outcome.kind !== 'ok') return outcome
-    if (taken !== null && position.turn === turn && position.sent === outcome.offset - 1) {
+    if (taken !== null && position.generation === generation && position.sent === outcome.offset - 1) {
       this.#accepted(shard, outcome.offset, taken)
     } else {
       this.#warnLater()
@@ -202,8 +202,8 @@ export class Spool {
     if (taken.length === 0 || taken[0]!.offset > offset) return
     const after = taken.findIndex((one) => one.offset > offset)
     position.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
-    const { applied, turn } = position
-    this.#deps.clock.after(recentMs, () => void (position.turn === turn && !this.#stopped && this.#trim(shard, applied)))
+    const { applied, generation } = position
+    this.#deps.clock.after(recentMs, () => void (position.generation === generation && !this.#stopped && this.#trim(shard, applied)))
   }
 
   async #trim(shard: ShardId, offset: Offset): Promise<void> {
@@ -231,7 +231,7 @@ export class Spool {
     position.sent = position.applied
     position.taken = []
     position.acked = 0
-    position.turn++
+    position.generation++
     if (this.#waits(shard)) this.#begin(shard)
   }
 
@@ -267,10 +267,10 @@ export class Spool {
     const { log, send, clock } = this.#deps
     const position = this.#of(shard)
     while (this.#waits(shard)) {
-      const { turn } = position
+      const { generation } = position
       for await (const { offset, bytes, publisher, sequence } of log.read(shard, position.sent + 1)) {
         let taken: number | null = null
-        while (taken === null && position.turn === turn) {
+        while (taken === null && position.generation === generation) {
           if (this.#stopped) return
           const outcome = await send(shard, bytes, { publisher, sequence })
           if (outcome.kind === 'ok') taken = outcome.offset
@@ -280,7 +280,7 @@ export class Spool {
           }
         }
         // `again` was called meanwhile, so start over with the first unapplied record.
-        if (position.turn !== turn) break
+        if (position.generation !== generation) break
         this.#accepted(shard, offset, taken!)
       }
     }

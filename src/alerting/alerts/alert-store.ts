@@ -1,4 +1,5 @@
 // All alerts, each in its last version. Resolved alerts stay until the next sweep; groups keep those whose end they have yet to send.
+import { assert } from '../../base/assert.ts'
 import type { Labels } from '../../model/labels.ts'
 import { labelsEqual, labelsKey, labelValue } from '../../model/labels.ts'
 import { limitForTenant } from '../tenant-reserve.ts'
@@ -86,6 +87,7 @@ export class AlertStore {
 
   #add(alert: Alert): void {
     const { key } = alert.identity
+    assert(!this.#alerts.has(key), 'an alert is added twice')
     addTo(this.#byName, this.#nameOf(alert), key)
     addTo(this.#byRule, alert.origin?.rule, key)
     this.#alerts.set(key, alert)
@@ -103,6 +105,7 @@ export class AlertStore {
   #charge(alert: Alert, growth: number): void {
     const tenant = this.#tenantOf(alert)
     const bytes = (this.#bytesByTenant.get(tenant) ?? 0) + growth
+    assert(bytes >= 0, 'alerts free more memory than they were charged')
     if (bytes === 0) this.#bytesByTenant.delete(tenant)
     else this.#bytesByTenant.set(tenant, bytes)
     this.#bytes += growth

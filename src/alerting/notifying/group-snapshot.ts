@@ -45,27 +45,27 @@ export function snapshotOf(group: AlertGroup, { inhibitor, intervals, silences }
   const alerts = [...group.alerts()].sort(compareAlerts)
   const inhibited: { alert: AlertIdentity; by: Inhibition }[] = []
   const silenced: { alert: AlertIdentity; by: readonly string[] }[] = []
-  const notInhibited = alerts.filter(({ identity }) => {
+  const muted: AlertIdentity[] = []
+  const notifiable: Alert[] = []
+  const { by: mutedBy, reason: muteReason } = timeMute(group.route, intervals, nowMs)
+  for (const alert of alerts) {
+    const { identity } = alert
     const inhibition = inhibitor.inhibitionOf(identity, nowMs)
     if (inhibition !== null) inhibited.push({ alert: identity, by: inhibition })
-    return inhibition === null
-  })
-  const { by: mutedBy, reason: muteReason } = timeMute(group.route, intervals, nowMs)
-  const isMuted = mutedBy.length > 0
-  const notifiable = isMuted
-    ? []
-    : notInhibited.filter(({ identity }) => {
-        const by = silencesOf(identity.labels, silences, nowMs)
-        if (by.length > 0) silenced.push({ alert: identity, by })
-        return by.length === 0
-      })
+    else if (mutedBy.length > 0) muted.push(identity)
+    else {
+      const by = silencesOf(identity.labels, silences, nowMs)
+      if (by.length > 0) silenced.push({ alert: identity, by })
+      else notifiable.push(alert)
+    }
+  }
   return {
     atMs: nowMs,
     notifiable,
     resolved: alerts.filter((alert) => isResolved(alert, nowMs)),
     inhibited,
     silenced,
-    muted: isMuted ? notInhibited.map(({ identity }) => identity) : [],
+    muted,
     mutedBy,
     muteReason,
   }

@@ -14,7 +14,7 @@ import { apiTime, empty, flagOf, jsonList, jsonPairs, RequestProblem } from './r
 import type { AlertmanagerBackend } from './backend.ts'
 import { matchersOf, receiverFilter } from './filters.ts'
 import { JsonObject, readJson } from './json-body.ts'
-import { inTurns } from './turns.ts'
+import { inSlices } from './time-slice.ts'
 
 type Suppression = ReturnType<AlertmanagerBackend['suppressionOf']>
 
@@ -53,7 +53,7 @@ export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Rou
 export async function readAlerts(body: unknown, clock: EdgeClock): Promise<PostedAlert[]> {
   if (!Array.isArray(body)) throw new RequestProblem(400, 'parsing alerts body from "" failed, because it is not a list')
   const alerts: PostedAlert[] = []
-  await inTurns(body.entries(), clock, ([i, one]: [number, unknown]) => {
+  await inSlices(body.entries(), clock, ([i, one]: [number, unknown]) => {
     const alert = new JsonObject(one, 'alerts', `${i}.`)
     alert.need('labels')
     alerts.push({
@@ -87,7 +87,7 @@ async function listAlerts(backend: AlertmanagerBackend, form: Form, clock: EdgeC
   const filter = alertFilter(backend, form)
   const isChosen = receiverFilter(backend, form)
   const found: Readonly<{ alert: Alert; suppression: Suppression; receivers: readonly string[] }>[] = []
-  await inTurns(backend.alerts(), clock, (alert) => {
+  await inSlices(backend.alerts(), clock, (alert) => {
     const receivers = backend.routesOf(alert.identity.labels).map(({ receiver }) => receiver)
     if (!receivers.some(isChosen)) return
     const suppression = filter(alert)
@@ -109,7 +109,7 @@ async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeC
   }>[] = []
   /** The receivers of all groups that contain an alert. Most alerts are in one group and share its list. */
   const receivers = new Map<AlertIdentity, readonly string[]>()
-  await inTurns(backend.groups(), clock, (group) => {
+  await inSlices(backend.groups(), clock, (group) => {
     const { receiver } = group.route
     const mutedBy = backend.mutedBy(group)
     if (!isChosen(receiver)) return

@@ -5,7 +5,7 @@ import type { Labels } from '../../model/labels.ts'
 import { printMoment, type Moment } from '../../model/moment.ts'
 import type { ApiResponse } from '../edge/envelope.ts'
 import type { EdgeClock } from '../edge/routes.ts'
-import { Turns } from './turns.ts'
+import { TimeSlice } from './time-slice.ts'
 
 const contentType = 'application/json'
 /** Responses must not be cached. */
@@ -23,13 +23,13 @@ export async function jsonList<T>(items: Iterable<T>, clock: EdgeClock, print: (
   return { status: 200, contentType, body, headers, ...(second.done !== true && { rest: pieces }) }
 }
 async function* listPieces<T>(items: Iterable<T>, clock: EdgeClock, print: (item: T) => string): AsyncGenerator<string, undefined> {
-  const turns = new Turns(clock)
+  const slice = new TimeSlice(clock)
   let piece = '['
   let isFirst = true
   for (const item of items) {
     piece += isFirst ? print(item) : `,${print(item)}`
     isFirst = false
-    if (turns.isOver) await turns.next()
+    if (slice.isOver) await slice.next()
     if (piece.length < pieceChars) continue
     yield piece
     piece = ''

@@ -2,7 +2,7 @@
 //
 //   clusters ─▶ services, tasks ─▶ network interfaces, container instances ─▶ EC2 instances
 import { PromhiveError } from '../../base/errors.ts'
-import { turns } from '../../base/turns.ts'
+import { concurrencyLimit } from '../../base/concurrency-limit.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
 import { requestJson, requestXml, numbered, tagged, xmlTags } from '../aws/calls.ts'
@@ -85,9 +85,11 @@ function open(options: EcsDiscovery, config: string, ports: DiscoveryPorts): Mec
 type Page = Readonly<Record<string, unknown>>
 
 function ecsApi(api: Api, account: AwsAccount, { endpoint, requestConcurrency }: EcsDiscovery) {
-  const turn = turns(requestConcurrency)
+  const limited = concurrencyLimit(requestConcurrency)
   const ask = (operation: string, question: object): Promise<Page> =>
-    turn(() => requestJson<Page>(api, account, { service: 'ecs', endpoint }, `AmazonEC2ContainerServiceV20141113.${operation}`, question))
+    limited(() =>
+      requestJson<Page>(api, account, { service: 'ecs', endpoint }, `AmazonEC2ContainerServiceV20141113.${operation}`, question),
+    )
   return {
     list: (operation: string, name: string, question: object): Promise<string[]> =>
       allPages(async (nextToken) => {

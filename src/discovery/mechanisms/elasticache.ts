@@ -1,6 +1,6 @@
 // Caches of ElastiCache: serverless ones, and the nodes of clusters.
 // Source: prometheus discovery/aws/elasticache.go; API version 2015-02-02.
-import { turns } from '../../base/turns.ts'
+import { concurrencyLimit } from '../../base/concurrency-limit.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
 import { requestXml, tagged, xmlTags } from '../aws/calls.ts'
@@ -50,9 +50,9 @@ function open(options: ElasticacheDiscovery, config: string, ports: DiscoveryPor
       )
   }
   return pollingApi(options, config, ports, async (api) => {
-    const turn = turns(options.requestConcurrency)
+    const limited = concurrencyLimit(options.requestConcurrency)
     const ask = (action: string, parameters: Readonly<Record<string, string>>): Promise<Xml> =>
-      turn(() => requestXml(api, account, service, action, parameters))
+      limited(() => requestXml(api, account, service, action, parameters))
     /** Requests the configured caches, or all if none are configured. */
     const each = async (kind: string, find: (name: string) => Promise<Xml[]>): Promise<Xml[]> =>
       (await Promise.all((chosen[kind]!.length > 0 ? chosen[kind]! : ['']).map(find))).flat()

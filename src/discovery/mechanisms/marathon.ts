@@ -64,11 +64,11 @@ const prefix = '__meta_marathon_'
 
 function open(options: MarathonDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const { servers, authToken, authTokenFile } = options
-  let turn = 0
+  let attempt = 0
   return pollingApi(options, config, ports, async (api) => {
     const token = authTokenFile === '' ? authToken.reveal() : decodeText(ports.disk.read(authTokenFile)).trim()
     // servers are used in turn, so that one that is down only affects its turn
-    const server = servers[turn++ % servers.length]
+    const server = servers[attempt++ % servers.length]
     if (server === undefined) throw new PromhiveError('DISCOVERY', 'no server')
     const headers: Record<string, string> = token === '' ? {} : { authorization: `token=${token}` }
     return listIn<App>(await api.json<unknown>(`${server}/v2/apps/?embed=apps.tasks`, { headers }), 'apps').flatMap(targetsOf)

@@ -1,6 +1,6 @@
 // Brokers of Amazon MQ, with a target for each HTTPS endpoint, which serves metrics.
 // Source: prometheus discovery/aws/mq.go; API version 2017-11-27.
-import { turns } from '../../base/turns.ts'
+import { concurrencyLimit } from '../../base/concurrency-limit.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
 import { withoutFraction } from '../aws/fields.ts'
@@ -42,9 +42,9 @@ function open(options: MqDiscovery, config: string, ports: DiscoveryPorts): Mech
   const account = new AwsAccount(options, ports)
   const { endpoint } = options
   return pollingApi(options, config, ports, async (api) => {
-    const turn = turns(options.requestConcurrency)
+    const limited = concurrencyLimit(options.requestConcurrency)
     const get = <T>(path: string): Promise<T> =>
-      turn(async () => parseJson<T>(await account.call(api, { service: 'mq', endpoint, path, headers: {} }), 'mq'))
+      limited(async () => parseJson<T>(await account.call(api, { service: 'mq', endpoint, path, headers: {} }), 'mq'))
     const brokers = await allPages(async (token) => {
       const query = new URLSearchParams({ maxResults: '100', ...(token !== '' && { nextToken: token }) })
       const page = await get<Readonly<{ nextToken?: string | null }>>(`/v1/brokers?${query.toString()}`)

@@ -1,6 +1,6 @@
 // Brokers and controllers of MSK's Kafka clusters, with a target for each endpoint.
 // Source: prometheus discovery/aws/msk.go; API version 2018-11-14.
-import { turns } from '../../base/turns.ts'
+import { concurrencyLimit } from '../../base/concurrency-limit.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
 import { checkConcurrency, clusterFields, concurrency } from '../aws/section.ts'
@@ -46,9 +46,9 @@ function open(options: MskDiscovery, config: string, ports: DiscoveryPorts): Mec
   const account = new AwsAccount(options, ports)
   const { endpoint, port } = options
   return pollingApi(options, config, ports, async (api) => {
-    const turn = turns(options.requestConcurrency)
+    const limited = concurrencyLimit(options.requestConcurrency)
     const get = <T>(path: string): Promise<T> =>
-      turn(async () => parseJson<T>(await account.call(api, { service: 'kafka', endpoint, path, headers: {} }), 'kafka'))
+      limited(async () => parseJson<T>(await account.call(api, { service: 'kafka', endpoint, path, headers: {} }), 'kafka'))
     const list = <T>(path: string, name: string, parameters: Readonly<Record<string, string>>): Promise<T[]> =>
       allPages(async (token) => {
         const query = new URLSearchParams({ ...parameters, maxResults: '100', ...(token !== '' && { nextToken: token }) })

@@ -2,7 +2,7 @@
 //
 //   compartments, recursively ─▶ instances, attachments of cards ─▶ cards until the primary one
 import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { turns } from '../../base/turns.ts'
+import { concurrencyLimit } from '../../base/concurrency-limit.ts'
 import { always, duration, field, filePath, int, list, secret, text } from '../../schema/schema.ts'
 import { printDuration } from '../../model/duration.ts'
 import { type Labels, quote } from '../../model/labels.ts'
@@ -89,12 +89,12 @@ function open(options: OciDiscovery, config: string, ports: DiscoveryPorts): Mec
   const login = new OciLogin(options, ports)
   const [iaas, identity] = (['iaas', 'identity'] as const).map((name) => `${ociUrl(name, options.region, environment)}/20160918`)
   return pollingApi(options, config, ports, async (api) => {
-    const turn = turns(requestsMax)
+    const limited = concurrencyLimit(requestsMax)
     const tenancy = await login.tenancy(api)
     const list = <T>(url: string, parameters: Readonly<Record<string, string>>): Promise<T[]> =>
       allPages(async (page) => {
         const query = new URLSearchParams({ ...parameters, limit: '100', ...(page !== '' && { page }) })
-        const { value, next } = await turn(() => login.get<readonly T[]>(api, `${url}?${query.toString()}`))
+        const { value, next } = await limited(() => login.get<readonly T[]>(api, `${url}?${query.toString()}`))
         return { items: value, next }
       })
     const childrenOf = async (compartmentId: string): Promise<Compartment[]> => {
@@ -121,7 +121,7 @@ function open(options: OciDiscovery, config: string, ports: DiscoveryPorts): Mec
     const primaryOf = async (attachments: readonly Attachment[]): Promise<Vnic | null> => {
       for (const { vnicId, lifecycleState } of attachments) {
         if (vnicId === undefined || lifecycleState !== 'ATTACHED') continue
-        const { value } = await turn(() => login.get<Vnic>(api, `${iaas}/vnics/${encodeURIComponent(vnicId)}`))
+        const { value } = await limited(() => login.get<Vnic>(api, `${iaas}/vnics/${encodeURIComponent(vnicId)}`))
         if (value.isPrimary === true) return value
       }
       return null

@@ -1,5 +1,5 @@
 // Databases of RDS in clusters. Source: prometheus discovery/aws/rds.go; API version 2014-10-31.
-import { turns } from '../../base/turns.ts'
+import { concurrencyLimit } from '../../base/concurrency-limit.ts'
 import type { Labels } from '../../model/labels.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
 import { requestXml, filterParameters, tagged, xmlTags } from '../aws/calls.ts'
@@ -45,11 +45,13 @@ function open(options: RdsDiscovery, config: string, ports: DiscoveryPorts): Mec
   const account = new AwsAccount(options, ports)
   const service = { service: 'rds', endpoint: options.endpoint, version: '2014-10-31' }
   return pollingApi(options, config, ports, async (api) => {
-    const turn = turns(options.requestConcurrency)
+    const limited = concurrencyLimit(options.requestConcurrency)
     /** For `DescribeDBClusters`, returns the elements `DBCluster` in `DBClusters`. */
     const describe = (what: string, parameters: Readonly<Record<string, string>>): Promise<Xml[]> =>
       allPages(async (Marker) => {
-        const page = await turn(() => requestXml(api, account, service, `Describe${what}s`, { ...parameters, MaxRecords: '100', Marker }))
+        const page = await limited(() =>
+          requestXml(api, account, service, `Describe${what}s`, { ...parameters, MaxRecords: '100', Marker }),
+        )
         return { items: page.get(`${what}s`).all(what), next: page.get('Marker').text }
       })
     const named = options.clusters.map((DBClusterIdentifier) => describe('DBCluster', { DBClusterIdentifier }))

@@ -160,13 +160,13 @@ function zookeeperDiscovery(
 
   const run = async (emit: Emit): Promise<void> => {
     let waitMs = retryMs
-    for (let turn = 0; !stopped.signal.aborted; turn++) {
+    for (let attempt = 0; !stopped.signal.aborted; attempt++) {
       const recovered = (): void => {
         waitMs = retryMs
         trouble('', '')
       }
       try {
-        await follow(servers[turn % servers.length]!, emit, recovered)
+        await follow(servers[attempt % servers.length]!, emit, recovered)
       } catch (thrown) {
         if (stopped.signal.aborted) return
         failed('', messageOf(thrown), 'Error following ZooKeeper')

@@ -2,7 +2,7 @@
 //
 //   read the whole tree ─▶ found ─▶ a node changes ─▶ read it and its new descendants ─▶ found ─▶ …
 import { PromhiveError } from '../../base/errors.ts'
-import { turns } from '../../base/turns.ts'
+import { concurrencyLimit } from '../../base/concurrency-limit.ts'
 import { parseAddress, type Address } from '../../model/net/address.ts'
 import { redactUrl } from '../../model/net/url.ts'
 import type { ZookeeperConnection } from './connection.ts'
@@ -33,9 +33,9 @@ export class ZookeeperTree {
    */
   async read(paths: Iterable<string>): Promise<Found> {
     const found = new Map<string, Uint8Array | null>()
-    const turn = turns(readsMax)
+    const limited = concurrencyLimit(readsMax)
     for (let level = [...paths]; level.length > 0;) {
-      level = (await Promise.all(level.map((path) => turn(() => this.#readNode(path, found))))).flat()
+      level = (await Promise.all(level.map((path) => limited(() => this.#readNode(path, found))))).flat()
     }
     return found
   }

@@ -109,7 +109,7 @@ class PostRequest {
   /** Keys of the alerts that later requests have updated while this one paused. Its own versions of them are outdated. */
   readonly superseded = new Set<string>()
 }
-const alertsPerTurn = 1_000
+const alertsPerSlice = 1_000
 
 const notSuppressed = Object.freeze({ silencedBy: Object.freeze([]), inhibitedBy: Object.freeze([]) })
 
@@ -132,7 +132,7 @@ export class Alertmanager {
   #sweeper: Timer | null = null
   /** Replaced configurations whose last notifications are still being sent. */
   readonly #leaving = new Set<Promise<void>>()
-  /** Unfinished calls of `postInTurns`, the oldest first. */
+  /** Unfinished calls of `postInSlices`, the oldest first. */
   readonly #posting = new Set<PostRequest>()
 
   constructor(options: AlertmanagerOptions, deps: AlertmanagerDependencies) {
@@ -291,13 +291,13 @@ export class Alertmanager {
    * Like `post`, with pauses for other work, because there may be a hundred thousand alerts.
    * Nothing is notified before all of them are stored.
    */
-  async postInTurns(posted: readonly PostedAlert[]): Promise<string[]> {
+  async postInSlices(posted: readonly PostedAlert[]): Promise<string[]> {
     this.#followTenancy()
     const request = new PostRequest()
     this.#posting.add(request)
     try {
       for (const [i, one] of posted.entries()) {
-        if (i > 0 && i % alertsPerTurn === 0) await this.#deps.clock.sleep(0)
+        if (i > 0 && i % alertsPerSlice === 0) await this.#deps.clock.sleep(0)
         this.#accept(one, request)
       }
     } finally {

@@ -32,7 +32,7 @@ export function alertmanagerBackend(
     mutedBy: (group) => alertmanager.mutedBy(group),
     untilDueMs: (group) => alertmanager.untilDueMs(group),
     suppressionOf: (alert) => alertmanager.suppressionOf(alert),
-    post: (alerts) => alertmanager.postInTurns(alerts),
+    post: (alerts) => alertmanager.postInSlices(alerts),
     reload,
     notices,
   }

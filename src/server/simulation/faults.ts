@@ -58,13 +58,13 @@ const kinds = {
     return () => machine?.resume()
   },
   'clock of a node is set': (world, { who, degree }) => {
-    const turn = (byMs: number): void => {
+    const apply = (byMs: number): void => {
       const machine = world.machine(who)
       if (machine !== null) machine.skewMs += byMs
     }
     const byMs = Math.round((degree - 0.5) * 6_000)
-    turn(byMs)
-    return () => turn(-byMs)
+    apply(byMs)
+    return () => apply(-byMs)
   },
   'node is cut off from NATS': (world, { who }) => {
     world.nats.cut(who, true)
@@ -140,12 +140,12 @@ const kinds = {
     return () => world.disk(who)?.setFree(2 ** 40)
   },
   'disk is slow': (world, { who, degree }) => {
-    const turn = (syncMs: number): void => {
+    const apply = (syncMs: number): void => {
       const machine = world.machine(who)
       if (machine !== null) machine.syncMs = syncMs
     }
-    turn(20 + degree * 1_000)
-    return () => turn(0)
+    apply(20 + degree * 1_000)
+    return () => apply(0)
   },
   'service discovery does not answer a node': (world, { who }) => {
     world.unregistered.add(who)
@@ -192,7 +192,7 @@ const kinds = {
   },
   'two nodes are cut off from NATS and the others': (world, { who, other }) => {
     const pair = [who, other]
-    const turn = (isCut: boolean): void => {
+    const apply = (isCut: boolean): void => {
       for (const name of pair) {
         world.nats.cut(name, isCut)
         for (const far of world.names.filter((one) => !pair.includes(one))) {
@@ -201,17 +201,17 @@ const kinds = {
         }
       }
     }
-    turn(true)
-    return () => turn(false)
+    apply(true)
+    return () => apply(false)
   },
   'an Alertmanager crashes': restart,
   'Alertmanagers do not hear each other': (world, { who, other, degree }) => {
-    const turn = (isCut: boolean): void => {
+    const apply = (isCut: boolean): void => {
       world.wire.partition(who, other, isCut)
       if (degree < 0.7) world.wire.partition(other, who, isCut)
     }
-    turn(true)
-    return () => turn(false)
+    apply(true)
+    return () => apply(false)
   },
   'the pager fails': (world, { degree }) => {
     world.pagerFails = 0.3 + degree * 0.7

@@ -479,7 +479,7 @@ export class HiveWorld {
     const opened = await this.#openAlertmanager(name, machine)
     place.end = this.network.serve(`${name}:9093`, async ({ body }) => {
       await machine.arrive(Promise.resolve())
-      const problems = await opened.alertmanager.postInTurns(await readAlerts(JSON.parse(utf8Text(body!)), machine.clock))
+      const problems = await opened.alertmanager.postInSlices(await readAlerts(JSON.parse(utf8Text(body!)), machine.clock))
       return { status: problems.length > 0 ? 400 : 200 }
     })
     this.say(`${name} serves`)

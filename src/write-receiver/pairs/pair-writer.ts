@@ -56,7 +56,7 @@ export class PairWriter {
   /** Released handles, which stay open while samples refer to them. */
   #released: SeriesHandle[] = []
   /** Elections may return in any order, but samples must reach the log in the order of their requests. */
-  #turn: Promise<unknown> = Promise.resolve()
+  #lastStarted: Promise<unknown> = Promise.resolve()
   #isPolling = false
   #polled: Promise<void> = Promise.resolve()
   #advancing: Promise<void> | null = null
@@ -106,7 +106,7 @@ export class PairWriter {
     if (journal.hasFailed) throw new PromhiveError('UNAVAILABLE', 'cannot append: the journal of HA pairs cannot be written')
 
     const transaction = batch.transaction?.join() ?? new Transaction()
-    const appending = this.#inTurn(this.#elect(sources.claims(paired, false)), (timelines) => {
+    const appending = this.#inOrder(this.#elect(sources.claims(paired, false)), (timelines) => {
       const earlier = this.#resolveHeld(timelines, new Set(), transaction)
       const { elected, standby } = this.#sorted
       for (const columns of [elected, standby]) columns.clear()
@@ -130,7 +130,7 @@ export class PairWriter {
   /** Stores the held samples that no leader has covered, because they were acknowledged. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await Promise.all([this.#turn, this.#polled])
+    await Promise.all([this.#lastStarted, this.#polled])
     await this.#advancing
     await this.#poll(Infinity)
     await this.#advancing
@@ -151,9 +151,9 @@ export class PairWriter {
   }
 
   /** Runs a task once its input is there and all earlier tasks have started their appends. */
-  async #inTurn<T, R>(input: Promise<T>, task: (input: T) => R): Promise<Awaited<R>> {
-    const started = Promise.all([input, this.#turn]).then(([value]) => ({ result: task(value) }))
-    this.#turn = started.catch(() => {}) // the caller gets the error
+  async #inOrder<T, R>(input: Promise<T>, task: (input: T) => R): Promise<Awaited<R>> {
+    const started = Promise.all([input, this.#lastStarted]).then(([value]) => ({ result: task(value) }))
+    this.#lastStarted = started.catch(() => {}) // the caller gets the error
     return await (
       await started
     ).result
@@ -268,14 +268,14 @@ export class PairWriter {
         const held = this.#held.get(source)
         if (held !== undefined) claims.set(source, this.#deps.sources.claims(held.samples, held.overdueAtMs <= nowMs).get(source)!)
       }
-      await this.#inTurn(this.#elect(claims), (timelines) => {
+      await this.#inOrder(this.#elect(claims), (timelines) => {
         const overdue = new Set<Source>()
         for (const [source, { isOverdue }] of claims)
           if (isOverdue && (this.#held.get(source)?.overdueAtMs ?? 0) <= nowMs) overdue.add(source)
         return this.#resolveHeld(timelines, overdue)
       }).catch(() => {}) // the samples are held again, and requests report the storage's failure
     }
-    await this.#inTurn(Promise.resolve(this.#released.splice(0)), (handles) => this.#releaseUnused(handles))
+    await this.#inOrder(Promise.resolve(this.#released.splice(0)), (handles) => this.#releaseUnused(handles))
     this.#advancing ??= this.#advanceJournal().finally(() => (this.#advancing = null))
     this.#isPolling = false
     if (this.#held.size + this.#released.length > 0) this.#pollLater()

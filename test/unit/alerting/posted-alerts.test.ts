@@ -11,14 +11,14 @@ async function start(routes = '[]', options = {}) {
   return rig
 }
 
-it.each(['post', 'postInTurns'])('alerts that %s resolves during a large request stay resolved', async (method) => {
+it.each(['post', 'postInSlices'])('alerts that %s resolves during a large request stay resolved', async (method) => {
   const { alertmanager, clock, told } = await start()
   const startsAt = momentOf(clock.nowMs())
   const alert = (i, endsAt = null) => ({ labels: ['i', String(i)], annotations: [], startsAt, endsAt, generatorUrl: '' })
   const firing = Array.from({ length: 1_001 }, (_, i) => alert(i))
   alertmanager.post(firing)
   await clock.advance(60_000)
-  const large = alertmanager.postInTurns(firing)
+  const large = alertmanager.postInSlices(firing)
   // The large request has stored the first of these two, but not yet the second
   await alertmanager[method]([0, 1_000].map((i) => alert(i, momentOf(clock.nowMs()))))
   await clock.advance(280_000)

@@ -204,7 +204,7 @@ it('thousands of alerts in one request: others have their turn, all are in their
     generatorUrl: '',
   })
   let isDone = false
-  const posting = bulk.alertmanager.postInTurns([...Array.from({ length: 2_500 }, (_, i) => alert(i)), { ...alert(0), labels: [] }])
+  const posting = bulk.alertmanager.postInSlices([...Array.from({ length: 2_500 }, (_, i) => alert(i)), { ...alert(0), labels: [] }])
   void posting.then(() => (isDone = true))
   await Promise.resolve()
   expect(isDone).toBe(false)

@@ -1,9 +1,9 @@
 import type { EdgeClock } from '../edge/routes.ts'
 
 /** Handling thousands of alerts takes a while. After this time, notifications, peers and other requests have a turn. */
-const turnMs = 20
+const sliceMs = 20
 
-export class Turns {
+export class TimeSlice {
   readonly #clock: EdgeClock
   #startedMs: number
   constructor(clock: EdgeClock) {
@@ -11,7 +11,7 @@ export class Turns {
     this.#startedMs = clock.monotonicMs()
   }
   get isOver(): boolean {
-    return this.#clock.monotonicMs() - this.#startedMs >= turnMs
+    return this.#clock.monotonicMs() - this.#startedMs >= sliceMs
   }
   async next(): Promise<void> {
     await new Promise<void>((resolve) => void this.#clock.after(0, resolve))
@@ -20,10 +20,10 @@ export class Turns {
 }
 
 /** Calls `task` for each item, in order. */
-export async function inTurns<T>(items: Iterable<T>, clock: EdgeClock, task: (item: T) => void): Promise<void> {
-  const turns = new Turns(clock)
+export async function inSlices<T>(items: Iterable<T>, clock: EdgeClock, task: (item: T) => void): Promise<void> {
+  const slice = new TimeSlice(clock)
   for (const item of items) {
     task(item)
-    if (turns.isOver) await turns.next()
+    if (slice.isOver) await slice.next()
   }
 }

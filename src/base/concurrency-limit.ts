@@ -1,7 +1,7 @@
 import { Semaphore } from './semaphore.ts'
 
 /** Limits the number of simultaneous tasks. Once a task has failed, all waiting ones fail with the same error. */
-export function turns(max: number): <T>(work: () => Promise<T>) => Promise<T> {
+export function concurrencyLimit(max: number): <T>(work: () => Promise<T>) => Promise<T> {
   const places = new Semaphore(max)
   let failure: Readonly<{ thrown: unknown }> | null = null
   return (work) =>
