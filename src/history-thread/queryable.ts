@@ -10,6 +10,7 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
   return {
     ...inner,
     isLocal: () => false,
+    direct: () => null,
     pushdownFromMs: async (query) => Math.max(await inner.pushdownFromMs(query), await history.unreadFromMs(query)),
     async leaves(stage, query, read) {
       // An estimate skips the bucket: it needs only a few series, but all matching ones would be fetched.

@@ -1,6 +1,6 @@
 // The part of all series, alerts and targets that one request may read or write: those whose labels pass all of some matchers.
 import { escapeRegex } from '../base/escapes.ts'
-import { labelValue, quote, withLabel, type Labels } from './labels.ts'
+import { labelValue, metricNameLabel, quote, withLabel, type Labels } from './labels.ts'
 import type { Matcher } from './matcher.ts'
 import { compileMatchers, type CompiledMatcher } from './matching.ts'
 
@@ -34,6 +34,18 @@ export class Scope {
   get refusal(): string {
     return `this request may only write ${this.text}`
   }
+}
+
+/** Adds the matchers of a scope to a selector. An empty selector stands for all series. */
+export function narrowedSelector(selector: readonly Matcher[], scope: readonly Matcher[]): readonly Matcher[] {
+  // A selector needs a matcher that does not match the empty text, and a scope such as {env!="test"} has none
+  const isSelector = selector.length > 0 || compileMatchers(scope).some(({ isEmptyMatch }) => !isEmptyMatch)
+  return isSelector ? [...selector, ...scope] : [{ name: metricNameLabel, kind: '=~', value: '.+' }, ...scope]
+}
+
+/** The same for alternative selectors. An empty list stands for all series. */
+export function narrowedSelectors(selectors: readonly (readonly Matcher[])[], scope: readonly Matcher[]): (readonly Matcher[])[] {
+  return (selectors.length === 0 ? [[]] : selectors).map((selector) => narrowedSelector(selector, scope))
 }
 
 /** The matcher for exactly these values of a label. At least one is needed. */

@@ -38,7 +38,7 @@ import type { Reservation, ResponseHold } from '../base/query-memory/reservation
 import { QuerySlots } from './query-slots.ts'
 import { responseStream } from './response-stream.ts'
 import { Read, type Queryable } from './queryable.ts'
-import { unlessLosses } from '../storage/shared/losses.ts'
+import { withScope } from './scoped-queryable.ts'
 import type { Isolation } from '../storage/shared/isolation.ts'
 import { TenantSlots, type TenantQuota } from './tenant-slots.ts'
 
@@ -245,7 +245,7 @@ export class QueryService {
   /** The newest float of each matching series in the range, which may be a staleness marker. */
   async selectLast(matchers: readonly Matcher[], startMs: number, endMs: number, signal: Cancellation): Promise<LastSamples> {
     const read = new Read(signal)
-    const responses = await this.queryable.stored(operations.lastFloats, { matchers, startMs, endMs }, read)
+    const responses = await this.queryable.lastFloats({ matchers, startMs, endMs }, read)
     const lacks = read.lacks.length === 0 ? {} : { lacks: read.lacks }
     if (responses.length === 1) return { ...responses[0]!, ...lacks }
     return {
@@ -416,12 +416,11 @@ export class QueryService {
    * A single worker runs the whole query. Of several workers, one coordinates, and all run the leaves, stage by stage. Workers take turns
    * as coordinators.
    */
-  async #evaluate<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
-    const { workers, queryable } = this.#options
-    if (workers.count > 1 || !queryable.isLocal()) return this.#inStages<T>(request, signal, span)
-    const isolation = (await this.#options.isolation?.()) ?? []
-    const response = await unlessLosses(workers.request(0, operations.query, { ...request, isolation }, signal))
-    return response === null ? this.#inStages<T>(request, signal, span) : (this.#withStream(response, 0, signal) as T)
+  async #evaluate<T>({ scope, ...request }: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
+    const queryable = withScope(this.queryable, scope)
+    const direct = queryable.direct()
+    const response = await direct?.query({ ...request, isolation: (await this.#options.isolation?.()) ?? [] }, new Read(signal))
+    return response ? (this.#withStream(response, 0, signal) as T) : this.#inStages<T>(queryable, request, signal, span)
   }
 
   /** If the worker has written only the first piece of a response, replaces its data by a stream of all pieces. */
@@ -430,8 +429,8 @@ export class QueryService {
     return { ...response, data: [], rest: responseStream(this.#options.workers, worker, response.data, reservation) }
   }
 
-  async #inStages<T>(request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
-    const { workers, queryable } = this.#options
+  async #inStages<T>(queryable: Queryable, request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
+    const { workers } = this.#options
     const read = new Read(signal, span)
     const coordinator = this.#turn++ % workers.count
     const pushdownFromMs = await queryable.pushdownFromMs(request)

@@ -1,7 +1,7 @@
 // The interface through which all samples are read. Each further source of samples wraps the previous ones, so that no reader has to know
 // which sources exist. src/server/prometheus/role-parts.ts composes them:
 //
-//   API, rules, backtests ─▶ remote read ─▶ bucket ─▶ shards of this node, or of the hive
+//   API, rules, backtests ─▶ tenant's scope ─▶ remote read ─▶ bucket ─▶ shards of this node, or of the hive
 //
 // Prometheus merges the series of equal sources (a fanout). That would move all samples to one thread, while leaves run next to the data
 // and return only results. So a wrapper either passes its samples down with the leaves, or replaces steps of the results.
@@ -9,16 +9,32 @@ import type { Cancellation } from '../base/cancel.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { Span } from '../base/span.ts'
 import type { Labels } from '../model/labels.ts'
-import type { Operation, SelectRequest } from '../storage/shared/operations.ts'
-import type { BucketOptions, LeavesRequest, ProvideRequest, QueryRequest } from '../storage/shared/query-protocol.ts'
+import type { ListRequest, ListResponse, Operations, RequestOf, ResponseOf, SelectRequest } from '../storage/shared/operations.ts'
+import type { BucketOptions, FinalResponse, LeavesRequest, ProvideRequest, QueryRequest } from '../storage/shared/query-protocol.ts'
 
 /** `skipsBucket`: the caller needs only the present series, and must not wait for blocks of many years. */
 export type ListSelection = SelectRequest & Readonly<{ bucket?: BucketOptions; skipsBucket?: boolean }>
 export type LeafResults = Required<Omit<ProvideRequest, 'id'>>
 
-export interface Queryable {
-  /** Whether this node's storage workers have everything, so that a single worker can answer a request alone. */
+/** Reads that only the shards serve, like federation and remote read in Prometheus. Each series is in one of the responses. */
+type RawReads = {
+  readonly [Name in 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars']: (
+    request: RequestOf<Operations[Name]>,
+    read: Read,
+  ) => Promise<ResponseOf<Operations[Name]>[]>
+}
+
+/** Requests that one storage worker answers from start to end. They resolve with null if the response would need a warning. */
+export interface DirectReads {
+  query(query: QueryRequest, read: Read): Promise<FinalResponse | null>
+  list(request: ListRequest, read: Read): Promise<ListResponse | null>
+}
+
+export interface Queryable extends RawReads {
+  /** Whether this node's storage workers have everything. */
   isLocal(): boolean
+  /** The fast path; null unless a single storage worker has everything. */
+  direct(): DirectReads | null
   /**
    * The time from which leaves may take over label functions and joins (a pushdown); Infinity if none may. A pushdown can run a leaf more
    * than once, which is cheap only in the shards.
@@ -30,8 +46,6 @@ export interface Queryable {
   series(selection: ListSelection, read: Read): Promise<readonly Labels[]>
   /** Label names if `name` is null, or else the values of this label, in any order and possibly repeated. */
   labelTexts(name: string | null, selection: ListSelection, read: Read): Promise<readonly string[]>
-  /** Reads the shards alone, as federation and remote read do in Prometheus. Each series is in one of the responses. */
-  stored<Q extends Readonly<{ startMs: number }>, A>(operation: Operation<Q, A>, request: Q, read: Read): Promise<A[]>
 }
 
 /** One request's passage through the sources. It collects what they have to say about the result. */

@@ -30,6 +30,9 @@ import {
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
 import type { ResponseHold } from '../../base/query-memory/reservation.ts'
 
+/** `scope`: matchers that restrict a request to the series of a tenant. */
+export type Scoped = Readonly<{ scope?: readonly Matcher[] }>
+
 /** Functions for PromQL texts. All throw PromhiveError PROMQL_PARSE with the same message as Prometheus: `1:5: parse error: …`. */
 export interface QueryLanguage {
   /** A series selector such as `up{job="a"}`. */
@@ -110,7 +113,7 @@ export interface QueryBackend {
     signal: Cancellation,
   ): Promise<Readonly<{ plan: QueryPlan; warnings: readonly string[] }>>
   exemplars(
-    query: Readonly<{ selectors: readonly (readonly Matcher[])[]; startMs: number; endMs: number; partialResponse?: boolean }>,
+    query: Scoped & Readonly<{ selectors: readonly (readonly Matcher[])[]; startMs: number; endMs: number; partialResponse?: boolean }>,
     signal: AbortSignal,
   ): Promise<Found<SeriesExemplars>>
   /** The clients' queries that are running on this node, and the slowest ones of the last hour. */

@@ -6,7 +6,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import { emptyLabels, labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers } from '../../model/matching.ts'
-import type { Scope } from '../../model/scope.ts'
+import { narrowedSelectors, type Scope } from '../../model/scope.ts'
 import type { ApiBackend } from './backend.ts'
 import type { BacktestBackend } from './backtest-routes.ts'
 import { maxTimeMs, minTimeMs, type BucketParameters } from './parameters.ts'
@@ -47,7 +47,7 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
 function scopedCardinality({ status, cardinality }: ApiBackend, scope: Scope): Pick<ApiBackend, 'status' | 'cardinality'> {
   const narrowed = (query: CardinalityQuery): CardinalityQuery => ({
     ...query,
-    matchers: query.matchers.length === 0 ? [selectorOf(scope)] : query.matchers.map((one) => [...one, ...scope.matchers]),
+    matchers: narrowedSelectors(query.matchers, scope.matchers),
   })
   const tsdb: ApiBackend['status']['tsdb'] = async (query, signal) => {
     const found = await status.tsdb(narrowed(query), signal)
@@ -77,7 +77,7 @@ function scopedQueries(queries: QueryBackend, { matchers: scope }: Scope): Query
     queryRange: (query, signal) => queries.queryRange({ ...keepingApart(query, scope), scope }, signal),
     cost: (query, range, signal) => queries.cost({ ...keepingApart(query, scope), scope }, range, signal),
     explain: (query, range, signal) => queries.explain({ ...keepingApart(query, scope), scope }, range, signal),
-    exemplars: (query, signal) => queries.exemplars({ ...query, selectors: query.selectors.map((one) => [...one, ...scope]) }, signal),
+    exemplars: (query, signal) => queries.exemplars({ ...query, scope }, signal),
     known: closed,
     stop: closed,
     lookbackMs: queries.lookbackMs,
@@ -91,28 +91,16 @@ function scopedBacktests(backtests: BacktestBackend, scope: Scope): BacktestBack
   }
 }
 
-/** A selector needs a matcher that does not match the empty text, and a scope such as {env!="test"} has none. */
-function selectorOf({ matchers }: Scope): readonly Matcher[] {
-  const isSelector = compileMatchers(matchers).some(({ isEmptyMatch }) => !isEmptyMatch)
-  return isSelector ? matchers : [{ name: metricNameLabel, kind: '=~', value: '.+' }, ...matchers]
-}
-
-function scopedSeries(series: SeriesBackend, scope: Scope): SeriesBackend {
-  const everything = selectorOf(scope)
-  const narrowed = (matchers: readonly Matcher[]): readonly Matcher[] =>
-    matchers.length === 0 ? everything : [...matchers, ...scope.matchers]
-  const list = <Q extends SeriesQuery>(query: Q): Q => ({
-    ...keepingApart(query, scope.matchers),
-    matchers: query.matchers.length === 0 ? [everything] : query.matchers.map(narrowed),
-  })
+function scopedSeries(series: SeriesBackend, { matchers: scope }: Scope): SeriesBackend {
+  const list = <Q extends SeriesQuery>(query: Q): Q => ({ ...keepingApart(query, scope), scope })
   return {
     reserving: (signal, advice, work) => series.reserving(signal, advice, work),
     labelNames: (query, signal) => series.labelNames(list(query), signal),
     labelValues: (name, query, signal) => series.labelValues(name, list(query), signal),
     listed: (query, signal) => series.listed(list(query), signal),
     latest: (query, signal) => series.latest(list(query), signal),
-    samples: (query, signal) => series.samples({ ...query, matchers: narrowed(query.matchers) }, signal),
-    chunks: (query, signal) => series.chunks({ ...query, matchers: narrowed(query.matchers) }, signal),
+    samples: (query, signal) => series.samples({ ...query, scope }, signal),
+    chunks: (query, signal) => series.chunks({ ...query, scope }, signal),
   }
 }
 

@@ -23,24 +23,25 @@ import {
   timeOr,
 } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
-import { type Found, type QueryResponse, type QueryLanguage, truncated } from './query-routes.ts'
+import { type Found, type QueryResponse, type QueryLanguage, type Scoped, truncated } from './query-routes.ts'
 import { type ReadMemory, reservedResponse } from './reserved-response.ts'
 
 /**
  * A request for label sets or names. `matchers`: at least one of the selectors must match; without selectors, everything does.
  * Ranges include both ends.
  */
-export type SeriesQuery = Readonly<{
-  matchers: readonly (readonly Matcher[])[]
-  startMs: number
-  endMs: number
-  limit: number
-  /** The same as for queries. */
-  partialResponse?: boolean
-  bucket?: BucketParameters
-  /** Set by callers that need only the present series. */
-  skipsBucket?: boolean
-}>
+export type SeriesQuery = Scoped &
+  Readonly<{
+    matchers: readonly (readonly Matcher[])[]
+    startMs: number
+    endMs: number
+    limit: number
+    /** The same as for queries. */
+    partialResponse?: boolean
+    bucket?: BucketParameters
+    /** Set by callers that need only the present series. */
+    skipsBucket?: boolean
+  }>
 
 /** A request for label names, for values of the label `name`, or for label sets. */
 export type ListQuery = SeriesQuery & Readonly<{ kind: 'labelNames' | 'labelValues' | 'series'; name: string }>
@@ -73,10 +74,10 @@ export type LatestSamples = Readonly<{
 }>
 
 /** `samplesMax` is 0 for no limit. */
-export type SamplesQuery = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; samplesMax: number }>
+export type SamplesQuery = Scoped & Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; samplesMax: number }>
 
 /** `bytesMax` is 0 for no limit. */
-export type ChunksQuery = Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; bytesMax: number }>
+export type ChunksQuery = Scoped & Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; bytesMax: number }>
 
 export type SeriesSamples = Readonly<{
   labels: Labels

@@ -8,6 +8,7 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
   return {
     ...inner,
     isLocal: () => !remote.isOn && inner.isLocal(),
+    direct: () => (remote.isOn ? null : inner.direct()),
     pushdownFromMs: async (query) => (remote.isOn ? Infinity : inner.pushdownFromMs(query)),
     async leaves(stage, query, read) {
       if (!remote.isOn) return inner.leaves(stage, query, read)

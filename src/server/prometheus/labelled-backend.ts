@@ -35,14 +35,10 @@ export function labelledQueries(backend: QueryBackend, external: ExternalLabels)
     queryRange: (query, signal) => backend.queryRange(labelled(query), signal),
     cost: (query, range, signal) => backend.cost(labelled(query), range, signal),
     explain: (query, range, signal) => backend.explain(labelled(query), range, signal),
-    async exemplars(query, signal) {
-      const { values, warnings } = await backend.exemplars({ ...query, selectors: query.selectors.map(stored) }, signal)
-      return { values: values.map((one) => ({ ...one, seriesLabels: withDefaults(one.seriesLabels, shownTo({}, external)) })), warnings }
-    },
   }
 }
 
-/** Adds the external labels to lists of series and labels. */
+/** Adds the external labels to lists of series, labels and exemplars. */
 export function labelledLists(inner: Queryable, external: ExternalLabels): Queryable {
   const stored = (selection: ListSelection): ListSelection => ({
     ...selection,
@@ -50,10 +46,15 @@ export function labelledLists(inner: Queryable, external: ExternalLabels): Query
   })
   return {
     ...inner,
-    isLocal: () => false,
+    direct: () => null,
     async series(selection, read) {
       const shown = shownTo(selection, external)
       return (await inner.series(stored(selection), read)).map((labels) => withDefaults(labels, shown))
+    },
+    async exemplars(request, read) {
+      const shown = shownTo({}, external)
+      const found = (await inner.exemplars(stored(request), read)).flat()
+      return [found.map((one) => ({ ...one, seriesLabels: withDefaults(one.seriesLabels, shown) }))]
     },
     async labelTexts(name, selection, read) {
       const shown = shownTo(selection, external)

@@ -13,6 +13,7 @@ import type { Settings } from './settings.ts'
 import type { Storage } from '../storage/storage.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
 import type { Reservation } from '../../base/query-memory/reservation.ts'
+import type { Queryable } from '../../query/queryable.ts'
 
 export type ReadDependencies = Readonly<{
   settings: Settings
@@ -29,17 +30,14 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     replicaLabels: settings.flags['query.replica-label'],
   }
   const areShown = settings.flags['query.external-labels']
-  let made: ReturnType<typeof seriesBackend> | null = null
-  const series = (): ReturnType<typeof seriesBackend> => {
-    const { queryable } = deps.queries()
-    return (made ??= seriesBackend(deps.storage().workers, areShown ? labelledLists(queryable, external) : queryable))
-  }
+  const queryable = (): Queryable => (areShown ? labelledLists(deps.queries().queryable, external) : deps.queries().queryable)
+  const series = (): ReturnType<typeof seriesBackend> => seriesBackend(queryable())
   const queries: QueryBackend = {
     query: (query, signal) => deps.queries().instant(query, signal),
     queryRange: (query, signal) => deps.queries().range(query, signal),
     cost: (query, range, signal) => deps.queries().cost(query, range, signal),
     explain: (query, range, signal) => deps.queries().explain(query, range, signal),
-    exemplars: (query, signal) => selectExemplars(deps.queries().queryable, query, signal),
+    exemplars: (query, signal) => selectExemplars(queryable(), query, signal),
     known: () => deps.queries().running.list(deps.clock.nowMs()),
     stop: (id) => deps.queries().running.stop(id),
     lookbackMs: settings.flags['query.lookback-delta'],

@@ -3,30 +3,28 @@ import type { Cancellation } from '../../base/cancel.ts'
 import { compareLabels, compareText, labelsKey, type Labels } from '../../model/labels.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { JsonBytes } from '../../model/json-bytes.ts'
-import { type Found, type QueryBackend, type SeriesExemplars } from '../../api/prometheus/query-routes.ts'
+import { type Found, type QueryBackend, type Scoped, type SeriesExemplars } from '../../api/prometheus/query-routes.ts'
 import { type LatestSamples, type SeriesBackend, type SeriesQuery } from '../../api/prometheus/series-routes.ts'
-import { LabelLists } from '../../query/label-lists.ts'
 import { writeLabelSets } from '../../storage/shared/label-sets-json.ts'
-import { operations, type LatestResponse, type Operation } from '../../storage/shared/operations.ts'
+import type { LatestResponse } from '../../storage/shared/operations.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
 import { Read, type Queryable } from '../../query/queryable.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { unlessLosses } from '../../storage/shared/losses.ts'
+import { withScope } from '../../query/scoped-queryable.ts'
 
-export function seriesBackend(workers: StorageWorkers, queryable: Queryable): Omit<SeriesBackend, 'reserving'> {
-  const lists = new LabelLists(workers)
+export function seriesBackend(queryable: Queryable): Omit<SeriesBackend, 'reserving'> {
+  const sourceOf = ({ scope }: Scoped): Queryable => withScope(queryable, scope)
   const texts = (name: string | null, query: SeriesQuery, signal: Cancellation): Promise<Found<string>> =>
-    found(query, signal, async (read) => [...new Set(await queryable.labelTexts(name, query, read))].sort(compareText))
+    found(query, signal, async (read) => [...new Set(await sourceOf(query).labelTexts(name, query, read))].sort(compareText))
   /** For responses that cannot carry warnings: throws if data is missing. */
-  const whole = async <Q extends Readonly<{ startMs: number }>, A>(operation: Operation<Q, A>, request: Q, signal: Cancellation) =>
-    (await found({ partialResponse: false }, signal, (read) => queryable.stored(operation, request, read))).values
+  const whole = async <T>(signal: Cancellation, work: (read: Read) => Promise<T[]>): Promise<readonly T[]> =>
+    (await found({ partialResponse: false }, signal, work)).values
   return {
     labelNames: (query, signal) => texts(null, query, signal),
     labelValues: (name, query, signal) => texts(name, query, signal),
     async listed(query, signal) {
       const { kind, limit } = query
-      const direct = workers.count === 1 && queryable.isLocal() ? await unlessLosses(lists.request(query, signal)) : null
-      if (direct !== null) return direct
+      const direct = await sourceOf(query).direct()?.list(query, new Read(signal))
+      if (direct) return direct
       const reservation = reservationOf(signal)
       const out = new JsonBytes(() => {
         reservation?.reserve(pageBytes)
@@ -39,7 +37,7 @@ export function seriesBackend(workers: StorageWorkers, queryable: Queryable): Om
         infos: [],
       })
       if (kind === 'series') {
-        const sets = await found(query, signal, async (read) => distinct(await queryable.series(query, read)))
+        const sets = await found(query, signal, async (read) => distinct(await sourceOf(query).series(query, read)))
         writeLabelSets(sets.values, limit, out)
         return response(sets)
       }
@@ -48,14 +46,14 @@ export function seriesBackend(workers: StorageWorkers, queryable: Queryable): Om
       return response(list)
     },
     async latest(query, signal) {
-      return { ...mergeLatest(await whole(operations.latest, query, signal)), warnings: [] }
+      return { ...mergeLatest(await whole(signal, (read) => sourceOf(query).latest(query, read))), warnings: [] }
     },
     async samples(query, signal) {
-      const responses = await whole(operations.samples, query, signal)
+      const responses = await whole(signal, (read) => sourceOf(query).samples(query, read))
       return responses.flat().sort((a, b) => compareLabels(a.labels, b.labels))
     },
     async chunks(query, signal) {
-      return (await whole(operations.chunks, query, signal)).flat()
+      return (await whole(signal, (read) => sourceOf(query).chunks(query, read))).flat()
     },
   }
 }
@@ -81,7 +79,7 @@ export async function selectExemplars(
 ): Promise<Found<SeriesExemplars>> {
   const { selectors: matchers, startMs, endMs } = query
   return found(query, signal, async (read) => {
-    const responses = await queryable.stored(operations.exemplars, { matchers, startMs, endMs, limit: 0 }, read)
+    const responses = await withScope(queryable, query.scope).exemplars({ matchers, startMs, endMs, limit: 0 }, read)
     return responses.flat().sort((a, b) => compareLabels(a.seriesLabels, b.seriesLabels))
   })
 }

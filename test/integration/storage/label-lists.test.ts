@@ -63,7 +63,7 @@ async function append(storage: Storage, names: readonly string[], timeMs: number
 
 it.each([1, 2])('lists say what there is, at once after it was written, with %i workers', async (workers) => {
   const storage = await open(workers)
-  const backend = seriesBackend(storage.workers, shardsQueryable(storage))
+  const backend = seriesBackend(shardsQueryable(storage))
   const values = (query: Partial<ListQuery> = {}): Promise<unknown> => ask(backend, { kind: 'labelValues', name: '__name__', ...query })
   expect(await ask(backend, {})).toEqual([])
   expect(await values()).toEqual([])
@@ -88,7 +88,6 @@ it.each([1, 2])('lists say what there is, at once after it was written, with %i 
   expect(await ask(backend, { kind: 'series', matchers: onlyB })).toEqual([b])
   const theirs = [b, { __name__: 'b', far: 'away' }].map((labels) => ({ labels: labelsFromObject(labels), times: new Float64Array(0), values: new Float64Array(0), histograms: null })) // prettier-ignore
   const both = seriesBackend(
-    storage.workers,
     withRemoteRead(shardsQueryable(storage), { isOn: true, read: async () => ({ series: [theirs], warnings: ['w'] }) }),
   )
   expect(await ask(both, { kind: 'series', matchers: onlyB })).toEqual([{ __name__: 'b', far: 'away' }, b])
@@ -98,7 +97,7 @@ it.each([1, 2])('lists say what there is, at once after it was written, with %i 
 
 it('label lists hold across blocks and ranges, and large lists go through shared pages that come back', async () => {
   const storage = await open(1)
-  const backend = seriesBackend(storage.workers, shardsQueryable(storage))
+  const backend = seriesBackend(shardsQueryable(storage))
   await append(storage, ['old'], base + 5_000)
   // one window and a half later the first one is a block
   for (let time = base + 7_200_000; time <= base + 4 * 7_200_000; time += 600_000) await append(storage, ['young'], time)
