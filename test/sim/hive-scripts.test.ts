@@ -1,4 +1,4 @@
-// Situations that once broke a promise, as scripts (docs/reliability.md#scripts). RUNS=… runs each with that many seeds; LONG=1 with ten.
+// Situations that once broke a promise, as scripts (test/README.md#scripts). RUNS=… runs each with that many seeds; LONG=1 with ten.
 // Without either, only every fourth script of a file is run.
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'

@@ -1,12 +1,10 @@
 // Links between the pages of the documentation lead somewhere, headings included, and so do the paths of the code that they name.
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { expect, it } from 'vitest'
 import { root, sourceFiles } from './source.ts'
 
-const pages = [...readdirSync(root), ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)].filter((name) =>
-  name.endsWith('.md'),
-)
+const pages = globSync(['*.md', '{docs,src,test}/**/*.md'], { cwd: root })
 
 /** Headings as GitHub makes anchors of them. */
 function anchors(path: string): string[] {
@@ -34,8 +32,9 @@ it('links lead somewhere', () => {
   expect(broken).toEqual([])
 })
 
-it('paths of the code in the pages for contributors exist', () => {
-  const text = ['ARCHITECTURE.md', 'CONTRIBUTING.md', 'docs/formats.md', 'docs/reliability.md']
+it('paths of the code in the pages exist', () => {
+  const text = pages
+    .filter((page) => page !== 'CHANGELOG.md')
     .map((page) => readFileSync(join(root, page), 'utf8'))
     .join('\n')
   const named = Array.from(text.matchAll(/`((?:src|actors|cluster|protocols|test|docs|examples)\/[\w./-]*)`/g), ([, path]) => path!)

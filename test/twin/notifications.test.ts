@@ -1,5 +1,5 @@
 // Promhive with its embedded Alertmanager must open and resolve the same incidents as a real Prometheus with a real Alertmanager.
-// `npm run test:twin` draws seeds, each with all events in its own order. docs/reliability.md lists the variables.
+// `npm run test:twin` draws seeds, each with all events in its own order. test/README.md lists the variables.
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
