@@ -22,6 +22,7 @@ export const serveFlagTable = [
     'config.file': text('prometheus.yml', 'Configuration file to load.'),
     'config.auto-reload': bool('Reload the configuration automatically when its files change.'),
     'config.auto-reload-interval': duration('30s', 'How often --config.auto-reload checks for changes.'),
+    'config.fallback-path': text('', 'Directory for a copy of the last valid configuration, which a start uses if the files are invalid.'),
     'web.listen-address': texts('0.0.0.0:9090', 'Address for UI, API and metrics. May be repeated.'),
     'auto-gomaxprocs': bool('true', 'Accepted, but has no effect: it concerns the Go runtime.'),
     'auto-gomemlimit': bool('true', 'Limit the size of buffers by the memory of the container or machine.'),

@@ -70,6 +70,8 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   // First loads the code for the configuration, then that of the storage.
   // The code that serves and scrapes is loaded while the storage recovers
   const { loadConfiguration } = await import('../../server/prometheus/configuration.ts')
+  const { fallbackFiles } = await import('../../server/fallback-files.ts')
+  const configFiles = fallbackFiles(parsed.flags['config.fallback-path'], 'prometheus', logger)
   // A SIGHUP between reading the files and starting the server must not be lost
   let changed = false
   const early = (): void => void (changed = true)
@@ -84,7 +86,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     checkPartsRun(settings)
     checkIsAlone(settings)
     logger.info({ version: buildInfo.version, node: process.version, config: settings.configFile }, 'Starting Promhive')
-    loaded = loadConfiguration(settings)
+    loaded = configFiles.loadFirst(() => loadConfiguration(settings, configFiles))
     access = await serverAccess(settings, () => member?.hive.membership.table.secret ?? null, logger)
     if (settings.hasHistory) {
       const { checkHistory } = await import('../../server/history/open.ts')
@@ -130,6 +132,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   const ended = Promise.withResolvers<void>()
   const server = new Server(settings, logger, {
     loaded,
+    configFiles,
     opening,
     member,
     alertmanager,
@@ -147,18 +150,11 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     void server.reload().catch(() => {})
     void alertmanager?.reload().catch(() => {})
   }
-  let pushgateway: PushgatewayServer | null = null
-  if (settings.flags['pushgateway.web.listen-address'].some((address) => address !== '')) {
-    const { embeddedPushgateway } = await import('../../server/pushgateway/embedded.ts')
-    pushgateway = embeddedPushgateway(
-      settings.flags,
-      settings.dataDirectory,
-      { access, member },
-      logger.child({ component: 'pushgateway' }),
-    )
-  }
+  const pushgateway = await pushgatewayOf(settings, { access, member }, logger)
   process.off('SIGHUP', early).on('SIGHUP', reload)
   if (changed) reload()
+  // The failure of this reload shows the mistake on pages and in metrics
+  if (configFiles.usesCopy()) void server.reload().catch(() => {})
   const exit = member === null ? ended.promise : Promise.race([ended.promise, member.storage.fenced])
   const code = await run(server, settings.memory, pushgateway, exit, () => profiler.watch(), logger)
   if (code !== 0) return code
@@ -170,6 +166,17 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     `This process has ended, because ${member!.hive.membership.fence!.why}. All samples that it acknowledged are in the hive`,
   )
   return 1
+}
+
+/** Null if no flag asks for one. */
+async function pushgatewayOf(
+  { flags, dataDirectory }: Settings,
+  host: Readonly<{ access: AccessFile | null; member: HiveNode | null }>,
+  logger: Logger,
+): Promise<PushgatewayServer | null> {
+  if (flags['pushgateway.web.listen-address'].every((address) => address === '')) return null
+  const { embeddedPushgateway } = await import('../../server/pushgateway/embedded.ts')
+  return embeddedPushgateway(flags, dataDirectory, host, logger.child({ component: 'pushgateway' }))
 }
 
 /** Replaces this process by a new one with the same id and arguments. Returns an exit code where the system cannot do that. */

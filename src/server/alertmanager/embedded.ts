@@ -9,6 +9,8 @@ import { PromhiveError } from '../../base/errors.ts'
 import { printFlag } from '../../config/flag-parser.ts'
 import { memoryLimit } from '../../ports/node/memory-limit.ts'
 import type { AccessFile } from '../access/access-file.ts'
+import { fallbackFiles, withoutFallback } from '../fallback-files.ts'
+import { checkAlertmanagerFiles } from './config-file.ts'
 import type { Alertmanager } from './alertmanager.ts'
 import type { OwnAlertmanager } from './own-alertmanager.ts'
 import { AlertmanagerServer, type Host } from './server.ts'
@@ -43,9 +45,16 @@ export function embeddedAlertmanager(
   })
   const parsed = parseAlertmanagerFlags(own, { name: 'alertmanager', version: '' })
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
-  const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8), logger, access)
+  const files = fallbackFiles(flags['config.fallback-path'], 'alertmanager', logger)
+  if (files !== withoutFallback) files.loadFirst(() => checkAlertmanagerFiles(flags['alertmanager.config.file'], files))
+  const usesCopy = files.usesCopy()
+  const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8), logger, access, files)
   return {
-    start: (host) => server.start({ ...host, destinations, separatesGroups: flags['web.enable-config-api'] }),
+    async start(host) {
+      await server.start({ ...host, destinations, separatesGroups: flags['web.enable-config-api'] })
+      // The failure of this reload shows the mistake on pages and in metrics
+      if (usesCopy) await server.reload().catch(() => {})
+    },
     own: () => server.own,
     handler: (key) => server.handler(key),
     running: () => server.alertmanager,

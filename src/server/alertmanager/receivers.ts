@@ -3,14 +3,12 @@ import { confinedPorts } from '../../alerting/receivers/confined-ports.ts'
 import { Destinations } from '../../alerting/receivers/destinations.ts'
 import { openReceivers } from '../../alerting/receivers/open.ts'
 import type { ReceiverDependencies } from '../../alerting/receivers/dependencies.ts'
-import { openTemplates } from '../../alerting/templates/templates.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { decodeText } from '../../base/text-file.ts'
 import type { TimeZone } from '../../base/time-zone.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { labelsFromObject } from '../../model/labels.ts'
 import type { OpenedReceivers } from './alertmanager.ts'
+import { loadTemplates } from './config-file.ts'
 
 export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
   Readonly<{
@@ -26,18 +24,7 @@ export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
 /** @throws PromhiveError CONFIG_INVALID if a template file cannot be read, or is invalid. */
 export function openConfiguredReceivers(config: AlertmanagerConfig, used: ReadonlySet<string>, deps: ReceiverOpening): OpenedReceivers {
   const { templateFiles, localZone, externalUrl, clock, logger } = deps
-  const files = config.templates
-    .flatMap((pattern) => templateFiles.glob(pattern))
-    .map((path) => {
-      try {
-        return { path, text: decodeText(templateFiles.readFile(path)) }
-      } catch (thrown) {
-        throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${path}: ${messageOf(thrown)}`, { path }, thrown)
-      }
-    })
-  const opened = openTemplates(config.saved?.templateFiles ?? files, clock, localZone)
-  if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${opened.path}: ${opened.message}`)
-  const { templates } = opened
+  const templates = loadTemplates(config, templateFiles, clock, localZone)
   const confined = config.saved && confinedPorts(deps, deps.destinations ?? new Destinations([]))
   return {
     receivers: new Map(

@@ -16,14 +16,8 @@ import type { Logger } from '../../base/logger.ts'
 import { md5 } from '../../base/md5.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import { localZone } from '../../base/time-zone.ts'
-import {
-  loadAlertmanagerConfig,
-  parseAlertmanagerConfig,
-  type AlertmanagerConfig,
-  type AlertmanagerLoadResult,
-} from '../../config/alertmanager/alertmanager-config.ts'
+import { loadAlertmanagerConfig, parseAlertmanagerConfig, type AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { DocumentStore } from '../../documents/store.ts'
-import { printProblem } from '../../schema/problem.ts'
 import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
@@ -40,7 +34,7 @@ import type { AccessFile } from '../access/access-file.ts'
 import { openAccess } from '../access/open.ts'
 import { webApplication } from '../assets.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
-import { nodeConfigFiles } from '../prometheus/config-files.ts'
+import { withoutFallback, type FallbackFiles } from '../fallback-files.ts'
 import { processMetrics } from '../prometheus/process-metrics.ts'
 import { profilesBackend } from '../prometheus/profiles.ts'
 import { webFiles } from '../../config/node/web-files.ts'
@@ -50,6 +44,7 @@ import type { Alertmanager } from './alertmanager.ts'
 import { openAlertmanager, type OpenAlertmanager } from './assemble.ts'
 import { alertmanagerBackend } from './backend.ts'
 import { readClusterTls } from './cluster-tls.ts'
+import { checked } from './config-file.ts'
 import type * as OfConfigs from './kubernetes-configs.ts'
 import { dialMetrics } from '../connection-metrics.ts'
 import { listenAddresses } from '../listen-addresses.ts'
@@ -83,6 +78,7 @@ export class AlertmanagerServer {
   readonly #settings: AlertmanagerSettings
   readonly #logger: Logger
   readonly #hostAccess: AccessFile | null
+  readonly #files: FallbackFiles
   readonly #clock = nodeClock()
   readonly #random = nodeRandom()
   readonly #metrics = new MetricsRegistry()
@@ -113,7 +109,8 @@ export class AlertmanagerServer {
   #hasUnappliedConfigs = false
 
   /** Reads the configuration. Throws CONFIG_INVALID. @param hostAccess the access file of the server that contains this Alertmanager */
-  constructor(settings: AlertmanagerSettings, logger: Logger, hostAccess: AccessFile | null = null) {
+  constructor(settings: AlertmanagerSettings, logger: Logger, hostAccess: AccessFile | null = null, files = withoutFallback) {
+    this.#files = files
     this.#hostAccess = hostAccess
     this.#settings = settings
     this.#logger = logger
@@ -159,7 +156,7 @@ export class AlertmanagerServer {
         mail: nodeMail(),
         files: disk,
         environment: process.env,
-        templateFiles: nodeConfigFiles,
+        templateFiles: this.#files,
         localZone: localZone(),
       },
       events: {
@@ -289,10 +286,11 @@ export class AlertmanagerServer {
 
   #file(): AlertmanagerConfig {
     const path = this.#settings.flags['config.file']
-    return checked(path, loadAlertmanagerConfig(path, { readFile: nodeConfigFiles.readFile, mode: this.#settings.options.matcherMode }))
+    return checked(path, loadAlertmanagerConfig(path, { readFile: this.#files.readFile, mode: this.#settings.options.matcherMode }))
   }
 
   async #applied(config: AlertmanagerConfig): Promise<void> {
+    this.#files.applied()
     await this.#tracing.apply(config.tracing)
     this.#reload.successful.set(1)
     this.#reload.time.set(this.#clock.nowMs() / 1000)
@@ -312,13 +310,6 @@ export class AlertmanagerServer {
       clearInterval(alive)
     }
   }
-}
-
-/** The configuration. @throws PromhiveError CONFIG_INVALID with all problems. */
-function checked(path: string, { config, problems }: AlertmanagerLoadResult): AlertmanagerConfig {
-  if (config !== null) return config
-  const { length } = problems
-  throw new PromhiveError('CONFIG_INVALID', `cannot load ${path}: ${length} problem${length === 1 ? '' : 's'}\n${problems.map(printProblem).join('\n')}`) // prettier-ignore
 }
 
 function reloadMetrics(metrics: MetricsRegistry) {

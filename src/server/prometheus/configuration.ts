@@ -115,7 +115,7 @@ function withRules(settings: LoadSettings, config: PrometheusConfig, files: Conf
   if (rules.problems.length > 0) throw invalid(settings.configFile, rules.problems.map(printProblem))
   const { limitsFile = '' } = settings
   const problems: ConfigProblem[] = []
-  const warnings = [...config.warnings, ...rules.warnings]
+  const warnings = [...config.warnings, ...rules.warnings, ...missedRuleFiles(config, rules.files, files)]
   const limits: ReturnType<typeof loadSeriesLimits> =
     limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems, warnings)
   if (limits === null) throw invalid(limitsFile, problems.map(printProblem))
@@ -133,6 +133,18 @@ function withRules(settings: LoadSettings, config: PrometheusConfig, files: Conf
     checksums: new Map(all.map((path) => [path, crc32c(files.readFile(path))])),
     sharedChecksum: combinedChecksum(shared, settings.configFile, files),
   }
+}
+
+/** Warnings of files that `rule_files` misses only because YAML has two extensions. */
+function missedRuleFiles(config: PrometheusConfig, read: readonly string[], { glob }: ConfigFiles): string[] {
+  const known = new Set([...config.files, ...read])
+  return config.ruleFiles
+    .filter((pattern) => /\*.*\.ya?ml$/.test(pattern))
+    .flatMap((pattern) =>
+      glob(pattern.replace(/ya?ml$/, (extension) => (extension === 'yml' ? 'yaml' : 'yml')))
+        .filter((path) => !known.has(path))
+        .map((path) => `${path} is ignored, because rule_files has only ${pattern}. If it has rules, rename it`),
+    )
 }
 
 /** The text of the configuration. The example gets the address of this server, so that it scrapes itself. */

@@ -73,9 +73,12 @@ import { takeOver } from '../storage/takeover.ts'
 import { SavedGroups } from '../rules/saved-groups.ts'
 import { TeamRules } from '../rules/team-rules.ts'
 import { ruleChecks } from './rule-checks.ts'
+import type { FallbackFiles } from '../fallback-files.ts'
 
 export type ServerDependencies = Readonly<{
   loaded: Loaded
+  /** The files from which `loaded` was read. */
+  configFiles: FallbackFiles
   /** The storage, which may still be opening. The server closes it. */
   opening: OpeningStorage
   /** The node's part in a hive; null outside a hive. */
@@ -159,8 +162,8 @@ export class Server {
     const parse = ruleFileParser(deps.compute, settings.promql)
     this.#configuration = new ConfigurationInUse({
       loaded: deps.loaded,
-      read: (before) => reloadConfiguration(settings, before, parse),
-      apply: (now, before) => this.#apply(now, before),
+      read: (before) => reloadConfiguration(settings, before, parse, deps.configFiles),
+      apply: (now, before) => this.#apply(now, before).then(() => deps.configFiles.applied()),
       follow: async (effective) => {
         await opened(this.#opened).roles.follow(effective)
         deps.member?.hive.membership.configure(sharedChecksumOf(effective, settings))

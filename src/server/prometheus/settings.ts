@@ -45,7 +45,7 @@ const retentionTimeDefaultMs = 15 * 86_400_000
 
 /** The flags that `serve` supports. If another flag has a value other than its default, it is refused with its name. */
 export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
-  'config.file', 'auto-gomemlimit', 'auto-gomemlimit.ratio', 'config.auto-reload', 'config.auto-reload-interval', 'web.listen-address', 'web.config.file', 'web.access.file', 'web.read-timeout',
+  'config.file', 'config.fallback-path', 'auto-gomemlimit', 'auto-gomemlimit.ratio', 'config.auto-reload', 'config.auto-reload-interval', 'web.listen-address', 'web.config.file', 'web.access.file', 'web.read-timeout',
   'web.max-connections', 'web.max-notifications-subscribers', 'web.external-url', 'web.route-prefix', 'web.enable-lifecycle', 'web.open-probes',
   'web.enable-admin-api', 'web.user-assets', 'web.dashboards', 'web.console.templates', 'web.console.libraries', 'web.enable-remote-write-receiver', 'web.enable-otlp-receiver', 'web.remote-write-receiver.accepted-protobuf-messages', 'web.page-title',
   'web.remote-write-receiver.replica-label', 'web.enable-dashboard-editing', 'web.enable-config-api',

@@ -1,4 +1,6 @@
 // Opens the storage with the settings from flags and configuration, on Node's ports.
+import { globSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import type { Logger } from '../../base/logger.ts'
 import type { Compute } from '../../ports/compute.ts'
 import { printLabels } from '../../model/labels.ts'
@@ -43,6 +45,7 @@ export function openNodeStorage(
   const recovering = Promise.withResolvers<void>()
   if (hive !== undefined && logCompression(settings) !== 'none')
     logger.info({ flag: 'storage.tsdb.wal-compression', why: 'the log of a hive lies on its NATS servers' }, 'This flag has no effect here')
+  if (!isAgent) warnOfDataBelow(dataDirectory, logger)
   const storage = openStorage(
     {
       dataDirectory,
@@ -122,4 +125,12 @@ export function maxBlockMs(flags: Settings['flags'], retentionTimeMs: number): n
   const month = 31 * 86_400_000
   const longest = retentionTimeMs > 0 ? Math.min(month, Math.floor(retentionTimeMs / 10)) : month
   return Math.max(flags['storage.tsdb.min-block-duration'], flags['storage.tsdb.max-block-duration'] || longest)
+}
+
+/** Debian's Prometheus has its data in /var/lib/prometheus/metrics2, where most others have it in /var/lib/prometheus. */
+function warnOfDataBelow(directory: string, logger: Logger): void {
+  const dataIn = (pattern: string): string[] => globSync([`${pattern}wal`, `${pattern}${'[0-9A-Z]'.repeat(26)}`], { cwd: directory })
+  if (dataIn('').length > 0) return
+  for (const below of new Set(dataIn('!(promhive)/').map((path) => join(directory, dirname(path)))))
+    logger.warn({}, `${directory} has no blocks, but ${below} has the data of a Prometheus. To use it, set --storage.tsdb.path=${below}`)
 }

@@ -1,0 +1,42 @@
+// Loads the configuration file of an Alertmanager and its template files. Every function throws CONFIG_INVALID if these are invalid.
+import { openTemplates, type Templates } from '../../alerting/templates/templates.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { decodeText } from '../../base/text-file.ts'
+import type { TimeZone } from '../../base/time-zone.ts'
+import {
+  loadAlertmanagerConfig,
+  type AlertmanagerConfig,
+  type AlertmanagerLoadResult,
+} from '../../config/alertmanager/alertmanager-config.ts'
+import type { ConfigFiles } from '../../config/config-files.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { nodeClock } from '../../ports/node/clock.ts'
+import { printProblem } from '../../schema/problem.ts'
+
+export function checked(path: string, { config, problems }: AlertmanagerLoadResult): AlertmanagerConfig {
+  if (config !== null) return config
+  const { length } = problems
+  throw new PromhiveError('CONFIG_INVALID', `cannot load ${path}: ${length} problem${length === 1 ? '' : 's'}\n${problems.map(printProblem).join('\n')}`) // prettier-ignore
+}
+
+export function loadTemplates(config: AlertmanagerConfig, templateFiles: ConfigFiles, clock: Clock, localZone?: TimeZone): Templates {
+  const files = config.templates
+    .flatMap((pattern) => templateFiles.glob(pattern))
+    .map((path) => {
+      try {
+        return { path, text: decodeText(templateFiles.readFile(path)) }
+      } catch (thrown) {
+        throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${path}: ${messageOf(thrown)}`, { path }, thrown)
+      }
+    })
+  const opened = openTemplates(config.saved?.templateFiles ?? files, clock, localZone)
+  if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${opened.path}: ${opened.message}`)
+  return opened.templates
+}
+
+/** Loads what an embedded Alertmanager needs to start. */
+export function checkAlertmanagerFiles(path: string, files: ConfigFiles): AlertmanagerConfig {
+  const config = checked(path, loadAlertmanagerConfig(path, { readFile: files.readFile, mode: 'fallback' }))
+  loadTemplates(config, files, nodeClock())
+  return config
+}
