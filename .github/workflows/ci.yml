@@ -33,3 +33,21 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq --no-install-recommends python3-pip
       - run: .ci/run
+
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      # The bundled libraries are among the devDependencies, so this makes them the only dependencies, in their locked versions
+      - name: Audit the bundled libraries
+        run: |
+          npm pkg set --json "dependencies=$(npm pkg get --json inlinedDependencies)"
+          npm pkg delete devDependencies
+          npm install --package-lock-only --ignore-scripts --no-audit --no-fund
+          npm audit

@@ -39,6 +39,18 @@ async function expectServer(promhive, folder, env = {}) {
   }
 }
 
+/** The tables of source places name the files that the bundler has really used. */
+function expectLicences(dist) {
+  const read = (path) => readFileSync(join(dist, path), 'latin1')
+  const bundled = new Set(
+    globSync('**/*.places', { cwd: dist }).flatMap((path) => read(path).match(/(?<=node_modules\/)(@[\w.-]+\/)?[\w.-]+/g) ?? []),
+  )
+  const licences = read('THIRD-PARTY-LICENSES')
+  expect(bundled).toContain('find-my-way')
+  expect([...bundled, 'preact', 'uplot'].filter((name) => !licences.includes(`==> ${name} `))).toEqual([])
+  expect(licences).toContain('Permission is hereby granted')
+}
+
 async function expectInstall(name, source, scope) {
   const folder = newFolder(`${name} ${scope}`)
   const isGlobal = scope === 'global'
@@ -56,6 +68,7 @@ async function expectInstall(name, source, scope) {
   const packages = join(folder, isGlobal ? 'lib' : '', 'node_modules')
   expect(readdirSync(packages).filter((one) => !one.startsWith('.'))).toEqual(['promhive'])
   expect(existsSync(join(packages, 'promhive/node_modules'))).toBe(false)
+  expectLicences(join(packages, 'promhive/dist'))
   await expectServer(join(folder, isGlobal ? 'bin' : 'node_modules/.bin', 'promhive'), folder)
 }
 

@@ -13,6 +13,7 @@ import { compile } from './compile.ts'
 import { buildUi } from './ui.ts'
 import { inputsOf } from './inputs.js'
 import { buildLibraries } from './libraries.ts'
+import { bundledLicences, licencesFile } from './licences.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url)).slice(0, -1)
 const sources = join(root, 'src')
@@ -32,7 +33,7 @@ const entries = {
 /** Imports of main.ts in this order: first what opens the storage, then what is loaded while the storage recovers. */
 const stages = {
   start: [entries.serve],
-  storage: ['server/prometheus/configuration.ts', 'server/storage/node-storage.ts'],
+  storage: ['server/prometheus/configuration.ts', 'server/fallback-files.ts', 'server/storage/node-storage.ts'],
   api: ['api/prometheus/prometheus-api.ts'],
   roles: ['server/prometheus/roles.ts'],
   server: ['server/prometheus/server.ts'],
@@ -62,6 +63,7 @@ export async function build(target = join(root, 'dist')): Promise<void> {
   await buildLibraries(root, join(draft, 'lib'))
   // Sources of the web application are not compared at a start, because programs that run from the sources serve dist/ui/ as well
   await buildUi(sources, join(draft, 'ui'))
+  writeFileSync(join(draft, licencesFile), bundledLicences(root))
   // Names that begin with a zero byte belong to the bundler, and are not files
   const own = Array.from(modules)
     .filter((id) => !id.startsWith('\0'))

@@ -1,0 +1,39 @@
+// The licences of the libraries that the build bundles. They are written to dist/, so that every kind of package carries them.
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+
+type Manifest = Readonly<{
+  name: string
+  version: string
+  license?: string
+  files?: string[]
+  dependencies?: object
+  inlinedDependencies?: object
+}>
+
+export const manifestOf = (directory: string): Manifest => JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest
+
+export const licencesFile = 'THIRD-PARTY-LICENSES'
+
+export const bundledLicences = (root: string): string => bundledPackages(root).map(licenceOf).join('\n')
+
+/** The directories of the inlined dependencies, and of all that these depend on. */
+function bundledPackages(root: string): string[] {
+  const found = new Set([root])
+  for (const directory of found) {
+    const { dependencies, inlinedDependencies } = manifestOf(directory)
+    const { resolve } = createRequire(join(directory, 'package.json'))
+    for (const name of Object.keys((directory === root ? inlinedDependencies : dependencies) ?? {})) {
+      const parent = resolve.paths(`${name}/`)!.find((path) => existsSync(join(path, name)))
+      if (parent !== undefined) found.add(join(parent, name))
+    }
+  }
+  return [...found].slice(1).sort()
+}
+
+export function licenceOf(directory: string): string {
+  const { name, version, license = 'see below' } = manifestOf(directory)
+  const files = readdirSync(directory, { withFileTypes: true }).filter((one) => one.isFile() && /^(licen[cs]e|notice)/i.test(one.name))
+  return [`==> ${name} ${version}: ${license}\n`, ...files.map((file) => readFileSync(join(directory, file.name), 'utf8'))].join('\n')
+}
