@@ -40,7 +40,7 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
   const thresholds = { diskPercent: 90, downAfterMs: 300_000 }
-  writeFileSync(join(path, 'machines.yml'), machineRules(thresholds))
+  writeFileSync(join(path, 'machines.yml'), machineRules(thresholds, 'promhive tool backtest'))
   writeFileSync(join(path, 'sites.yml'), siteRules(thresholds))
   const tests = cases.map(([series, summaries]) => ({
     interval: '1m',

@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs'
 import { PromhiveError } from '../../base/errors.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
-import { identifyExporter, knownExporters, nodeExporterPort, portOf } from '../init/exporters.ts'
+import { describeDisks, identifyExporter, knownExporters, nodeExporterPort, portOf } from '../init/exporters.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { addressOf, isName, parseArgument, type Argument } from './argument.ts'
 import { checkSite } from './site-check.ts'
@@ -10,7 +10,7 @@ import { TargetFiles, type ListedTarget, type NewTarget } from './target-files.t
 
 export type AddFlags = Readonly<{ directory?: string; name?: string; ports: readonly number[]; force?: true }>
 
-type CheckedTarget = NewTarget & Readonly<{ detail: string }>
+type CheckedTarget = NewTarget & Readonly<{ detail: string; disks?: readonly string[] | null }>
 
 export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<void> {
   const argument = parseArgument(text)
@@ -32,6 +32,7 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
       )
     if (same !== undefined && flags.name !== undefined && same.instance !== instance)
       io.printError(`${same.instance} keeps its name. To rename it, remove it first.`)
+    for (const line of describeDisks(same?.instance ?? instance, target.disks ?? null)) io.printError(line)
   }
   if (kind === 'sites') await warnOfExporter(argument.url, io)
 }
@@ -74,7 +75,7 @@ async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo)
   const refusal = 'cannot add the Pushgateway: it needs a job with honor_labels in prometheus.yml'
   if (usable.length === 0) throw new PromhiveError('BAD_REQUEST', refusal)
   if (usable.length < found.length) io.printError(refusal)
-  return usable.map(({ url, job }) => ({ ...exporterTarget(url, job, flags.name), detail: job }))
+  return usable.map(({ url, job, disks }) => ({ ...exporterTarget(url, job, flags.name), detail: job, disks }))
 }
 
 function exporterTarget(url: URL, job: string, name: string | undefined): NewTarget {

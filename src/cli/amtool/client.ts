@@ -8,6 +8,7 @@ import type { Http } from '../../ports/http.ts'
 import { serverOf } from '../tool/api-client.ts'
 import type { CheckIo } from '../tool/check/io.ts'
 import { withoutCredentials } from '../../model/net/url.ts'
+import { loginAdvice } from '../init/local-service.ts'
 
 export type Matcher = Readonly<{ name: string; value: string; isRegex: boolean; isEqual?: boolean }>
 export type SilenceToPost = Readonly<{
@@ -95,7 +96,11 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       io.printError(`${method} ${withoutCredentials(url)}: ${response.status}, ${response.body.length} bytes, ${took}`)
     }
     const content = decodeJsonText(response.body)
-    if (response.status >= 300) throw new Refusal(response.status, `[${method} ${path}][${response.status}] ${errorMessageOf(content)}`)
+    if (response.status >= 300)
+      throw new Refusal(
+        response.status,
+        `[${method} ${path}][${response.status}] ${errorMessageOf(content)}${loginAdvice(response.status)}`,
+      )
     try {
       return content.trim() === '' ? null : (JSON.parse(content) as unknown)
     } catch {

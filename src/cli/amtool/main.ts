@@ -24,6 +24,7 @@ import { applySettings, readSettings, settingsFiles } from './settings.ts'
 import { addSilence, expireSilences, importSilences, querySilences, updateSilences } from './silences.ts'
 import type { SilenceChange, SilenceToAdd } from './silences.ts'
 import { renderTemplate } from './templates.ts'
+import { serviceListener } from '../init/local-service.ts'
 
 const userAgent = `amtool/${buildInfo.version}`
 const http = nodeHttp({ environment: process.env, userAgent })
@@ -59,8 +60,9 @@ export const commandLine = (): Command => commands(toolIo(), () => {})
 
 type GlobalFlags = Readonly<{ 'alertmanager.url': string; output: Format; timeout: number; 'http.config.file': string; 'date.format': string; versionCheck: boolean; verbose: boolean; enableFeature: string }> // prettier-ignore
 
-function sessionOf(flags: GlobalFlags, io: ToolIo): Session {
-  const url = flags['alertmanager.url']
+function sessionOf(flags: GlobalFlags, readsFile: boolean, io: ToolIo): Session {
+  const service = readsFile ? null : serviceListener('alertmanager.', io)
+  const url = flags['alertmanager.url'] || (service?.url ?? '')
   const client = (): Client => {
     if (url === '') throw new PromhiveError('BAD_REQUEST', 'required flag --alertmanager.url not provided')
     const { timeout: timeoutMs, versionCheck: checksVersion, verbose: isVerbose } = flags
@@ -94,7 +96,7 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
     .showSuggestionAfterError(true)
     .option('--date.format <layout>', "format of printed dates, as in Go's time package", '2006-01-02 15:04:05 MST')
     .option('-v, --verbose', 'print requests to standard error', false)
-    .option('--alertmanager.url <url>', 'URL of the Alertmanager', '')
+    .option('--alertmanager.url <url>', "URL of the Alertmanager; if empty, that of this machine's service", '')
     .addOption(new Option('-o, --output <format>', 'output format').choices(formats).default('simple'))
     .option('--timeout <duration>', 'how long to wait for an answer', readDuration, 30_000)
     .option('--http.config.file <file>', 'file with HTTP client settings (basic_auth, authorization, oauth2, tls_config, …)', '')
@@ -109,7 +111,8 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
       .description(about)
       .action(async (...given: unknown[]) => {
         const [words, flags] = given.length > 2 ? [given[0], given.at(-2)] : [[], given[0]]
-        const session = sessionOf(program.opts<GlobalFlags>(), io)
+        const readsFile = Boolean((given.at(-1) as Command).optsWithGlobals()['config.file'])
+        const session = sessionOf(program.opts<GlobalFlags>(), readsFile, io)
         ended((await run(session, words as string[], flags as never)) !== false)
       })
   const group = (parent: Command, name: string, about: string): Command => parent.command(name).description(about).helpCommand(false)

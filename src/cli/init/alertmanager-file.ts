@@ -8,19 +8,36 @@ const lines = `{{ range .Alerts }}{{ .Status }}: ${summary}\n{{ end }}`
 const title =
   `[{{ toUpper .Status }}] {{ with or .Alerts.Firing .Alerts }}{{ with index . 0 }}${summary}{{ end }}` +
   '{{ if gt (len .) 1 }} (1 of {{ len . }} alerts){{ end }}{{ end }}'
+/** The page of the alert in the title. Only the server with its rule has one, so other alerts lead to the Alertmanager's list. */
+const link =
+  '{{ with index (or .Alerts.Firing .Alerts) 0 }}{{ if eq $.ExternalURL (reReplaceAll "/graph[?].*" "" .GeneratorURL) }}' +
+  '{{ $.ExternalURL }}/alert?{{ range $i, $l := .Labels.SortedPairs }}{{ if $i }}&{{ end }}' +
+  '{{ urlquery $l.Name }}={{ urlquery $l.Value }}{{ end }}{{ else }}{{ template "__alertmanagerURL" $ }}{{ end }}{{ end }}'
 /** PagerDuty refuses an event whose severity it does not know. */
 const severity = '{{ $s := .CommonLabels.severity }}{{ if eq $s "critical" "warning" "info" }}{{ $s }}{{ else }}error{{ end }}'
 
 /** The default titles have only the labels that all alerts share, and Slack's default text is empty, so they may name no machine. */
 const texts: Readonly<Record<string, object>> = {
   email: { headers: { Subject: title } },
-  slack: { title, fallback: title, text: lines },
+  slack: { title, title_link: link, fallback: title, text: lines },
   discord: { title },
   msteamsv2: { title },
-  pagerduty: { description: title, severity, source: '{{ or .CommonLabels.instance "Promhive" }}' },
+  pagerduty: { description: title, client_url: link, severity, source: '{{ or .CommonLabels.instance "Promhive" }}' },
 }
 
-export function alertmanagerFile(destinations: readonly Destination[]): string {
+const heartbeatRoute = `routes:
+    - matchers: [alertname=Watchdog] # keep this route first
+      receiver: heartbeat
+      group_interval: 10s
+      repeat_interval: 1m`
+
+const heartbeatReceiver = (url: string): string => `  - name: heartbeat
+    webhook_configs:
+      - url: ${JSON.stringify(url)}
+        send_resolved: false
+`
+
+export function alertmanagerFile(destinations: readonly Destination[], heartbeatUrl: string | null = null): string {
   const sections = destinations.flatMap(({ integration, options }) => [
     `    ${integration}_configs:`,
     '      - send_resolved: true',
@@ -42,12 +59,12 @@ route:
   group_interval: 5m # how long later ones wait
   repeat_interval: 12h # when to remind of alerts that still fire
   # Further routes choose other receivers by labels:
-  # routes:
+  ${heartbeatUrl === null ? '# routes:' : heartbeatRoute}
   #   - matchers: [severity=critical]
   #     receiver: pager
 
 receivers:
-  - name: ${receiverName}
+${heartbeatUrl === null ? '' : heartbeatReceiver(heartbeatUrl)}  - name: ${receiverName}
 ${(destinations.length === 0 ? example : sections).join('\n')}
 `
 }

@@ -31,6 +31,7 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
   for (const { flag, value, what } of services) program.option(`--${flag} <${value}>`, what)
   return program
     .addOption(new Option('--no-notifications', 'notify nobody, and do not ask').conflicts(['email', ...services.map(({ flag }) => flag)]))
+    .option('--heartbeat <url>', 'send a request every minute to a service that notifies you when these stop')
     .option('--no-test', 'send no test notification')
     .addOption(
       new Option('--ports <numbers>', 'ports to look for exporters on, separated by commas')

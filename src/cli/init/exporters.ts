@@ -1,5 +1,6 @@
 // Finds the exporters of a machine. An exporter is recognized by its metrics, not by its port.
 import { messageOf } from '../../base/errors.ts'
+import { showHidden } from '../../base/hidden-characters.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import type { Http } from '../../ports/http.ts'
@@ -34,7 +35,9 @@ export const knownExporters: readonly KnownExporter[] = [
 
 export const wellKnownPorts: readonly number[] = knownExporters.map(({ port }) => port)
 
-export type Exporter = Readonly<{ job: string; address: string }>
+/** `disks`: the mount points for which the starter rules alert. Null unless this is a node exporter. */
+type Identity = Readonly<{ job: string; disks: readonly string[] | null }>
+export type Exporter = Identity & Readonly<{ address: string }>
 
 const probeTimeoutMs = 5_000
 const bodyBytesMax = 32 << 20
@@ -42,7 +45,7 @@ const bodyBytesMax = 32 << 20
 export const portOf = (url: URL): string => url.port || (url.protocol === 'https:' ? '443' : '80')
 
 /** The job for the exporter at this URL, or why there is none. */
-export async function identifyExporter(url: URL, http: Http): Promise<Readonly<{ job: string } | { problem: string }>> {
+export async function identifyExporter(url: URL, http: Http): Promise<Identity | Readonly<{ problem: string }>> {
   const client = http.client({ ...defaultHttpClientOptions, followRedirects: false })
   try {
     const { status, body } = await client.request({ method: 'GET', url: url.href, timeoutMs: probeTimeoutMs, bodyBytesMax })
@@ -50,8 +53,8 @@ export async function identifyExporter(url: URL, http: Http): Promise<Readonly<{
     const text = `\n${decodeJsonText(body)}`
     if (text.trimStart().startsWith('<')) return { problem: `${url.href} serves a web page, not metrics` }
     const kind = knownExporters.find(({ prefix }) => text.includes(`\n${prefix}`))
-    if (kind !== undefined) return { job: kind.job }
-    return text.includes('\n# TYPE ') ? { job: `port-${portOf(url)}` } : { problem: `${url.href} serves no metrics` }
+    if (kind !== undefined) return { job: kind.job, disks: kind.job === 'node' ? watchedDisks(text) : null }
+    return text.includes('\n# TYPE ') ? { job: `port-${portOf(url)}`, disks: null } : { problem: `${url.href} serves no metrics` }
   } catch (thrown) {
     return { problem: messageOf(thrown) }
   } finally {
@@ -59,12 +62,28 @@ export async function identifyExporter(url: URL, http: Http): Promise<Readonly<{
   }
 }
 
+function watchedDisks(metrics: string): string[] {
+  const writable = metrics.match(/^node_filesystem_readonly\{.*\} 0$/gm) ?? []
+  const stored = writable.filter((line) => !/fstype="(tmpfs|ramfs)"/.test(line))
+  return [...new Set(stored.flatMap((line) => /mountpoint="((?:\\.|[^"\\])*)"/.exec(line)?.[1] ?? []))]
+}
+
+export const mountsAdvice = `On Debian and Ubuntu, the node exporter leaves out disks below /mnt and /media. To include them, set this in
+/etc/default/prometheus-node-exporter on its machine, and run \`sudo systemctl restart prometheus-node-exporter\`:
+  ARGS="--collector.filesystem.mount-points-exclude=^/(dev|proc|run|sys|var/lib/(docker|containers)/.+)($|/)"`
+
+export function describeDisks(instance: string, disks: Identity['disks']): string[] {
+  if (disks === null) return []
+  const list = `Disks with alerts on ${instance}: ${disks.map(showHidden).join(', ') || 'none'}`
+  return disks.some((path) => /^\/(mnt|media)(\/|$)/.test(path)) ? [list] : [list, mountsAdvice]
+}
+
 /** The exporters on loopback, in the order of the ports. */
 export async function findExporters(ports: readonly number[], http: Http): Promise<Exporter[]> {
   const probe = async (port: number): Promise<Exporter[]> => {
     const address = `127.0.0.1:${port}`
     const found = await identifyExporter(new URL(`http://${address}/metrics`), http)
-    return 'job' in found ? [{ job: found.job, address }] : []
+    return 'job' in found ? [{ ...found, address }] : []
   }
   return (await Promise.all([...new Set(ports)].map(probe))).flat()
 }

@@ -4,18 +4,21 @@ import { alertmanagerFile } from './alertmanager-file.ts'
 import type { NewFile } from './new-files.ts'
 import { passwordFiles } from './password.ts'
 import { prometheusFile, targetDirectories } from './prometheus-file.ts'
-import type { Setup } from './setup.ts'
-import { machineRules, siteRules } from './starter-rules.ts'
+import { localUrl, shellWord, type Setup } from './setup.ts'
+import { heartbeatRules, machineRules, siteRules } from './starter-rules.ts'
 
 /** Scripts rely on these names, so rules.yml stays beside the directory of rules, except for a service. */
 export const mainFiles = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as const
 
 export function configurationFiles(directory: string, setup: Setup): NewFile[] {
+  const login = setup.password === null ? '' : ' --http.config.file=client.yml'
+  const backtest = setup.isService ? 'sudo promhive tool backtest' : `promhive tool backtest --url=${shellWord(localUrl(setup))}${login}`
   const files: NewFile[] = [
     { path: 'prometheus.yml', purpose: 'what to scrape, and how long to keep it', text: prometheusFile(setup) },
-    { path: 'alertmanager.yml', purpose: 'whom to notify', text: alertmanagerFile(setup.destinations), isSecret: true },
-    { path: setup.isService ? 'rules/machines.yml' : 'rules.yml', purpose: 'alerts for machines', text: machineRules(setup) },
+    { path: 'alertmanager.yml', purpose: 'whom to notify', text: alertmanagerFile(setup.destinations, setup.heartbeatUrl), isSecret: true },
+    { path: setup.isService ? 'rules/machines.yml' : 'rules.yml', purpose: 'alerts for machines', text: machineRules(setup, backtest) },
     { path: 'rules/sites.yml', purpose: 'alerts for web sites', text: siteRules(setup) },
+    ...(setup.heartbeatUrl === null ? [] : [{ path: 'rules/heartbeat.yml', purpose: 'an alert that always fires', text: heartbeatRules }]),
     // The server can only watch directories that exist
     ...Object.values(targetDirectories).map((path) => ({ path: `${path}/`, purpose: 'for promhive add', text: null })),
     ...(setup.password === null ? [] : passwordFiles(setup.password)),

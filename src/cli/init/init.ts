@@ -9,17 +9,17 @@ import { nodeMail } from '../../ports/node/mail.ts'
 import { sendTest } from '../amtool/receiver-test.ts'
 import { exitCodes, type ExitCode } from '../tool/check/io.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { freeAddress, isLoopback, prefixOf, reachable, urlOf } from './addresses.ts'
+import { freeAddress, isLoopback, reachable, urlOf } from './addresses.ts'
 import { alertmanagerFile, receiverName } from './alertmanager-file.ts'
 import { askForDestinations, destinationsOf, type Destination, type DestinationFlags } from './destinations.ts'
 import { terminalDialog, type Dialog } from './dialog.ts'
-import { findExporters, nodeExporterAdvice, nodeExporterPort, type Exporter } from './exporters.ts'
+import { describeDisks, findExporters, mountsAdvice, nodeExporterAdvice, nodeExporterPort, type Exporter } from './exporters.ts'
 import { configurationFiles, mainFiles } from './files.ts'
 import { readExternalUrl, readRetention } from './flag-values.ts'
 import { printContents, refuseExisting, writeAll } from './new-files.ts'
 import { adminUser, askForPassword, checkedPassword, secretIn } from './password.ts'
 import { blackboxFiles, checkServiceIsPossible, installService, serviceFiles, startService } from './service.ts'
-import { defaultBlackboxAddress, serviceDirectory, shellWord, startCommand, type Setup } from './setup.ts'
+import { defaultBlackboxAddress, localUrl, serviceDirectory, shellWord, startCommand, type Setup } from './setup.ts'
 
 export type InitFlags = DestinationFlags &
   Readonly<{
@@ -35,6 +35,7 @@ export type InitFlags = DestinationFlags &
     diskThreshold: number
     interval: number
     downAfter: number
+    heartbeat?: string
     blackbox?: string
     'web.externalUrl'?: string
     'web.listenAddress'?: string
@@ -94,7 +95,7 @@ async function setUpService(setup: Setup, flags: InitFlags, dialog: Dialog, io: 
     throw new PromhiveError('BAD_REQUEST', 'Nothing was written.')
   dialog.close()
   installService(files)
-  await startService(`http://${reachable(setup.address)}${prefixOf(setup.externalUrl)}`, io)
+  await startService(localUrl(setup), io)
   io.print(`Open ${loginOf(setup)}`)
   if (isLoopback(setup.address) && setup.externalUrl === urlOf(setup.address))
     io.print(`On another machine, forward the port first: ssh -L ${setup.address.split(':').at(-1)}:${setup.address} ${hostname()}`)
@@ -126,7 +127,11 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
   const externalUrl = flags['web.externalUrl'] ?? (await choose('URL for links in notifications', urlOf(address), readExternalUrl))
   const isSent = (destinations: readonly Destination[]): Promise<boolean> =>
     tryOut(destinations, flags.test && !flags.dryRun, externalUrl, io)
-  if (given.length > 0 && !(await isSent(given)))
+  const heartbeat = flags.heartbeat?.trim()
+  const isReached = (webhook: string): Promise<boolean> => isSent(destinationsOf({ webhook }))
+  // Scripts that pipe their answers do not expect this question
+  const offersHeartbeat = isService && !flags.yes && process.stdin.isTTY
+  if ((given.length > 0 && !(await isSent(given))) || (heartbeat !== undefined && !(await isReached(heartbeat))))
     throw new PromhiveError('BAD_REQUEST', `Nothing was written.${flags.test ? ' With --no-test, no test notification is needed.' : ''}`)
   return {
     isService,
@@ -140,6 +145,7 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
     diskPercent: flags.diskThreshold,
     downAfterMs: flags.downAfter,
     destinations: given.length > 0 || !flags.notifications ? given : await askUntilSent(isSent, dialog, io),
+    heartbeatUrl: heartbeat ?? (offersHeartbeat ? await askForHeartbeat(isReached, dialog, io) : null),
     retentionMs: flags.retention ?? (isService ? await choose('How long to keep samples', '90d', readRetention) : null),
     password: password ?? (isService && flags.password ? await askForPassword(`Password for the user ${adminUser}`, dialog, io) : null),
   }
@@ -149,12 +155,14 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
 async function exportersOf(ports: readonly number[], io: ToolIo): Promise<Exporter[]> {
   const found = await findExporters(ports, toolPorts.http)
   for (const { job, address } of found) io.print(`Found an exporter at ${address}: ${job}`)
+  for (const line of found.flatMap(({ address, disks }) => describeDisks(address, disks))) io.printError(line)
   if (found.some(({ job }) => job === 'node' || job === 'windows')) return found
   const address = `127.0.0.1:${nodeExporterPort}`
   io.print("No node exporter was found. It provides this machine's CPU, memory and disks. To install it:\n")
   io.print(`  ${nodeExporterAdvice(process.platform, osRelease())}\n`)
   io.print(`The server will expect it at ${address}, and alert while it is missing.`)
-  return [{ job: 'node', address }, ...found]
+  io.printError(mountsAdvice)
+  return [{ job: 'node', address, disks: null }, ...found]
 }
 
 function osRelease(): string {
@@ -177,6 +185,17 @@ async function tryOut(destinations: readonly Destination[], sends: boolean, exte
   const test = { integration: '', resolved: false, externalUrl, annotation: [], timeoutMs: testTimeoutMs }
   const session = { io, mode: 'fallback', nowMs: () => clock.nowMs() } as const
   return sendTest(config, receiverName, [], test, session, { clock, http, mail: nodeMail(), files: disk, environment: process.env })
+}
+
+async function askForHeartbeat(isReached: (url: string) => Promise<boolean>, dialog: Dialog, io: ToolIo): Promise<string | null> {
+  io.print(
+    '\nThis server cannot report its own failure. It can send a heartbeat every minute to a service that notifies you when it stops.',
+  )
+  for (;;) {
+    const url = await dialog.ask('URL for the heartbeat', 'none')
+    if (url === 'none') return null
+    if (await isReached(url)) return url
+  }
 }
 
 async function askUntilSent(

@@ -53,9 +53,10 @@ function localJobs({ exporters, machineName, address, alertmanagerAddress, exter
 export function prometheusFile(setup: Setup): string {
   const { isService, intervalMs, retentionMs } = setup
   const start = isService ? '' : ` Start the server in this directory:\n#\n#   ${startCommand(setup).join('\n#   ')}\n#`
+  const check = isService ? 'sudo promhive tool check service' : 'promhive tool check config prometheus.yml'
   const storage = retentionMs === null ? '' : `\nstorage:\n  tsdb:\n    retention:\n      time: ${printDuration(retentionMs)}\n`
   return `# What to scrape, and which rules to evaluate, in the format of Prometheus.${start}
-# The server notices changes of this file and of rules within 30 seconds. To check them: promhive tool check config prometheus.yml
+# The server notices changes of this file and of rules within 30 seconds. To check them: ${check}
 
 global:
   scrape_interval: ${printDuration(intervalMs)}
@@ -63,6 +64,7 @@ global:
 ${storage}
 rule_files:${isService ? '' : '\n  - rules.yml'}
   - rules/*.yml
+  - rules/*.yaml
 
 # A job is a kind of program, and each of its targets is an address that serves /metrics.
 scrape_configs:

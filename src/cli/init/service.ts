@@ -7,12 +7,10 @@ import { PromhiveError } from '../../base/errors.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import { sleep, toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { refuseExisting, writeAll, type NewFile } from './new-files.ts'
-import { defaultBlackboxAddress, serveFlags, serviceDirectory, shellWord, type Setup } from './setup.ts'
+import { dataDirectory, defaultBlackboxAddress, flagsFile, serveFlags, serviceDirectory, shellWord, type Setup } from './setup.ts'
 
 const user = 'promhive'
-const dataDirectory = '/var/lib/promhive'
 const unitFile = '/etc/systemd/system/promhive.service'
-const flagsFile = `${serviceDirectory}/promhive.env`
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const isDebianPackage = root === '/usr/lib/promhive/'
@@ -38,7 +36,7 @@ export function serviceFiles(setup: Setup): NewFile[] {
   const files = [{ path: flagsFile, purpose: 'the flags of the server', text }]
   if (isDebianPackage) return files
   const command = program.map((path) => JSON.stringify(path).replaceAll('%', '%%')).join(' ')
-  const unit = readFileSync(`${root}examples/promhive-init.service`, 'utf8').replace('/usr/bin/promhive', () => command)
+  const unit = readFileSync(`${root}examples/promhive-init.service`, 'utf8').replaceAll('/usr/bin/promhive', () => command)
   return [...files, { path: unitFile, purpose: 'the unit', text: unit }]
 }
 

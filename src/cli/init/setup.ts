@@ -1,10 +1,12 @@
 // The choices of `promhive init`, and the command line of the server that follows from them.
 import { join } from 'node:path'
-import { isLoopback, prefixOf, urlOf } from './addresses.ts'
+import { isLoopback, prefixOf, reachable, urlOf } from './addresses.ts'
 import type { Destination } from './destinations.ts'
 import type { Exporter } from './exporters.ts'
 
 export const serviceDirectory = '/etc/promhive'
+export const flagsFile = `${serviceDirectory}/promhive.env`
+export const dataDirectory = '/var/lib/promhive'
 export const defaultBlackboxAddress = '127.0.0.1:9115'
 
 export type Setup = Readonly<{
@@ -13,6 +15,8 @@ export type Setup = Readonly<{
   machineName: string | null
   exporters: readonly Exporter[]
   destinations: readonly Destination[]
+  /** Gets a request every minute while alerting works. */
+  heartbeatUrl: string | null
   intervalMs: number
   diskPercent: number
   downAfterMs: number
@@ -27,7 +31,7 @@ export type Setup = Readonly<{
 }>
 
 /** The flags of `promhive serve`, in groups that fit on a line. */
-export function serveFlags({ address, alertmanagerAddress, externalUrl, password }: Setup, directory: string): string[][] {
+export function serveFlags({ isService, address, alertmanagerAddress, externalUrl, password }: Setup, directory: string): string[][] {
   const at = (name: string): string => join(directory, name)
   // An open server must not let the whole network silence alerts. Links then lead to the Alertmanager, which has its own address
   const setsSilences = password !== null || (isLoopback(address) && isLoopback(`${new URL(externalUrl).hostname}:`))
@@ -37,10 +41,14 @@ export function serveFlags({ address, alertmanagerAddress, externalUrl, password
     [`--web.listen-address=${address}`, `--web.external-url=${externalUrl}`, ...(setsSilences ? ['--web.enable-silences'] : [])],
     [`--alertmanager.web.listen-address=${alertmanagerAddress}`, `--alertmanager.web.external-url=${alertmanagerUrl}`],
     ...(password === null ? [] : [[`--web.config.file=${at('web.yml')}`, `--alertmanager.web.config.file=${at('web.yml')}`]]),
+    ...(isService && password !== null ? [['--web.enable-admin-api', '--web.enable-config-api', '--web.enable-dashboard-editing']] : []),
   ]
 }
 
 export const shellWord = (text: string): string => (/^[\w./:=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`)
+
+/** Where programs on this machine reach the server. */
+export const localUrl = ({ address, externalUrl }: Setup): string => `http://${reachable(address)}${prefixOf(externalUrl)}`
 
 /** The lines of the command that starts the server in the directory of its files. */
 export function startCommand(setup: Setup): string[] {

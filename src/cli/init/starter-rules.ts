@@ -7,7 +7,7 @@ export type Thresholds = Readonly<{ diskPercent: number; downAfterMs: number }>
 
 const writableDisks = 'and node_filesystem_readonly{fstype!~"tmpfs|ramfs"} == 0'
 
-export function machineRules({ diskPercent, downAfterMs }: Thresholds): string {
+export function machineRules({ diskPercent, downAfterMs }: Thresholds, backtestCommand: string): string {
   // Also for exporters that were not found, because `promhive add` may find them later
   const serviceRules = knownExporters
     .filter(({ upMetric }) => upMetric !== undefined)
@@ -23,7 +23,7 @@ export function machineRules({ diskPercent, downAfterMs }: Thresholds): string {
 `,
     )
   return `# Alerting rules. An alert fires when its expression has had a result for the time in "for".
-# To see what a change would have done over the last week: promhive tool backtest FILE --last=7d
+# To see what a change would have done over the last week: ${backtestCommand} FILE --last=7d
 
 groups:
   - name: machine
@@ -95,10 +95,23 @@ ${serviceRules.join('')}
 `
 }
 
+export const heartbeatRules = `# This alert always fires. alertmanager.yml sends it to a service that notifies you when it stops arriving.
+
+groups:
+  - name: heartbeat
+    rules:
+      - alert: Watchdog
+        expr: vector(1)
+        labels:
+          severity: none
+        annotations:
+          summary: Alerting works
+`
+
 export function siteRules({ downAfterMs }: Thresholds): string {
   // A failed probe reports no certificate, which must not resolve the alert
   const secondsLeft = 'last_over_time(probe_ssl_earliest_cert_expiry[1d]) - time()'
-  return `# Alerting rules for the web sites of "promhive add URL". The server reads all *.yml files in this directory.
+  return `# Alerting rules for the web sites of "promhive add URL". The server reads all *.yml and *.yaml files in this directory.
 
 groups:
   - name: sites

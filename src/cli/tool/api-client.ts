@@ -10,6 +10,7 @@ import { parseGoFloat } from '../../model/number-text.ts'
 import type { Http, HttpClient, HttpResponse } from '../../ports/http.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
 import type { CheckIo } from './check/io.ts'
+import { loginAdvice, withServiceLogin } from '../init/local-service.ts'
 
 export type ApiResponse = Readonly<{ data: unknown; warnings: readonly string[] }>
 export type ApiServer = Readonly<{
@@ -18,6 +19,7 @@ export type ApiServer = Readonly<{
   httpConfigFile: string
   headers: Readonly<Record<string, string>>
 }>
+type GivenServer = Pick<ApiServer, 'url' | 'httpConfigFile'> & Partial<ApiServer>
 
 const usualTimeoutMs = 120_000
 
@@ -96,19 +98,24 @@ function decodeResponse(response: HttpResponse): ApiResponse {
           : 'bad_response: bad response code'
     throw new PromhiveError(
       'UNAVAILABLE',
-      `${kind}: ${response.status}${text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, 4096)})`}`,
+      `${kind}: ${response.status}${text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, 4096)})`}${loginAdvice(response.status)}`,
     )
   }
   if (json.status === 'error') throw new PromhiveError('UNAVAILABLE', `${String(json.errorType)}: ${String(json.error)}`)
   return { data: json.data, warnings: Array.isArray(json.warnings) ? json.warnings.map(String) : [] }
 }
 
-export function serverOf(
-  { url, httpConfigFile }: Pick<ApiServer, 'url' | 'httpConfigFile'>,
-  io: Pick<CheckIo, 'readFile'>,
-): { base: string; options: HttpClientOptions } {
-  const parsed = parseHttpUrl(url.includes('://') ? url : `http://${url}`)
-  if (parsed === null) throw new PromhiveError('CONFIG_INVALID', `cannot use ${JSON.stringify(url)}: it is not a URL`)
+/** Adds a missing scheme, and the login for the service on this machine unless another is given. */
+export function completed(server: GivenServer, io: Pick<CheckIo, 'readFile'>): GivenServer {
+  const url = server.url.includes('://') ? server.url : `http://${server.url}`
+  const hasLogin = server.httpConfigFile !== '' || Object.keys(server.headers ?? {}).some((name) => /^authorization$/i.test(name))
+  return hasLogin ? { ...server, url } : withServiceLogin(url, io)
+}
+
+export function serverOf(server: GivenServer, io: Pick<CheckIo, 'readFile'>): { base: string; options: HttpClientOptions } {
+  const { url, httpConfigFile } = completed(server, io)
+  const parsed = parseHttpUrl(url)
+  if (parsed === null) throw new PromhiveError('CONFIG_INVALID', `cannot use ${JSON.stringify(server.url)}: it is not a URL`)
   let options = defaultHttpClientOptions
   if (httpConfigFile !== '') {
     if (parsed.username !== '') {

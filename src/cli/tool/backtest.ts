@@ -201,7 +201,7 @@ function receiverLines({ origin, receivers }: NotificationBacktest): string[] {
   return [`With the routes of ${origin}:`, ...columns([['RECEIVER', 'INTEGRATION', 'NOTIFICATIONS', 'OF THESE RESOLVED'], ...rows])]
 }
 
-function exitCodeOf({ notifications, unrecorded }: Backtest, notificationsMax: number, io: CheckIo): ExitCode {
+function exitCodeOf({ rules, notifications, unrecorded }: Backtest, notificationsMax: number, io: CheckIo): ExitCode {
   if (notificationsMax === Infinity) return exitCodes.success
   if (notifications === null) throw new PromhiveError('BAD_REQUEST', 'cannot check --max-notifications: the routes are unknown')
   const count = notifications.receivers.flatMap(({ integrations }) => integrations).reduce((sum, one) => sum + one.notifications, 0)
@@ -209,7 +209,11 @@ function exitCodeOf({ notifications, unrecorded }: Backtest, notificationsMax: n
     io.printError(`${count} notifications are more than --max-notifications=${notificationsMax}`)
     return exitCodes.lint
   }
-  if (unrecorded.length === 0) return exitCodes.success
-  const why = `${showHidden(unrecorded[0]!)} has no samples. Backfill its recording rule with tsdb create-blocks-from rules`
+  const failing = rules.find(({ failures }) => failures !== null)
+  if (failing === undefined && unrecorded.length === 0) return exitCodes.success
+  const why =
+    failing !== undefined
+      ? `evaluations of ${showHidden(failing.name)} fail`
+      : `${showHidden(unrecorded[0]!)} has no samples. Backfill its recording rule with tsdb create-blocks-from rules`
   throw new PromhiveError('BAD_REQUEST', `cannot check --max-notifications: the number is unknown, because ${why}`)
 }

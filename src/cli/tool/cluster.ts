@@ -8,9 +8,10 @@ import { largest } from '../../base/extremes.ts'
 import { ApiClient } from './api-client.ts'
 import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
-import { restoreBackup } from './restore-backup.ts'
+import { giveToOwner, restoreBackup } from './restore-backup.ts'
 import { progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
+import { defaultUrl } from '../init/local-service.ts'
 
 const askAgainMs = 1_000
 
@@ -24,7 +25,7 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     .helpCommand(false)
     .exitOverride()
     .showHelpAfterError('Try --help.')
-    .option('--url <URL>', 'any node of the hive', 'http://localhost:9090')
+    .option('--url <URL>', 'any node of the hive', defaultUrl(io))
     .option('--http.config.file <file>', 'file with HTTP client settings (basic_auth, authorization, oauth2, tls_config, …)', '')
   const verb = (
     usage: string,
@@ -82,6 +83,7 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     .description('Copies a backup into an empty data directory, on which a server, a Prometheus or a new hive can start.')
     .action(async (backup: string, directory: string) => {
       const blocks = await restoreBackup(backup, directory, { disk: toolPorts.disk, progress: progressBar(io) })
+      giveToOwner(directory)
       io.print(`Restored ${blocks} blocks. To use them: promhive serve --storage.tsdb.path=${directory}`)
       ended(exitCodes.success)
     })

@@ -24,6 +24,7 @@ import {
 import type { QueryFormat, QueryRequest } from './query.ts'
 import { discoveryPorts, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { tsdbCommands } from './tsdb/commands.ts'
+import { defaultUrl } from '../init/local-service.ts'
 
 const knownFeatures: ReadonlySet<string> = new Set([
   'promql-experimental-functions', 'promql-delayed-name-removal', 'promql-duration-expr', 'promql-extended-range-selectors',
@@ -106,6 +107,12 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
   verb(check, 'web-config <files...>', 'Checks web configuration files.', async (files: string[]) =>
     (await import('./check/web-config.ts')).checkWebConfig(files, io),
   )
+  verb(
+    check,
+    'service [flags...]',
+    "Checks the flags and files of this machine's service, or flags of `promhive serve` after --.",
+    async (flags: string[]) => (await import('./check/service.ts')).checkService(flags, io),
+  )
   verb(check, 'access <files...>', 'Checks files of --web.access.file.', async (files: string[]) =>
     (await import('./access.ts')).checkAccess(files, io),
   )
@@ -124,7 +131,7 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
       const { checkServer } = await import('./check/server.ts')
       return checkServer(what, { url: flags.url, httpConfigFile: flags['http.config.file'] }, io, http)
     })
-      .option('--url <url>', 'the server', 'http://localhost:9090')
+      .option('--url <url>', 'the server', defaultUrl(io))
       .option('--http.config.file <file>', httpConfigHelp, '')
   }
 }
@@ -261,7 +268,7 @@ function backtestCommand(program: Command, verb: Verb, features: () => PromqlFea
     }
     return backtestFiles(files, options, io, toolPorts)
   })
-    .option('--url <url>', 'the server: Promhive, Prometheus, or another one with their query API', 'http://localhost:9090')
+    .option('--url <url>', 'the server: Promhive, Prometheus, or another one with their query API', defaultUrl(io))
     .addOption(new Option('--last <duration>', 'length of the time range').argParser(readDuration).default(86_400_000, '1d'))
     .option('--end <time>', 'RFC 3339 or Unix seconds, default now', '')
     .option('--alertmanager.config.file <file>', "file with the routes, default those of the server's embedded Alertmanager", '')

@@ -54,7 +54,7 @@ export async function pushMetrics(files: readonly string[], options: PushOptions
   let client: HttpClient
   let url: string
   try {
-    const server = serverOf({ url: options.url, httpConfigFile: options.httpConfigFile }, io)
+    const server = serverOf(options, io)
     client = io.http.client(server.options)
     url = `${server.base}/${options.path.replace(/^\/+/, '')}`
   } catch (thrown) {

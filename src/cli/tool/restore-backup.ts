@@ -1,5 +1,6 @@
 // `promhive cluster restore-backup`: makes a data directory from a backup. A server that started on the backup itself would compact its
 // blocks and apply retention to them. The files are copied, not linked, so that damage to the new ones cannot reach the backup.
+import { lchownSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { filesBelow } from '../../../cluster/replication/replicas/replica-fetcher.ts'
 import { stateFolders } from '../../../protocols/http/backup-responses.ts'
@@ -30,6 +31,17 @@ export async function restoreBackup(backup: string, destination: string, deps: O
     for (const name of blocks) checkBlock(disk, `${directory}/${name}`)
   })
   return blocks.length
+}
+
+/** Gives restored files to the owner of their directory, because a service cannot use what `sudo` has written as root. */
+export function giveToOwner(directory: string): void {
+  const { uid, gid } = statSync(directory)
+  if (process.getuid?.() !== 0 || uid === 0) return
+  // Contents come before their directory, in which the new owner could otherwise replace them by links
+  for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true }).reverse()) {
+    const path = `${entry.parentPath}/${entry.name}`
+    if (lstatSync(path).uid === 0) lchownSync(path, uid, gid)
+  }
 }
 
 async function copyFile(disk: Disk, from: string, to: string, onCopied: (bytes: number) => void): Promise<void> {

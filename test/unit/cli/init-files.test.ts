@@ -54,3 +54,24 @@ it.each([
   const flags = serveFlags({ address, externalUrl, password, alertmanagerAddress: '127.0.0.1:9093' }, '.').flat()
   expect(flags.includes('--web.enable-silences')).toBe(expected)
 })
+
+it.each([
+  [true, 'secret', 3],
+  [true, null, 0],
+  [false, 'secret', 0],
+])('only a service with a password allows backups and editing (service: %s, password: %s)', (isService, password, count) => {
+  const flags = serveFlags({ isService, password, address: ':1', externalUrl: 'http://a', alertmanagerAddress: ':2' }, '.').flat()
+  expect(flags.filter((flag) => /-api$|-editing$/.test(flag))).toHaveLength(count)
+})
+
+it("links to the alert in the title, or to the list if it is another server's", () => {
+  const { config } = parseAlertmanagerConfig(alertmanagerFile(destinationsOf({ slack: 'http://127.0.0.1:1/' })), 'alertmanager.yml')
+  const { templates } = openTemplates([], simulatedClock(0))
+  const sample = { ...sampleNotification(0), externalUrl: 'http://a/graphs', receiver: 'team' }
+  const linkOf = (generatorUrl) => {
+    const alerts = [sample.alerts[1], { ...sample.alerts[0], labels: ['alertname', 'Down', 'instance', 'b?c=1&d e'], generatorUrl }]
+    return templates.text(config.receivers[0].slack_configs[0].title_link, templateData({ ...sample, alerts })).text
+  }
+  expect(linkOf('http://a/graphs/graph?g0.expr=up')).toBe('http://a/graphs/alert?alertname=Down&instance=b%3Fc%3D1%26d+e')
+  expect(linkOf('http://other/graph?g0.expr=up')).toBe('http://a/graphs/#/alerts?receiver=team')
+})

@@ -151,13 +151,15 @@ describe('backtest --max-notifications=0', () => {
     ['derived > 0', 'no_such_metric or derived', 0],
     ['recorded or vector(1)', 'vector(1)', 3],
     ['vector(0) > 0', 'vector(1)', 0],
+    ['label_replace(vector(1), "a", "", "b", "(")', 'vector(1)', expect.stringContaining('because evaluations of A fail')],
   ])('of %s, if a new rule records %s', async (expr, recorded, wanted) => {
     const { source, features } = memoryServer().server
     const { io } = rig(async ({ method, body }) => {
       if (method === 'GET') return { status: 404 }
       const form = Object.fromEntries(new URLSearchParams(new TextDecoder().decode(body)))
       const [startMs, endMs] = [form.start, form.end].map((seconds) => Number(seconds ?? form.time ?? 0) * 1000)
-      const found = await source(form.query, { startMs, endMs, stepMs: parseInt(form.step ?? '0') })
+      const found = await source(form.query, { startMs, endMs, stepMs: parseInt(form.step ?? '0') }).catch(String)
+      if (typeof found === 'string') return { status: 422, body: JSON.stringify({ status: 'error', errorType: 'execution', error: found }) }
       const result = found.map(({ timesMs, values }) => ({
         metric: {},
         values: Array.from(timesMs, (ms, i) => [ms / 1000, String(values[i])]),

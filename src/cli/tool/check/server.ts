@@ -4,11 +4,12 @@ import { parseHttpClientConfig } from '../../../config/http-client-file.ts'
 import { printProblem } from '../../../schema/problem.ts'
 import { defaultHttpClientOptions } from '../../../model/http-options.ts'
 import type { Http } from '../../../ports/http.ts'
+import { loginAdvice } from '../../init/local-service.ts'
+import { completed } from '../api-client.ts'
 import { exitCodes } from './io.ts'
 import type { CheckIo, ExitCode } from './io.ts'
 
 export type CheckServerOptions = Readonly<{
-  /** --url, default http://localhost:9090 */
   url: string
   /** --http.config.file, '' = none. */
   httpConfigFile: string
@@ -19,18 +20,18 @@ export async function checkServer(what: 'healthy' | 'ready', options: CheckServe
     io.printError(`  FAILED: ${why}`)
     return exitCodes.failure
   }
+  const { url: base, httpConfigFile } = completed(options, io)
   let client = defaultHttpClientOptions
-  if (options.httpConfigFile !== '') {
-    const parsed = parseHttpClientConfig(options.httpConfigFile, io)
+  if (httpConfigFile !== '') {
+    const parsed = parseHttpClientConfig(httpConfigFile, io)
     if (parsed.options === null) return fail(parsed.problems.map(printProblem).join('\n'))
     client = parsed.options
   }
-  const base = options.url.includes('://') ? options.url : `http://${options.url}`
   const url = `${base.replace(/\/+$/, '')}/-/${what}`
   const connection = http.client(client)
   try {
     const response = await connection.request({ method: 'GET', url, timeoutMs: 10_000, bodyBytesMax: 1 << 20 })
-    if (response.status !== 200) return fail(`check failed: URL=${base}, status=${response.status}`)
+    if (response.status !== 200) return fail(`check failed: URL=${base}, status=${response.status}${loginAdvice(response.status)}`)
     io.printError(`  SUCCESS:  ${new TextDecoder().decode(response.body)}`)
     return exitCodes.success
   } catch (thrown) {

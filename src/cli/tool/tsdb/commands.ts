@@ -5,6 +5,7 @@ import type { PromqlFeatures } from '../../../promql/ast.ts'
 import { exitCodes } from '../check/io.ts'
 import { gather, httpConfigHelp, matchOption, readDuration, readInteger, type Group, type Verb } from '../command-line.ts'
 import { newUlid, progressOf, textFile, toolPorts, type ToolIo } from '../tool-io.ts'
+import { defaultUrl } from '../../init/local-service.ts'
 
 const { clock, disk } = toolPorts
 
@@ -94,7 +95,7 @@ export function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: 
     const { createFromRules } = await import('./create-from-rules.ts')
     return createFromRules(files, { ...shared(), ...flags, httpConfigFile: flags['http.config.file'], features: features() }, io)
   }) // prettier-ignore
-    .option('--url <url>', 'URL of the server with the data', 'http://localhost:9090')
+    .option('--url <url>', 'URL of the server with the data', defaultUrl(io))
     .option('--http.config.file <file>', httpConfigHelp, '')
     .requiredOption('--start <time>', 'RFC 3339 or Unix seconds')
     .option('--end <time>', 'RFC 3339 or Unix seconds, default three hours ago', '')

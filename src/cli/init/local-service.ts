@@ -1,0 +1,52 @@
+// Finds the service that `promhive init --service` has set up on this machine, so that tools need neither its URL nor its password.
+// Everything follows from the flags that systemd gives it, and so stays correct when somebody edits these.
+import { readText, type ConfigFiles } from '../../config/config-files.ts'
+import { reachable } from './addresses.ts'
+import { flagsFile, serviceDirectory } from './setup.ts'
+
+type Files = Pick<ConfigFiles, 'readFile'>
+/** The prefix of a listener's flags. */
+type Part = '' | 'alertmanager.'
+type Listener = Readonly<{ url: string; httpConfigFile: string }>
+
+/** A line to append to the message about a response with this status, or ''. */
+export const loginAdvice = (status: number): string =>
+  status !== 401 ? '' : '\nThe server needs a login: give --http.config.file, or use sudo for the service on this machine.'
+
+/** The words of $ARGS. Null if there is no service, or if this user may not read its flags. */
+export function serviceArguments(files: Files): string[] | null {
+  const text = (readText(flagsFile, files, []) ?? '').replace(/\\\r?\n/g, '')
+  const last = Array.from(text.matchAll(/^[ \t]*ARGS *= *(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm)).at(-1)
+  if (last === undefined) return null
+  const value = last[1]?.replace(/\\(["\\`$])/g, '$1') ?? last[2] ?? last[3]!
+  return Array.from(value.matchAll(/(?:"[^"]*"|'[^']*'|\S)+/g), ([word]) => word.replace(/(["'])(.*?)\1/g, '$2'))
+}
+
+/** `httpConfigFile` is '' unless the listener has users, and this user may read the password. */
+export function serviceListener(part: Part, files: Files): Listener | null {
+  const words = serviceArguments(files)?.flatMap((word) => word.split(/=(.*)/, 2)) ?? []
+  const flag = (name: string): string | undefined => words.find((_, i) => words[i - 1] === `--${part}${name}`)
+  if (flag('config.file') === undefined) return null
+  const webFile = flag('web.config.file')
+  const webConfig = webFile === undefined ? '' : (readText(webFile, files, []) ?? '')
+  const scheme = /^tls_server_config/m.test(webConfig) ? 'https' : 'http'
+  const address = reachable(flag('web.listen-address') ?? (part === '' ? ':9090' : ':9093'))
+  const prefix = flag('web.route-prefix') ?? URL.parse(flag('web.external-url') ?? '')?.pathname ?? ''
+  const clientFile = `${serviceDirectory}/client.yml`
+  const hasLogin = webConfig !== '' && [clientFile, `${serviceDirectory}/promhive.password`].every((path) => readText(path, files, []))
+  return { url: [`${scheme}://${address}`, ...prefix.split('/').filter(Boolean)].join('/'), httpConfigFile: hasLogin ? clientFile : '' }
+}
+
+/** The default of `--url`. */
+export const defaultUrl = (files: Files): string => serviceListener('', files)?.url ?? 'http://localhost:9090'
+
+/** Adds the service's login to a URL that leads to the service. No other server gets it. */
+export function withServiceLogin(url: string, files: Files): Listener {
+  // `localhost` may also mean ::1, where another program can have the same port
+  const exact = url.replace(/(?<=^https?:\/\/)localhost:/, '127.0.0.1:')
+  for (const part of ['', 'alertmanager.'] as const) {
+    const listener = serviceListener(part, files)
+    if (listener !== null && `${exact}/`.startsWith(`${listener.url}/`)) return { ...listener, url: exact }
+  }
+  return { url, httpConfigFile: '' }
+}

@@ -1,0 +1,46 @@
+// `check service`: loads flags and files as `promhive serve` would. `systemctl reload` and an upgrade of the package also run this.
+import { statSync } from 'node:fs'
+import { PromhiveError } from '../../../base/errors.ts'
+import { parseServeFlags } from '../../../config/serve-flags.ts'
+import { checkAlertmanagerFiles } from '../../../server/alertmanager/config-file.ts'
+import { loadConfiguration } from '../../../server/prometheus/configuration.ts'
+import { checkIsAlone, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
+import { serviceArguments } from '../../init/local-service.ts'
+import { dataDirectory, flagsFile } from '../../init/setup.ts'
+import { checkAccess } from '../access.ts'
+import type { CheckIo, ExitCode } from './io.ts'
+import { checkWebConfig } from './web-config.ts'
+
+/** @param given flags of `promhive serve`. If there are none, those of the service are used, and this process takes on its user. */
+export function checkService(given: readonly string[], io: CheckIo): ExitCode {
+  const parsed = parseServeFlags(given.length > 0 ? given : enterService(io), { program: 'promhive serve', version: '' })
+  if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
+  const settings = settingsOf(parsed)
+  const { flags } = settings
+  checkPartsRun(settings)
+  checkIsAlone(settings)
+  const report = (file: string, { warnings }: Readonly<{ warnings: readonly string[] }>): void => {
+    for (const warning of warnings) io.printError(`WARNING: ${warning}`)
+    io.printError(`${file} SUCCESS`)
+  }
+  const named = (...paths: string[]): string[] => [...new Set(paths)].filter((path) => path !== '')
+  report(settings.configFile, loadConfiguration(settings, io))
+  for (const file of named(flags['alertmanager.config.file'])) report(file, checkAlertmanagerFiles(file, io))
+  const webFiles = named(flags['web.config.file'], flags['alertmanager.web.config.file'], flags['pushgateway.web.config.file'])
+  return checkWebConfig(webFiles, io) || checkAccess(named(flags['web.access.file']), io)
+}
+
+/** Returns the flags of the service, and changes to its directory and user: root could read files that the service cannot. */
+function enterService(io: CheckIo): string[] {
+  if (process.getuid?.() !== 0) throw new PromhiveError('BAD_REQUEST', 'cannot check the service: run this command with sudo')
+  const words = serviceArguments(io)
+  if (words === null) throw new PromhiveError('NOT_FOUND', `cannot find ARGS in ${flagsFile}: run \`promhive init --service\` first`)
+  const { uid, gid } = statSync(dataDirectory)
+  process.chdir(dataDirectory)
+  // Node's type declarations lack this function
+  const { initgroups } = process as unknown as { initgroups: (uid: number, gid: number) => void }
+  initgroups(uid, gid)
+  process.setgid!(gid)
+  process.setuid!(uid)
+  return words
+}

@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest'
+import { defaultUrl, serviceArguments } from '../../../src/cli/init/local-service.ts'
+import { completed } from '../../../src/cli/tool/api-client.ts'
+
+const login = { 'web.yml': 'basic_auth_users: {}', 'client.yml': 'basic_auth: {}', 'promhive.password': 'secret' }
+const machine = (files) => ({ readFile: (path) => Buffer.from(files[path.replace('/etc/promhive/', '')]) })
+const service = (flags, files = login) =>
+  machine({ ...files, 'promhive.env': `ARGS="--config.file=a \\\n  --web.config.file=/etc/promhive/web.yml ${flags}"\n` })
+
+it.each([
+  ['ARGS="--a \\\n  --b=\\"c d\\""', ['--a', '--b=c d']],
+  ["ARGS=--old\r\nARGS='--a\r\n--b'\r\n#ARGS=--comment\r\n", ['--a', '--b']],
+  ['GOMEMLIMIT=1GiB\nARGS=--a --b\n', ['--a', '--b']],
+  [undefined, null],
+])('reads the flags in %j', (text, expected) => expect(serviceArguments(machine({ 'promhive.env': text }))).toEqual(expected))
+
+it.each([
+  ['http://localhost:9090', machine({})],
+  ['http://127.0.0.1:9092/a', service('--web.listen-address :9092 --web.external-url=https://proxy.example/a/')],
+  ['http://127.0.0.1:9090', service('--web.route-prefix=/ --web.external-url=https://proxy.example/a')],
+  ['https://127.0.0.1:9090', service('', { 'web.yml': 'tls_server_config: {}' })],
+])('finds the server at %s', (url, files) => expect(defaultUrl(files)).toBe(url))
+
+it('gives the password only to the service, and only if no other login is given', () => {
+  const fileFor = (url, more = {}, files = login) =>
+    completed({ url, httpConfigFile: '', ...more }, service('--web.listen-address=127.0.0.1:909', files)).httpConfigFile
+  for (const url of ['http://127.0.0.1:909/', 'localhost:909']) expect(fileFor(url)).toBe('/etc/promhive/client.yml')
+  for (const url of ['localhost:9090', 'other.example:909', '127.0.0.1:909@other.example', 'a:b@localhost:909'])
+    expect(fileFor(url)).toBe('')
+  expect(fileFor('localhost:909', { httpConfigFile: 'own.yml' })).toBe('own.yml')
+  expect(fileFor('localhost:909', { headers: { Authorization: 'Bearer a' } })).toBe('')
+  expect(fileFor('localhost:909', {}, { 'client.yml': login['client.yml'] })).toBe('')
+})
