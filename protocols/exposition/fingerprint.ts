@@ -5,6 +5,13 @@ const float = new Float64Array(1)
 const floatWords = new Int32Array(float.buffer)
 const rotated = (word: number, by: number): number => (word << by) | (word >>> (32 - by))
 
+/** MurmurHash3's finalizer. */
+function avalanche(word: number): number {
+  const first = Math.imul(word ^ (word >>> 16), 0x85ebca6b)
+  const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35)
+  return second ^ (second >>> 16)
+}
+
 export class Fingerprint {
   high = 0
   low = 0
@@ -25,6 +32,12 @@ export class Fingerprint {
     const second = Math.imul(rotated(Math.imul(word, 0xab0e9789), 16), 0x38b34ae5)
     this.high = (Math.imul(rotated(this.high ^ first, 19) + this.low, 5) + 0x561ccd1b) | 0
     this.low = (Math.imul(rotated(this.low ^ second, 17) + this.high, 5) + 0x0bcaa747) | 0
+  }
+
+  /** Adds a member of a set, in which order does not matter. It is mixed first, or the differences of two members could cancel out. */
+  addUnordered({ high, low }: Fingerprint): void {
+    this.high = (this.high + avalanche(high)) | 0
+    this.low = (this.low + avalanche(low)) | 0
   }
 
   /** As in labels, all NaNs are the same, and −0 is 0. */

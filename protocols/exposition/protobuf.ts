@@ -85,6 +85,7 @@ export class ProtobufCursor implements ExpositionCursor {
   // The current metric, with its series in columns
   readonly #metric: MetricMessage
   readonly #ofLabels = new Fingerprint()
+  readonly #ofLabel = new Fingerprint()
   #labels: readonly string[] | null = null
   #histogram: Histogram | null = null
   readonly #parts: number[] = []
@@ -225,9 +226,13 @@ export class ProtobufCursor implements ExpositionCursor {
   #readMetric(index: number): void {
     const metric = this.#metric.read(this.#metrics[index * 2]!, this.#metrics[index * 2 + 1]!)
     const { labelRanges, labelCount, values } = metric
-    // The same labels in another order have another fingerprint, which does no harm
+    // Unlike in text, Prometheus takes the same labels in another order for a repetition, which counts for no limit
     this.#ofLabels.reset(this.#seed)
-    for (let i = 0; i < labelCount * 2; i += 2) this.#ofLabels.addBytes(this.#view, labelRanges[i]!, labelRanges[i + 1]!)
+    for (let i = 0; i < labelCount * 2; i += 2) {
+      this.#ofLabel.reset(this.#seed)
+      this.#ofLabel.addBytes(this.#view, labelRanges[i]!, labelRanges[i + 1]!)
+      this.#ofLabels.addUnordered(this.#ofLabel)
+    }
     this.#labels = null
     this.#series = this.#seriesCount = 0
     this.timeMs = metric.timeMs === 0 ? null : metric.timeMs // proto3 does not distinguish 0 from a missing time

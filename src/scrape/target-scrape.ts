@@ -275,7 +275,10 @@ export class TargetScrape {
     })
     if (response.status !== 200)
       throw new PromhiveError('SCRAPE', `server returned HTTP status ${statusText(response.status)}`, { status: response.status })
-    if (!into.accepts(response.body.length)) throw new PromhiveError('TOO_LARGE', 'the response is not accepted')
+    // A reload may have lowered the limit meanwhile, and the response is read under the new options
+    const { length } = response.body
+    if (length > (this.#job.options.bodySizeLimit || Infinity) || !into.accepts(length))
+      throw new PromhiveError('TOO_LARGE', 'the response is not accepted')
     return response
   }
 

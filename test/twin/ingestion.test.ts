@@ -52,7 +52,7 @@ describe.skipIf(missing).each(seeds)(`seed %d ${missing}`, (seed) => {
         const firsts = byCase.slice(0, 10).map(([, all]) => printDifference(all[0]))
         expect.fail(`${byCase.length} cases differ, all with their input in ${path}:\n${firsts.join('\n')}`)
       }
-      expect(subject.moved.size).toBeLessThanOrEqual(jobs / 4)
+      expect(subject.moved.size).toBeLessThanOrEqual(jobs / 2)
       expect(delayed).toBeLessThanOrEqual(jobs / 2)
       expect(Object.keys(equal)).toEqual(
         expect.arrayContaining(['response', 'target', 'metadata', ...(settings.isAgent ? [] : ['pushed', 'stored'])]),

@@ -13,6 +13,7 @@ export function compare(reference: Observed, subject: Observed, settings: Settin
   const equal: Record<string, number> = {}
   const excused: Record<string, number> = {}
   const wanted = expectedFacts(reference, subject, settings)
+  const [theirs, ours] = [reference, subject].map(({ facts }) => Map.groupBy(facts.values(), ({ job }) => job))
   for (const [key, { value: _, ...fact }] of new Map([...wanted, ...subject.facts])) {
     if (reference.delayed.has(fact.job) || subject.delayed.has(fact.job)) continue
     const valueIn = (run: Observed, other = {}): string => run.facts.get(keyOf({ ...fact, ...other }))?.value ?? ''
@@ -30,9 +31,9 @@ export function compare(reference: Observed, subject: Observed, settings: Settin
       hasMoved: subject.moved.has(fact.job),
       baseMs: reference.baseMs,
       theirs: (other) => valueIn(reference, other),
-      series: (view) =>
-        [...subject.facts.values()].filter((one) => one.job === fact.job && one.subject === fact.subject && one.view === view),
-      ofJob: () => [...subject.facts.values()].filter((one) => one.job === fact.job && one.view === fact.view),
+      series: (view) => (ours.get(fact.job) ?? []).filter((one) => one.subject === fact.subject && one.view === view),
+      ofJob: () => (ours.get(fact.job) ?? []).filter((one) => one.view === fact.view),
+      subjects: () => [...new Set([ours, theirs].flatMap((facts) => facts.get(fact.job) ?? []).map((one) => one.subject))],
       ours: (other) => valueIn(subject, other),
     }
     const reason = Object.keys(excuses).find((one) => excuses[one](context))

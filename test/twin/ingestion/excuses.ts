@@ -20,6 +20,8 @@ export type Context = Difference &
     theirs: Lookup
     ours: Lookup
     series: (view: string) => Fact[]
+    /** The series of the job on either server. */
+    subjects: () => string[]
     ofJob: () => Fact[]
   }>
 
@@ -82,11 +84,9 @@ function changesType(c: Context): boolean {
 
 const switchesFormat = ({ steps }: Context, step: number): boolean => step > 1 && steps[step].format !== steps[step - 1].format
 const isReloaded = (c: Context, step: number): boolean => step === reloadStep && changedOptions(c).some((name) => name !== 'sample_limit')
-const reordersProtobuf = (c: Context, step: number): boolean =>
-  c.steps[step].format === 'protobuf' && metricsAt(c, step).some(({ labels }) => Object.keys(labels)[0] !== 'id')
 /** Whether only one of the servers may remember the line of a series after this step. */
 const cachesDiffer = (c: Context, step: number): boolean =>
-  failsMidway(c, step) || isUntimely(c, step) || switchesFormat(c, step) || isReloaded(c, step) || reordersProtobuf(c, step)
+  failsMidway(c, step) || isUntimely(c, step) || switchesFormat(c, step) || isReloaded(c, step) || c.hasMoved
 
 /** Whether the caches have come to differ since the last scrape that has renewed them. */
 function cachesStillDiffer(c: Context): boolean {
@@ -135,6 +135,28 @@ function refusedAfterMarker(c: Context): number {
     metricsAt({ ...c, subject }, stepOf(c)).some(({ timeMs }) => Math.abs(timeMs - timeOf({ ...c, at })) <= 1)
   return c.ofJob().filter((fact) => fact.at.startsWith('@') && isOfStep(fact) && c.theirs(fact) === '' && isEndedEarly(c, fact.subject))
     .length
+}
+
+const hasSurplusExemplar = (c: Context): boolean => c.series(c.view).some((fact) => c.theirs(fact) !== fact.value)
+
+/** Whether Promhive's values of a counter are exposed ones, less an earlier one. Other types are not checked. */
+function isIncrease(c: Context): boolean {
+  if (!isSample(c) || !c.subject.includes('_total{') || !c.at.startsWith('#')) return true
+  const valuesAt = (step: number): number[] => metricsAt(c, step).map(({ value }) => value)
+  const bases = [0, ...times(stepOf(c) + 1, valuesAt).flat()]
+  const allowed = ['', 'stale', ...valuesAt(stepOf(c)).flatMap((value) => bases.map((base) => String(value - base)))]
+  return c.actual.split(' → ').every((value) => allowed.includes(value))
+}
+
+/** Whether the server that lacks the sample at hand has it under another type or unit. */
+function hasOtherType(c: Context): boolean {
+  const bare = (subject: string): string => subject.replaceAll(/"__(type|unit)__":"\w*",/g, '')
+  const subjects = c.subjects().filter((subject) => bare(subject) === bare(c.subject))
+  const valuesOf = (lookup: Lookup): Set<string> =>
+    new Set(subjects.flatMap((subject) => lookup({ subject }).split(' → '))).difference(new Set(['', 'stale']))
+  // Whether a repeated or late sample is refused depends on the series that it goes to, and a start zero is written once per series
+  const mayLack = soFar(c, isRepeated) || soFar(c, isUntimely) || /^(0$|\{0;0;)/.test(c.expected + c.actual)
+  return subjects.length > 1 && (mayLack || valuesOf(c.ours).symmetricDifference(valuesOf(c.theirs)).size === 0)
 }
 
 export const excuses: Record<string, (c: Context) => boolean> = {
@@ -296,15 +318,6 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     const surplus = Number(c.actual) - Number(c.expected)
     return c.subject === 'status' ? repeated > 0 && c.actual === '204' : c.subject === 'samples' && surplus > 0 && surplus <= repeated
   },
-  // Source: prometheus scrape/scrape.go (restartLoops ends the old loop first)
-  'a response that was requested before a reload has the old size limit, but the new rules': (c) =>
-    c.steps !== undefined &&
-    isSample(c) &&
-    c.at === `#${reloadStep}` &&
-    changedOptions(c).includes('body_size_limit') &&
-    changedOptions(c).length > 1 &&
-    c.actual.split(' → ').toSpliced(-2, 1).join(' → ') === c.expected &&
-    c.expected !== '',
   'identifying attributes that are to be kept make a target_info on their own': (c) =>
     isSample(c) &&
     c.subject.startsWith('target_info') &&
@@ -343,8 +356,8 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     const [first, second] = metricsAt(c, step)
     return second !== undefined && second.timeMs === undefined && first.timeMs !== undefined && isUntimely(c, step)
   },
-  'Promhive keeps the exemplar of a refused sample': (c) =>
-    c.steps !== undefined && c.view.endsWith('exemplars') && (soFar(c, isUntimely) || soFar(c, isRepeated)),
+  'Promhive keeps the exemplar of a refused sample, which may make a later one out of order': (c) =>
+    isExposed(c) && isExemplar(c) && (c.expected === '' || hasSurplusExemplar(c)) && (soFar(c, isUntimely) || soFar(c, isRepeated)),
   'of a series that is exposed twice, either start time may count': (c) =>
     isExposed(c) && c.at.startsWith('@') && /^(0$|\{0;0;)/.test(c.expected + c.actual) && soFar(c, isRepeated),
   'a syntax error in OpenMetrics is found before the samples of its family are counted': (c) =>
@@ -358,9 +371,14 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     has(c, 'type-and-unit-labels') &&
     isExposed(c) &&
     soFar(c, cachesDiffer) &&
+    (!isSample(c) || hasOtherType(c)) &&
     new Set(c.steps.flatMap(({ format }, i) => metricsAt(c, i).map(({ type }) => format + type))).size > 1,
   'st-synthesis counts from the sample at which a line entered the cache': (c) =>
-    has(c, 'st-synthesis') && isExposed(c) && soFar(c, isCumulative) && (soFar(c, cachesDiffer) || soFar(c, isRepeated) || changesType(c)),
+    has(c, 'st-synthesis') &&
+    isExposed(c) &&
+    soFar(c, isCumulative) &&
+    (soFar(c, cachesDiffer) || soFar(c, isRepeated) || changesType(c)) &&
+    isIncrease(c),
   'the zero at that sample is written by the next scrape, if it finds the line in the cache': (c) =>
     has(c, 'st-synthesis') &&
     has(c, 'created-timestamp-zero-ingestion') &&

@@ -146,3 +146,12 @@ it('st-synthesis: a first sample is not stored, so it needs no marker and does n
   expect(await rig.scrape('# TYPE a counter\na 8\ng 1\n')).toEqual(['a 3@3000', 'g 1@3000'])
   expect(await rig.scrape('')).toEqual(['a stale@4000', 'g stale@4000'])
 })
+
+it('a response that arrives after a reload has the new size limit', async () => {
+  const { scrape, reload, state } = rigOf()
+  const scraping = scrape('a 1\nb 2\n')
+  reload({ bodySizeLimit: 7 })
+  expect([await scraping, state.lastError]).toEqual([[], 'body size limit exceeded'])
+  reload({ bodySizeLimit: 8 })
+  expect(await scrape('a 1\nb 2\n')).toHaveLength(2)
+})
