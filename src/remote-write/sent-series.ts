@@ -1,7 +1,7 @@
 // The series of one endpoint with their encoded labels, after external labels and relabeling. Labels are encoded once, when the log
 // announces a series; samples refer to series by number. They are stored in columns and pages, without an object per series.
 import { growTo } from '../base/grow-column.ts'
-import { HaReplicas } from '../tsdb/head/ha-replicas.ts'
+import { PairRows } from '../pairs/series-state.ts'
 import type { SeriesForm } from '../../protocols/remote/write-request.ts'
 
 const pageBytes = 256 << 10
@@ -28,7 +28,7 @@ export class SentSeries {
   /** The time of each series' newest sample that was read. */
   newest = new Float64Array(1024)
   /** Only for unknown-decisions.ts. */
-  readonly replicas = new HaReplicas()
+  readonly replicas = new PairRows()
   readonly #free: number[] = []
   #count = 0
   readonly #shared = new SharedNumbers()

@@ -3,12 +3,12 @@
 // duplicates of HA pairs are left out, because a receiver would accept them and mix the samples of both servers.
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { origin } from '../model/senders/sample-origin.ts'
-import { verdict, type HaReplicas } from '../tsdb/head/ha-replicas.ts'
+import { verdict, type PairRows } from '../pairs/series-state.ts'
 import { decision } from '../storage/shared/decisions.ts'
-import { judgeRecord, type PublisherRefs } from '../storage/shared/replica-verdicts.ts'
+import { judgeRecord, type PublisherRefs } from '../storage/shared/pair-verdicts.ts'
 
 /** Must be called once for each such record, in the order of the log. */
-export function assumedDecisions(batch: WriteBatch, isSpooled: boolean, publisher: PublisherRefs, replicas: HaReplicas): Uint8Array | null {
+export function assumedDecisions(batch: WriteBatch, isSpooled: boolean, publisher: PublisherRefs, replicas: PairRows): Uint8Array | null {
   const assume = (judged: number, entry: number): number => {
     if (judged === verdict.store) return decision.stored
     // While NATS is down, nodes elect on their own, so a spooled record may have a second elected server.

@@ -12,10 +12,10 @@ import type { MetricFamily, MetricsRegistry, Numbers } from '../base/metrics.ts'
 import { noteWork } from '../base/work.ts'
 import { Transaction, type AppendResult, type Appender } from '../model/appender.ts'
 import type { Scope } from '../model/scope.ts'
-import { electedTargetsMax } from './pairs/elections.ts'
-import type { JournalLog } from './pairs/journal.ts'
+import { electedTargetsMax } from '../pairs/election/elections.ts'
+import type { JournalLog } from '../pairs/election/journal.ts'
 import { ProtoReader } from '../../protocols/remote/protobuf.ts'
-import { ReplicaAppender, type ReplicaOptions } from './pairs/replica-appender.ts'
+import { PairAppender, type PairOptions } from '../pairs/election/pair-appender.ts'
 import { cacheSize, receivedIdleMs, type SeriesCache } from '../../protocols/remote/series-cache.ts'
 import { decodeSlackBytes, decodeSnappy, snappyLength } from '../../protocols/remote/snappy.ts'
 import type { WriteDecoder } from '../../protocols/remote/write-decoder.ts'
@@ -40,7 +40,7 @@ export type WriteReceiverOptions = Readonly<{
   /** --enable-feature=st-storage. Off by default. */
   startTimestamps?: boolean
   /** How series of HA pairs are recognized. By default, they are not. */
-  replicas?: ReplicaOptions
+  replicas?: PairOptions
   /** Keeps the metadata that senders send. By default, it is ignored. */
   metadata?: WrittenMetadata
   /** The seed of the series cache's hash. Must be random. */
@@ -78,7 +78,7 @@ const nothing = { samples: 0, histograms: 0, exemplars: 0 }
 
 export class WriteReceiver {
   readonly #options: WriteReceiverOptions
-  readonly #replicas: ReplicaAppender | null
+  readonly #replicas: PairAppender | null
   readonly #appender: Appender
   readonly #v1: WriteV1Decoder
   readonly #v2: WriteV2Decoder
@@ -95,7 +95,7 @@ export class WriteReceiver {
       seed: options.seed,
     }
     const targetsMax = electedTargetsMax(options.headBytes ?? Infinity)
-    this.#replicas = options.replicas ? new ReplicaAppender(options.appender, options.replicas, 2 * cache.entriesMax, targetsMax) : null
+    this.#replicas = options.replicas ? new PairAppender(options.appender, options.replicas, 2 * cache.entriesMax, targetsMax) : null
     const appender = (this.#appender = this.#replicas ?? options.appender)
     this.#v1 = new WriteV1Decoder(appender, cache)
     this.#v2 = new WriteV2Decoder(appender, cache, {

@@ -6,8 +6,8 @@ import { staleNaN } from '../../src/model/staleness.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { StartZeros } from '../../protocols/remote/start-zeros.ts'
 import { WriteColumns } from '../../protocols/remote/write-columns.ts'
-import { Elections } from '../../src/write-receiver/pairs/elections.ts'
-import { ReplicaAppender } from '../../src/write-receiver/pairs/replica-appender.ts'
+import { Elections } from '../../src/pairs/election/elections.ts'
+import { PairAppender } from '../../src/pairs/election/pair-appender.ts'
 import { labelBytes } from '../../src/model/label-bytes.ts'
 import { readAll } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
@@ -51,7 +51,7 @@ it.each([
   const elections = new Elections()
   const elect = async (claims) => elections.elect(claims, 0)
   const options = { labels: ['replica'], isSupported: () => true, isElecting: () => true, elect, clock: world.clock }
-  const appender = new ReplicaAppender(storage.appender, options, 100, 100)
+  const appender = new PairAppender(storage.appender, options, 100, 100)
   appender.refresh()
   for (const samples of requests) {
     const [zeros, columns] = [new StartZeros(), new WriteColumns()]

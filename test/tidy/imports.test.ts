@@ -7,7 +7,7 @@ import { root, sourceFiles } from './source.ts'
 /** What the parts that store, read and send samples are built from. */
 const belowStorage = [
   'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/relabel', 'src/rules', 'src/schema', 'src/cloud',
-  'src/config', 'protocols', 'cluster/ports.ts', 'cluster/placement',
+  'src/config', 'src/pairs', 'protocols', 'cluster/ports.ts', 'cluster/placement',
 ] // prettier-ignore
 const services = ['src/storage', 'src/query', 'src/remote-write', 'src/write-receiver', 'src/history', 'src/history-thread']
 
@@ -21,7 +21,8 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/schema': ['src/base', 'src/model', 'src/yaml'],
   'src/cloud': ['src/base', 'src/model', 'src/ports'],
   'src/promql': ['src/base', 'src/model', 'src/kernels'],
-  'src/tsdb': ['src/base', 'src/model', 'src/kernels', 'src/ports', 'protocols/msgpack.ts'],
+  'src/pairs': ['src/base', 'src/model', 'protocols'],
+  'src/tsdb': ['src/base', 'src/pairs/series-state.ts', 'src/model', 'src/kernels', 'src/ports', 'protocols/msgpack.ts'],
   'src/history': [
     'src/base',
     'src/model',
@@ -33,7 +34,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'src/config',
     'protocols/http',
   ],
-  'src/write-receiver': ['src/base', 'src/model', 'protocols'],
+  'src/write-receiver': ['src/base', 'src/pairs', 'src/model', 'protocols'],
   'src/storage': belowStorage,
   'src/query': [...belowStorage, 'src/storage', 'src/notifier/payload.ts'],
   'src/remote-write': [...belowStorage, 'src/storage/shared'],
@@ -80,13 +81,13 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'protocols/http',
   ],
   'src/api/edge': ['src/base', 'src/model', 'src/ports/node/net/listen.ts', 'protocols/pprof', 'protocols/http'],
-  'src/api/prometheus': ['src/base', 'src/write-receiver', 'src/model', 'src/api/edge', 'protocols'],
+  'src/api/prometheus': ['src/base', 'src/pairs/election', 'src/write-receiver', 'src/model', 'src/api/edge', 'protocols'],
   'src/api/alertmanager': ['src/base', 'src/model', 'src/alerting', 'src/api/edge', 'protocols'],
   'src/api/pushgateway': ['src/base', 'src/model', 'src/api/edge', 'protocols'],
   'src/server': [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',
     'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/pushgateway', 'src/config', 'src/monitors', 'src/dashboards', 'src/documents', 'src/tracing', 'src/yaml', 'src/schema', 'src/cloud', 'src/api', 'protocols', 'cluster', 'actors',
-    ...services,
+    'src/pairs', ...services,
   ], // prettier-ignore
   // what the server says is all the browser has of it
   'src/ui': ['protocols/http'],

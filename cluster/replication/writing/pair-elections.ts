@@ -1,9 +1,9 @@
-// Lets one node of a hive run the elections of HA pairs (src/write-receiver/pairs/), because their requests arrive at any node. It is the
+// Lets one node of a hive run the elections of HA pairs (src/pairs/election/), because their requests arrive at any node. It is the
 // living node with the lowest number. A node that cannot reach it elects on its own, so that writes never depend on NATS.
 import type { Bus } from '../../ports.ts'
-import { electedTargetsMax, Elections, type Elect } from '../../../src/write-receiver/pairs/elections.ts'
-import type { Claim } from '../../../src/write-receiver/pairs/target-election.ts'
-import type { Timeline } from '../../../src/write-receiver/pairs/terms.ts'
+import { electedTargetsMax, Elections, type Elect } from '../../../src/pairs/election/elections.ts'
+import type { Claim } from '../../../src/pairs/election/target-election.ts'
+import type { Timeline } from '../../../src/pairs/election/terms.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 

@@ -2,7 +2,7 @@
 // backends are independent of HTTP. They throw PromhiveError, whose code determines status and errorType (src/api/edge/envelope.ts).
 // An AbortSignal aborts when the client disconnects or the server stops: the function may then throw any error.
 import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
-import type { ReplicaOptions } from '../../write-receiver/pairs/replica-appender.ts'
+import type { PairOptions } from '../../pairs/election/pair-appender.ts'
 import type { Appender } from '../../model/appender.ts'
 import type { AssetsBackend } from '../edge/application.ts'
 import type { ProfilesBackend } from '../edge/profiles.ts'
@@ -40,7 +40,7 @@ export interface ApiBackend {
   readonly appender: Appender
   /** Receives the metadata of remote write. Requests read it through `targets`, which applies their scope. */
   readonly metadata: WrittenMetadata
-  readonly pairs: Pick<ReplicaOptions, 'isSupported' | 'isElecting' | 'elect'>
+  readonly pairs: Pick<PairOptions, 'isSupported' | 'isElecting' | 'elect'>
   /** Null if disabled: then OTLP requests get status 404 and the name of the flag. */
   readonly otlp: OtlpBackend | null
   /** Console templates; null if disabled: then paths below /consoles get status 404. */

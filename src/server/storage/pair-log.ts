@@ -1,6 +1,6 @@
-// The files of the journal of HA pairs (src/write-receiver/pairs/journal.ts): a write-ahead log with one shard.
+// The files of the journal of HA pairs (src/pairs/election/journal.ts): a write-ahead log with one shard.
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
-import type { JournalLog } from '../../write-receiver/pairs/journal.ts'
+import type { JournalLog } from '../../pairs/election/journal.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'

@@ -2,7 +2,7 @@
 // The series and times of all entries are in a ring, which grows with the rate of samples, up to about one entry for each series.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { verdict } from '../../tsdb/head/ha-replicas.ts'
+import { verdict } from '../../pairs/series-state.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import { SeriesCaps } from '../../tsdb/head/series-caps.ts'
 import { hiddenMsMax, type Isolation } from '../shared/isolation.ts'

@@ -16,7 +16,7 @@ import { highAt, isStale, isStaleAt, staleHigh, staleLow } from '../../model/sta
 import { chunkEncoding } from '../chunks/decode.ts'
 import { chunkTimeMax } from '../chunks/xor-append.ts'
 import { chunkWindowMs, type ChunkStore } from './chunk-store.ts'
-import { HaReplicas } from './ha-replicas.ts'
+import { PairRows } from '../../pairs/series-state.ts'
 import { HeadIndex } from './head-index.ts'
 import { OpenFloats, type RefSamples } from './open-floats.ts'
 import type { HistogramSlot } from './histogram-slot.ts'
@@ -45,7 +45,7 @@ export class Head extends HeadIndex {
   /** Late samples: those older than the newest sample of their series. */
   readonly outOfOrder: OutOfOrder
   readonly starts = new StartRuns()
-  readonly replicas = new HaReplicas()
+  readonly replicas = new PairRows()
   readonly options: HeadOptions
   /** The views of paused queries. */
   readonly views = new ReadViews(() => this.xor.times.slice(0, this.count))

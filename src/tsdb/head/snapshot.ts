@@ -25,7 +25,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import { freeColumn } from '../../base/short-lived-columns.ts'
 import { arenaBytesMax } from './columns.ts'
 import type { Exemplar } from './exemplars.ts'
-import type { HaReplicasState } from './ha-replicas.ts'
+import type { SavedPairRows } from '../../pairs/series-state.ts'
 import type { Head } from './head.ts'
 import { HistogramSlot } from './histogram-slot.ts'
 import { labelPageEntries } from './label-lists.ts'
@@ -83,7 +83,7 @@ export type SnapshotMeta = Omit<ShardState, 'publishers'> &
     /** Missing if no start time is known. Older versions ignore it. */
     starts?: StartState
     /** Missing if no series is from an HA pair. */
-    replicas?: HaReplicasState
+    replicas?: SavedPairRows
     /**
      * For each full chunk its number of samples, or 0 (chunk-store.ts), and the series whose open chunks may have staleness markers.
      * Missing in older snapshots.

@@ -20,7 +20,9 @@ export type Observed = Readonly<{
   facts: Map<string, Fact>
   /** Jobs that the machine has delayed so much that they cannot be judged. */
   delayed: Set<string>
-  /** Jobs whose target a hive has moved to another node, for balance or because its key has changed. Its scrape cache starts empty there. */
+  /**
+   * Jobs whose target a hive has moved to another node, for balance or because its key has changed. Its scrape cache starts empty there.
+   */
   moved: Set<string>
   log: string
 }>

@@ -1,7 +1,7 @@
 // The memory of elections, and their absence while a hive has older nodes. test/sim/ha-pair-model.test.ts tests their results.
 import { expect, it } from 'vitest'
-import { Elections } from '../../../src/write-receiver/pairs/elections.ts'
-import { roleOfSample } from '../../../src/write-receiver/pairs/terms.ts'
+import { Elections } from '../../../src/pairs/election/elections.ts'
+import { roleOfSample } from '../../../src/pairs/election/terms.ts'
 import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { Receiving } from '../../../src/server/prometheus/receiving.ts'

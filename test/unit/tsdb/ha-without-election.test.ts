@@ -1,14 +1,14 @@
 // The choice between the servers of an HA pair: simulated pairs first, then each threshold from both sides.
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
-import { HaReplicas, verdict } from '../../../src/tsdb/head/ha-replicas.ts'
-import { judgeWithoutElection } from '../../../src/tsdb/head/ha-without-election.ts'
+import { PairRows, verdict } from '../../../src/pairs/series-state.ts'
+import { judgeWithoutElection } from '../../../src/pairs/older-series-rule.ts'
 import { flawsOf, pairFaults, pairSamples } from '../../support/storage/ha-pair.ts'
 
 const seeds = process.env['LONG'] === '1' ? 2_000 : 30
 
 function stored(samples) {
-  const choice = new HaReplicas()
+  const choice = new PairRows()
   const kept = samples.filter(
     ({ series, replica, timeMs, value }) => judgeWithoutElection(choice, series, replica, timeMs, value === null) === verdict.store,
   )
@@ -55,7 +55,7 @@ describe.each([1_000, 5_000, 15_000, 60_000, 120_000, 600_000])('at an interval 
 
 /** `b15` is a sample of replica b at 15 s, and `b15!` a staleness marker. Replica a is preferred. Returns the samples that are stored. */
 function check(script: string): string {
-  const choice = new HaReplicas()
+  const choice = new PairRows()
   const judged = script.split(' ').map((word) => {
     const result = judgeWithoutElection(choice, 0, word.charCodeAt(0), parseFloat(word.slice(1)) * 1000, word.endsWith('!'))
     return result === verdict.store ? word : result === verdict.late ? `late:${word}` : ''

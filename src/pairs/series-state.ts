@@ -1,7 +1,7 @@
 // The state that a head keeps for each series of an HA pair: a row of 56 bytes, which snapshots and checkpoints store as it is.
 // The active replica is the server that sent the newest stored sample, and the standby is the last other one that sent the series.
-import { growTo } from '../../base/grow-column.ts'
-import { unknownStepMs } from '../../model/senders/pair-timing.ts'
+import { growTo } from '../base/grow-column.ts'
+import { unknownStepMs } from './timing.ts'
 
 export const verdict = {
   /** The sample is handled like one without a replica. */
@@ -20,7 +20,7 @@ export const verdict = {
 export type Verdict = (typeof verdict)[keyof typeof verdict]
 
 /** The rows of some series, for a snapshot. `series` has their indexes in the snapshot. */
-export type HaReplicasState = Readonly<{ series: Uint32Array; rows: Uint8Array }>
+export type SavedPairRows = Readonly<{ series: Uint32Array; rows: Uint8Array }>
 
 /** Indexes into a row as doubles: the times of the newest stored sample and of each replica's newest one. A rule defines 1 and 4. */
 export const rowTime = { newest: 0, active: 2, standby: 3 } as const
@@ -29,7 +29,7 @@ export const word = { active: 10, standby: 11, step: 12, flags: 13 } as const
 export const [rowTimes, rowWords] = [7, 14]
 const rowBytes = 56
 
-export class HaReplicas {
+export class PairRows {
   /** How often the standby of a series has become active. */
   changes = 0
   /** The rows, by series. There are none until a series has a replica. */
@@ -111,7 +111,7 @@ export class HaReplicas {
   }
 
   /** A copy of the rows of these series; undefined if none has a replica. */
-  state(members: Uint32Array): HaReplicasState | undefined {
+  state(members: Uint32Array): SavedPairRows | undefined {
     if (this.words.length === 0) return undefined
     const series = Uint32Array.from(members.keys()).filter((i) => this.active(members[i]!) !== 0)
     const rows = new Uint8Array(series.length * rowBytes)
@@ -120,7 +120,7 @@ export class HaReplicas {
   }
 
   /** @param first the number in the head of the snapshot's first series. */
-  restore(first: number, { series, rows }: HaReplicasState): void {
+  restore(first: number, { series, rows }: SavedPairRows): void {
     series.forEach((i, k) => this.adopt(first + i, rows.subarray(k * rowBytes, (k + 1) * rowBytes)))
   }
 }

@@ -5,7 +5,7 @@
 //   - when the pair prefers it (elections.ts) and it has caught up, so that all targets of a healthy pair come from one server.
 // A time between two terms goes to the first backlog that has it.
 import { limits } from '../../base/limits.ts'
-import { failoverMs, nextStepMs, unknownStepMs } from '../../model/senders/pair-timing.ts'
+import { failoverMs, nextStepMs, unknownStepMs } from '../timing.ts'
 import { endOf, mergeTerm, termAt, termsMax, type Term, type Timeline } from './terms.ts'
 
 /** What a request has of one target from one server. */
@@ -45,7 +45,7 @@ const failuresMax = 8
 const waitingMax = 1_024
 /** Scrapes that are further apart belong to different terms, so that the partner's backlog can fill the gap. */
 const gapSteps = 2.5
-/** The distances that a term keeps from the previous and the next one of another server. See src/tsdb/head/ha-elected.ts. */
+/** The distances that a term keeps from the previous and the next one of another server. See src/pairs/series-rule.ts. */
 const [afterSteps, beforeSteps] = [0.5, 0.6]
 /** A server that is so far behind another is forgotten, because servers may get a new name with every start. */
 const forgetMs = 6 * 3_600_000

@@ -1,11 +1,11 @@
-// Applies the choice between the servers of an HA pair (src/tsdb/head/ha-elected.ts) to a record. The log has the samples of both servers.
+// Applies the choice between the servers of an HA pair (src/pairs/series-rule.ts) to a record. The log has the samples of both servers.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { growTo } from '../../base/grow-column.ts'
 import { origin } from '../../model/senders/sample-origin.ts'
 import { isStale, isStaleAt } from '../../model/staleness.ts'
-import { judgeWithElection } from '../../tsdb/head/ha-elected.ts'
-import { judgeWithoutElection } from '../../tsdb/head/ha-without-election.ts'
-import { verdict, type HaReplicas } from '../../tsdb/head/ha-replicas.ts'
+import { judgeWithElection } from '../../pairs/series-rule.ts'
+import { judgeWithoutElection } from '../../pairs/older-series-rule.ts'
+import { verdict, type PairRows } from '../../pairs/series-state.ts'
 import { HistogramOrder } from './histogram-order.ts'
 
 export interface PublisherRefs {
@@ -25,7 +25,7 @@ export function setReplica(publisher: PublisherRefs, ref: number, replica: numbe
 }
 
 /** The verdict on each entry of a record: its floats, then its histograms. Null if all are `store`, and none is a standby's. */
-export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: PublisherRefs, choice: HaReplicas): Uint8Array | null {
+export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: PublisherRefs, choice: PairRows): Uint8Array | null {
   if (replicas === undefined) return null
   const { refs, times, bits, length, histograms, origins } = batch
   let verdicts: Uint8Array | null = null

@@ -9,7 +9,7 @@
 //
 // After a change, the next stored sample is at least half a step newer than the previous one. A timestamp marks the start of a scrape, so
 // of two scrapes at nearly the same time the later one may have read the lower value, which would look like a counter reset.
-import { rowTime, rowTimes, rowWords, verdict, word, type HaReplicas, type Verdict } from './ha-replicas.ts'
+import { rowTime, rowTimes, rowWords, verdict, word, type PairRows, type Verdict } from './series-state.ts'
 
 /** Senders hold samples back for up to 5 s (`batch_send_deadline`), so a healthy replica may be this far behind its partner. */
 const healthyLagMsMax = 7_500
@@ -23,7 +23,7 @@ const time = { ...rowTime, storesFrom: 1, lag: 4 } as const
 const [activeEnded, standbyEnded] = [1, 2]
 
 /** Must be called for every sample of a replica, in the order of the log. */
-export function judgeWithoutElection(rows: HaReplicas, series: number, replica: number, timeMs: number, isMarker: boolean): Verdict {
+export function judgeWithoutElection(rows: PairRows, series: number, replica: number, timeMs: number, isMarker: boolean): Verdict {
   const isActive = rows.enter(series, replica)
   const { times, words } = rows
   const t = series * rowTimes
@@ -55,7 +55,7 @@ export function judgeWithoutElection(rows: HaReplicas, series: number, replica: 
 }
 
 /** The estimate at most halves or doubles with each sample, so that an outage or a restart of a sender hardly changes it. */
-function learnStep(rows: HaReplicas, series: number, distanceMs: number): void {
+function learnStep(rows: PairRows, series: number, distanceMs: number): void {
   const at = series * rowWords + word.step
   const before = rows.words[at]!
   const stepMs = before === 0 ? distanceMs : Math.min(Math.max(distanceMs, before / 2), before * 2)
@@ -63,13 +63,13 @@ function learnStep(rows: HaReplicas, series: number, distanceMs: number): void {
 }
 
 /** Whether the standby's next sample, or its own staleness marker, will be newer than the newest stored one. */
-function standbyContinues(rows: HaReplicas, series: number): boolean {
+function standbyContinues(rows: PairRows, series: number): boolean {
   if ((rows.words[series * rowWords + word.flags]! & standbyEnded) !== 0) return false
   return rows.times[series * rowTimes + time.standby]! + rows.stepMs(series) > rows.newestMs(series)
 }
 
 /** @param leadMs by how much the standby's sample is newer than the newest stored one. */
-function takesOver(rows: HaReplicas, series: number, leadMs: number, isMarker: boolean): boolean {
+function takesOver(rows: PairRows, series: number, leadMs: number, isMarker: boolean): boolean {
   const words = rows.words
   const w = series * rowWords
   if ((words[w + word.flags]! & activeEnded) !== 0) return leadMs > 0
@@ -83,7 +83,7 @@ function takesOver(rows: HaReplicas, series: number, leadMs: number, isMarker: b
 }
 
 /** Swaps the replicas. @param hasEnded the newest stored sample is a staleness marker, which any sample may follow closely. */
-function change(rows: HaReplicas, series: number, hasEnded: boolean): void {
+function change(rows: PairRows, series: number, hasEnded: boolean): void {
   const { times, words } = rows
   const t = series * rowTimes
   const w = series * rowWords

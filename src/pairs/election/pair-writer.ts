@@ -7,7 +7,7 @@
 // Held samples are those that the standby is ahead by: a scrape or two. They are in the journal before they are acknowledged.
 import { PromhiveError } from '../../base/errors.ts'
 import { Transaction, type Appender, type AppendResult, type SampleBatch, type SeriesHandle } from '../../model/appender.ts'
-import { failoverMs, unknownStepMs } from '../../model/senders/pair-timing.ts'
+import { failoverMs, unknownStepMs } from '../timing.ts'
 import { origin, type Origin } from '../../model/senders/sample-origin.ts'
 import { isStale } from '../../model/staleness.ts'
 import { WriteColumns } from '../../../protocols/remote/write-columns.ts'

@@ -9,7 +9,7 @@ import { Journal, type JournalLog } from './journal.ts'
 import { PairWriter, type PairWriterDependencies } from './pair-writer.ts'
 import { Sources } from './sources.ts'
 
-export type ReplicaOptions = Pick<PairWriterDependencies, 'elect' | 'clock'> &
+export type PairOptions = Pick<PairWriterDependencies, 'elect' | 'clock'> &
   Readonly<{
     /** The names of replica labels. Empty: all series are stored as they are sent. */
     labels: readonly string[]
@@ -24,20 +24,20 @@ export type ReplicaOptions = Pick<PairWriterDependencies, 'elect' | 'clock'> &
 /** The defaults of Mimir and of prometheus-operator. */
 const commonLabels = new ReplicaLabels(['__replica__', 'prometheus_replica'])
 
-export class ReplicaAppender implements Appender {
+export class PairAppender implements Appender {
   /** The scope of the request whose series are being opened. Tenants have separate elections. */
   scope: Scope | null = null
   readonly #sources: Sources
   readonly #journal: Journal
   readonly #writer: PairWriter
   readonly #appender: Appender
-  readonly #options: ReplicaOptions
+  readonly #options: PairOptions
   readonly #labels: ReplicaLabels
   readonly #tagged = new ByteWriter(1024)
   #isTagging = false
   #looksForCommon: boolean
 
-  constructor(appender: Appender, options: ReplicaOptions, heldMax: number, targetsMax: number) {
+  constructor(appender: Appender, options: PairOptions, heldMax: number, targetsMax: number) {
     this.#journal = new Journal(2 * targetsMax)
     this.#sources = new Sources(options.labels)
     const { elect, clock } = options

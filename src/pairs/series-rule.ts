@@ -1,4 +1,4 @@
-// Decides which samples of an HA pair a series stores. The receiver has elected a server for each target (src/write-receiver/pairs/), and
+// Decides which samples of an HA pair a series stores. The receiver has elected a server for each target (src/pairs/election/), and
 // normally this rule just follows it. But the election can be lost, and knows no single series, so the rule guards against two errors:
 //
 //   - Both servers are elected, for example in a partitioned hive. A sample that closely follows one of the other server is dropped.
@@ -6,8 +6,8 @@
 //   - The elected server does not send the series, or its queue is stuck. The standby's samples are then stored.
 //
 // The result depends only on the order of the samples in the log, so all replicas of a shard and all readers of its log agree.
-import { failoverMs, nextStepMs } from '../../model/senders/pair-timing.ts'
-import { rowTime, rowTimes, rowWords, verdict, word, type HaReplicas, type Verdict } from './ha-replicas.ts'
+import { failoverMs, nextStepMs } from './timing.ts'
+import { rowTime, rowTimes, rowWords, verdict, word, type PairRows, type Verdict } from './series-state.ts'
 
 /** `awaited`: since when a sample of the elected server is awaited. `gapless`: from this time on, the stored samples have no gap. */
 const time = { ...rowTime, awaited: 1, gapStart: 1, gapless: 4 } as const
@@ -37,7 +37,7 @@ export function standbyWaitMs(stepMs: number): number {
 
 /** Must be called for every sample of a replica, in the order of the log. */
 export function judgeWithElection(
-  rows: HaReplicas,
+  rows: PairRows,
   series: number,
   replica: number,
   isElected: boolean,

@@ -1,5 +1,5 @@
 // The elections for all targets of all HA pairs. One process runs them, in a hive too. It keeps them only in memory, because receivers
-// remind it of their last results, and the storage guards each series against a wrong one (src/tsdb/head/ha-elected.ts).
+// remind it of their last results, and the storage guards each series against a wrong one (src/pairs/series-rule.ts).
 //
 // Mimir elects one server for each value of a cluster label, and drops everything from the others. That loses data where the label is
 // missing or means something else. Here, servers compete only after they have sent an equal series, and only for targets that both send.

@@ -4,8 +4,8 @@ import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import { origin } from '../../../model/senders/sample-origin.ts'
 import { SampleColumns } from '../../../model/samples.ts'
 import { isStaleAt } from '../../../model/staleness.ts'
-import { reachSteps, shortStepMs, spacingSteps, standbyWaitMs } from '../../../tsdb/head/ha-elected.ts'
-import { verdict } from '../../../tsdb/head/ha-replicas.ts'
+import { reachSteps, shortStepMs, spacingSteps, standbyWaitMs } from '../../../pairs/series-rule.ts'
+import { verdict } from '../../../pairs/series-state.ts'
 import type { Head } from '../../../tsdb/head/head.ts'
 import { readSeries } from '../../../tsdb/head/read.ts'
 import type { Bounds } from '../../shared/record-bounds.ts'
@@ -93,7 +93,7 @@ function fillsGap(
   const role = batch.origins?.[entry] ?? origin.plain
   const stepMs = head.replicas.stepMs(series, role === origin.elected && !isMarker ? shortStepMs : undefined)
   if (role === origin.plain) {
-    // A record without an election: src/tsdb/head/ha-without-election.ts
+    // A record without an election: src/pairs/older-series-rule.ts
     if (timeMs < bounds.oldestMs || (isMarker && judged !== verdict.late)) return false
     if (timeMs + stepMs / 2 >= head.replicas.newestMs(series)) return false
     if (timeMs - stepMs / 2 < Math.max(bounds.minValidMs, minTime)) return judged === verdict.late
