@@ -4,8 +4,8 @@ import type { NodeId } from '../../src/model/ids.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Bus } from '../../cluster/ports.ts'
-import { groupItem, targetItem, type Inventory, type WorkItem } from '../../cluster/placement/work-owner.ts'
-import { channels, statusSubject, type Channel } from '../../protocols/bus/control.ts'
+import type { Inventory, WorkItem } from '../../cluster/placement/work-owner.ts'
+import { inventoryOfOlder } from './older-nodes.ts'
 import { viewDeadlineMs } from './timers.ts'
 
 /**
@@ -58,7 +58,7 @@ export class Inventories {
   async #refresh(node: NodeId, isOlder: boolean): Promise<void> {
     this.#polling.add(node)
     try {
-      const known = await (isOlder ? this.#requestRunning(node) : this.#request(node))
+      const known = await (isOlder ? inventoryOfOlder(this.#bus, node, this.of(node)) : this.#request(node))
       if (known === null || !this.#nodes.includes(node)) return
       this.#known.set(node, known)
       this.#onChange()
@@ -74,21 +74,6 @@ export class Inventories {
   async #request(node: NodeId): Promise<Known | null> {
     const { body } = await this.#bus.request(subjectOf(node), { body: this.#known.get(node)?.checksum ?? null }, viewDeadlineMs)
     return body === null ? null : knownOf(body as Listing)
-  }
-
-  /**
-   * Builds the inventory of an older node from its status pages. They list only what it runs, which is all that others must leave to it.
-   */
-  async #requestRunning(node: NodeId): Promise<Known | null> {
-    const inventory = new Map<number, null>()
-    const add = async <T>({ name }: Channel<null, readonly T[]>, itemOf: (one: T) => WorkItem): Promise<void> => {
-      for await (const { body } of this.#bus.stream(statusSubject(node, name), { body: null }, viewDeadlineMs))
-        for (const one of body as readonly T[]) inventory.set(itemOf(one).nameHash!, null)
-    }
-    await add(channels.ruleGroups, groupItem)
-    await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) => targetItem(scrapePool, { url: scrapeUrl, key: '' }))
-    const before = this.of(node)
-    return before?.size === inventory.size && [...inventory.keys()].every((hash) => before.has(hash)) ? null : { checksum: null, inventory }
   }
 }
 

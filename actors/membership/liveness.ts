@@ -5,6 +5,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { ClockCheck, type ClockReading } from './clock-check.ts'
 import { partitionedMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { WorkCosts } from '../../cluster/placement/slot-costs.ts'
 
 /** The message that a node sends to the others once per second. */
 export type Heartbeat = ClockReading &
@@ -15,6 +16,8 @@ export type Heartbeat = ClockReading &
     configuration: string
     /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
     unseen?: readonly string[]
+    /** In some heartbeats: the costs of this node's work, by slot. */
+    costs?: WorkCosts
     /** The shards that this node believes it leads. Older versions omit the field. */
     firsts?: readonly ShardId[]
     /** The epoch of the sender's incarnation. Older versions omit the field, and so does a process that is still starting. */

@@ -7,6 +7,7 @@ import type { ClockCheck } from './clock-check.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { WorkCosts } from '../../cluster/placement/slot-costs.ts'
 
 /** Says which targets and rule groups this node is responsible for. */
 export interface WorkShare {
@@ -23,6 +24,8 @@ export interface WorkShare {
 export type KnownWork = Readonly<{
   targets(): readonly WorkItem[]
   groups(): readonly WorkItem[]
+  /** The costs of the items that this node works on. */
+  costs?(): WorkCosts
   /** Scrape jobs for which service discovery is failing. */
   failingJobs(): readonly string[]
 }>

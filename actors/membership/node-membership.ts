@@ -413,13 +413,10 @@ export class NodeMembership implements Membership {
 
   #sendHeartbeat(): void {
     if (this.fence !== null) return
-    const unseen = this.#assigner.known.failingJobs()
     const disk = this.#diskReport()
     const heartbeat: Heartbeat = {
       ...this.clocks.read(),
-      configuration: this.#assigner.configurationForOlder,
-      checksum: this.#assigner.checksum,
-      ...(unseen.length > 0 && { unseen }),
+      ...this.#assigner.report(),
       ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
       ...(this.#incarnation !== null && { epoch: this.#incarnation.epoch }),
       ...(disk !== undefined && { disk }),

@@ -3,7 +3,7 @@
 import type { Clock } from '../../src/ports/clock.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
-import type { WorkItem } from '../../cluster/placement/work-owner.ts'
+import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { Inventories } from './inventories.ts'
 import type { Heartbeat, Liveness } from './liveness.ts'
@@ -11,6 +11,7 @@ import type { KnownWork, Membership } from './membership.ts'
 import { heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
 import type { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork, type Restart } from './work-share.ts'
+import { checksumForOlder, yieldsToOlder } from './older-nodes.ts'
 
 type LocalNode = Pick<Membership, 'number' | 'table' | 'fence' | 'isPartitioned'>
 
@@ -24,6 +25,7 @@ type WorkAssignerDependencies = Readonly<{
 
 /** A node that crashes may lose the samples of its last moments, because writes are batched. */
 const unwrittenMs = 3_000
+const costsEveryMs = 30_000
 
 export class WorkAssigner {
   readonly work: OwnWork
@@ -32,6 +34,8 @@ export class WorkAssigner {
   readonly #deps: WorkAssignerDependencies
   readonly #liveness: Liveness
   readonly #inventories: Inventories
+  readonly #costs = { groups: new SlotCosts(), targets: new SlotCosts() }
+  #reportedMs = -Infinity
   #configuration = ''
 
   constructor(node: LocalNode, deps: WorkAssignerDependencies) {
@@ -56,14 +60,18 @@ export class WorkAssigner {
 
   /** Passes a heartbeat to `Liveness`, and moves work if it shows that its node has restarted or reloaded. */
   hear(heartbeat: Heartbeat): void {
-    const { number } = heartbeat
+    const { number, costs } = heartbeat
+    if (costs !== undefined)
+      for (const kind of ['groups', 'targets'] as const) this.#costs[kind].note(costs[kind], this.#deps.clock.monotonicMs())
     const checksum = this.configurationOf(number)
     const lastSignMs = this.#liveness.lastSignMs(number)
     this.#liveness.hear(heartbeat)
     // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are made up for.
     if (checksum !== '' && this.configurationOf(number) === '' && this.#deps.clock.nowMs() - lastSignMs < lostMs)
       this.assign({ node: number, stoppedMs: lastSignMs - unwrittenMs })
-    if (this.#liveness.sharesByChecksum(number) && ![checksum, ''].includes(heartbeat.configuration)) this.#yieldToOlder(number)
+    if (!yieldsToOlder(heartbeat, checksum, this.work, this.#node.table.work)) return
+    this.#deps.sendHeartbeat()
+    this.assign()
   }
 
   /** The checksum of a node's configuration; '' if it takes no work, undefined before its first heartbeat. */
@@ -90,29 +98,26 @@ export class WorkAssigner {
     return this.#node.table.nodes.filter(({ number, state }) => state !== 'left' && takesWork(number)).map(({ number }) => number)
   }
 
-  /** A node of release 0.1 shares work only with nodes that send the same checksum, so this node sends that node's checksum to it. */
-  get configurationForOlder(): string {
-    const older = this.#candidates.find((node) => this.#liveness.sharesByChecksum(node))
-    return older === undefined || this.checksum === '' ? this.checksum : this.configurationOf(older)!
-  }
-
-  /**
-   * After a reload, a node of release 0.1 does all work until the others send its new checksum. This node assigns all work to it and
-   * takes its own back at once, which pauses its rule groups for one handover, so that they do not run on both nodes.
-   */
-  #yieldToOlder(node: NodeId): void {
-    this.#deps.sendHeartbeat()
-    this.work.update({ slots: this.#node.table.work, candidates: [{ number: node, inventory: null, failingJobs: [] }] })
-    this.assign()
+  /** Makes the part of the next heartbeat that concerns work. */
+  report(): Pick<Heartbeat, 'checksum' | 'configuration' | 'unseen' | 'costs'> {
+    const { checksum, known } = this
+    const unseen = known.failingJobs()
+    const nowMs = this.#deps.clock.monotonicMs()
+    const own = nowMs - this.#reportedMs >= costsEveryMs ? known.costs?.() : undefined
+    if (own !== undefined) this.#reportedMs = nowMs
+    const slots = this.#node.table.work.length
+    return {
+      checksum,
+      configuration: checksumForOlder(checksum, this.#candidates, this.#liveness),
+      ...(unseen.length > 0 && { unseen }),
+      ...(own && { costs: { groups: costsBySlot(own.groups, slots), targets: costsBySlot(own.targets, slots) } }),
+    }
   }
 
   get weights(): SlotWeights {
-    const countsOf = (items: Iterable<WorkItem>): number[] => {
-      const counts = this.#node.table.work.map(() => 0)
-      for (const { keyHash } of items) counts[keyHash % counts.length]!++
-      return counts
-    }
-    return { groups: countsOf(this.known.groups()), targets: countsOf(this.known.targets()) }
+    const slots = this.#node.table.work.length
+    const { groups, targets } = this.#costs
+    return { groups: groups.weights(this.known.groups(), slots), targets: targets.weights(this.known.targets(), slots) }
   }
 
   /** The slots of rule groups that have just moved. Each move pauses a group, so one that kept moving would never be evaluated. */

@@ -12,9 +12,10 @@ import type { OutgoingAlert } from '../../src/notifier/alert.ts'
 import { AlertMemory } from '../../src/rules/alert-memory.ts'
 import type { RuleEnvironment } from '../../src/rules/group.ts'
 import { readExpression, type Expression } from '../../src/rules/expression.ts'
-import { EvaluationPlaces, GroupState, groupKey, ruleSettings } from '../../src/rules/group.ts'
+import { EvaluationPlaces } from '../../src/rules/group-queries.ts'
+import { GroupState, groupKey, ruleSettings } from '../../src/rules/group.ts'
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/rules/options.ts'
-import type { QueryFunction, SelectLastFunction } from '../../src/rules/querying.ts'
+import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/rules/querying.ts'
 import type { Resumption } from '../../src/rules/resume.ts'
 import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
 import { groupPhaseMs, pathEndings, resourceFilePrefix, sharedFile } from '../../src/rules/slots.ts'
@@ -28,11 +29,14 @@ import type { ActorHandle } from '../runtime/supervised.ts'
 import type { FiringAlerts } from './firing-alerts.ts'
 import { ruleGroup } from './machine.ts'
 import { outgoing } from './outgoing-alert.ts'
-import { retryingQuery } from './retrying-query.ts'
+import { retryingReads } from './retrying-query.ts'
+import type { ItemCost } from '../../cluster/placement/slot-costs.ts'
 
 export type RuleManagerDependencies = Readonly<{
   runtime: ActorRuntime
   query: QueryFunction
+  /** Default: each query runs alone. */
+  batches?: Readonly<{ query: BatchFunction; costMax: number }>
   selectLast: SelectLastFunction
   appender: Appender
   /** The memory for all alerts; default: no limit. */
@@ -98,10 +102,11 @@ export class RuleManager {
 
   constructor(deps: RuleManagerDependencies) {
     this.#deps = deps
-    const { query, selectLast, appender, clock, logger, tracer, flags, features, share } = deps
+    const { query, batches, selectLast, appender, clock, logger, tracer, flags, features, share } = deps
     this.#environment = {
-      query: share === undefined ? query : retryingQuery(query, clock),
-      ...(share !== undefined && { wholeQuery: retryingQuery(query, clock, true) }),
+      query,
+      ...(batches && { batch: batches.query, batchCostMax: batches.costMax }),
+      ...(share === undefined ? { after: (delayMs, task) => clock.after(delayMs, task) } : retryingReads(query, batches?.query, clock)),
       selectLast,
       appender,
       logger,
@@ -186,6 +191,10 @@ export class RuleManager {
   /** All groups, including those that other nodes of a hive evaluate. */
   workItems(): WorkItem[] {
     return this.#options?.groups.map(groupItem) ?? []
+  }
+
+  costs(): ItemCost[] {
+    return Array.from(this.#groups.values(), ({ state }) => [groupItem(state.options).keyHash, state.cost])
   }
 
   /** Evaluates groups now; see `evaluateNow` in protocols/bus/control.ts. */

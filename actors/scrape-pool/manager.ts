@@ -29,6 +29,7 @@ import type { ActorHandle } from '../runtime/supervised.ts'
 import { scrapePool } from './machine.ts'
 import { SlotSteps, SlotTimers } from '../target/slot-timers.ts'
 import { ScrapePool, type SlotSupplies } from './pool.ts'
+import type { ItemCost } from '../../cluster/placement/slot-costs.ts'
 
 export type ScrapeManagerSetup = Readonly<{
   runtime: ActorRuntime
@@ -305,6 +306,10 @@ export class ScrapeManager {
   /** In a hive: all targets, including those that other nodes scrape. */
   workItems(): WorkItem[] {
     return [...this.#jobs.values()].flatMap(({ pool }) => pool.items)
+  }
+
+  costs(): ItemCost[] {
+    return [...this.#jobs.values()].flatMap(({ pool }) => pool.costs)
   }
 
   loopbackTargets(): Readonly<{ job: string; url: string }>[] {

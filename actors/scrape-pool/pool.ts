@@ -20,6 +20,7 @@ import type { Slots } from '../target/cycle.ts'
 import { target as targetMachine } from '../target/machine.ts'
 import type { SlotSteps, SlotTimers } from '../target/slot-timers.ts'
 import { RelabelledGroup } from './relabelled-group.ts'
+import type { ItemCost } from '../../cluster/placement/slot-costs.ts'
 
 type Member = {
   scrape: TargetScrape
@@ -227,6 +228,14 @@ export class ScrapePool {
   /** In a hive: all targets, including those that other nodes scrape. */
   get items(): readonly WorkItem[] {
     return this.#relabelled.flatMap(({ items }) => items)
+  }
+
+  /** The samples per second of each target that this node has scraped. The request itself takes as long as about 2,000 samples. */
+  get costs(): ItemCost[] {
+    return Array.from(this.#active.values(), ({ scrape: { target, health, lastSamples } }) => [
+      targetItem(this.#job.options.jobName, target).keyHash,
+      health === 'unknown' ? 0 : ((2_000 + lastSamples) * 1000) / target.intervalMs,
+    ])
   }
 
   get loopbackUrls(): readonly string[] {

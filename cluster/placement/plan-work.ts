@@ -37,7 +37,7 @@ function mixed(number: number): number {
   return (hash ^ (hash >>> 16)) >>> 0
 }
 
-/** The number of rule groups and of targets in each slot. */
+/** The costs of the rule groups and of the targets in each slot, as integers (slot-costs.ts). */
 export type SlotWeights = Readonly<{ groups: readonly number[]; targets: readonly number[] }>
 
 /** Each node's fraction of the total weight, from 0 to 1; of the slots if all are empty. */

@@ -29,6 +29,8 @@ export type PeerRequest =
       offsets: readonly Offset[]
       /** The node must first fetch the end of each log from NATS, because it may lack acknowledged records. */
       isLookedUp: boolean
+      /** `offsets` cover all acknowledged records, so a follower may respond as soon as it has reached them. */
+      isIndexed?: boolean
       /** This is the last attempt: the node waits longer, and responds even if it is partitioned from NATS. */
       isPatient: boolean
       /** A partial replica may respond, because no in-sync replica does. */

@@ -4,6 +4,7 @@ import { gapsOf } from '../query/shards-queryable.ts'
 import type { SeriesHolders } from '../storage/shared/operations.ts'
 import { localStorage } from './local-storage.ts'
 import type { HistoryQueries } from './querying.ts'
+import { plainResults } from '../storage/shared/query-protocol.ts'
 
 /** @param holders serve local samples for the steps that need both them and the bucket. */
 export function withBucket(inner: Queryable, history: HistoryQueries, holders: SeriesHolders): Queryable {
@@ -19,7 +20,11 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
       const bucket = await history.stage(stage.leaves, query)
       const local = await inner.leaves({ ...stage, leaves: bucket.localLeaves }, query, read)
       const gaps = gapsOf(stage.leaves, query)
-      const past = await bucket.read(local.results, localStorage(holders, stage.remote?.flat() ?? [], gaps, read.signal), read.signal)
+      const past = await bucket.read(
+        plainResults(local.results),
+        localStorage(holders, stage.remote?.flat() ?? [], gaps, read.signal),
+        read.signal,
+      )
       if (past === null) return local
       read.note({ ...past, lacks: [...past.lacks, ...gaps.warnings()] })
       return { ...local, overlays: [...past.overlays], hidden: past.hidden }

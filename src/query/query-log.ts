@@ -74,7 +74,7 @@ export class QueryLog {
 
 /** Formats a line with the members in Prometheus' order. Without a trace, its identifiers are zeros. */
 function lineOf({ query, startMs, endMs, stepMs, error, timings, samples, origin }: LoggedQuery, nowMs: number): string {
-  const { span, ...requester } = origin ?? {}
+  const { span, unsynced: _, ...requester } = origin ?? {}
   const { queuedMs, prepareMs, evalMs, sortMs } = timings
   const evaluatedMs = prepareMs + evalMs + sortMs
   const { total, read, peak, series, perStep } = samples

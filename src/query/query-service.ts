@@ -14,7 +14,7 @@ import type { Matcher } from '../model/matcher.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
 import { columnBuffers } from '../promql/leaf/pack.ts'
-import type { LastSamples, QueryOrigin, QueryVector } from '../rules/querying.ts'
+import type { BatchedVector, LastSamples, QueryOrigin, QueryVector } from '../rules/querying.ts'
 import type { StorageWorkers } from '../storage/main/workers.ts'
 import type { ActiveQueries } from './active-queries.ts'
 import type { LoggedQuery, QueryLog } from './query-log.ts'
@@ -24,6 +24,7 @@ import { lowerLimits, noCostLimits, type CostLimits } from './cost-limits.ts'
 import { CostMetrics } from './cost-metrics.ts'
 import type { QueryCost } from '../promql/engine.ts'
 import type {
+  BatchResponse,
   BucketOptions,
   CostResponse,
   FinalResponse,
@@ -39,8 +40,11 @@ import { QuerySlots } from './query-slots.ts'
 import { responseStream } from './response-stream.ts'
 import { Read, type Queryable } from './queryable.ts'
 import { withScope } from './scoped-queryable.ts'
-import type { Isolation } from '../storage/shared/isolation.ts'
+import type { Visibility } from '../storage/shared/isolation.ts'
 import { TenantSlots, type TenantQuota } from './tenant-slots.ts'
+import { plainResults } from '../storage/shared/query-protocol.ts'
+import { vectorOf } from './rule-vectors.ts'
+import { withUnsynced } from './unsynced-queryable.ts'
 
 export type QueryServiceOptions = Readonly<{
   /** The storage workers of this node. One of them coordinates a query. */
@@ -48,7 +52,7 @@ export type QueryServiceOptions = Readonly<{
   /** All sources of samples. */
   queryable: Queryable
   /** The appends that a query that begins now must not see. Default: none. */
-  isolation?: () => Promise<Isolation>
+  isolation?: () => Promise<Visibility>
   clock: Clock
   logger: Logger
   metrics: MetricsRegistry
@@ -226,26 +230,38 @@ export class QueryService {
     origin: QueryOrigin | null = null,
     scope?: readonly Matcher[],
   ): Promise<QueryVector> {
-    const input = { query: expr, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
-    const request = this.#request(
-      { ...input, ...(scope !== undefined && { scope }), bucket: { isRule: !isOfClient(origin) } },
-      { startMs: timeMs, endMs: timeMs, stepMs: 0 },
-      'vector',
-    )
-    const response = await this.#run<VectorResponse>(request, origin, signal)
-    return {
-      labels: response.labels,
-      values: response.values,
-      ...(response.histograms === null ? {} : { histograms: response.histograms }),
-      warnings: response.warnings,
-      ...(response.lacks !== undefined && { lacks: response.lacks }),
-    }
+    return vectorOf(await this.#run<VectorResponse>(this.#ruleRequest(expr, timeMs, origin, scope), origin, signal))
+  }
+
+  /** See BatchFunction. The queries share one slot, one reservation of memory, and their requests to workers and nodes. */
+  async ruleBatch(
+    batch: readonly string[],
+    timeMs: number,
+    signal: Cancellation,
+    origin: QueryOrigin,
+    scope?: readonly Matcher[],
+  ): Promise<BatchedVector[]> {
+    const request = { ...this.#ruleRequest(batch.join('\n'), timeMs, origin, scope), batch }
+    const { vectors } = await this.#run<BatchResponse>(request, origin, signal).catch(() => failedBatch)
+    return vectors.map((response) => ({ ...vectorOf(response), durationMs: response.prepareMs + response.evalMs }))
+  }
+
+  #ruleRequest(query: string, timeMs: number, origin: QueryOrigin | null, scope?: readonly Matcher[]): QueryRequest {
+    const input = { query, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
+    const range = { startMs: timeMs, endMs: timeMs, stepMs: 0 }
+    return this.#request({ ...input, ...(scope && { scope }), bucket: { isRule: !isOfClient(origin) } }, range, 'vector')
   }
 
   /** The newest float of each matching series in the range, which may be a staleness marker. */
-  async selectLast(matchers: readonly Matcher[], startMs: number, endMs: number, signal: Cancellation): Promise<LastSamples> {
+  async selectLast(
+    matchers: readonly Matcher[],
+    startMs: number,
+    endMs: number,
+    signal: Cancellation,
+    scope?: readonly Matcher[],
+  ): Promise<LastSamples> {
     const read = new Read(signal)
-    const responses = await this.queryable.lastFloats({ matchers, startMs, endMs }, read)
+    const responses = await withScope(this.queryable, scope).lastFloats({ matchers, startMs, endMs }, read)
     const lacks = read.lacks.length === 0 ? {} : { lacks: read.lacks }
     if (responses.length === 1) return { ...responses[0]!, ...lacks }
     return {
@@ -335,22 +351,33 @@ export class QueryService {
           this.#slots.tryEnter(request.query, priority) ?? (await this.#slots.wait(request.query, priority, leftMs(), reservation))
         entered = clock.monotonicMs()
         const attempt = { ...request, queuedMs: queued(), timeoutMs: request.timeoutMs - queued() }
-        return this.#respond<T>(attempt, leave, reservation, origin?.span ?? null)
+        return this.#respond<T>(attempt, leave, reservation, origin).catch((thrown: unknown) => {
+          if (request.batch === undefined) throw thrown
+          // A failed batch is not logged, and does not wait for more memory, because its queries then run alone
+          reservation.cancel()
+          return failedBatch as T
+        })
       })
       const queuedMs = queued()
-      this.#prepared.observe(response.prepareMs)
-      this.#evaluated.observe(response.evalMs)
-      this.#sorted.observe(response.sortMs)
-      this.#samplesTotal.inc(response.samples.total)
-      this.#samplesRead.inc(response.samples.read)
-      if (request.form !== 'cost') this.#cost?.answered(response.samples)
-      if (this.#options.log.isOn) this.#log(request, origin, null, { queuedMs, ...response }, response.samples)
-      if (origin?.span) traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), { queuedMs, ...response })
+      for (const [i, one] of partsOf(response).entries()) {
+        const query = request.batch?.[i] ?? request.query
+        this.#queued.observe(queuedMs)
+        this.#prepared.observe(one.prepareMs)
+        this.#evaluated.observe(one.evalMs)
+        this.#sorted.observe(one.sortMs)
+        this.#samplesTotal.inc(one.samples.total)
+        this.#samplesRead.inc(one.samples.read)
+        if (request.form !== 'cost') this.#cost?.answered(one.samples)
+        if (this.#options.log.isOn) this.#log({ ...request, query }, origin, null, { queuedMs, ...one }, one.samples)
+        if (origin?.span) traceQuery(origin.span, query, receivedMs, clock.monotonicMs(), { queuedMs, ...one })
+      }
       return response
     } catch (thrown) {
-      if (entered !== null) this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
+      if (entered === null) throw thrown
+      this.#queued.observe(queued())
+      this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
       // As in Prometheus, a query that cannot be parsed is neither logged nor counted
-      if (entered !== null && !(thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE')) {
+      if (!(thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE')) {
         const queuedMs = queued()
         const evalMs = clock.monotonicMs() - entered
         this.#log(request, origin, messageOf(thrown), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 }, noSamples)
@@ -361,7 +388,6 @@ export class QueryService {
     } finally {
       leaveTenants?.()
       this.#active.inc(-1)
-      if (entered !== null) this.#queued.observe(queued())
     }
   }
 
@@ -369,7 +395,12 @@ export class QueryService {
    * Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot and its memory once it
    * has stopped.
    */
-  #respond<T extends FinalResponse>(request: QueryRequest, leave: () => void, reservation: Reservation, span: Span | null): Promise<T> {
+  #respond<T extends FinalResponse>(
+    request: QueryRequest,
+    leave: () => void,
+    reservation: Reservation,
+    origin: QueryOrigin | null,
+  ): Promise<T> {
     return new Promise((resolve, reject) => {
       const canceled = (): void => reject(new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
       // After its deadline, the worker may be busy with other queries, and the caller must not wait for that
@@ -386,7 +417,7 @@ export class QueryService {
         leave()
         release()
       }
-      this.#evaluate<T>(request, reservation, span).then(
+      this.#evaluate<T>(request, reservation, origin).then(
         (response) => {
           if (!reservation.aborted)
             resolve(request.isStreamed === true && isLarge(response) ? { ...response, hold: reservation.keepForResponse() } : response)
@@ -416,11 +447,11 @@ export class QueryService {
    * A single worker runs the whole query. Of several workers, one coordinates, and all run the leaves, stage by stage. Workers take turns
    * as coordinators.
    */
-  async #evaluate<T>({ scope, ...request }: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
-    const queryable = withScope(this.queryable, scope)
+  async #evaluate<T>({ scope, ...request }: QueryRequest, signal: Reservation, origin: QueryOrigin | null): Promise<T> {
+    const queryable = withScope(withUnsynced(this.queryable, origin?.unsynced ?? []), scope)
     const direct = queryable.direct()
-    const response = await direct?.query({ ...request, isolation: (await this.#options.isolation?.()) ?? [] }, new Read(signal))
-    return response ? (this.#withStream(response, 0, signal) as T) : this.#inStages<T>(queryable, request, signal, span)
+    const response = await direct?.query({ ...request, ...(await this.#options.isolation?.()) }, new Read(signal))
+    return response ? (this.#withStream(response, 0, signal) as T) : this.#inStages<T>(queryable, request, signal, origin?.span ?? null)
   }
 
   /** If the worker has written only the first piece of a response, replaces its data by a stream of all pieces. */
@@ -437,14 +468,20 @@ export class QueryService {
     const isolating = this.#options.isolation?.()
     let stage = await workers.request(coordinator, operations.queryStart, { ...request, pushdownFromMs }, signal)
     let id: number | null = null
+    let canBatch = true
     try {
       while (stage.kind === 'leaves') {
         id = stage.id
         const { samplesMax, seriesMax, samplesReadMax, timeoutMs } = request
-        const isolation = (await isolating) ?? []
-        const leaves = { leaves: stage.leaves, isolation, request: { samplesMax, seriesMax, samplesReadMax, timeoutMs } }
+        const { isolation = [], index } = (await isolating) ?? {}
+        read.index = index
+        const limits = { samplesMax, seriesMax, samplesReadMax, timeoutMs }
+        const leaves = { leaves: stage.leaves, starts: stage.starts, isolation, mayEncode: request.form === 'vector', request: limits }
         const { results, overlays, hidden } = await signal.handOver(() => queryable.leaves(leaves, request, read))
         read.check(request)
+        // Sources warn, and decide to read the bucket, for a whole stage. That must not affect the other queries of a batch.
+        canBatch &&= read.warnings.length + read.infos.length + overlays.length + hidden.length === 0
+        if (!canBatch && request.batch !== undefined) return failedBatch as T
         if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
         stage = await workers.request(
           coordinator,
@@ -452,16 +489,17 @@ export class QueryService {
           { id, results, overlays, hidden },
           signal,
           null,
-          columnBuffers([...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]),
+          columnBuffers([...plainResults(results).flat(), ...overlays.flatMap((overlay) => overlay.results)]),
         )
       }
       id = null
       const answer = this.#withStream(stage.answer, coordinator, signal)
       const { lacks, warnings, infos } = read
-      if (warnings.length + infos.length === 0) return answer as T
+      if (canBatch || 'vectors' in answer) return answer as T
       if (lacks.length > 0) this.#partial?.inc()
       return {
         ...answer,
+        ...('values' in answer && { canBatch }),
         warnings: [...answer.warnings, ...warnings],
         ...('infos' in answer && { infos: [...answer.infos, ...infos] }),
         ...(lacks.length > 0 && { lacks }),
@@ -470,6 +508,12 @@ export class QueryService {
       if (id !== null) await workers.request(coordinator, operations.queryDrop, { id }).catch(() => {})
     }
   }
+}
+
+const failedBatch: BatchResponse = { vectors: [] }
+
+function partsOf(response: FinalResponse): readonly Exclude<FinalResponse, BatchResponse>[] {
+  return 'vectors' in response ? response.vectors : [response]
 }
 
 /** Whether a response keeps its memory reserved while it is sent. A smaller one fits into the buffer of a socket. */

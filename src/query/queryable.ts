@@ -11,6 +11,7 @@ import type { Span } from '../base/span.ts'
 import type { Labels } from '../model/labels.ts'
 import type { ListRequest, ListResponse, Operations, RequestOf, ResponseOf, SelectRequest } from '../storage/shared/operations.ts'
 import type { BucketOptions, FinalResponse, LeavesRequest, ProvideRequest, QueryRequest } from '../storage/shared/query-protocol.ts'
+import type { ReadIndex } from '../storage/shared/isolation.ts'
 
 /** `skipsBucket`: the caller needs only the present series, and must not wait for blocks of many years. */
 export type ListSelection = SelectRequest & Readonly<{ bucket?: BucketOptions; skipsBucket?: boolean }>
@@ -52,6 +53,7 @@ export interface Queryable extends RawReads {
 export class Read {
   readonly signal: Cancellation
   readonly span: Span | null
+  index: ReadIndex | undefined
   readonly #lacks = new Set<string>()
   readonly #warnings = new Set<string>()
   readonly #infos = new Set<string>()

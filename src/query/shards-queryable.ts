@@ -14,7 +14,7 @@ import { LabelLists } from './label-lists.ts'
 
 export function shardsQueryable({ workers, holders }: Readonly<{ workers: StorageWorkers; holders: SeriesHolders }>): Queryable {
   const requestAll = async <Q, A>(operation: Operation<Q, A>, request: Q, gaps: Gaps, read: Read): Promise<A[]> => {
-    const responses = await holders.requestAll(operation, request, read.signal, gaps)
+    const responses = await holders.requestAll(operation, request, read.signal, gaps, read.index)
     if (!gaps.isEmpty) read.note({ lacks: gaps.warnings() })
     return responses
   }

@@ -25,6 +25,7 @@ import {
   withoutSteps,
   type HiddenSteps,
   type Leaf,
+  type PackedLeafResult,
   type Plan,
   type QueryResult,
   type QueryValue,
@@ -59,14 +60,19 @@ import type { SharedPages } from '../base/memory/shared-pages.ts'
 import { compareLabels, withoutLabels, type Labels } from '../model/labels.ts'
 import { withDefaults, withExternalLabels } from '../promql/external-labels.ts'
 import { affecting, refuseLosses } from '../storage/shared/losses.ts'
+import { msgpackCodec } from '../../protocols/msgpack.ts'
+import { costOf } from './rule-vectors.ts'
 
 /** Limit of warnings, and of infos, in a response. */
 const annotationsMax = 10
+/** Larger results of leaves are not encoded, because their columns are cheaper to transfer than to copy. */
+const encodedBytesMax = 4 << 20
+const codec = msgpackCodec()
 
 type Timing = { startedMs: number; preparedMs: number; evaluatedMs: number }
 /** A query that this worker evaluates. It may span several requests: one for each stage, and one for each piece of the response. */
 type Coordinated = {
-  /** The slot of its reservation, which no other running query has. */
+  /** The slot of its reservation, which only the queries of one batch share. */
   id: number
   request: QueryRequest
   planned: Plan
@@ -86,39 +92,53 @@ type Coordinated = {
   writer: ResponseWriter | null
   /** Whether another request for this query will follow. */
   continues: boolean
+  /** The number of its leaves in the current stage. */
+  staged: number
+  /** In a batch: its result, which waits for those of the others. */
+  vector?: VectorResponse
 }
 
 export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryMore' | 'queryDrop'
 
 export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
   const { head, blocks, pages, queryMemory, queried, recent } = state
-  /** Queries that wait for their next request. */
-  const coordinated = new Map<number, Coordinated>()
+  /** Queries that wait for their next request: single ones, and batches. */
+  const coordinated = new Map<number, readonly Coordinated[]>()
   const sourceOf = (view: ReadView, { shards }: RequestContext, more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
     storedSeries(state, { view, shards, fromMs }, more)
   return {
-    query(request, context) {
-      const view = head.views.open(recent.capsOf(request.isolation))
-      return closing(view, () => {
-        const query = begin(request, context, view)
-        return serve(query, wholeSteps(query, view))
-      })
+    *query(request, context) {
+      const vectors: VectorResponse[] = []
+      for (const one of requestsOf(request)) {
+        const view = head.views.open(recent.capsOf(request.isolation))
+        try {
+          const query = begin(one, context, view)
+          const response = yield* serve([query], wholeSteps(query, view))
+          if (request.batch === undefined) return response
+          vectors.push(response.body as VectorResponse)
+          if (query.budget.takePause()) yield
+        } finally {
+          view.close()
+        }
+      }
+      return { body: { vectors } }
     },
     queryStart(request, context) {
-      const query = begin(request, context, null)
-      const { planned, evaluation, budget } = query
+      const queries = requestsOf(request).map((one) => begin(one, context, null))
       const { form, pushdownFromMs = Infinity } = request
-      if (form !== 'cost') query.schedule = new LeafSchedule(planned, evaluation, budget, { pushdownFromMs })
-      return serve(query, nextSteps(query, form === 'cost' ? sampledLeaves(planned) : []))
+      for (const query of form === 'cost' ? [] : queries)
+        query.schedule = new LeafSchedule(query.planned, query.evaluation, query.budget, { pushdownFromMs })
+      return serve(queries, nextSteps(queries, form === 'cost' ? sampledLeaves(queries[0]!.planned) : []))
     },
-    *runLeaves({ leaves, request, remote, localFromMs, isolation }, context) {
+    *runLeaves({ leaves, starts, mayEncode, request, remote, localFromMs, isolation }, context) {
       const view = head.views.open(recent.capsOf(isolation))
       try {
-        const budget = budgetOf(request, context.memory, view, context)
+        let budget = budgetOf(request, context.memory, view, context)
         const { total, isMeant } = blocks.hashFilter(context.shards)
         const local = sourceOf(view, context)
         const packed: ReturnType<typeof packLeafResult>[] = []
         for (const [i, leaf] of leaves.entries()) {
+          if (i > 0 && starts?.includes(i)) budget = budgetOf(request, context.memory, view, context)
           queried.queried(leaf.matchers)
           const elsewhere = remote?.[i] ?? []
           const source = elsewhere.length === 0 ? local : sourceOf(view, context, [remotePart(elsewhere, total, isMeant)], localFromMs?.[i])
@@ -128,26 +148,31 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
           packed.push(packLeafResult(coverage === null ? result : { ...result, coverage }))
           if (budget.takePause()) yield
         }
+        const messages = packed.map(({ message }) => message)
+        if (mayEncode === true && context.memory.usedBytes < encodedBytesMax && leaves.every((leaf) => leaf.notesCoverage !== true)) {
+          const bytes = new Uint8Array(codec.pack(messages))
+          budget.reserve(bytes.length)
+          return { body: bytes, transfer: [bytes.buffer] }
+        }
         // Unlike columns, these are copied to the main thread
         for (const { message } of packed) budget.reserve(copiedBytes(message.labels) + copiedBytes(message.result.raw))
-        return { body: packed.map(({ message }) => message), transfer: packed.flatMap(({ transfer }) => transfer) }
+        return { body: messages, transfer: packed.flatMap(({ transfer }) => transfer) }
       } finally {
         view.close()
       }
     },
     queryProvide({ id, results, overlays = [], hidden = [] }, context) {
-      const query = resume(id, context)
-      query.hidden = [...query.hidden, ...hidden]
-      return serve(query, provideSteps(query, results, overlays))
+      const queries = resume(id, context)
+      for (const query of queries) query.hidden = [...query.hidden, ...hidden]
+      return serve(queries, provideSteps(queries, results, overlays))
     },
     queryMore({ id }, context) {
-      const query = resume(id, context)
-      return serve(query, pieceSteps(query))
+      const queries = resume(id, context)
+      return serve(queries, pieceSteps(queries[0]!))
     },
     queryDrop({ id }) {
-      const query = coordinated.get(id)
+      coordinated.get(id)?.forEach(end)
       coordinated.delete(id)
-      if (query !== undefined) end(query)
       return { body: null }
     },
   }
@@ -161,26 +186,25 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     const budget = budgetOf(request, memory, view, context, () => query.context)
     const evaluation = new Evaluation(planned, budget)
     const explanation = request.form === 'plan' ? new Explanation(planned, request.query) : null
-    const query: Coordinated = { id, request, planned, evaluation, budget, memory, pages, schedule: null, explanation, timing, context, hidden: [], writer: null, continues: false } // prettier-ignore
+    const query: Coordinated = { id, request, planned, evaluation, budget, memory, pages, schedule: null, explanation, timing, context, hidden: [], writer: null, continues: false, staged: 0 } // prettier-ignore
     return query
   }
 
-  function resume(id: number, context: RequestContext): Coordinated {
-    const query = coordinated.get(id)
-    if (query === undefined) throw new PromhiveError('UNAVAILABLE', 'cannot continue the query: its storage worker has been restarted')
+  function resume(id: number, context: RequestContext): readonly Coordinated[] {
+    const queries = coordinated.get(id)
+    if (queries === undefined) throw new PromhiveError('UNAVAILABLE', 'cannot continue the query: its storage worker has been restarted')
     coordinated.delete(id)
-    query.context = context
-    query.continues = false
-    return query
+    for (const query of queries) Object.assign(query, { context, continues: false })
+    return queries
   }
 
   /** Runs one request of a query. Afterwards the query waits for its next request, or has ended. */
-  function* serve<T>(query: Coordinated, steps: Steps<T>): Steps<T> {
+  function* serve<T>(queries: readonly Coordinated[], steps: Steps<T>): Steps<T> {
     try {
       return yield* steps
     } finally {
-      if (query.continues) coordinated.set(query.id, query)
-      else end(query)
+      if (queries[0]!.continues) coordinated.set(queries[0]!.id, queries)
+      else queries.forEach(end)
     }
   }
 
@@ -214,19 +238,25 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
   }
 }
 
+function requestsOf(request: QueryRequest): QueryRequest[] {
+  return request.batch?.map((query) => ({ ...request, query })) ?? [request]
+}
+
 function* provideSteps(
-  query: Coordinated,
+  queries: readonly Coordinated[],
   results: ProvideRequest['results'],
   overlays: LeafOverlay[],
 ): Steps<WorkerResponse<StageResponse>> {
-  yield* mergeSteps(query, results, overlays)
-  // The request would keep the results alive until it ends, although they have been merged
-  results.length = overlays.length = 0
-  query.evaluation.settleMemory()
-  return yield* nextSteps(query, [])
+  // The lists are emptied, because the request would keep the results alive until it ends, although they have been merged
+  const lists = results.splice(0).map((one) => (one instanceof Uint8Array ? (codec.unpack(one) as PackedLeafResult[]) : [...one]))
+  for (const query of queries.filter(({ staged }) => staged > 0)) {
+    yield* mergeSteps(query, lists.map((list) => list.splice(0, query.staged)), overlays.splice(0, query.staged)) // prettier-ignore
+    query.evaluation.settleMemory()
+  }
+  return yield* nextSteps(queries, [])
 }
 
-function* mergeSteps(query: Coordinated, results: ProvideRequest['results'], overlays: LeafOverlay[]): Steps<void> {
+function* mergeSteps(query: Coordinated, results: PackedLeafResult[][], overlays: LeafOverlay[]): Steps<void> {
   const { schedule, explanation, evaluation, budget } = query
   for (const packed of [...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]) budget.reserve(unpackedBytes(packed))
   explanation?.noteStage(results.length)
@@ -241,27 +271,31 @@ function* mergeSteps(query: Coordinated, results: ProvideRequest['results'], ove
     if (schedule === null) evaluation.count(i, ofLeaf)
     else schedule.provide(i, ofLeaf)
   }
+  results.length = overlays.length = 0
 }
 
 /** Returns the leaves of the next stage, or the response. @param sampled for an estimate, the leaves that have yet to run. */
-function* nextSteps(query: Coordinated, sampled: readonly Leaf[]): Steps<WorkerResponse<StageResponse>> {
-  const { id, request, schedule, evaluation, timing, context } = query
-  const leaves = schedule === null ? sampled : yield* schedule.nextSteps()
-  if (leaves.length > 0) {
-    query.continues = true
-    return { body: { kind: 'leaves', id, leaves } }
+function* nextSteps(queries: readonly Coordinated[], sampled: readonly Leaf[]): Steps<WorkerResponse<StageResponse>> {
+  const leaves: Leaf[] = []
+  const starts: number[] = []
+  for (const query of queries.filter(({ vector }) => vector === undefined)) {
+    const { request, schedule, evaluation, timing, context } = query
+    const own = schedule === null ? sampled : yield* schedule.nextSteps()
+    query.staged = own.length
+    starts.push(leaves.length)
+    for (const leaf of own) leaves.push(leaf)
+    if (own.length > 0) continue
+    const response = schedule === null ? { body: costResponse(request, evaluation, timing, context) } : yield* responseSteps(query)
+    if (request.batch === undefined) return { ...response, body: { kind: 'answer', answer: response.body } }
+    query.vector = response.body as VectorResponse
   }
-  if (schedule === null) return { body: { kind: 'answer', answer: costResponse(request, evaluation, timing, context) } }
-  const response = yield* responseSteps(query)
-  return { ...response, body: { kind: 'answer', answer: response.body } }
-}
-
-function* closing<T>(view: ReadView, steps: () => Steps<T>): Steps<T> {
-  try {
-    return yield* steps()
-  } finally {
-    view.close()
-  }
+  const first = queries[0]!
+  first.continues = leaves.length > 0
+  if (first.continues) return { body: { kind: 'leaves', id: first.id, leaves, starts } }
+  // The queries of a batch have waited for each other, so its time is divided by their costs
+  const vectors = queries.map(({ vector }) => vector!)
+  const msPerCost = (first.context.monotonicMs() - first.timing.preparedMs) / vectors.reduce((sum, { samples }) => sum + costOf(samples), 0)
+  return { body: { kind: 'answer', answer: { vectors: vectors.map((one) => ({ ...one, evalMs: costOf(one.samples) * msPerCost })) } } }
 }
 
 /**

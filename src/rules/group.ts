@@ -12,7 +12,7 @@ import type { Alert, AlertEvaluation, AlertingRule, SentAlert } from './alerting
 import type { Expression } from './expression.ts'
 import { endLeftSeries } from './left-series.ts'
 import type { RuleFlags, RuleGroup } from './options.ts'
-import type { QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from './querying.ts'
+import type { BatchFunction, QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from './querying.ts'
 import { recordSamples } from './recording-rule.ts'
 import { alertMatchers, lastWrittenMs, recordedMatchers, restoreEnded, restoreRule } from './restore.ts'
 import { alertsFromSeries, heldUntilMs, type Resumption } from './resume.ts'
@@ -22,6 +22,8 @@ import type { RuleSamples } from './samples.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { writeStale, type WrittenSeries } from './written-series.ts'
 import { belongsTo, restrictedTo } from './owner.ts'
+import { GroupQueries, type EvaluationPlaces } from './group-queries.ts'
+import { GroupWrites, type After } from './group-writes.ts'
 
 /** Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression, and `rule` its key for resumption. */
 export type NotifyFunction = (expr: string, alerts: readonly Alert[], rule?: string) => void
@@ -31,6 +33,11 @@ export type RuleEnvironment = Readonly<{
   query: QueryFunction
   /** Queries for recording rules. If samples cannot be read, such a query may wait until they can. Default: `query`. */
   wholeQuery?: QueryFunction
+  /** Default: each query runs alone. */
+  batch?: BatchFunction
+  batchCostMax?: number
+  /** Sets a timer. Default: rules wait for their writes, however long these take. */
+  after?: After
   selectLast: SelectLastFunction
   appender: Appender
   notify: NotifyFunction
@@ -65,22 +72,6 @@ export function ruleSettings(externalLabels: readonly string[], queryOffsetMs: n
   return { externalLabels: labelsMap(externalLabels), queryOffsetMs }
 }
 
-/** Limits how many rules of all groups run at the same time as another rule of their group: --rules.max-concurrent-evals. */
-export class EvaluationPlaces {
-  #free: number
-  constructor(places: number) {
-    this.#free = places
-  }
-  take(): boolean {
-    if (this.#free <= 0) return false
-    this.#free--
-    return true
-  }
-  giveBack(): void {
-    this.#free++
-  }
-}
-
 /** `file;name`: identifies a group in metrics, paging and reloads. */
 export function groupKey(group: Readonly<{ file: string; name: string }>): string {
   return `${group.file};${group.name}`
@@ -93,6 +84,10 @@ export function groupKey(group: Readonly<{ file: string; name: string }>): strin
 const clockSetMs = 10_000
 /** How late samples of an older slot may be written after those of newer slots, when one node takes over from another. */
 const lateMsMax = 600_000
+
+/** One evaluation of a group. `samples` counts those of its rules. */
+type Evaluation = Readonly<{ slotMs: number; sampleMs: number; queries: GroupQueries; spans: Map<Rule, Span | null> }> & { samples: number }
+type RuleResult = Readonly<{ samples: RuleSamples; lacks: QueryVector['lacks'] }>
 
 /**
  * The rules of one group with their state. `evaluate` runs one slot; the actor that owns this object decides when.
@@ -108,10 +103,8 @@ export class GroupState {
   /** See GroupWork in actors/rule-group/machine.ts. */
   canCatchUp = false
   readonly #environment: RuleEnvironment
-  readonly #query: QueryFunction
-  readonly #origin: QueryOrigin
   readonly #rules: readonly Rule[]
-  readonly #batches: readonly (readonly number[])[] | null
+  readonly #writes: GroupWrites
   readonly #logger: Logger
   #stale: WrittenSeries[] = []
   #evaluationMs = 0
@@ -136,12 +129,9 @@ export class GroupState {
     this.key = groupKey(options)
     this.shouldRestore = shouldRestore
     this.#environment = restrictedTo(options.owner, environment)
-    this.#origin = { ruleGroup: { file: options.file, name: options.name } }
-    this.#query = (expr, timeMs, signal, origin = this.#origin) => this.#environment.query(expr, timeMs, signal, origin)
     this.#logger = environment.logger.child({ file: options.file, group: options.name })
-    const { rules, batches } = openRules(options, shouldRestore, environment, expressions)
-    this.#rules = rules
-    this.#batches = batches
+    this.#rules = openRules(options, shouldRestore, environment, expressions)
+    this.#writes = new GroupWrites(environment.monotonicMs, environment.after)
     environment.metrics.addGroup(this.key, options.rules.length, intervalMs)
   }
 
@@ -227,6 +217,7 @@ export class GroupState {
   async #resume(rule: Rule, alerting: AlertingRule, resumption: Resumption, slotMs: number): Promise<void> {
     let alerts = resumption.firing(this.#resumptionKey(rule)!)
     if (resumption.lacksAlerts && rule.shouldResume) {
+      await this.#writes.settle()
       const found = await alertsFromSeries(alerting, rule.query, this.#alertEvaluation(rule, slotMs), this.#environment).catch(() => null)
       rule.shouldResume = found === null
       alerts = alerts.concat(found ?? [])
@@ -263,71 +254,78 @@ export class GroupState {
 
   /** @returns how many samples the rules gave; null if the group was stopped meanwhile. */
   async #evaluateRules(slotMs: number): Promise<number | null> {
-    let samples = 0
-    if (this.#batches === null) {
-      for (const rule of this.#rules) {
-        if (this.#stopped) return null
-        samples += await this.#evaluateRule(rule, slotMs)
-      }
-      return samples
+    const { batch, batchCostMax = 0, flags, places, tracer } = this.#environment
+    const sampleMs = slotMs - this.#queryOffsetMs()
+    const queries = new GroupQueries(this.#rules, {
+      alone: (rule) => this.#query(rule, sampleMs, this.#beginSpan(rule, evaluation)),
+      together: (rules) => batch!(rules.map(({ query }) => query), sampleMs, this.#abort.signal, this.#origin()), // prettier-ignore
+      // A trace shows each query within the span of its rule
+      costMax: tracer?.isOn === true ? 0 : batchCostMax,
+      settleWrites: () => this.#writes.settle(),
+      places: flags.concurrentEvals ? places : null,
+    })
+    const evaluation: Evaluation = { slotMs, sampleMs, queries, spans: new Map(), samples: 0 }
+    this.#writes.patienceMs = this.intervalMs / 2
+    let done = 0
+    for (const rule of this.#rules) {
+      const batchedMs = this.#stopped ? 0 : await queries.prepare(rule)
+      if (this.#stopped) break
+      await this.#evaluateRule(rule, evaluation, batchedMs)
+      done++
     }
-    const { places } = this.#environment
-    for (const batch of this.#batches) {
-      const running: Promise<void>[] = []
-      for (const index of batch) {
-        if (this.#stopped) break
-        const rule = this.#rules[index]!
-        if (batch.length > 1 && places.take()) {
-          running.push(
-            this.#evaluateRule(rule, slotMs)
-              .then((count) => void (samples += count))
-              .finally(() => places.giveBack()),
-          )
-        } else {
-          // Concurrent rules add to `samples` during the wait, so it must be read afterwards
-          const count = await this.#evaluateRule(rule, slotMs)
-          samples += count
-        }
-      }
-      await Promise.all(running)
-      if (this.#stopped) return null
-    }
-    return samples
+    await Promise.all([this.#writes.settle(), queries.close()])
+    return done === this.#rules.length ? evaluation.samples : null
   }
 
-  /** @returns how many samples the rule gave. Never rejects. */
-  async #evaluateRule(rule: Rule, slotMs: number): Promise<number> {
-    const { metrics, nowMs, monotonicMs, tracer } = this.#environment
+  /** Resolves when the rule's write is queued. The rule gets its health when that has ended. Never rejects. */
+  async #evaluateRule(rule: Rule, evaluation: Evaluation, batchedMs: number): Promise<void> {
+    const { metrics, nowMs, monotonicMs } = this.#environment
+    const { slotMs } = evaluation
     const startMs = nowMs()
     const started = monotonicMs()
-    const { name: group, file } = this.options
-    const span = tracer?.isOn === true ? tracer.begin('rule', 'internal', { name: rule.options.name, group, file }) : null
     metrics.evaluations.labels(this.key).inc()
     this.#slotMs = slotMs
-    let samples = 0
-    try {
-      samples = await this.#runRule(rule, slotMs, span)
-      rule.isBroken = false
-    } catch (thrown) {
-      this.#failed(rule, messageOf(thrown))
-      rule.isBroken = !(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE')
-      this.canCatchUp ||= !rule.isBroken
-      metrics.evaluationFailures.labels(this.key).inc()
-      const isCanceled = thrown instanceof PromhiveError && thrown.code === 'QUERY_CANCELED'
-      const logFields = { name: rule.options.name, time: slotMs / 1000, err: messageOf(thrown) }
-      if (!isCanceled) this.#logger.warn(logFields, 'Evaluating rule failed')
-    }
+    const result = await this.#resultOf(rule, evaluation).catch((thrown: unknown) => this.#failed(rule, slotMs, thrown))
     rule.alerting?.settleMemory()
-    span?.end(rule.health === 'err' ? rule.lastError : null)
-    rule.evaluationMs = monotonicMs() - started
-    rule.lastEvaluationMs = startMs
+    rule.evaluationMs = batchedMs + monotonicMs() - started
     metrics.observeEvaluation(rule.evaluationMs / 1000)
-    return samples
+    const end = (): void => {
+      rule.lastEvaluationMs = startMs
+      evaluation.spans.get(rule)?.end(rule.health === 'err' ? rule.lastError : null)
+    }
+    if (result === undefined) return end()
+    const { labels, histograms } = result.samples
+    evaluation.samples += labels.length
+    const failed = (thrown: unknown): void => {
+      evaluation.samples -= labels.length
+      this.#failed(rule, slotMs, thrown)
+    }
+    const run = (): Promise<void> => this.#write(rule, result, evaluation).catch(failed).then(end)
+    await this.#writes.add({ rule, hasHistograms: histograms !== null, run })
   }
 
-  #failed(rule: Rule, why: string): void {
+  #beginSpan(rule: Rule, { spans }: Evaluation): Span | null {
+    const { tracer } = this.#environment
+    const { name: group, file } = this.options
+    if (tracer?.isOn === true) spans.set(rule, tracer.begin('rule', 'internal', { name: rule.options.name, group, file }))
+    return spans.get(rule) ?? null
+  }
+
+  #origin(span: Span | null = null): QueryOrigin {
+    const { file, name } = this.options
+    const unsynced = this.#rules.flatMap(({ written }) => (written.unsynced.size === 0 ? [] : [...written.unsynced].flat()))
+    return { ruleGroup: { file, name }, ...(span !== null && { span }), ...(unsynced.length > 0 && { unsynced }) }
+  }
+
+  #failed(rule: Rule, slotMs: number, thrown: unknown): void {
+    const code = thrown instanceof PromhiveError ? thrown.code : null
     rule.health = 'err'
-    rule.lastError = why
+    rule.lastError = messageOf(thrown)
+    rule.isBroken = code !== 'UNAVAILABLE'
+    this.canCatchUp ||= !rule.isBroken
+    this.#environment.metrics.evaluationFailures.labels(this.key).inc()
+    const logFields = { name: rule.options.name, time: slotMs / 1000, err: rule.lastError }
+    if (code !== 'QUERY_CANCELED') this.#logger.warn(logFields, 'Evaluating rule failed')
   }
 
   #alertEvaluation({ options, isSureWhereSeen }: Rule, slotMs: number): AlertEvaluation {
@@ -341,7 +339,8 @@ export class GroupState {
       externalLabels: settings.externalLabels,
       externalUrl: flags.externalUrl,
       pathPrefix: pathOf(flags.externalUrl),
-      query: this.#query,
+      // A template may read the result of any earlier rule
+      query: (expr, timeMs, signal) => this.#writes.settle().then(() => this.#environment.query(expr, timeMs, signal, this.#origin())),
       signal: this.#abort.signal,
       monotonicMs,
       pause: this.#environment.slices?.(),
@@ -354,25 +353,30 @@ export class GroupState {
     }
   }
 
-  async #runRule(rule: Rule, slotMs: number, span: Span | null): Promise<number> {
-    const { appender, flags, isMoving, nowMs } = this.#environment
-    const sampleMs = slotMs - this.#queryOffsetMs()
-    const origin = span === null ? this.#origin : { ...this.#origin, span }
-    const vector = await this.#vectorOf(rule, slotMs, sampleMs, origin)
-    let samples: RuleSamples
-    if (rule.alerting === null) {
-      const recorded = recordSamples(rule.options.name, rule.labels, vector, this.options.limit, rule.about)
-      rule.metadata = recorded.metadata ?? rule.metadata
-      samples = recorded
-    } else {
-      const { resumption } = this.#environment
-      if (resumption !== undefined) await this.#resume(rule, rule.alerting, resumption, slotMs)
-      samples = await rule.alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
+  /** Turns the result of the rule's query into samples, and sends its alerts. */
+  async #resultOf(rule: Rule, { slotMs, queries }: Evaluation): Promise<RuleResult> {
+    const { flags, isMoving, nowMs, resumption } = this.#environment
+    const vector = await queries.take(rule)
+    const { alerting } = rule
+    const { lacks } = vector
+    if (alerting === null) {
+      // A partial sum would look complete
+      if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', `nothing is written: ${lacks.join('; ')}`)
+      const samples = recordSamples(rule.options.name, rule.labels, vector, this.options.limit, rule.about)
+      rule.metadata = samples.metadata ?? rule.metadata
+      return { samples, lacks }
     }
-    if (rule.alerting !== null) {
-      const unsent = rule.alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, isMoving === undefined ? slotMs : nowMs())
-      this.#send(rule, unsent)
-    }
+    if (lacks !== undefined) rule.lackedMs = slotMs
+    // series that recording rules could not write a moment ago are still missing, so the result counts as incomplete for two more intervals
+    const seen = this.#lackedLately(rule, slotMs) ? { ...vector, lacks: lacks ?? [] } : vector
+    if (resumption !== undefined) await this.#resume(rule, alerting, resumption, slotMs)
+    const samples = await alerting.evaluate(seen, this.#alertEvaluation(rule, slotMs))
+    this.#send(rule, alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, isMoving === undefined ? slotMs : nowMs()))
+    return { samples, lacks }
+  }
+
+  async #write(rule: Rule, { samples, lacks }: RuleResult, { slotMs, sampleMs }: Evaluation): Promise<void> {
+    const { appender, isMoving, nowMs } = this.#environment
     // another node may already have written samples of newer slots, so the samples of a slot that is evaluated late may be older than those
     const isLate = isMoving !== undefined && nowMs() - slotMs >= this.intervalMs
     const { refused } = await rule.written.write(samples, sampleMs, appender, isLate ? lateMsMax : 0)
@@ -381,30 +385,25 @@ export class GroupState {
     rule.lastError = message
     if (isFailure) this.#logger.warn({ name: rule.options.name, err: message }, 'Rule evaluation result discarded')
     if ((rule.alerting?.omissions.dropped ?? 0) > 0) this.#environment.metrics.evaluationFailures.labels(this.key).inc()
-    // only samples that are missing in this slot make the rule fail, not those that were missing shortly before
-    if (rule.lackedMs === slotMs) throw new PromhiveError('UNAVAILABLE', `alerts stay as they are: ${vector.lacks!.join('; ')}`)
-    return samples.labels.length
+    if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', `alerts stay as they are: ${lacks.join('; ')}`)
+    rule.isBroken = false
   }
 
-  /** The current result of the expression. A recording rule that lacks samples fails, because a partial sum would look complete. */
-  async #vectorOf(rule: Rule, slotMs: number, sampleMs: number, origin: QueryOrigin): Promise<QueryVector> {
-    const { signal } = this.#abort
-    if (rule.alerting === null) {
-      const vector = await (this.#environment.wholeQuery ?? this.#environment.query)(rule.query, sampleMs, signal, origin)
-      if (vector.lacks === undefined) return vector
-      throw new PromhiveError('UNAVAILABLE', `nothing is written: ${vector.lacks.join('; ')}`)
-    }
-    let vector: QueryVector
+  /** Runs a rule's query alone. For an alerting rule, a storage that is unavailable gives an incomplete result. */
+  async #query(rule: Rule, sampleMs: number, span: Span | null): Promise<QueryVector> {
+    const { query, wholeQuery = query } = this.#environment
     try {
-      vector = await this.#query(rule.query, sampleMs, signal, origin)
+      return await (rule.alerting === null ? wholeQuery : query)(rule.query, sampleMs, this.#abort.signal, this.#origin(span))
     } catch (thrown) {
-      if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
-      vector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [thrown.message] }
+      if (rule.alerting === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
+      return { labels: [], values: new Float64Array(0), warnings: [], lacks: [thrown.message] }
     }
-    if (vector.lacks !== undefined) rule.lackedMs = slotMs
-    // series that recording rules could not write a moment ago are still missing, so the result counts as incomplete for two more intervals
-    else if (this.#lackedLately(rule, slotMs)) return { ...vector, lacks: [] }
-    return vector
+  }
+
+  /** The costs of the last queries of all rules, for each second; 0 until all have been evaluated. */
+  get cost(): number {
+    if (this.#rules.some(({ cost, isBroken }) => cost === 0 && !isBroken)) return 0
+    return (1000 * this.#rules.reduce((sum, { cost }) => sum + cost, 0)) / this.intervalMs
   }
 
   /** Whether a rule lacked samples within the last two intervals. */

@@ -1,10 +1,9 @@
-// Restricts what a rule group with an owner reads. The scope goes to the engine, which adds it to every leaf. Rewriting the expressions
-// would miss the queries in templates, and the series that info() reads without naming them.
+// Restricts what a rule group with an owner reads, also in templates. src/query/scoped-queryable.ts applies the scope.
 import { labelPairs, labelValue, type Labels } from '../model/labels.ts'
 import { equals } from '../model/matcher.ts'
-import type { QueryFunction, SelectLastFunction } from './querying.ts'
+import type { BatchFunction, QueryFunction, SelectLastFunction } from './querying.ts'
 
-type Reads = Readonly<{ query: QueryFunction; wholeQuery?: QueryFunction; selectLast: SelectLastFunction }>
+export type Reads = Readonly<{ query: QueryFunction; wholeQuery?: QueryFunction; batch?: BatchFunction; selectLast: SelectLastFunction }>
 
 export function restrictedTo<T extends Reads>(owner: Labels | undefined, reads: T): T {
   if (owner === undefined) return reads
@@ -13,8 +12,14 @@ export function restrictedTo<T extends Reads>(owner: Labels | undefined, reads: 
     (query: QueryFunction): QueryFunction =>
     (expr, timeMs, signal, origin) =>
       query(expr, timeMs, signal, origin, scope)
-  const selectLast: SelectLastFunction = (matchers, ...rest) => reads.selectLast([...matchers, ...scope], ...rest)
-  return { ...reads, query: scoped(reads.query), wholeQuery: scoped(reads.wholeQuery ?? reads.query), selectLast }
+  const { query, wholeQuery = query, batch } = reads
+  const restricted: Reads = {
+    query: scoped(query),
+    wholeQuery: scoped(wholeQuery),
+    selectLast: (matchers, startMs, endMs, signal) => reads.selectLast(matchers, startMs, endMs, signal, scope),
+    ...(batch && { batch: (exprs, timeMs, signal, origin) => batch(exprs, timeMs, signal, origin, scope) }),
+  }
+  return { ...reads, ...restricted }
 }
 
 export function belongsTo(owner: Labels | undefined, labels: Labels): boolean {

@@ -2,8 +2,9 @@ import type { Span } from '../base/span.ts'
 import type { Histogram } from '../model/histogram.ts'
 import type { Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
+import type { TimedSamples } from './samples.ts'
 
-/** How rules reach the storage: two functions, injected. */
+/** How rules reach the storage: by injected functions. */
 
 /** An instant vector in columns. Sample i has `histograms[i]` where that is not null, else `values[i]`. */
 export type QueryVector = Readonly<{
@@ -16,15 +17,21 @@ export type QueryVector = Readonly<{
    * Which samples could not be read, in sentences, so that existing series may be missing from the result. Absent: the result is complete.
    */
   lacks?: readonly string[]
+  /** An estimate of the query's work, in series. Unlike its duration, it does not depend on the load or the network. */
+  cost?: number
+  /** Whether the query would have succeeded in a batch. */
+  canBatch?: boolean
 }>
+/** `durationMs` is the query's share of the time of its batch. */
+export type BatchedVector = QueryVector & Readonly<{ cost: number; durationMs: number }>
 
 /** The origin of a query, as the query log shows it. */
 export type QueryOrigin = (
   | Readonly<{ httpRequest: Readonly<{ clientIP: string; method: string; path: string }> }>
   | Readonly<{ ruleGroup: Readonly<{ file: string; name: string }> }>
 ) &
-  // the span that the query belongs to, if it is traced
-  Readonly<{ span?: Span | null }>
+  // Not shown: the span that the query belongs to, if it is traced, and results of its group that the storage does not have yet
+  Readonly<{ span?: Span | null; unsynced?: readonly TimedSamples[] }>
 
 /**
  * Runs an instant query over local and remote storage. A scalar result comes back as one sample without labels; a string or matrix result
@@ -40,6 +47,15 @@ export type QueryFunction = (
   scope?: readonly Matcher[],
 ) => Promise<QueryVector>
 
+/** Runs several queries as one. Resolves with no vectors if any of them fails, reads a bucket, or gets a warning from a source. */
+export type BatchFunction = (
+  exprs: readonly string[],
+  timeMs: number,
+  signal: AbortSignal,
+  origin: QueryOrigin,
+  scope?: readonly Matcher[],
+) => Promise<readonly BatchedVector[]>
+
 /** The last float sample of each series, staleness markers included, in columns. */
 export type LastSamples = Readonly<{
   labels: readonly Labels[]
@@ -53,4 +69,10 @@ export type LastSamples = Readonly<{
  * The newest float sample (staleness markers included) of every series that matches, within the closed range.
  * Used once per alerting rule after a start, to restore `for` state from ALERTS_FOR_STATE.
  */
-export type SelectLastFunction = (matchers: readonly Matcher[], startMs: number, endMs: number, signal: AbortSignal) => Promise<LastSamples>
+export type SelectLastFunction = (
+  matchers: readonly Matcher[],
+  startMs: number,
+  endMs: number,
+  signal: AbortSignal,
+  scope?: readonly Matcher[],
+) => Promise<LastSamples>

@@ -4,10 +4,10 @@ import { labelsKey } from '../model/labels.ts'
 import type { AlertStatus, RuleHealth, RuleStatus } from '../../protocols/bus/status.ts'
 import { mergePairs } from '../model/label-changes.ts'
 import type { Metadata } from '../model/metadata.ts'
-import type { Expr, PromqlFeatures } from '../promql/ast.ts'
+import type { PromqlFeatures } from '../promql/ast.ts'
 import type { AlertMemory } from './alert-memory.ts'
 import { AlertingRule } from './alerting-rule.ts'
-import { ruleBatches } from './dependencies.ts'
+import { lastDependencies } from './dependencies.ts'
 import { reachMsOf, readExpression, type Expression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { isSureWhereSeen } from './partial-data.ts'
@@ -27,6 +27,11 @@ export type Rule = {
   readonly reachMs: number
   /** How many earlier rules of the group have the same name and labels. */
   readonly namesakes: number
+  /** The index of the last earlier rule whose series this one may read; −1 if there is none. */
+  readonly lastDependency: number
+  /** These two are those of its last query; see QueryVector. */
+  cost: number
+  canBatch: boolean
   /** Whether the alerts of an earlier process are yet to be resumed. */
   shouldResume: boolean
   readonly about: MetadataRule
@@ -47,24 +52,20 @@ export type Rule = {
   lastEvaluationMs: number
 }
 
-/**
- * Creates the rules of a group, and says which of them may run at the same time (null: none).
- * The syntax trees of their expressions are not kept.
- */
+/** Creates the rules of a group. The syntax trees of their expressions are not kept. */
 export function openRules(
   options: RuleGroup,
   shouldRestore: boolean,
   { features, flags, alertMemory }: Readonly<{ features: PromqlFeatures; flags: RuleFlags; alertMemory?: AlertMemory }>,
-  expressions?: readonly Expression[],
-): { rules: readonly Rule[]; batches: readonly (readonly number[])[] | null } {
+  expressions: readonly Expression[] = options.rules.map(({ expr }) => readExpression(expr, features)),
+): readonly Rule[] {
   const tenant = labelsKey(options.owner ?? [])
-  const trees: Expr[] = []
+  const dependencies = lastDependencies(options.rules.map(({ kind, name }, i) => ({ kind, name, expr: expressions[i]!.expr })))
   const counts = new Map<string, number>()
-  const rules = options.rules.map((rule, i): Rule => {
+  return options.rules.map((rule, i): Rule => {
     const alerting =
       rule.kind === 'alert' ? new AlertingRule(rule, options.labels, !shouldRestore, options.owner, alertMemory?.open(tenant)) : null
-    const { expr, text } = expressions?.[i] ?? readExpression(rule.expr, features)
-    trees.push(expr)
+    const { expr, text } = expressions[i]!
     const labels = alerting?.labels ?? mergePairs(options.labels, rule.labels, options.owner ?? [])
     const identity = ruleIdentity({ options: rule, labels })
     const namesakes = counts.get(identity) ?? 0
@@ -78,6 +79,9 @@ export function openRules(
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
       reachMs: reachMsOf(expr),
       namesakes,
+      lastDependency: dependencies[i]!,
+      cost: 0,
+      canBatch: false,
       shouldResume: shouldRestore,
       about: {
         given: rule.kind === 'record' ? (rule.metadata ?? null) : null,
@@ -96,8 +100,6 @@ export function openRules(
       lastEvaluationMs: 0,
     }
   })
-  const dependent = options.rules.map(({ kind, name }, i) => ({ kind, name, expr: trees[i]! }))
-  return { rules, batches: flags.concurrentEvals ? ruleBatches(dependent) : null }
 }
 
 /** Of the memory for all alerts, what a rule with a label that changes with the value needs for each new series in an hour. */

@@ -7,3 +7,5 @@ export type RuleSamples = Readonly<{
   values: Float64Array
   histograms: readonly (Histogram | null)[] | null
 }>
+
+export type TimedSamples = RuleSamples & Readonly<{ timeMs: number }>

@@ -3,7 +3,7 @@ import { checkHistogram } from '../model/histogram-check.ts'
 import type { Labels } from '../model/labels.ts'
 import { labelsKey } from '../model/labels.ts'
 import { staleNaN } from '../model/staleness.ts'
-import type { RuleSamples } from './samples.ts'
+import type { RuleSamples, TimedSamples } from './samples.ts'
 
 /**
  * The series that one rule wrote at its last evaluation, with their open handles. Series that are not written again get a staleness marker.
@@ -20,6 +20,10 @@ export type WriteOutcome = Readonly<{
 const hourMs = 3_600_000
 
 export class WrittenSeriesSet {
+  /** For each unfinished write, its samples and its staleness markers. */
+  unsynced = new Set<readonly TimedSamples[]>()
+  /** Whether the last write that has ended did not store all its samples. */
+  wasRefused = false
   #series = new Map<string, WrittenSeries>()
   /** How many series were opened in the hour that began at `startMs`. */
   #hour = { startMs: -Infinity, opened: 0 }
@@ -38,6 +42,7 @@ export class WrittenSeriesSet {
   /** Takes over all series of another set, which is empty afterwards. */
   adopt(from: WrittenSeriesSet): void {
     this.#hour = from.#hour
+    this.unsynced = from.unsynced
     this.#series = from.#series
     from.#series = new Map()
   }
@@ -60,13 +65,13 @@ export class WrittenSeriesSet {
 
   /**
    * Writes the samples at `timeMs`, and staleness markers for series of the last time that are gone. Rejects as the appender does;
-   * then it is unknown whether the samples were written, and the set stays as it was.
+   * then it is unknown whether the samples were written, and the next write repeats the markers. Writes may overlap.
    * @param lateMs how much older than the newest samples these may be.
    */
   async write(samples: RuleSamples, timeMs: number, appender: Appender, lateMs = 0): Promise<WriteOutcome> {
     const count = samples.labels.length
     const next = new Map<string, WrittenSeries>()
-    const opened: SeriesHandle[] = []
+    const opened: string[] = []
     const handles = new Uint32Array(count)
     const values = new Float64Array(count)
     const histograms: HistogramSample[] = []
@@ -94,7 +99,7 @@ export class WrittenSeriesSet {
           continue
         }
         series = { labels, handle: appender.open(labels, this.#hour.opened++ < this.#exemptMax) }
-        opened.push(series.handle)
+        opened.push(key)
       }
       next.set(key, series)
       if (histogram !== null) histograms.push({ handle: series.handle, timeMs, histogram })
@@ -103,32 +108,38 @@ export class WrittenSeriesSet {
         values[length++] = samples.values[i]!
       }
     }
+    const gone = new Map<string, WrittenSeries>()
+    for (const [key, series] of this.#series) if (!next.has(key)) gone.set(key, series)
+    if (next.size + gone.size === 0) return { refused }
+    this.#series = next
+    const markers = { labels: Array.from(gone.values(), ({ labels }) => labels), values: new Float64Array(gone.size).fill(staleNaN) }
+    const unsynced = [{ ...samples, timeMs }, { ...markers, histograms: null, timeMs }] // prettier-ignore
+    this.unsynced.add(unsynced)
     // Other rules must not see a new series before the marker of the one that it replaces
     const transaction = new Transaction()
-    try {
-      if (length + histograms.length > 0) {
-        const batch = {
-          length,
-          handles: handles.subarray(0, length),
-          values: values.subarray(0, length),
-          times: null,
-          timeMs,
-          lateMs,
-          transaction,
-        }
-        const result = await appender.append(histograms.length === 0 ? batch : { ...batch, histograms })
-        refused ||= refusal(result, length + histograms.length)
-      }
-      const gone: WrittenSeries[] = []
-      for (const [key, series] of this.#series) if (!next.has(key)) gone.push(series)
-      if (gone.length > 0) await writeStale(gone, timeMs, appender, lateMs, transaction)
-    } catch (thrown) {
-      for (const handle of opened) appender.release(handle)
-      throw thrown
-    } finally {
-      transaction.leave()
+    const floats = { length, handles: handles.subarray(0, length), values: values.subarray(0, length), times: null, timeMs, lateMs }
+    const [appended, ended] = await Promise.allSettled([
+      next.size === 0 ? null : appender.append({ ...floats, transaction, ...(histograms.length > 0 && { histograms }) }),
+      writeStale([...gone.values()], timeMs, appender, lateMs, transaction),
+    ])
+    transaction.leave()
+    this.unsynced.delete(unsynced)
+    for (const [key, series] of ended.status === 'rejected' ? gone : []) {
+      if (this.#series.has(key)) appender.release(series.handle)
+      else this.#series.set(key, series)
     }
-    this.#series = next
+    if (appended.status === 'rejected') {
+      this.wasRefused = true
+      // If a later write has begun, the new series belong to that one
+      for (const key of this.#series === next ? opened : []) {
+        appender.release(next.get(key)!.handle)
+        next.delete(key)
+      }
+      throw appended.reason
+    }
+    if (ended.status === 'rejected') throw ended.reason
+    if (appended.value !== null) refused ||= refusal(appended.value, length + histograms.length)
+    this.wasRefused = refused !== ''
     return { refused }
   }
 }

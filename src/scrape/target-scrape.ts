@@ -75,6 +75,7 @@ export class TargetScrape {
   /** 0: never. */
   lastScrapeMs = 0
   lastDurationMs = 0
+  lastSamples = 0
   #lastStartMs = -1
   /** Counts of the scrape under way. */
   readonly #counts: ScrapeCounts = { scraped: 0, kept: 0, added: 0, duplicates: 0, outOfBounds: 0 }
@@ -311,6 +312,7 @@ export class TargetScrape {
       this.lastError = error || this.#limits.refusal
       this.lastScrapeMs = slotMs
       this.lastDurationMs = durationMs
+      this.lastSamples = this.#counts.scraped
       const { extraScrapeMetrics, sampleLimit } = this.#job.options
       this.#reports.push(batch, this.#target, error === '', durationMs, this.#counts)
       if (extraScrapeMetrics) this.#reports.pushExtra(batch, this.#target, sampleLimit, bodyBytes)

@@ -1,7 +1,7 @@
-// Routes a query to one replica of each shard and collects the responses; replica-responder.ts is the other side. It prefers the shard
-// leader, which applies each record before the writer gets its ack and therefore has all acknowledged samples. Any other replica, and a new
-// leader, must first fetch the end of the log from NATS and catch up to it. A replica in this node's zone is worth that wait, because
-// traffic between zones is slower and often charged for. If a node fails or has a loss, the next in-sync replica is tried.
+// Routes a query to one replica of each shard and collects the responses; replica-responder.ts is the other side. The shard leader
+// applies each record before the writer gets its ack, and therefore has all acknowledged samples. Any other replica, and a new leader, must
+// first catch up: to the query's read index, or else to the end of the log, which it fetches from NATS. replica-choice.ts decides when a
+// follower is worth that wait. If a node fails or has a loss, the next in-sync replica is tried.
 //
 // If all in-sync replicas of a shard fail, this node polls the others over HTTP for their views: what each knows about the table and the
 // ends of the logs. It then makes a last attempt, in which nodes that are partitioned from NATS may respond too, if they have every record
@@ -14,7 +14,7 @@ import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { nextToSplit } from '../../placement/plan-splits.ts'
 import { owedUntilMs } from '../../placement/later-logs.ts'
-import { decodeTable, nodeOf, totalOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
+import { decodeTable, totalOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
 import type { SpooledId, PeerView } from '../../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../../../src/storage/shared/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../../../src/storage/shared/operations.ts'
@@ -24,6 +24,10 @@ import { absentPeerMs, longDeadlineMs, partitionedMs, settledMs, viewDeadlineMs 
 import type { NodeId, Offset, ShardId } from '../../../src/model/ids.ts'
 import { QueryLosses } from '../repair/query-losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { ReadIndex, ShardProgress } from '../../../src/storage/shared/isolation.ts'
+import { priorities } from '../../../src/base/query-memory/pool.ts'
+import { reservationOf } from '../../../src/base/query-memory/reservation.ts'
+import { ReplicaChoice } from './replica-choice.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {
@@ -31,6 +35,7 @@ export interface OwnReplicas {
   request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]>
   /** Offset of the last record this node has written to a shard. */
   written(shard: ShardId): Offset
+  progress(): ShardProgress | null
   /** How long JetStream has not responded or has accepted no records. */
   readonly quietMs: number
   /** Requests the end of a log to check whether NATS responds. Never rejects. */
@@ -46,6 +51,7 @@ export interface OwnReplicas {
  *   total        The number of shards in the caller's table, which determines the series of each. Missing if the hive has never split.
  *   offsets      For each of `shards`, the offset that the replica must have applied.
  *   isLookedUp   The node must also fetch the end of each log from NATS, and apply the records up to it.
+ *   isIndexed    `offsets` cover all acknowledged records, so a follower need not fetch the end of the log.
  *   isPatient    This is the last attempt, so the node waits longer and responds even if it is partitioned.
  *   isPartial    Partial replicas may respond.
  *   accepted     Losses in spite of which the replicas may respond.
@@ -55,6 +61,7 @@ export type ReadOptions = Readonly<{
   total?: number | undefined
   offsets: readonly Offset[]
   isLookedUp: boolean
+  isIndexed?: boolean
   isPatient: boolean
   isPartial?: boolean
   accepted?: readonly Loss[]
@@ -71,8 +78,15 @@ const pingEveryMs = 5_000
 /** How long a query waits for those pings. It is short, because a request to a dead host takes seconds to fail. */
 const pingWaitMs = 250
 
-/** The shards to request from one node. `isByZone`: for some of them, the node was chosen only because it is in this node's zone. */
-type Share = { readonly node: NodeId; readonly shards: ShardId[]; isLookedUp: boolean; isByZone?: boolean; accepted?: Loss[] }
+/** The shards to request from one node. `isOptional`: for some of them, it was preferred to a leader that could have responded. */
+type Share = {
+  readonly node: NodeId
+  readonly shards: ShardId[]
+  isLookedUp: boolean
+  isOptional?: boolean
+  accepted?: Loss[]
+  index?: ReadIndex | undefined
+}
 /** The merged views of all nodes that responded to a poll. */
 type View = Readonly<{
   /** By shard: the highest offset that a query may already have seen. */
@@ -120,11 +134,9 @@ export class HiveHolders implements SeriesHolders {
    * until one of their nodes sends heartbeats or responds to a ping.
    */
   readonly #lost = new Set<number>()
-  /**
-   * Zones are ignored for a while after a replica that was chosen for its zone has failed. Such a replica must fetch the end of the log, so
-   * it fails every time while NATS does not respond.
-   */
-  #zonesIgnoredUntilMs = -Infinity
+  readonly #choice: ReplicaChoice
+  /** Only leaders are read for a while after a follower has failed, because it fails every time while NATS does not respond. */
+  #leadersOnlyUntilMs = -Infinity
   #pingedMs = -Infinity
   #probedMs = -Infinity
   #probing: Promise<void> = Promise.resolve()
@@ -134,6 +146,7 @@ export class HiveHolders implements SeriesHolders {
     this.#own = deps.own
     this.#peers = deps.peers
     this.#clock = deps.clock
+    this.#choice = new ReplicaChoice(deps.membership, deps.clock)
     this.#membership.table.rows.forEach(({ ready }, shard) => {
       this.#leaders[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
       this.#replicas[shard] = { ready, droppedMs: -Infinity }
@@ -149,11 +162,15 @@ export class HiveHolders implements SeriesHolders {
     })
   }
 
+  progress(): ShardProgress | null {
+    return this.#own.progress()
+  }
+
   /**
    * Runs a storage operation on one replica of each shard. Without `gaps`, a shard that cannot be read throws UNAVAILABLE. With `gaps`, it
    * is noted there, and the call throws only if nothing can be read or this process is fenced.
    */
-  async requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]> {
+  async requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps, index?: ReadIndex): Promise<A[]> {
     const responses: A[] = []
     /** Shards for which no in-sync replica responds. */
     const lost: number[] = []
@@ -196,7 +213,7 @@ export class HiveHolders implements SeriesHolders {
         view = await this.#poll(open)
       } else if (this.#isSplitting && open.some(hasFailed)) await this.#poll(open)
       if (total < this.#membership.table.rows.length) continue
-      const { shares, without } = this.#shares(open, failures, view, losses)
+      const { shares, without } = this.#shares(open, failures, view, losses, index, signal)
       if (without.length > 0) {
         why = this.#unreadable(without[0]!, failures)
         if (gaps === undefined) throw why
@@ -204,9 +221,9 @@ export class HiveHolders implements SeriesHolders {
         appendAll(lost, without)
       }
       open = []
-      const outcomes = await Promise.allSettled(shares.map((share) => this.#request(share, view, operation, request, signal)))
+      const outcomes = await this.#timed(shares, (share) => this.#request(share, view, operation, request, signal))
       outcomes.forEach((outcome, i) => {
-        const { node, shards, isByZone = false } = shares[i]!
+        const { node, shards, isOptional = false } = shares[i]!
         if (outcome.status === 'fulfilled') {
           // NATS may have lost a log during the request, so that a shard must now be skipped (see `#isOwed`). The response covers all
           // shards of the request together, so discard it and request the other shards again.
@@ -226,10 +243,10 @@ export class HiveHolders implements SeriesHolders {
         // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
         if (signal?.aborted === true || !(reason instanceof PromhiveError) || !['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code))
           throw reason
-        if (isByZone) this.#zonesIgnoredUntilMs = this.#clock.monotonicMs() + absentPeerMs
+        if (isOptional) this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
         // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing it. A node that was
-        // chosen for its zone and only refused is not excluded, because it may still answer for the shards that it leads.
-        if (!isByZone || 'node' in reason.detail) failures.set(node, reason.message)
+        // preferred to the leader and only refused is not excluded, because it may still answer for the shards that it leads.
+        if (!isOptional || 'node' in reason.detail) failures.set(node, reason.message)
         if ('node' in reason.detail) this.#unresponsiveUntilMs.set(node, this.#clock.monotonicMs() + absentPeerMs)
         appendAll(open, shards)
       })
@@ -241,6 +258,18 @@ export class HiveHolders implements SeriesHolders {
     if (this.#membership.fence !== null) throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
     if (responses.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
     return responses
+  }
+
+  /** Sends the requests of one attempt, and notes which nodes are slow. */
+  async #timed<A>(shares: readonly Share[], send: (share: Share) => Promise<A>): Promise<PromiseSettledResult<A>[]> {
+    const startMs = this.#clock.monotonicMs()
+    const parts: { node: NodeId; shards: number; ms: number }[] = []
+    const timed = async (share: Share): Promise<A> => {
+      const response = await send(share)
+      parts.push({ node: share.node, shards: share.shards.length, ms: this.#clock.monotonicMs() - startMs })
+      return response
+    }
+    return Promise.allSettled(shares.map(timed)).finally(() => this.#choice.note(parts))
   }
 
   /** Whether a split is pending, so that another node may already have a table with more shards. */
@@ -334,20 +363,21 @@ export class HiveHolders implements SeriesHolders {
   }
 
   #request<Q, A>(
-    { node, shards, isLookedUp, accepted }: Share,
+    { node, shards, isLookedUp, accepted, index }: Share,
     view: View | null,
     operation: Operation<Q, A>,
     request: Q,
     signal?: Cancellation,
     partial?: Readonly<{ total: number | undefined }>,
   ): Promise<A[]> {
-    const offsets = shards.map((shard) => Math.max(this.#own.written(shard), view?.ends.get(shard) ?? 0))
+    const offsets = shards.map((shard) => Math.max(this.#own.written(shard), view?.ends.get(shard) ?? 0, index?.offsets[shard] ?? 0))
     const { total } = partial ?? { total: totalOf(this.#membership.table) }
     const about = {
       shards,
       ...(total !== undefined && { total }),
       offsets,
       isLookedUp,
+      isIndexed: index !== undefined,
       isPatient: view !== null,
       isPartial: partial !== undefined,
       ...(accepted !== undefined && { accepted }),
@@ -463,10 +493,19 @@ export class HiveHolders implements SeriesHolders {
     failures: ReadonlyMap<number, string>,
     view: View | null,
     losses: QueryLosses,
+    index: ReadIndex | undefined,
+    signal: Cancellation | undefined,
   ): Readonly<{ shares: Share[]; without: number[] }> {
     const membership = this.#membership
     const shares = new Map<number, Share>()
     const without: number[] = []
+    const hasChoice = view === null && failures.size === 0 && this.#mayReadFollowers
+    const isIndexed =
+      hasChoice &&
+      index?.revision === membership.table.revision &&
+      shards.every((shard) => this.#isLeader(shard, index.leaders[shard] ?? -1))
+    const defaults = new Map<ShardId, NodeId>()
+    const candidates = new Map<ShardId, readonly NodeId[]>()
     for (const shard of shards) {
       const { ready } = membership.table.rows[shard]!
       const unfailed = losses.preferred(
@@ -481,15 +520,22 @@ export class HiveHolders implements SeriesHolders {
         without.push(shard)
         continue
       }
-      const node = (view === null && failures.size === 0 ? this.#inOwnZone([best, ...left]) : undefined) ?? best
+      defaults.set(shard, best)
+      if (hasChoice) candidates.set(shard, left.filter((node) => membership.isAlive(node) && this.#isReached(node))) // prettier-ignore
+    }
+    const chosen = this.#choice.choose(candidates, isIndexed && reservationOf(signal)?.rank.priority === priorities.rule)
+    for (const [shard, best] of defaults) {
+      const node = chosen.get(shard) ?? best
       const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
       shares.set(node, share)
       const accepted = losses.accept(shard, node)
       if (accepted === null) continue
       if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
       share.shards.push(shard)
-      if (node !== best) share.isByZone = true
-      if (!this.#isLeader(shard, node)) share.isLookedUp = true
+      if (node !== best) share.isOptional = true
+      if (this.#isLeader(shard, node)) continue
+      if (isIndexed) share.index = index
+      else share.isLookedUp = true
     }
     return { shares: [...shares.values()], without }
   }
@@ -509,13 +555,9 @@ export class HiveHolders implements SeriesHolders {
     return alive.find(isReached) ?? alive[0] ?? nodes[0]
   }
 
-  /** The first live replica in this node's zone. Returns none while NATS may be down, because only a leader can respond without NATS. */
-  #inOwnZone(nodes: readonly NodeId[]): NodeId | undefined {
-    const { table, number, isPartitioned } = this.#membership
-    const zone = nodeOf(table, number)?.zone ?? ''
-    if (zone === '' || isPartitioned || this.#own.quietMs > partitionedMs) return undefined
-    if (this.#clock.monotonicMs() < this.#zonesIgnoredUntilMs) return undefined
-    return nodes.find((node) => nodeOf(table, node)?.zone === zone && this.#membership.isAlive(node) && this.#isReached(node))
+  /** False while NATS may be down, because only a leader can respond without NATS. */
+  get #mayReadFollowers(): boolean {
+    return !this.#membership.isPartitioned && this.#own.quietMs <= partitionedMs && this.#clock.monotonicMs() >= this.#leadersOnlyUntilMs
   }
 
   /** False for `absentPeerMs` after a query failed to reach the node, unless it has responded to a poll since. */

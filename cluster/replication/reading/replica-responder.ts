@@ -22,6 +22,7 @@ import { busyPollMs, replyMs, settledMs } from '../../../actors/membership/timer
 import type { Offset, ShardId } from '../../../src/model/ids.ts'
 import { affecting, refuseLosses, spansOf } from '../../../src/storage/shared/losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { ShardProgress } from '../../../src/storage/shared/isolation.ts'
 
 export type ReplicaResponderDependencies = Readonly<{
   replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf'>
@@ -68,10 +69,23 @@ export class ReplicaResponder implements OwnReplicas {
     return this.#deps.hiveLog.written(shard)
   }
 
+  progress(): ShardProgress | null {
+    const { membership, replicas, workers, hiveLog } = this.#deps
+    const { table, number, isPartitioned, fence } = membership
+    const shards = [...table.rows.keys()]
+    if (isPartitioned || fence !== null || shards.some((shard) => hiveLog.hasHints(shard) || replicas.isSplitting(shard))) return null
+    const isSteady = (shard: ShardId): boolean => replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
+    const led = shards.filter((shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLack(shard))
+    const offsets = shards.map((shard) => this.written(shard))
+    // A restarted worker may have yet to apply again what it has acknowledged, so the known end of the log counts too
+    for (const shard of led) offsets[shard] = Math.max(offsets[shard]!, workers.receivedTo(shard), hiveLog.end(shard))
+    return { revision: table.revision, offsets, led }
+  }
+
   async request<Q, A>(
     operation: Operation<Q, A>,
     request: Q,
-    { shards, total, offsets, isLookedUp, isPatient, isPartial = false, accepted = [] }: ReadOptions,
+    { shards, total, offsets, isLookedUp, isPatient, isIndexed = false, isPartial = false, accepted = [] }: ReadOptions,
     signal?: Cancellation,
   ): Promise<A[]> {
     const { replicas, workers, membership, log } = this.#deps
@@ -97,7 +111,7 @@ export class ReplicaResponder implements OwnReplicas {
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
         const end = log.end(shard)
         const isBehind = !isPatient && end - received[i]! > behindMax
-        const needsEnd = isLookedUp || (!isPatient && this.#mayLack(shard))
+        const needsEnd = isLookedUp || (!isPatient && !isIndexed && this.#mayLack(shard))
         const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isPatient) : 0, isBehind ? end : 0)
         await this.#untilApplied(shard, offset, waitMs)
       }),

@@ -328,6 +328,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return !flushed.includes(false)
   }
 
+  /** Whether some records of this node may be known to replicas only as hints. */
+  hasHints(shard: ShardId): boolean {
+    return this.#isSpooling(shard) || !this.#spool!.isSettled(shard)
+  }
+
   #isSpooling(shard: ShardId): boolean {
     return this.#spool!.holds(shard) || this.#spoolSplit!.isPending(shard)
   }

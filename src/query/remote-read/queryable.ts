@@ -22,7 +22,8 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
       const { series, warnings } = await remote.read(wanted.flat(), read.signal, read.span)
       read.note({ warnings })
       let next = 0
-      return inner.leaves({ ...stage, remote: wanted.map((selectors) => selectors.flatMap(() => series[next++]!)) }, query, read)
+      const found = wanted.map((selectors, i) => selectors.flatMap(() => series[next++]!).concat(stage.remote?.[i] ?? []))
+      return inner.leaves({ ...stage, remote: found }, query, read)
     },
     async series(selection, read) {
       if (!remote.isOn) return inner.series(selection, read)

@@ -56,6 +56,7 @@ import { withDuplicateRetries } from '../../rules/duplicate-retries.ts'
 import type { QueryFunction } from '../../rules/querying.ts'
 import { tenantsOf } from '../../model/scope.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
+import { batchCostMax } from '../../query/rule-vectors.ts'
 
 export type RolePorts = Readonly<{
   clock: Clock
@@ -128,7 +129,7 @@ export function createQueries(
     clock,
     metrics,
     queryable: withRemoteRead(own, remote),
-    isolation: isolationSource(storage.appender.hidden, clock, ports.hive),
+    isolation: isolationSource(storage.appender.hidden, clock, ports.hive, storage.holders),
     log,
     active,
     workers: storage.workers,
@@ -201,7 +202,8 @@ export function createRules(
       },
     }),
     query: flags['web.enable-remote-write-receiver'] ? withDuplicateRetries(query, clock) : query,
-    selectLast: (matchers, startMs, endMs, signal) => queries.selectLast(matchers, startMs, endMs, signal),
+    batches: { query: (...request) => queries.ruleBatch(...request), costMax: batchCostMax(memory.queryBytes) },
+    selectLast: (...request) => queries.selectLast(...request),
     appender: storage.appender,
     alertBytes: alertBytes(memory),
     send: (alerts) => notifier.send(alerts),

@@ -112,6 +112,7 @@ export class Roles {
     hive?.membership.offerWork?.({
       targets: () => this.#scrapes.workItems(),
       groups: () => this.#rules.workItems(),
+      costs: () => ({ groups: this.#rules.costs(), targets: this.#scrapes.costs() }),
       failingJobs: () => this.#scrapeDiscovery.unseen(),
     })
     this.#notifyDiscovery = new DiscoveryManager('notify', discovery, 5_000, (entry, groups) =>

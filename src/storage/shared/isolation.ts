@@ -19,3 +19,15 @@ export type Isolation = readonly HiddenAppends[]
 
 /** How long a sample can be hidden after it was applied. So a shard that hangs delays the samples of the others only briefly. */
 export const hiddenMsMax = 5_000
+
+/**
+ * Lets a follower answer without asking NATS for the end of the log, like the read index of Raft. By shard, `offsets` has the newest record
+ * that the leader had applied or any node had written when the query began, and `leaders` the node that vouches for it. It holds only for
+ * this revision of the hive's table.
+ */
+export type ReadIndex = Readonly<{ revision: number; offsets: readonly number[]; leaders: readonly (number | undefined)[] }>
+/** One node's part of a read index. `led`: the shards for which it has all acknowledged records. */
+export type ShardProgress = Readonly<{ revision: number; offsets: readonly number[]; led: readonly number[] }>
+
+/** What a query must not see, and in a healthy hive what it must see. */
+export type Visibility = Readonly<{ isolation: Isolation; index?: ReadIndex | undefined }>

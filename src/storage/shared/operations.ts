@@ -9,16 +9,24 @@ import type { Matcher } from '../../model/matcher.ts'
 import type { SeriesLimits } from '../../model/series-limits.ts'
 import type { PackedLabels } from '../../model/packed-labels.ts'
 import type { CopiedFile, MapsIn } from '../../../protocols/bus/peer-message.ts'
-import type { PackedLeafResult } from '../../promql/engine.ts'
 import type { LastSamples } from '../../rules/querying.ts'
 import type { WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
 import type { Exemplar } from '../../tsdb/head/exemplars.ts'
 import type { CardinalityRequest, HeadCardinality } from '../../tsdb/head/cardinality.ts'
-import type { LeavesRequest, QueryRequest, FinalResponse, ProvideRequest, ResponsePiece, StageResponse } from './query-protocol.ts'
+import type {
+  LeavesRequest,
+  LeavesResponse,
+  QueryRequest,
+  FinalResponse,
+  ProvideRequest,
+  ResponsePiece,
+  StageResponse,
+} from './query-protocol.ts'
 import type { Base } from './announced.ts'
 import type { DecisionRange } from './decisions.ts'
 import type { Gaps } from './gaps.ts'
 import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
+import type { ReadIndex, ShardProgress } from './isolation.ts'
 
 export type SelectRequest = Readonly<{ matchers: readonly (readonly Matcher[])[]; startMs: number; endMs: number; limit: number }>
 /** Label names, values of the label `name`, or label sets as a JSON array, at most `limit` of them. */
@@ -87,7 +95,9 @@ export interface SeriesHolders {
    * Sends a request to all workers or nodes. Each series is in only one of the responses. Shards that cannot be read are noted in `gaps`.
    * If `gaps` is not given, or if nobody responds, such a failure throws UNAVAILABLE.
    */
-  requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps): Promise<A[]>
+  requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps, index?: ReadIndex): Promise<A[]>
+  /** In a hive: this node's part of a read index; null while something is wrong. */
+  progress?(): ShardProgress | null
 }
 
 /** Does not compile if the request or the response has a Map, because both may travel to other nodes. */
@@ -99,7 +109,7 @@ export const operations = {
   /** Evaluates a whole query, if one worker has all shards. */
   query: operation<QueryRequest, FinalResponse>('query'),
   queryStart: operation<QueryRequest, StageResponse>('queryStart'),
-  runLeaves: operation<LeavesRequest, readonly PackedLeafResult[]>('runLeaves'),
+  runLeaves: operation<LeavesRequest, LeavesResponse>('runLeaves'),
   queryProvide: operation<ProvideRequest, StageResponse>('queryProvide'),
   /** Writes the next piece of a streamed response. `id` is the slot of the query's reservation. */
   queryMore: operation<Readonly<{ id: number }>, ResponsePiece>('queryMore'),

@@ -10,6 +10,8 @@ import type { Isolation } from './isolation.ts'
 /** A query for a storage worker. */
 export type QueryRequest = Readonly<{
   query: string
+  /** With the form `vector`: queries that are evaluated in place of `query`, each with its own limits, and share their stages. */
+  batch?: readonly string[]
   startMs: number
   endMs: number
   /** 0 for an instant query. */
@@ -84,18 +86,30 @@ export type VectorResponse = Timings &
     values: Float64Array
     histograms: readonly (Histogram | null)[] | null
     warnings: readonly string[]
+    /** False if a source had a warning, or the bucket was read. */
+    canBatch?: boolean
   }>
-export type FinalResponse = QueryResponse | VectorResponse | CostResponse | PlanResponse
+export type BatchResponse = Readonly<{ vectors: readonly VectorResponse[] }>
+export type FinalResponse = QueryResponse | VectorResponse | BatchResponse | CostResponse | PlanResponse
 
 /** Leaves that every worker runs, with the budget of the request. `remote`: for each leaf, the series of other servers. */
 export type LeavesRequest = Readonly<{
   leaves: readonly ExtendedLeaf[]
   request: Pick<QueryRequest, 'samplesMax' | 'seriesMax' | 'samplesReadMax' | 'timeoutMs'>
   isolation?: Isolation
+  /** In a batch: the first leaf of each query, at which a new budget begins. */
+  starts?: readonly number[]
+  /** Whether the response may be bytes. */
+  mayEncode?: boolean
   remote?: readonly (readonly RemoteColumns[])[]
   /** Sent by nodes of earlier releases: for each leaf, the time from which the storage is used, because `remote` has earlier samples. */
   localFromMs?: readonly number[]
 }>
+/**
+ * A result for each leaf, or the same list as MessagePack. Main threads only pass results on, and bytes cost them far less than many small
+ * columns. Results with `coverage` are never encoded.
+ */
+export type LeavesResponse = readonly PackedLeafResult[] | Uint8Array
 export type RemoteColumns = Readonly<{
   labels: Labels
   times: Float64Array
@@ -109,10 +123,16 @@ export type LeafOverlay = Readonly<{ steps: Uint8Array; results: readonly Packed
 /** Results of a stage's leaves, for each worker that ran them. `hidden`: steps for which some samples cannot be read. */
 export type ProvideRequest = Readonly<{
   id: number
-  results: (readonly PackedLeafResult[])[]
+  results: LeavesResponse[]
   overlays?: LeafOverlay[]
   hidden?: HiddenSteps
 }>
 /** The coordinator's response after each stage: the leaves to run next, or the final result. */
 export type StageResponse =
-  Readonly<{ kind: 'leaves'; id: number; leaves: readonly ExtendedLeaf[] }> | Readonly<{ kind: 'answer'; answer: FinalResponse }>
+  | Readonly<{ kind: 'leaves'; id: number; leaves: readonly ExtendedLeaf[]; starts: readonly number[] }>
+  | Readonly<{ kind: 'answer'; answer: FinalResponse }>
+
+/** The responses that are not encoded. */
+export function plainResults(responses: readonly LeavesResponse[]): (readonly PackedLeafResult[])[] {
+  return responses.flatMap((response) => (response instanceof Uint8Array ? [] : [response]))
+}

@@ -84,7 +84,7 @@ it.each(['shop', '{{ 1 }}'])('a group of the tenant %s reads, writes, restores a
   const [reads, appender] = [[], new RecordingAppender()]
   const group = new GroupState({ ...complete({}).groups[0], owner: ['team', tenant] }, 1_000, true, {
     query: async (_expr, _timeMs, _signal, _origin, scope) => (reads.push(scope), vectorOf([{ team: 'bank' }, 1])),
-    selectLast: async (matchers) => (reads.push(matchers), { labels: [], times: new Float64Array(0), values: new Float64Array(0) }),
+    selectLast: async (...request) => (reads.push(request[4]), { labels: [], times: new Float64Array(0), values: new Float64Array(0) }),
     appender,
     notify: () => {},
     nowMs: () => 0,

@@ -4,7 +4,7 @@ import { staleNaN } from '../../../src/model/staleness.ts'
 import { allFeatures } from '../../../src/promql/parse/parse.ts'
 import type { AlertEvaluation } from '../../../src/rules/alerting-rule.ts'
 import { AlertingRule, needsSending, resolvedRetentionMs } from '../../../src/rules/alerting-rule.ts'
-import { ruleBatches, ruleDependencies } from '../../../src/rules/dependencies.ts'
+import { lastDependencies } from '../../../src/rules/dependencies.ts'
 import { readExpression } from '../../../src/rules/expression.ts'
 import type { AlertingRuleOptions } from '../../../src/rules/options.ts'
 import type { QueryVector } from '../../../src/rules/querying.ts'
@@ -333,20 +333,22 @@ it('is restored even after a failure', async () => {
 const dependent = (kind: 'record' | 'alert', name: string, expr: string) => ({ kind, name, expr: readExpression(expr, allFeatures).expr })
 
 it.each([
-  ['independent', [dependent('record', 'a', 'x'), dependent('record', 'b', 'y')], [[0, 1]]],
-  ['a chain', [dependent('record', 'a', 'x'), dependent('record', 'b', 'a'), dependent('record', 'c', 'b')], [[0], [1], [2]]],
-  ['many on one', [dependent('record', 'a', 'x'), dependent('record', 'b', 'sum(a)'), dependent('record', 'c', 'rate(a[5m])')], [[0], [1, 2]]],
-  ['a wildcard', [dependent('record', 'a', 'x'), dependent('record', 'b', '{job="x"}')], [[0], [1]]],
-  ['a pattern', [dependent('record', 'ab', 'x'), dependent('record', 'b', '{__name__=~"a.*"}')], [[0], [1]]],
-  ['alerts', [dependent('alert', 'A', 'x'), dependent('alert', 'B', 'ALERTS{alertname="A"}'), dependent('alert', 'C', 'ALERTS{alertname="Z"}')], [[0, 2], [1]]],
-  ['all alerts', [dependent('alert', 'A', 'x'), dependent('record', 'b', 'count(ALERTS)')], [[0], [1]]],
-  ['a later rule is no dependency', [dependent('record', 'a', 'b'), dependent('record', 'b', 'x')], [[0, 1]]],
-  ['one rule', [dependent('record', 'a', '{x="1"}')], [[0]]],
-])('batches: %s', (_, rules, want) => {
-  expect(ruleBatches(rules)).toEqual(want)
+  ['independent', [dependent('record', 'a', 'x'), dependent('record', 'b', 'y')], [-1, -1]],
+  ['a chain', [dependent('record', 'a', 'x'), dependent('record', 'b', 'a'), dependent('record', 'c', 'b')], [-1, 0, 1]],
+  ['many on one', [dependent('record', 'a', 'x'), dependent('record', 'b', 'sum(a)'), dependent('record', 'c', 'rate(a[5m])')], [-1, 0, 0]],
+  ['a wildcard', [dependent('record', 'a', 'x'), dependent('record', 'b', '{job="x"}')], [-1, 0]],
+  ['a pattern', [dependent('record', 'ab', 'x'), dependent('record', 'b', '{__name__=~"a.*"}')], [-1, 0]],
+  ['alerts', [dependent('alert', 'A', 'x'), dependent('alert', 'B', 'ALERTS{alertname="A"}'), dependent('alert', 'C', 'ALERTS{alertname="Z"}')], [-1, 0, -1]],
+  ['all alerts', [dependent('alert', 'A', 'x'), dependent('record', 'b', 'count(ALERTS)')], [-1, 0]],
+  ['a later rule is no dependency', [dependent('record', 'a', 'b'), dependent('record', 'b', 'x')], [-1, -1]],
+  ['one rule', [dependent('record', 'a', '{x="1"}')], [-1]],
+  ['info()', [dependent('record', 'target_info', 'x'), dependent('record', 'b', 'info(y)')], [-1, 0]],
+  ['a native histogram as a classic one', [dependent('record', 'a', 'x'), dependent('record', 'b', 'a_count')], [-1, 0]],
+])('dependencies: %s', (_, rules, want) => {
+  expect(lastDependencies(rules)).toEqual(want)
 }) // prettier-ignore
 
 it('knows dependencies inside subqueries, calls and parameters', () => {
   const rules = [dependent('record', 'a', 'x'), dependent('record', 'b', 'topk(scalar(a), max_over_time((-y)[5m:1m])) + on() z')]
-  expect(ruleDependencies(rules)).toEqual([new Set(), new Set([0])])
+  expect(lastDependencies(rules)).toEqual([-1, 0])
 })

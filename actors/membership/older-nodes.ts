@@ -1,0 +1,50 @@
+// Shares work with nodes of release 0.1 during an upgrade. They have no inventories, and share work only with nodes that send the same
+// checksum of the configuration.
+import { groupItem, targetItem, type Inventory, type WorkItem } from '../../cluster/placement/work-owner.ts'
+import type { Bus } from '../../cluster/ports.ts'
+import { channels, statusSubject, type Channel } from '../../protocols/bus/control.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Heartbeat, Liveness } from './liveness.ts'
+import { viewDeadlineMs } from './timers.ts'
+import type { OwnWork } from './work-share.ts'
+
+/** The `configuration` of this node's heartbeats: the checksum of an older node, if one takes work. */
+export function checksumForOlder(own: string, candidates: readonly NodeId[], liveness: Liveness): string {
+  const older = candidates.find((node) => liveness.sharesByChecksum(node))
+  return older === undefined || own === '' ? own : liveness.configurationOf(older)!
+}
+
+/**
+ * After a reload, an older node does all work until the others send its new checksum. This assigns all work to it, and returns true. The
+ * caller then takes its own work back, which pauses its rule groups for one handover, so that they do not run on both nodes.
+ * @param before the node's checksum before this heartbeat.
+ */
+export function yieldsToOlder(
+  { number, checksum, configuration }: Heartbeat,
+  before: string | undefined,
+  work: OwnWork,
+  slots: readonly NodeId[],
+): boolean {
+  if (checksum !== undefined || [before, ''].includes(configuration)) return false
+  work.update({ slots, candidates: [{ number, inventory: null, failingJobs: [] }] })
+  return true
+}
+
+/**
+ * Builds an inventory from the node's status pages; null if it equals `before`. They list only the work that the node runs, and other nodes
+ * must not take that work.
+ */
+export async function inventoryOfOlder(
+  bus: Bus,
+  node: NodeId,
+  before: Inventory | null,
+): Promise<Readonly<{ checksum: null; inventory: Inventory }> | null> {
+  const inventory = new Map<number, null>()
+  const add = async <T>({ name }: Channel<null, readonly T[]>, itemOf: (one: T) => WorkItem): Promise<void> => {
+    for await (const { body } of bus.stream(statusSubject(node, name), { body: null }, viewDeadlineMs))
+      for (const one of body as readonly T[]) inventory.set(itemOf(one).nameHash!, null)
+  }
+  await add(channels.ruleGroups, groupItem)
+  await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) => targetItem(scrapePool, { url: scrapeUrl, key: '' }))
+  return before?.size === inventory.size && [...inventory.keys()].every((hash) => before.has(hash)) ? null : { checksum: null, inventory }
+}

@@ -1,0 +1,43 @@
+// What a target or a rule group of each slot costs, as its owner has last reported. Each move interrupts work, so the costs change rarely:
+// small differences are ignored, and a cost falls only after it has been lower for a long time.
+
+/** The hash of an item's key, or its slot, and its cost. Costs of targets and of groups have different units. */
+export type ItemCost = readonly [keyHash: number, cost: number]
+export type WorkCosts = Readonly<Record<'groups' | 'targets', readonly ItemCost[]>>
+
+const changeFactorMin = 1.5
+const fallsAfterMs = 900_000
+/** The weight of an average item. Weights are integers, so that rounding cannot make a slot move back and forth. */
+const meanWeight = 1_000
+
+/** The mean cost of the items in each slot. Items whose cost is 0 have not been measured. */
+export function costsBySlot(items: readonly ItemCost[], slots: number): ItemCost[] {
+  const measured = items.filter(([, cost]) => cost > 0)
+  return Array.from(
+    Map.groupBy(measured, ([keyHash]) => keyHash % slots),
+    ([slot, own]) => [slot, own.reduce((sum, [, cost]) => sum + cost, 0) / own.length],
+  )
+}
+
+export class SlotCosts {
+  readonly #known = new Map<number, { cost: number; confirmedMs: number }>()
+
+  note(costs: readonly ItemCost[], nowMs: number): void {
+    for (const [slot, cost] of costs) {
+      const known = this.#known.get(slot)
+      if (known !== undefined && Math.max(cost / known.cost, known.cost / cost) < changeFactorMin) known.confirmedMs = nowMs
+      else if (known === undefined || cost > known.cost || nowMs - known.confirmedMs > fallsAfterMs)
+        this.#known.set(slot, { cost, confirmedMs: nowMs })
+    }
+  }
+
+  /** The weight of each slot. An item whose slot has no known cost counts as an average one. */
+  weights(items: readonly Readonly<{ keyHash: number }>[], slots: number): number[] {
+    const costs = items.flatMap(({ keyHash }) => this.#known.get(keyHash % slots)?.cost ?? [])
+    const mean = costs.reduce((sum, cost) => sum + cost, 0) / costs.length || 1
+    const weights = new Array<number>(slots).fill(0)
+    for (const { keyHash } of items)
+      weights[keyHash % slots]! += Math.max(1, Math.round((meanWeight * (this.#known.get(keyHash % slots)?.cost ?? mean)) / mean))
+    return weights
+  }
+}

@@ -1,0 +1,31 @@
+// Adds results of rules that still wait for a slow disk to the queries of their group (src/rules/group-writes.ts).
+import { Scope } from '../model/scope.ts'
+import { nativeMatchers } from '../promql/native-as-classic.ts'
+import type { TimedSamples } from '../rules/samples.ts'
+import type { RemoteColumns } from '../storage/shared/query-protocol.ts'
+import type { Queryable } from './queryable.ts'
+
+export function withUnsynced(inner: Queryable, unsynced: readonly TimedSamples[]): Queryable {
+  if (unsynced.length === 0) return inner
+  return {
+    ...inner,
+    direct: () => null,
+    leaves(stage, query, read) {
+      const remote = stage.leaves.map(({ matchers, features, startMs, endMs }) => {
+        const native = features.nativeAsClassic === true ? nativeMatchers(matchers) : null
+        const selectors = [matchers, native].flatMap((selector) => (selector === null ? [] : new Scope(selector)))
+        return unsynced.filter(({ timeMs }) => timeMs >= startMs && timeMs <= endMs).flatMap((samples) => selected(samples, selectors))
+      })
+      return inner.leaves({ ...stage, remote }, query, read)
+    },
+  }
+}
+
+function selected({ labels: all, values, histograms, timeMs }: TimedSamples, selectors: readonly Scope[]): RemoteColumns[] {
+  const times = Float64Array.of(timeMs)
+  return all.flatMap((labels, i) =>
+    selectors.some((selector) => selector.includes(labels))
+      ? { labels, times, values: values.subarray(i, i + 1), histograms: histograms?.[i] ? [histograms[i]] : null }
+      : [],
+  )
+}

@@ -1,0 +1,114 @@
+// Runs the queries of one evaluation of a group. Rules take their results in order, but a query may run early, as soon as all rules that it
+// depends on have written their samples. Its result is then the same.
+//
+// Early queries run as a batch, because most of them cost less than their messages to other threads and nodes. A batch succeeds only if
+// nothing is wrong with any query. Otherwise each runs alone, and so gets its own error or warning, and stays alone while that lasts.
+import type { BatchedVector, QueryVector } from './querying.ts'
+import type { Rule } from './rule-state.ts'
+
+/** Limits how many rules of all groups run at the same time as another rule of their group: --rules.max-concurrent-evals. */
+export class EvaluationPlaces {
+  #free: number
+  constructor(places: number) {
+    this.#free = places
+  }
+  take(): boolean {
+    if (this.#free <= 0) return false
+    this.#free--
+    return true
+  }
+  giveBack(): void {
+    this.#free++
+  }
+}
+
+type GroupQueriesDependencies = Readonly<{
+  alone: (rule: Rule) => Promise<QueryVector>
+  /** Resolves with no vectors if the batch has failed. */
+  together: (rules: readonly Rule[]) => Promise<readonly BatchedVector[]>
+  /** Limits the costs of the batched rules whose results wait, and with them their memory. */
+  costMax: number
+  /** Resolves when queries see the results of all rules so far. */
+  settleWrites: () => Promise<void>
+  /** Null unless queries that run alone may do so concurrently. */
+  places: EvaluationPlaces | null
+}>
+
+export class GroupQueries {
+  readonly #rules: readonly Rule[]
+  readonly #deps: GroupQueriesDependencies
+  readonly #batched = new Map<Rule, BatchedVector>()
+  /** Each keeps its place until its result is taken. */
+  readonly #concurrent = new Map<Rule, Promise<QueryVector>>()
+
+  constructor(rules: readonly Rule[], deps: GroupQueriesDependencies) {
+    this.#rules = rules
+    this.#deps = deps
+  }
+
+  /** Must be called before `take`. Returns the time that the rule's query has taken in a batch, or 0. Never rejects. */
+  async prepare(rule: Rule): Promise<number> {
+    if (!this.#hasBegun(rule)) {
+      await this.#deps.settleWrites()
+      const batch = this.#batchOf(rule)
+      if (batch.length > 1) {
+        for (const one of batch) one.canBatch = false
+        for (const [i, vector] of (await this.#deps.together(batch)).entries()) this.#batched.set(batch[i]!, vector)
+      }
+    }
+    return this.#batched.get(rule)?.durationMs ?? 0
+  }
+
+  /** Returns the result of the rule's query, or rejects with its error. */
+  async take(rule: Rule): Promise<QueryVector> {
+    const { alone, places } = this.#deps
+    const result = this.#batched.get(rule) ?? this.#concurrent.get(rule) ?? alone(rule)
+    if (places !== null && !this.#hasBegun(rule)) this.#beginOthers(rule, places)
+    rule.canBatch = false
+    try {
+      const vector = await result
+      rule.cost = vector.cost ?? rule.cost
+      rule.canBatch = vector.canBatch === true
+      return vector
+    } finally {
+      this.#batched.delete(rule)
+      if (this.#concurrent.delete(rule)) places!.giveBack()
+    }
+  }
+
+  /** Must be called at the end, because a stopped group leaves results untaken. */
+  async close(): Promise<void> {
+    await Promise.allSettled(Array.from(this.#concurrent.values(), (result) => result.finally(() => this.#deps.places!.giveBack())))
+  }
+
+  #hasBegun(rule: Rule): boolean {
+    return this.#batched.has(rule) || this.#concurrent.has(rule)
+  }
+
+  /** The later rules whose queries can run together with that of `first`. */
+  #readyAfter(first: Rule): Rule[] {
+    const index = this.#rules.indexOf(first)
+    return this.#rules.filter((rule, i) => i > index && rule.lastDependency < index && !this.#hasBegun(rule))
+  }
+
+  #batchOf(first: Rule): Rule[] {
+    let room = this.#batched.values().reduce((left, { cost }) => left - cost, this.#deps.costMax) - first.cost
+    const batch = [first]
+    for (const rule of first.canBatch ? this.#readyAfter(first) : []) {
+      if (!rule.canBatch || rule.cost > room) continue
+      room -= rule.cost
+      batch.push(rule)
+    }
+    return batch
+  }
+
+  #beginOthers(first: Rule, places: EvaluationPlaces): void {
+    for (const rule of this.#readyAfter(first)) {
+      if (!places.take()) return
+      const result = this.#deps.alone(rule)
+      // The rule gets the error when it takes the result
+      result.catch(() => {})
+      this.#concurrent.set(rule, result)
+    }
+  }
+}

@@ -1,0 +1,88 @@
+// Counts what the nodes of a simulated hive send in one round of the chart's rules, while each scrapes 20 targets.
+// NODES=3,10,30 prints the table of docs/performance.md.
+import { readdirSync, readFileSync } from 'node:fs'
+import { expect, it, onTestFinished } from 'vitest'
+import { Cancel } from '../../src/base/cancel.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { configurationOf } from '../../src/server/simulation/configuration.ts'
+import { calm } from '../../src/server/simulation/faults.ts'
+import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { honest } from '../../src/server/simulation/mistakes.ts'
+import { root } from '../support/server.ts'
+import { channels } from '../../protocols/bus/control.ts'
+
+const { NODES } = process.env
+const folder = `${root}/charts/promhive/rules`
+const roundMs = 30_000
+
+async function hiveOf(count, shards, options) {
+  const world = new HiveWorld(seededRng(1), { shards, chunkRangeMs: 7_200_000, storage: { sliceMs: 5, samplesPerChunk: 120 }, ...options })
+  onTestFinished(() => world.end())
+  calm(world)
+  for (let i = 0; i < count; i++) {
+    world.startNode(`n${i}`)
+    await world.clock.advance(i === 0 ? 2_000 : 100)
+  }
+  await world.clock.advance(45_000)
+  return world
+}
+
+/** Calls `before` ahead of each request to another node. */
+const watched = (before) => (http) => ({
+  client(options) {
+    const client = http.client(options)
+    const request = async (sent) => (sent.url.endsWith('/peer') && (await before(sent)), client.request(sent))
+    return { request, close: () => client.close() }
+  },
+})
+
+it.each((NODES ?? '3').split(',').map(Number))('%i nodes share the rules and send few requests', { timeout: 900_000 }, async (count) => {
+  const names = readdirSync(folder).filter((name) => name.endsWith('.yaml'))
+  const files = Object.fromEntries(names.map((name) => [`/${name}`, readFileSync(`${folder}/${name}`, 'utf8')]))
+  const targets = Array.from({ length: 20 * count }, (_, i) => ({ targets: ['exporter'], labels: { instance: `${i}` } }))
+  const global = { scrape_interval: '15s', evaluation_interval: '30s' }
+  const main = { global, rule_files: Object.keys(files), scrape_configs: [{ job_name: 'node-exporter', static_configs: targets }] }
+  const versions = [{}, main].map((one) => configurationOf({ ...files, '/prometheus.yml': JSON.stringify(one) }))
+  const sent = { peerRequests: 0, busRequests: 0, published: 0, received: 0, records: 0 }
+  const counting = (name, call) => (...given) => (sent[name]++, call(...given)) // prettier-ignore
+  const connection = ({ bus, log, ...rest }) => ({
+    ...rest,
+    log: { ...log, append: counting('records', log.append) },
+    bus: {
+      ...bus,
+      request: counting('busRequests', bus.request),
+      publish: counting('published', bus.publish),
+      subscribe: (subject, handler, queue) => bus.subscribe(subject, counting('received', handler), queue),
+    },
+  })
+  const shards = count > 16 ? 32 : 16
+  const mistake = { ...honest, connection, http: watched(() => sent.peerRequests++) }
+  const world = await hiveOf(count, shards, { configuration: (version) => versions[version], mistake })
+  const body = Buffer.from(Array.from({ length: 40 }, (_, cpu) => `node_cpu_seconds_total{cpu="${cpu}",mode="idle"} 1\n`).join(''))
+  world.network.serve('exporter', () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body }))
+  for (const name of world.names) world.reload(name, 1)
+  await world.clock.advance(7 * roundMs)
+
+  const { work } = world.nodes[0].membership.table
+  for (const name of Object.keys(sent)) sent[name] = 0
+  await world.clock.advance(roundMs)
+  const groups = await world.run(Promise.all(world.nodes.map(({ roles }) => roles.control.request(channels.ruleGroups, null))))
+  const rules = groups.map((own) => own.flatMap((group) => group.rules))
+  const perNode = Object.entries(sent).map(([name, total]) => `${Math.round(total / count)} ${name}`)
+  if (NODES) console.log(`${count} nodes, ${shards} shards; each: ${perNode.join(', ')}; rules: ${rules.map(({ length }) => length)}`)
+  expect(sent.peerRequests).toBeLessThanOrEqual(30 * count + (count > 3 ? 200 : 0))
+  expect(Math.max(...rules.map(({ length }) => length))).toBeLessThanOrEqual(rules.flat().length / 2)
+  expect(rules.flat().filter(({ health }) => health === 'err')).toEqual([])
+  expect(world.nodes[0].membership.table.work).toEqual(work)
+})
+
+it.each([[200, 1], [100, 5]])('a peer with %i ms of delay gets %i of five queries', { timeout: 60_000 }, async (delayMs, wanted) => {
+  let asked = null
+  const delay = ({ url }) => asked?.push(url) && url === asked[0] && world.clock.sleep(delayMs)
+  const world = await hiveOf(3, 4, { work: 'writes', mistake: { ...honest, http: watched(delay) } })
+  const query = () => world.run(world.nodes[0].roles.queries.ruleQuery('up', world.clock.nowMs(), new Cancel()))
+  await query()
+  asked = []
+  for (let i = 0; i < 5; i++) await query()
+  expect([asked.length, asked.filter((url) => url === asked[0]).length]).toEqual([5, wanted])
+}) // prettier-ignore

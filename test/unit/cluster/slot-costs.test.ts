@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest'
+import { planWork, workShares } from '../../../cluster/placement/plan-work.ts'
+import { SlotCosts } from '../../../cluster/placement/slot-costs.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+
+it.each([
+  ['ignores a small rise', 149, 1, 1],
+  ['follows a large rise at once', 150, 1, 1.5],
+  ['ignores a fall for 15 minutes', 25, 900_000, 1],
+  ['follows it afterwards', 25, 900_001, 0.25],
+])('%s', (_, cost, afterMs, ratio) => {
+  const costs = new SlotCosts()
+  costs.note([[0, 100], [1, 100]], 0) // prettier-ignore
+  costs.note([[0, cost]], afterMs)
+  const [changed, other, unknown] = costs.weights([0, 1, 2].map((keyHash) => ({ keyHash })), 3) // prettier-ignore
+  expect([changed / other, unknown]).toEqual([ratio, (changed + other) / 2])
+})
+
+it.each(['groups', 'targets'])('spreads heavy %s, and then moves none although their costs swing', (kind) => {
+  const rng = seededRng(1)
+  const items = Array.from({ length: 60 }, (_, keyHash) => ({ keyHash }))
+  // All heavy items begin on node 1
+  const peaks = items.map((_, slot) => (slot % 9 === 0 ? 30 : 1))
+  const table = { nodes: [1, 2, 3].map((number) => ({ number, state: 'member' })), work: items.map((_, slot) => 1 + (slot % 3)) }
+  const costs = new SlotCosts()
+  const plans = Array.from({ length: 100 }, (_, round) => {
+    costs.note(peaks.map((peak, slot) => [slot, peak * ((round + slot) % 3 === 0 ? 1 : 0.2) * (1 + rng.next() / 10)]), round * 30_000) // prettier-ignore
+    const none = items.map(() => 0)
+    return (table.work = planWork(table, () => true, { groups: none, targets: none, [kind]: costs.weights(items, 60) }))
+  })
+  expect(new Set(plans.slice(3)).size).toBe(1)
+  expect(Math.max(...workShares(table, peaks).values())).toBeLessThan(0.37)
+})
