@@ -36,14 +36,22 @@ export type NatsServerOptions = Readonly<{
   /** More lines for every configuration file. */
   config?: string
   jetstream?: boolean
+  syncsAlways?: boolean
   /** Of the first server. Default: a free one. */
   port?: number
 }>
 
-export async function startNats({ servers = 1, config = '', jetstream = true, port }: NatsServerOptions = {}): Promise<NatsServers> {
+export async function startNats({
+  servers = 1,
+  config = '',
+  jetstream = true,
+  syncsAlways,
+  port,
+}: NatsServerOptions = {}): Promise<NatsServers> {
   const directory = temporaryDirectory()
   const ports = await Promise.all(Array.from({ length: servers * 2 }, freePort))
   if (port !== undefined) ports[0] = port
+  const sync = syncsAlways ? ', sync_interval: always' : ''
   const running: Process[] = []
   const routes = ports.slice(servers).map((port) => `nats://127.0.0.1:${port}`)
   const start = async (server: number): Promise<void> => {
@@ -53,7 +61,7 @@ export async function startNats({ servers = 1, config = '', jetstream = true, po
       [
         `server_name: n${server}`,
         `listen: "127.0.0.1:${ports[server]}"`,
-        ...(jetstream ? [`jetstream { store_dir: "${directory.path}/${server}", max_mem: 64MB, max_file: 4GB }`] : []),
+        ...(jetstream ? [`jetstream { store_dir: "${directory.path}/${server}", max_mem: 64MB, max_file: 4GB${sync} }`] : []),
         ...(servers > 1
           ? [`cluster { name: test, listen: "127.0.0.1:${ports[servers + server]}", routes: [${routes.map((r) => `"${r}"`).join(', ')}] }`]
           : []),
