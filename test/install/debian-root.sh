@@ -1,25 +1,36 @@
 #!/usr/bin/env bash
-# `npm run test:debian`, as root: runs tutorial.test.ts in a fresh Debian root without Node.
-# The test has its own mounts, processes, host name and network, in which there is only loopback. They end with it.
-#   DEBIAN_BASE     a directory that keeps the downloaded root for the next run
+# `npm run test:debian`, as root: runs tutorial.test.ts on fresh Debian machines, which are containers with systemd and without Node.
+# The test has its own mounts, processes, control group and network, which has no route to the outside. They end with it.
+#   DEBIAN_BASE     a directory that keeps the downloaded root and the package of 0.3.0 for the next run
 #   DEBIAN_MIRROR   instead of debootstrap's default
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 work=$(mktemp -d)
-trap 'rm -rf --one-file-system "$work"' EXIT
+cgroup=$(findmnt --noheadings --first-only --types cgroup2 --output TARGET)$(sed -n 's/^0:://p' /proc/self/cgroup)/promhive-test-$$
+mkdir "$cgroup"
+trap 'rm -rf --one-file-system "$work"; find "$cgroup" -depth -type d -delete' EXIT
 base=${DEBIAN_BASE:-$work/base}
 
 if [ ! -e "$base/.complete" ]; then
   unshare --mount debootstrap --variant=minbase --include=systemd,sudo bookworm "$base" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"}
   echo 'APT::Get::Assume-Yes "true"; APT::Install-Recommends "false";' > "$base/etc/apt/apt.conf.d/unattended"
-  chroot "$base" apt-get install -qq --download-only ca-certificates procps prometheus-{node,blackbox}-exporter
   touch "$base/.complete"
 fi
-cp -a "$base" "$work/root"
-npm run -s package -- --quick --output="$work/root/srv"
+chroot "$base" apt-get install -qq ca-certificates procps curl
+chroot "$base" apt-get install -qq --download-only prometheus prometheus-alertmanager prometheus-{node,blackbox}-exporter
 
-DEBIAN_ROOT=$work/root unshare --net --uts --pid --mount-proc --fork --kill-child sh -ec '
+if ! compgen -G "$base/srv/0.3.0/*.deb.sha256" >/dev/null; then
+  git archive --prefix=release/ 69c792d5 | tar -x -C "$work"
+  ln -s "$PWD/node_modules" "$work/release"
+  node "$work/release/src/cli/package/main.ts" --quick --output="$base/srv/0.3.0"
+fi
+rm -f "$base"/srv/promhive*
+node test/support/build.ts
+npm run -s package -- --quick --output="$base/srv"
+
+DEBIAN_ROOT=$base DEBIAN_MACHINES=$work DEBIAN_CGROUP=$cgroup unshare --net --pid --mount-proc --fork --kill-child sh -ec '
   ip link set lo up
-  hostname monitor
-  mount -t proc -o ro proc "$DEBIAN_ROOT/proc"
-  vitest run test/install/tutorial.test.ts'
+  ip link add lan up type bridge
+  ip link set lan address 02:00:00:00:00:01
+  ip address add 192.0.2.1/24 dev lan
+  vitest run test/install/tutorial.test.ts "$@"' sh "$@"

@@ -1,135 +1,164 @@
-// Follows docs/getting-started.md in the Debian root and the namespaces that debian-root.sh has made. Only intervals and thresholds differ.
-// systemd does not run there, so the test starts the command of each unit as its user. The other hosts are addresses of loopback.
-import { execFile } from 'node:child_process'
-import { globSync, readFileSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
-import { createServer as createTlsServer } from 'node:https'
-import { join } from 'node:path'
+// Follows docs/getting-started.md, second-day.md and migration.md on Debian machines. Only intervals and thresholds differ.
+import { execFileSync } from 'node:child_process'
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:https'
 import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { promisify } from 'node:util'
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
 import { Process, until } from '../support/processes.ts'
+import { bootMachine } from './debian-machine.ts'
 
-const root = process.env['DEBIAN_ROOT']
-const tutorial = readFileSync(new URL('../../docs/getting-started.md', import.meta.url), 'utf8')
-const steps = Array.from(tutorial.matchAll(/^```sh\n([^]*?)\n```\n(?:\n```text\n([^]*?)\n```)?/gm))
+const work = process.env['DEBIAN_MACHINES']
 const url = 'http://127.0.0.1:9090'
+const chatUrl = 'https://chat.example.org'
 const password = 'a "long" pass:word $1 ü'
-const headers = { authorization: `Basic ${Buffer.from(`admin:${password}`).toString('base64')}` }
 const downAfterSeconds = 20
+const quickly = `--interval=3s --down-after=${downAfterSeconds}s --disk-threshold=99.9`
+const typo = 'echo "groups: [{name: a, rules: [{alert: A, expr: up ==}]}]" > /etc/promhive/rules/typo.yml'
 
-const read = (path) => readFileSync(join(root, path), 'utf8')
-const soon = (what, check) => until(what, check, 90_000, 500)
-const api = async (path) => (await fetch(url + path, { headers })).json()
-const query = async (text, more = {}) => (await api(`/api/v1/query?${new URLSearchParams({ query: text, ...more })}`)).data.result
-const inRoot = (commands) => [root, '/usr/bin/env', '-i', 'PATH=/usr/sbin:/usr/bin', 'bash', '-ec', `cd /srv; exec 2>&1; ${commands}`]
+const pageOf = (name) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8')
+const [tutorial, secondDay, migration] = ['getting-started', 'second-day', 'migration'].map((name) =>
+  Array.from(pageOf(name).matchAll(/^```sh\n([^]*?)\n```\n(?:\n```text\n([^]*?)\n```)?/gm)),
+)
 
-async function shell(commands, input = '') {
-  const running = promisify(execFile)('chroot', inRoot(commands))
-  running.child.stdin.end(input)
-  return (await running.catch(({ stdout }) => Promise.reject(new Error(`${commands}\n${stdout}`)))).stdout
-}
-
-/** Runs the next block of the tutorial, with the strict umask of a hardened machine. */
-async function nextStep(flags = '', input = '') {
+/** Runs the next block of a page, with the strict umask of a hardened machine. */
+async function nextStep(steps, machine, adapt = (commands) => commands, input = '') {
   const [, commands, expected = ''] = steps.shift()
-  const output = await shell(`umask 077; ${commands} ${flags}`, input)
+  const output = await machine.shell(`umask 077; ${adapt(commands)}`, input)
   for (const part of expected.split('…')) expect(output).toContain(part)
   return output
 }
 
-async function startUnit(name, address, flags = '') {
-  const files = [`usr/lib/systemd/system/${name}.service`, `etc/systemd/system/${name}.service`, `etc/systemd/system/${name}.service.d/*`]
-  const lines = files.flatMap((pattern) => globSync(pattern, { cwd: root })).flatMap((path) => read(path).split('\n'))
-  const [user, environment, command] = ['User=', 'EnvironmentFile=', 'ExecStart='].map((key) =>
-    lines.findLast((line) => line.startsWith(key)).slice(key.length),
-  )
-  const started = new Process(
-    'chroot',
-    inRoot(`. ${environment}; exec setpriv --reuid=${user} --regid=${user} --init-groups --no-new-privs ${command} ${flags}`),
-  )
-  await soon(name, async () => started.ended || (await fetch(`http://${address}/-/ready`, { headers })).status !== 503)
-  expect(started.ended, started.log).toBe(false)
-  return started
-}
-const startNodeExporter = (host) => startUnit('prometheus-node-exporter', `${host}:9100`, `--web.listen-address=${host}:9100`)
-const startServer = () => startUnit('promhive', '127.0.0.1:9090')
+const soon = (what, check) => until(what, check, 150_000, 1_000)
+const get = (machine, address) => machine.shell(`curl -sS --fail-with-body --user 'admin:${password}' '${address}'`)
+const api = async (machine, path) => JSON.parse(await get(machine, `${url}/api/v1/${path}`)).data
+const query = async (machine, text, more = {}) => (await api(machine, `query?${new URLSearchParams({ query: text, ...more })}`)).result
+const silences = async (machine) => JSON.parse(await get(machine, 'http://127.0.0.1:9093/api/v2/silences')).map(({ id }) => id)
+const ready = (machine) => soon('the server is ready', () => get(machine, `${url}/-/ready`))
+const untilCount = (machine, text, count) => soon(text, async () => (await query(machine, text)).length === count)
+const copyBackup = (from, to) => execFileSync('cp', ['-a', from.path('/srv/backup'), to.path('/srv')])
 
-describe.skipIf(root === undefined)('the tutorial (skipped unless run by npm run test:debian)', { timeout: 300_000 }, () => {
-  const notifications = []
-  const slack = createServer((request, response) => {
-    if (request.url !== '/hook') return void response.writeHead(404).end()
-    void json(request).then(({ attachments }) => {
-      notifications.push(attachments[0])
-      response.end('ok')
+/** Returns a check that a machine has the samples and silences which this one has now. */
+async function dataOf(source) {
+  const time = String(Math.floor(Date.now() / 1000) - 10)
+  const read = async (machine) => [new Set(await query(machine, 'up[1h]', { time })), await silences(machine)]
+  const before = await read(source)
+  expect([before[0].size > 0, before[1].length]).toEqual([true, 1])
+  return async (machine) => {
+    await ready(machine)
+    expect(await read(machine)).toEqual(before)
+  }
+}
+
+describe.skipIf(work === undefined)('the manual (skipped unless run by npm run test:debian)', { timeout: 600_000 }, () => {
+  const requests = []
+  const received = (path) => requests.filter((one) => one.path === path)
+  const machines = []
+  let monitor, web1, web2, sites
+  let isShopUp = true
+
+  async function boot(name) {
+    const machine = await bootMachine(name)
+    appendFileSync(machine.path('/etc/ssl/certs/ca-certificates.crt'), readFileSync(`${work}/sites.crt`))
+    machines.push(machine)
+    return machine
+  }
+
+  function startSites() {
+    const names = '-subj /CN=shop -addext subjectAltName=DNS:shop.example.org,DNS:chat.example.org'
+    execFileSync('openssl', `req -x509 -nodes -days 60 ${names} -keyout sites.key -out sites.crt`.split(' '), {
+      cwd: work,
+      stdio: 'ignore',
     })
+    return createServer({ key: readFileSync(`${work}/sites.key`), cert: readFileSync(`${work}/sites.crt`) }, (request, response) => {
+      if (request.method === 'GET') return void (isShopUp ? response.end('shop') : response.destroy())
+      if (request.url === '/typo') return void response.writeHead(404).end()
+      void json(request).then((body) => {
+        requests.push({ path: request.url, ...(body.attachments?.[0] ?? body) })
+        response.end('ok')
+      })
+    }).listen(443, '192.0.2.1')
+  }
+
+  afterEach(async ({ task }) => {
+    if (task.result.state !== 'fail') return
+    for (const machine of machines) console.log(await machine.shell('journalctl --quiet --unit promhive --lines 20').catch(() => ''))
   })
-  let server, web2, site
-  afterAll(() => void slack.close())
+  afterAll(async () => {
+    sites?.close().closeAllConnections()
+    await Promise.all(machines.map((machine) => machine.powerOff()))
+  })
 
   it('installs the package on a machine without Node', async () => {
-    const hosts = ['localhost monitor', 'web1.example.org', 'web2.example.org', 'shop.example.org']
-    writeFileSync(join(root, 'etc/hosts'), hosts.map((names, i) => `127.0.0.${i + 1} ${names}\n`).join(''))
-    expect(await nextStep()).toContain('sudo promhive init --service')
-    expect(await shell('command -v node nodejs || echo none')).toBe('none\n')
-    await startNodeExporter('127.0.0.1')
+    sites = startSites()
+    monitor = await boot('monitor')
+    expect(await nextStep(tutorial, monitor)).toContain('sudo promhive init --service')
+    expect(await monitor.shell('command -v node nodejs || echo none')).toBe('none\n')
   })
 
   it('sets up a protected service', async () => {
-    slack.listen(5001, '127.0.0.1')
+    const { shell } = monitor
     await expect(shell('runuser -u nobody -- promhive init --service')).rejects.toThrow('with sudo')
-    await expect(shell('promhive init --service --no-notifications --no-password', '\n\nno\n')).rejects.toThrow('Nothing was written')
-    const answers = ['', 'slack', 'http://127.0.0.1:5001/typo', '', 'http://127.0.0.1:5001/hook', '6m', '', password, password, '', '']
-    const output = await nextStep(`--interval=3s --down-after=${downAfterSeconds}s --disk-threshold=99.9`, answers.join('\n'))
-    expect(output).toMatch(/FAILED[^]*: sent[^]*at least a day[^]*\/etc\/promhive\/web.yml[^]*Write them/)
-    expect(notifications.splice(0)).toHaveLength(1)
+    await expect(shell('promhive init --service --no-notifications --no-password', '\n\nno\n')).rejects.toThrow(
+      /Write them[^]*Nothing was written/,
+    )
+    const [wrong, hook, heartbeat] = ['typo', 'hook', 'heartbeat'].map((path) => `${chatUrl}/${path}`)
+    const answers = ['', 'slack', wrong, '', hook, wrong, heartbeat, '6m', '', password, password, '', '']
+    const onTerminal = (command) => `script -qec '${command} ${quickly}' /dev/null`
+    // sudo would start a second terminal, and discard the answers that were typed ahead
+    await shell('sed -i /use_pty/d /etc/sudoers')
+    const output = await nextStep(tutorial, monitor, onTerminal, answers.join('\n'))
+    expect(output).toMatch(
+      /Disks with alerts.* \/home[^]*(FAILED[^]*: sent[^]*){2}at least a day[^]*\/etc\/promhive\/web.yml[^]*Write them/,
+    )
+    expect(requests.splice(0, 2).map(({ path }) => path)).toEqual(['/hook', '/heartbeat'])
     expect(await shell('systemd-analyze verify promhive.service')).toBe('')
     expect(await shell('cd /etc/promhive; stat -c "%U:%G %a" alertmanager.yml web.yml promhive.password | uniq')).toBe(
       'root:promhive 640\n',
     )
-    server = await startServer()
+    await ready(monitor)
     for (const port of [9090, 9093]) expect((await fetch(`http://127.0.0.1:${port}/metrics`)).status).toBe(401)
-    expect((await api('/api/v1/status/runtimeinfo')).data.storageRetention).toBe('90d')
+    expect((await api(monitor, 'status/runtimeinfo')).storageRetention).toBe('90d')
     await shell(`promhive tool check ready --url=${url} --http.config.file=/etc/promhive/client.yml`)
+    await shell('promhive tool query instant http://localhost:9090 up')
+    await expect(shell('runuser -u nobody -- promhive cluster backup /tmp/backup')).rejects.toThrow('use sudo')
   })
 
-  it('adds two machines and a web site', async () => {
-    await startNodeExporter('127.0.0.2')
-    web2 = await startNodeExporter('127.0.0.3')
-    await expect(shell('runuser -u nobody -- promhive add web1.example.org')).rejects.toThrow('with sudo')
-    await nextStep()
-    const certificate = '/usr/local/share/ca-certificates/shop.crt'
-    await shell(
-      `openssl req -x509 -nodes -days 60 -subj /CN=shop -addext subjectAltName=DNS:shop.example.org -keyout shop.key -out ${certificate}`,
-    )
-    await shell('update-ca-certificates')
-    site = createTlsServer({ key: read('srv/shop.key'), cert: read(certificate) }, (_, response) => response.end('shop')).listen(
-      443,
-      '127.0.0.4',
-    )
-    await nextStep()
-    expect(await shell('systemd-analyze verify --man=no prometheus-blackbox-exporter.service')).toBe('')
-    await startUnit('prometheus-blackbox-exporter', '127.0.0.1:9115')
-    await nextStep()
-    expect(steps).toEqual([])
-    await soon('all targets are up', async () => (await query('up == 1 unless probe_success == 0')).length === 6)
+  it('adds two machines, a disk below /mnt and a web site', async () => {
+    web1 = await boot('web1')
+    web2 = await boot('web2')
+    const exports = (machine) => soon('the exporter listens', () => get(machine, 'http://127.0.0.1:9100'))
+    for (const machine of [web1, web2]) await machine.shell('apt-get install prometheus-node-exporter').then(() => exports(machine))
+    await expect(monitor.shell('runuser -u nobody -- promhive add web1.example.org')).rejects.toThrow('with sudo')
+    const output = await nextStep(tutorial, monitor)
+    expect(output).toContain('Disks with alerts on web1.example.org:9100: /home\n')
+    await web1.shell('cat > /etc/default/prometheus-node-exporter; systemctl restart prometheus-node-exporter', /ARGS=.*/.exec(output)[0])
+    await exports(web1)
+    expect(await monitor.shell('promhive add web1.example.org')).toMatch(/: \/home, \/mnt\/data\n$/)
+    await nextStep(tutorial, monitor)
+    await soon('the blackbox exporter listens', () => fetch('http://127.0.0.1:9115'))
+    await nextStep(tutorial, monitor)
+    expect(tutorial).toEqual([])
+    await untilCount(monitor, 'up == 1 unless probe_success == 0', 6)
     // A listener on all addresses would accept these
     for (const port of [9090, 9093, 9115]) await expect(fetch(`http://127.0.0.2:${port}`)).rejects.toThrow()
   })
 
-  it('names the machine and the site that fail', async () => {
-    await sleep(downAfterSeconds * 1000)
-    await web2.stop()
-    site.close().closeAllConnections()
-    await soon('two notifications', () => notifications.length >= 2)
-    expect(notifications.map(({ title }) => String(title)).sort()).toEqual([
+  it('names the machine and the site that fail, and repeats its heartbeat', async () => {
+    await web2.shell('systemctl stop prometheus-node-exporter')
+    isShopUp = false
+    await soon('two notifications and heartbeats', () => received('/hook').length >= 2 && received('/heartbeat').length >= 2)
+    expect(
+      received('/hook')
+        .map(({ title }) => String(title))
+        .sort(),
+    ).toEqual([
       '[FIRING] https://shop.example.org is down: no response, or an invalid certificate',
-      /^\[FIRING.*/m.exec(tutorial)[0],
+      /^\[FIRING.*/m.exec(pageOf('getting-started'))[0],
     ])
     // Nothing else is pending either, apart from what may be true of the machine that runs this test
-    expect(await query('ALERTS{alertname!~"CpuBusy|MemoryAlmostFull|DiskFullSoon"}')).toHaveLength(2)
+    expect(await query(monitor, 'ALERTS{alertname!~"Watchdog|CpuBusy|MemoryAlmostFull|DiskFullSoon"}')).toHaveLength(2)
   })
 
   it('leads from a notification to a silence through one port', async () => {
@@ -148,45 +177,146 @@ describe.skipIf(root === undefined)('the tutorial (skipped unless run by npm run
       await screenshot(page, `tutorial-sites-${width}`)
       expect(await page.locator('.tile', { hasText: 'Sites down' }).innerText()).toMatch(/\b1\b/)
     }
-    await page.goto(notifications[0].title_link)
-    await page.getByRole('link', { name: 'Silence', exact: true }).first().click()
+    for (const [host, name] of [
+      ['web2', 'TargetDown'],
+      ['shop', 'SiteDown'],
+    ]) {
+      await page.goto(received('/hook').find(({ title }) => title.includes(host)).title_link)
+      await page.getByRole('heading', { name, level: 1 }).waitFor()
+      await page.getByText('firing since').first().waitFor()
+    }
+    await page
+      .getByRole('button', { name: /^Silence/ })
+      .first()
+      .click()
     await page.getByLabel('Your name').fill('Kim')
     await page.getByLabel('Why').fill('planned')
     await page.getByRole('button', { name: /^Silence for/ }).click()
-    await page.getByText('The silence is set.').waitFor()
+    await soon('the silence is set', async () => (await silences(monitor)).length === 1)
     expect([...origins]).toEqual([url])
   })
 
-  it('keeps configuration and data in an upgrade, and notifies nobody', async () => {
-    const time = String(Date.now() / 1000 - 10)
-    const state = async () => [
-      await shell('find /etc/promhive -type f -printf "%u:%g %m " -exec md5sum {} \\; | sort'),
-      await query('up[1h]', { time }),
-      await api('/alertmanager/api/v2/silences'),
-    ]
-    const before = await state()
-    expect(before[1]).toHaveLength(6)
-    await shell('dpkg-deb -R promhive_*.deb next; sed -i "s/^Version: .*/&+1/" next/DEBIAN/control; dpkg-deb -Znone -b next next.deb')
-    expect(await shell('apt-get install ./next.deb')).toContain('1 upgraded')
-    expect(await server.stop()).toBe(0)
-    server = await startServer()
-    expect(await state()).toEqual(before)
-    await sleep(2 * downAfterSeconds * 1000)
-    expect(notifications).toHaveLength(2)
-    expect(server.log).not.toMatch(/level=error/i)
-    expect(await shell('dpkg --verify promhive')).toBe('')
+  it('changes a rule and a receiver', async () => {
+    expect(await nextStep(secondDay, monitor)).toMatch(/TargetDown +1 [^]*team +slack/)
+    await soon('the new rule', async () => JSON.stringify(await api(monitor, 'rules')).includes('MemTotal_bytes > 0.8'))
+    expect(await nextStep(secondDay, monitor)).toContain('instance="web2.example.org:9100"')
+    await monitor.shell('echo "groups: [{name: a, rules: [{alert: Mine, expr: vector(1)}]}]" > /etc/promhive/rules/mine.yaml')
+    await soon('the new receiver is notified', () => received('/new').some(({ title }) => title.includes('Mine')))
   })
 
-  it('keeps only the data in a purge, and a service from the tarball opens it', async () => {
-    await server.stop()
+  it('keeps monitoring with a typo, also after a restart', async () => {
+    const { shell } = monitor
+    await expect(shell(`${typo}; systemctl reload promhive`)).rejects.toThrow('Job for promhive.service failed')
+    await expect(shell('promhive tool check service')).rejects.toThrow('typo.yml:1')
+    await shell('systemctl restart promhive')
+    await untilCount(monitor, `timestamp(ALERTS{alertname=~"ConfigReloadFailed|TargetDown"}) > ${Date.now() / 1000 + 10}`, 2)
+    await expect(shell('install -m 600 /dev/null /etc/promhive/rules/typo.yml; promhive tool check service')).rejects.toThrow('EACCES')
+    await shell('rm /etc/promhive/rules/typo.yml; systemctl reload promhive')
+    await untilCount(monitor, 'ALERTS{alertname="ConfigReloadFailed"}', 0)
+    expect([received('/hook').length, received('/new').length]).toEqual([2, 2])
+  })
+
+  it('restores a backup on a new machine', async () => {
+    const expectData = await dataOf(monitor)
+    await nextStep(secondDay, monitor)
+    await monitor.shell('systemctl stop promhive')
+    onTestFinished(() => monitor.shell('systemctl start promhive'))
+    const spare = await boot('spare')
+    copyBackup(monitor, spare)
+    await nextStep(secondDay, spare)
+    await expectData(spare)
+    await untilCount(spare, `up == 1 and timestamp(up) > ${Date.now() / 1000}`, 5)
+    await expect(get(spare, 'http://127.0.0.2:9115')).rejects.toThrow('connect')
+    await spare.powerOff()
+  })
+
+  it('upgrades a service of 0.3.0 with its files and data, and notifies nobody', async () => {
+    const old = await boot('old')
+    const { shell } = old
+    await shell('apt-get install ./0.3.0/*.deb')
+    await shell(
+      `cat > password; promhive init --service --yes --no-test --slack=${chatUrl}/old --password-file=password ${quickly}`,
+      password,
+    )
+    await soon('the missing node exporter is reported', () => received('/old').length === 1)
+    await shell(
+      'promhive amtool silence add A -c planned --alertmanager.url=http://127.0.0.1:9093 --http.config.file=/etc/promhive/client.yml',
+    )
+    await shell('echo "groups: [{name: a, rules: [{record: mine, expr: vector(1)}]}]" > /etc/promhive/rules/mine.yaml')
+    const files = () => shell('find /etc/promhive -type f -printf "%u:%g %m " -exec md5sum {} \\; | sort')
+    const processId = () => shell('systemctl show --property=MainPID promhive')
+    const [expectData, filesBefore, idBefore] = [await dataOf(old), await files(), await processId()]
+    await shell(typo)
+    expect(await nextStep(secondDay, old)).toMatch(/typo.yml:1[^]*NOT restarted[^]*second-day.md/)
+    await expectData(old)
+    expect(await processId()).toBe(idBefore)
+    expect(await shell('rm /etc/promhive/rules/typo.yml; dpkg --install promhive_*.deb')).toContain('mine.yaml is ignored')
+    await expectData(old)
+    expect(await files()).toBe(filesBefore)
+    expect((await api(old, 'status/flags'))['config.fallback-path']).toBe('/var/cache/promhive')
+    await expect(shell('promhive cluster backup backup')).rejects.toThrow('--web.enable-admin-api')
+    await nextStep(secondDay, old)
+    await untilCount(old, 'mine', 1)
+    await shell('promhive cluster backup backup')
+    await sleep(2 * downAfterSeconds * 1000)
+    expect(received('/old')).toHaveLength(1)
+    expect(await shell('journalctl --unit promhive | grep -v typo.yml')).not.toMatch(/level=error/i)
+    expect(await shell('dpkg --verify promhive')).toBe('')
+
+    // A purge keeps only the data, and a service from the tarball opens it
     await shell('apt-get purge promhive')
-    expect(await shell('find /etc /usr -name "promhive*"')).toBe('')
-    const page = readFileSync(new URL('../../docs/install.md', import.meta.url), 'utf8')
-    await shell(/^sudo mkdir[^`]*/m.exec(page)[0].replace('dist-packages/', ''))
-    await shell('cat > password; promhive init --service --yes --no-notifications --password-file=password', password)
-    expect(await shell('systemd-analyze verify promhive.service')).toBe('')
-    server = await startServer()
-    expect(await query('count_over_time(probe_success[1h])')).toHaveLength(1)
-    await server.stop()
+    expect(await shell('find /etc /usr /var/cache -name "promhive*"')).toBe('')
+    await shell(/^sudo mkdir[^`]*/m.exec(pageOf('install'))[0].replace('dist-packages/', ''))
+    await shell('promhive init --service --yes --no-notifications --password-file=password')
+    expect(await shell('systemd-analyze verify promhive.service; systemctl reload promhive')).toBe('')
+    await expectData(old)
+    await old.powerOff()
+  })
+
+  it('grows into a hive, whose second node keeps alerting without the first', async () => {
+    const nats = new Process('nats-server', ['--addr=192.0.2.1', '--jetstream', `--store_dir=${work}/nats`])
+    onTestFinished(() => nats.stop())
+    await ready(monitor)
+    const expectData = await dataOf(monitor)
+    await nextStep(secondDay, monitor)
+    await expectData(monitor)
+    const second = await boot('second')
+    copyBackup(monitor, second)
+    await nextStep(secondDay, second)
+    expect(secondDay).toEqual([])
+    await ready(second)
+    const status = () => second.shell('promhive cluster status')
+    await expect.poll(status, { timeout: 150_000, interval: 5_000 }).toMatch(/2 copies each: all is where it should be\n$/)
+    await monitor.powerOff()
+    // `web2` is in the same group of alerts, whose next notification would take five minutes
+    await soon('the first node is down', async () =>
+      (await get(second, 'http://127.0.0.1:9093/api/v2/alerts')).includes('monitor:9090 is down'),
+    )
+    const heartbeats = received('/heartbeat').length
+    await soon('the second node notifies', () => received('/heartbeat').length > heartbeats)
+    await expectData(second)
+    await second.powerOff()
+  })
+
+  it("runs beside Debian's Prometheus, and takes over from it", async () => {
+    const debian = await boot('debian')
+    const { shell } = debian
+    await shell('apt-get install prometheus prometheus-alertmanager')
+    writeFileSync(debian.path('/etc/prometheus/alertmanager.yml'), '{route: {receiver: a}, receivers: [{name: a}]}')
+    writeFileSync(debian.path('/etc/default/prometheus'), 'ARGS="--storage.tsdb.retention.time=1y"\n')
+    writeFileSync(debian.path('/etc/default/prometheus-alertmanager'), 'ARGS="--cluster.listen-address="\n')
+    await shell('systemctl reset-failed; systemctl restart prometheus prometheus-alertmanager; apt-get install ./promhive_*.deb')
+    await shell('promhive init --service --yes --no-notifications --no-password')
+    const backtest = /sudo promhive tool backtest/.exec(debian.read('/etc/promhive/rules/machines.yml'))[0]
+    expect(await shell(`${backtest} /etc/promhive/rules/sites.yml --last=1h --format=json`)).toContain('the embedded Alertmanager')
+    await shell('apt-get purge promhive; rm -r /var/lib/promhive')
+
+    await shell('amtool silence add A -c planned --alertmanager.url=http://127.0.0.1:9093')
+    await untilCount(debian, 'up offset 15s', 2)
+    const expectData = await dataOf(debian)
+    while (migration.length > 0) await nextStep(migration, debian)
+    await expectData(debian)
+    expect((await api(debian, 'status/runtimeinfo')).storageRetention).toBe('1y')
+    await shell('systemctl reload promhive')
   })
 })

@@ -1,10 +1,10 @@
 // `check service`: loads flags and files as `promhive serve` would. `systemctl reload` and an upgrade of the package also run this.
 import { statSync } from 'node:fs'
 import { PromhiveError } from '../../../base/errors.ts'
-import { parseServeFlags } from '../../../config/serve-flags.ts'
+import { parseServeFlags, unsupportedFlags } from '../../../config/serve-flags.ts'
 import { checkAlertmanagerFiles } from '../../../server/alertmanager/config-file.ts'
 import { loadConfiguration } from '../../../server/prometheus/configuration.ts'
-import { checkIsAlone, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
+import { actedOnFlags, checkIsAlone, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
 import { serviceArguments } from '../../init/local-service.ts'
 import { dataDirectory, flagsFile } from '../../init/setup.ts'
 import { checkAccess } from '../access.ts'
@@ -15,6 +15,8 @@ import { checkWebConfig } from './web-config.ts'
 export function checkService(given: readonly string[], io: CheckIo): ExitCode {
   const parsed = parseServeFlags(given.length > 0 ? given : enterService(io), { program: 'promhive serve', version: '' })
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
+  const refused = unsupportedFlags(parsed, actedOnFlags)
+  if (refused.length > 0) throw new PromhiveError('CONFIG_INVALID', refused.join('\n'))
   const settings = settingsOf(parsed)
   const { flags } = settings
   checkPartsRun(settings)

@@ -1,0 +1,45 @@
+// Debian machines with a running systemd, in the network that debian-root.sh has made.
+import { execFile, execFileSync } from 'node:child_process'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { Process, until } from '../support/processes.ts'
+
+/** `monitor` shares the network of the test, whose own servers are the other names at its address. */
+const hosts = { monitor: 1, shop: 1, chat: 1, nats: 1, web1: 2, web2: 3, spare: 4, old: 5, second: 6, debian: 7 }
+const addressOf = (name) => `192.0.2.${hosts[name]}`
+
+export async function bootMachine(name) {
+  const cgroup = `${process.env['DEBIAN_CGROUP']}/${name}`
+  mkdirSync(cgroup)
+  const namespaces = `--mount --uts --ipc --cgroup --pid ${name === 'monitor' ? '' : '--net'}`
+  const script = fileURLToPath(new URL('debian-boot.sh', import.meta.url))
+  const start = `echo $$ > "$0/cgroup.procs"; exec unshare ${namespaces} --fork --kill-child bash "$@"`
+  const parent = new Process('sh', ['-ec', start, cgroup, script, name])
+  const findSystemd = () => {
+    if (parent.ended) throw new Error(parent.log)
+    return execFileSync('pgrep', ['--parent', String(parent.pid), '--exact', 'systemd'], { encoding: 'utf8' }).trim()
+  }
+  // Before systemd runs, the process still has the root directory of the host
+  const pid = await until(`${name} boots`, findSystemd, 30_000, 200)
+  const machine = {
+    path: (path) => `/proc/${pid}/root${path}`,
+    powerOff: () => parent.stop('SIGKILL'),
+    read: (path) => readFileSync(machine.path(path), 'utf8'),
+    async shell(commands, input = '') {
+      const bash = ['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'bash', '-ec', `cd /srv; exec 2>&1; ${commands}`]
+      const running = promisify(execFile)('nsenter', ['--all', `--target=${pid}`, ...bash], { maxBuffer: 1 << 26 })
+      running.child.stdin.on('error', () => {}).end(input)
+      return (await running.catch(({ stdout, stderr }) => Promise.reject(new Error(`${commands}\n${stdout}${stderr}`)))).stdout
+    },
+  }
+  const names = Object.keys(hosts).map((host) => `${addressOf(host)} ${host}.example.org ${host}\n`)
+  writeFileSync(machine.path('/etc/hosts'), `127.0.0.1 localhost\n${names.join('')}`)
+  if (name !== 'monitor') {
+    execFileSync('ip', `link add name ${name} up master lan type veth peer name eth0 netns ${pid}`.split(' '))
+    const input = `address add ${addressOf(name)}/24 dev eth0\nlink set eth0 up\n`
+    execFileSync('nsenter', ['--net', `--target=${pid}`, 'ip', '-batch', '-'], { input })
+  }
+  await until(`${name} has started`, () => machine.shell('systemctl is-active multi-user.target'), 60_000, 500)
+  return machine
+}
