@@ -12,6 +12,8 @@ import { type DiscoveryConfig, openMechanism } from './open.ts'
 
 type Provider = {
   readonly config: DiscoveryConfig
+  /** `textOf` the section. */
+  readonly text: string
   readonly mechanism: Mechanism
   /** The first set that contained the section. It is a label of the section's metrics. */
   readonly firstSet: string
@@ -49,8 +51,6 @@ export class DiscoveryManager {
   readonly #updateIntervalMs: number
   readonly #onGroups: (set: string, groups: readonly TargetGroup[]) => void
   #providers: Provider[] = []
-  /** The provider of each known section. Most sections are the same objects after a reload. */
-  readonly #known = new WeakMap<DiscoveryConfig, Provider>()
   #numbers = 0
   #sets = new Set<string>()
   readonly #dirty = new Set<string>()
@@ -85,7 +85,8 @@ export class DiscoveryManager {
    */
   apply(sets: ReadonlyMap<string, readonly DiscoveryConfig[]>, all = true): void {
     const before = this.#providers
-    const next: Provider[] = []
+    const next = new Set<Provider>()
+    const byText = Map.groupBy(before, ({ text }) => text)
     const fresh: Provider[] = []
     const served = new Map(before.map((provider) => [provider, provider.sets]))
     const changed = new Set<string>()
@@ -93,23 +94,24 @@ export class DiscoveryManager {
     for (const provider of before) provider.sets = new Set()
     for (const [set, configs] of sets) {
       for (const config of configs) {
-        let provider = this.#of(config, next)
-        if (provider === undefined) {
-          const kept = this.#of(config, before)
-          provider = kept ?? this.#open(config, set) ?? undefined
-          if (provider === undefined) continue
-          if (kept === undefined) fresh.push(provider)
-          next.push(provider)
+        const text = textOf(config)
+        const similar = byText.get(text) ?? []
+        const known = similar.find((one) => sameValue(one.config, config))
+        const provider = known ?? this.#open(config, text, set)
+        if (provider === null) continue
+        if (known === undefined) {
+          fresh.push(provider)
+          byText.set(text, [...similar, provider])
         }
-        this.#known.set(config, provider)
+        next.add(provider)
         if (!served.get(provider)?.has(set)) changed.add(set)
         provider.sets.add(set)
       }
     }
     const { metrics } = this.#ports
     metrics.failedConfigs.labels(this.#name).set(this.#unopened.length)
-    this.#providers = next
-    const gone = before.filter((provider) => !next.includes(provider))
+    this.#providers = [...next]
+    const gone = before.filter((provider) => !next.has(provider))
     for (const [provider, before] of served) for (const set of before) if (!provider.sets.has(set)) changed.add(set)
     for (const set of sets.keys()) if (!this.#sets.has(set)) changed.add(set)
     for (const set of this.#sets) {
@@ -161,13 +163,8 @@ export class DiscoveryManager {
     this.#dirty.clear()
   }
 
-  #of(config: DiscoveryConfig, providers: readonly Provider[]): Provider | undefined {
-    const known = this.#known.get(config)
-    return known !== undefined && providers.includes(known) ? known : providers.find((p) => sameValue(p.config, config))
-  }
-
   /** Returns null if the section can't be opened. This is logged and counted, and other sections are not affected. */
-  #open(config: DiscoveryConfig, set: string): Provider | null {
+  #open(config: DiscoveryConfig, text: string, set: string): Provider | null {
     try {
       const { clock } = this.#ports
       const troubles: Provider['troubles'] = new Map()
@@ -179,6 +176,7 @@ export class DiscoveryManager {
       const mechanism = openMechanism(config, set, { ...this.#ports, trouble })
       return {
         config,
+        text,
         mechanism,
         firstSet: set,
         groups: new Map(),
@@ -257,18 +255,22 @@ export class DiscoveryManager {
     if (this.#dirty.size === 0) return
     const { metrics, clock } = this.#ports
     this.#lastSent = clock.monotonicMs()
-    const dirty = [...this.#dirty]
+    const dirty = new Map<string, Provider[]>(Array.from(this.#dirty, (set) => [set, []]))
+    for (const provider of this.#providers) for (const set of provider.sets) dirty.get(set)?.push(provider)
     this.#dirty.clear()
     metrics.updates.labels(this.#name).inc()
-    for (const set of dirty) {
-      const groups = this.#providers.flatMap((provider) =>
-        provider.sets.has(set) ? (provider.inherited ?? [...provider.groups.values()]) : [],
-      )
+    for (const [set, providers] of dirty) {
+      const groups = providers.flatMap((provider) => provider.inherited ?? [...provider.groups.values()])
       metrics.discoveredTargets.labels(this.#name, set).set(groups.reduce((targets, group) => targets + group.targets.length, 0))
       metrics.lastUpdate.labels(this.#name, set).set(clock.nowMs() / 1000)
       this.#onGroups(set, groups)
     }
   }
+}
+
+/** Equal sections have equal texts, whatever the order of their keys. Those that differ only in a secret do too. */
+function textOf(value: unknown): string {
+  return typeof value === 'object' && value !== null ? Object.values(value).map(textOf).sort().join() : String(value)
 }
 
 /** The mechanism's name in metrics: `aws_sd_configs` stands for several mechanisms. */

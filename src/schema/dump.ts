@@ -25,11 +25,12 @@ export function printYaml(root: Dump): string {
 }
 
 class Writer {
+  /** Only appended to: reading it would make V8 copy the whole text each time. */
   #out = ''
   #column = 0
 
   done(): string {
-    return this.#out.endsWith('\n') ? this.#out : `${this.#out}\n`
+    return this.#column === 0 ? this.#out : `${this.#out}\n`
   }
   #write(text: string): void {
     this.#out += text
@@ -37,7 +38,7 @@ class Writer {
     this.#column = line < 0 ? this.#column + text.length : text.length - line - 1
   }
   #newLine(indent: number): void {
-    if (this.#out !== '' && !this.#out.endsWith('\n')) this.#write('\n')
+    if (this.#column > 0) this.#write('\n')
     this.#write(' '.repeat(Math.max(0, indent)))
   }
   /** @param indent that of the surrounding map or list; -2 at the root. */
@@ -83,8 +84,10 @@ class Writer {
   #scalar(value: string | number | bigint | boolean | null, indent: number, isKey: boolean, inFlow = false): void {
     if (typeof value !== 'string')
       return this.#write(value === null ? 'null' : typeof value === 'number' ? printFloat(value) : String(value))
-    const facts = analyse(value)
     const resolved = resolvePlain(value)
+    // The fast path, for keys and names
+    if (resolved.tag === '!!str' && /^\w+$/.test(value)) return this.#write(value)
+    const facts = analyse(value)
     const canBePlain = resolved.tag === '!!str' && !/^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$/.test(value)
     if (value.includes('\n')) {
       if (facts.block && !inFlow && !isKey) this.#literal(value, indent + 2)

@@ -133,9 +133,11 @@ function convertDocument(contents: Node | null, originalAt: (at: number) => numb
       return known.get(target) ?? convert(target, offset, depth)
     }
     const anchor = (node as ParsedNode & { anchor?: string }).anchor
-    if (anchor !== undefined) anchors.set(anchor, node)
+    if (anchor !== undefined) {
+      anchors.set(anchor, node)
+      open.add(node)
+    }
     written++
-    open.add(node)
     let made: { node: YamlNode; size: number }
     const tag = shortTag((node as { tag?: string }).tag)
     if (isMap(node)) {
@@ -169,8 +171,10 @@ function convertDocument(contents: Node | null, originalAt: (at: number) => numb
     } else {
       made = { node: nullAt(offset), size: 1 }
     }
-    open.delete(node)
-    known.set(node, made)
+    if (anchor !== undefined) {
+      open.delete(node)
+      known.set(node, made)
+    }
     return made
   }
 

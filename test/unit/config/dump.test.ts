@@ -139,3 +139,9 @@ it('names what is wrong with a URL that cannot be asked, without its password', 
 it('escapes the characters that Go reads as line breaks', () => {
   expect(printYaml(['a\u2028b', 'a\n\u2029b', 'a\x85b'])).toBe('- "a\\Lb"\n- "a\\n\\Pb"\n- "a\\Nb"\n')
 })
+
+// This takes minutes if each line copies the text so far
+it('prints a long text in linear time', () => {
+  const line = 'x'.repeat(97)
+  expect(printYaml(Array(100_000).fill(line)).length).toBe(100_000 * `- ${line}\n`.length)
+})
