@@ -8,12 +8,14 @@ export function checkHistogram(histogram: Histogram): string | null {
   const problem = custom ? checkCustom(histogram) : checkExponential(histogram)
   if (problem !== null) return problem
   if (histogram.count < 0) return `observation count is  ${histogram.count}: histogram's observation count is negative`
-  const negative = negativeBucket(histogram.positiveBuckets)
-  if (negative !== null) return `positive side: ${negative}`
+  const { positiveBuckets, negativeBuckets } = histogram
+  let sum = histogram.zeroCount
+  for (let i = 0, length = positiveBuckets.length | 0; i < length; i++) {
+    const count = positiveBuckets[i]!
+    if (count < 0) return `positive side: ${negativeBucket(positiveBuckets)}`
+    sum += count
+  }
   if (!histogram.isFloat) {
-    let sum = histogram.zeroCount
-    const { positiveBuckets, negativeBuckets } = histogram
-    for (let i = 0; i < positiveBuckets.length; i++) sum += positiveBuckets[i]!
     for (let i = 0; i < negativeBuckets.length; i++) sum += negativeBuckets[i]!
     if (Number.isNaN(histogram.sum)) {
       if (sum > histogram.count)

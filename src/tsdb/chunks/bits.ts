@@ -53,10 +53,12 @@ export function highHalf(value: number): number {
 /** A growing bit stream. `bytes` beyond the position are zero. */
 export class BitWriter {
   bytes: Uint8Array
+  view: DataView
   /** How many bits have been written. */
   position: number
   constructor(headerBytes: number, capacity = 256) {
     this.bytes = new Uint8Array(capacity)
+    this.view = new DataView(this.bytes.buffer)
     this.position = headerBytes * 8
   }
   /** Makes room for `count` more bytes. */
@@ -66,6 +68,7 @@ export class BitWriter {
     const grown = new Uint8Array(Math.max(need, this.bytes.length * 2))
     grown.set(this.bytes)
     this.bytes = grown
+    this.view = new DataView(grown.buffer)
   }
   put(value: number, count: number): void {
     this.reserve(4)

@@ -15,7 +15,7 @@ import { isStaleAt } from '../../model/staleness.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
 import { bucketCount, emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
-import type { PackedNumbers } from './packed-numbers.ts'
+import { runBytes, widthOfBits, type PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'
 import { addVarbitInts, putVarbitInt, putVarbitInts, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
 import { chunkTimeMax } from './xor-append.ts'
@@ -174,6 +174,30 @@ export class HistogramSamples {
   }
 
   next(time: number, histogram: Histogram, stale: boolean): void {
+    this.#putTotals(time, histogram, stale)
+    if (stale) return
+    this.#putBuckets(histogram.positiveBuckets, atBuckets)
+    this.#putBuckets(histogram.negativeBuckets, atBuckets + histogram.positiveBuckets.length)
+  }
+
+  /**
+   * The fast path for `unpack`, `next` and `pack`, for a sample in which no count has fallen and the packed buckets keep their size.
+   * For any other, it returns false, and has moved only the two cursors.
+   */
+  nextPacked(from: PackedNumbers, into: PackedNumbers, timeBefore: number, time: number, histogram: Histogram): boolean {
+    const { positiveBuckets, negativeBuckets } = histogram
+    if (negativeBuckets.length > 0 || histogram.counterReset === counterReset.reset || !repackGrown(from, into, positiveBuckets))
+      return false
+    this.#reserve(atBuckets)
+    this.#unpackTotals(from, timeBefore)
+    if (histogram.count < this.last[atCount]! || histogram.zeroCount < this.last[atZeroCount]!) return false
+    this.#putTotals(time, histogram, false)
+    putVarbitInts(this.writer, scratch, positiveBuckets.length)
+    this.#packTotals(into)
+    return true
+  }
+
+  #putTotals(time: number, histogram: Histogram, stale: boolean): void {
     const delta = time - this.#time
     putVarbitInt(this.writer, delta - this.#delta)
     this.#delta = delta
@@ -187,31 +211,42 @@ export class HistogramSamples {
     this.#putCount(histogram.count, atCount)
     this.#putCount(histogram.zeroCount, atZeroCount)
     this.#sum.put(this.writer, 0, (this.last[atSum] = histogram.sum))
-    this.#putBuckets(histogram.positiveBuckets, atBuckets)
-    this.#putBuckets(histogram.negativeBuckets, atBuckets + histogram.positiveBuckets.length)
   }
 
   /** Saves the state besides the writer and the newest time. */
   pack(into: PackedNumbers, buckets: number): void {
-    this.#sum.pack(into, 1)
-    into.reserve(3 + 2 * (atBuckets + buckets))
-    into.put(this.#delta)
-    into.putAll(this.last, 0, atSum)
+    into.reserve(2 * (buckets + 1))
     into.putAll(this.last, atBuckets, atBuckets + buckets)
-    into.putAll(this.#deltas, 0, atSum)
     into.putAll(this.#deltas, atBuckets, atBuckets + buckets)
+    this.#packTotals(into)
   }
 
   unpack(from: PackedNumbers, buckets: number, time: number): void {
     this.#reserve(atBuckets + buckets)
+    from.readAll(this.last, atBuckets, atBuckets + buckets)
+    from.readAll(this.#deltas, atBuckets, atBuckets + buckets)
+    this.#unpackTotals(from, time)
+  }
+
+  #packTotals(into: PackedNumbers): void {
+    this.#sum.pack(into, 1)
+    into.reserve(1 + 2 * atSum)
+    into.put(this.#delta)
+    for (let at = 0; at < atSum; at++) {
+      into.put(this.last[at]!)
+      into.put(this.#deltas[at]!)
+    }
+  }
+
+  #unpackTotals(from: PackedNumbers, time: number): void {
     this.#sum.unpack(from, 1)
     this.last[atSum] = this.#sum.numbers[0]!
     this.#time = time
     this.#delta = from.next()
-    from.readAll(this.last, 0, atSum)
-    from.readAll(this.last, atBuckets, atBuckets + buckets)
-    from.readAll(this.#deltas, 0, atSum)
-    from.readAll(this.#deltas, atBuckets, atBuckets + buckets)
+    for (let at = 0; at < atSum; at++) {
+      this.last[at] = from.next()
+      this.#deltas[at] = from.next()
+    }
   }
 
   #reserve(numbers: number): void {
@@ -242,4 +277,45 @@ export class HistogramSamples {
     }
     putVarbitInts(writer, changes, buckets.length)
   }
+}
+
+/**
+ * Reads the runs of the last buckets and their deltas, and writes those of the next sample in the same pass. Leaves the numbers for the
+ * chunk in `scratch`. False if a bucket has shrunk, or a run needs another width.
+ */
+function repackGrown(from: PackedNumbers, into: PackedNumbers, buckets: Float64Array): boolean {
+  const length = buckets.length | 0
+  const source = from.view
+  const width = source.getUint8(from.at)
+  if (width === 0 || length > scratch.length) return false
+  const deltasAt = from.at + runBytes(length, width)
+  const deltaWidth = source.getUint8(deltasAt)
+  if (deltaWidth === 0) return false
+  into.reserve(2 * (length + 1))
+  const target = into.view
+  const shift = into.at - from.at
+  target.setUint8(into.at, width)
+  target.setUint8(deltasAt + shift, deltaWidth)
+  const changes = scratch
+  const unused = 32 - width * 8
+  const deltaUnused = 32 - deltaWidth * 8
+  let bits = 0
+  let deltaBits = 0
+  let neighbourGrowth = 0
+  for (let b = 0, at = from.at + 1, deltaAt = deltasAt + 1; b < length; b++, at += width, deltaAt += deltaWidth) {
+    const exact = buckets[b]!
+    const count = exact | 0
+    const growth = count - ((source.getInt32(at, true) << unused) >> unused)
+    if (count !== exact || growth < 0) return false
+    const delta = growth - neighbourGrowth
+    changes[b] = delta - ((source.getInt32(deltaAt, true) << deltaUnused) >> deltaUnused)
+    target.setInt32(at + shift, count, true)
+    target.setInt32(deltaAt + shift, delta, true)
+    bits |= count
+    deltaBits |= delta ^ (delta >> 31)
+    neighbourGrowth = growth
+  }
+  from.at = deltasAt + runBytes(length, deltaWidth)
+  into.at = from.at + shift
+  return widthOfBits(bits) === width && widthOfBits(deltaBits) === deltaWidth
 }

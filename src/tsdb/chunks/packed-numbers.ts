@@ -88,5 +88,15 @@ function widthOf(values: Float64Array, from: number, to: number): number {
     if (value !== values[i]) return 0
     bits |= value ^ (value >> 31)
   }
+  return widthOfBits(bits)
+}
+
+/** @param bits the OR of the numbers of a run, with the negative ones inverted. */
+export function widthOfBits(bits: number): number {
   return (40 - Math.clz32(bits)) >> 3
+}
+
+/** The size of a run whose numbers have one width. */
+export function runBytes(count: number, width: number): number {
+  return 1 + (count - 1) * width + 4
 }

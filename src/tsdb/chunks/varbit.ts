@@ -115,15 +115,17 @@ for (let ones = 4; ones >= 0; ones--) {
 export function putVarbitInts(writer: BitWriter, values: Float64Array, count: number): void {
   for (let i = 0; i < count;) {
     writer.reserve((count - i) * 3 + 3)
-    const { bytes } = writer
+    const { view } = writer
+    const codes = smallCodes
     let { position } = writer
-    for (; i < count && values[i]! > -smallMax && values[i]! <= smallMax; i++) {
-      const code = smallCodes[(values[i]! | 0) + smallMax - 1]!
-      const word = (code >> 5) << (24 - (code & 31) - (position & 7))
-      const at = position >>> 3
-      bytes[at]! |= word >> 16
-      bytes[at + 1] = word >> 8
-      bytes[at + 2] = word
+    /** Ends with the bits that were written last. */
+    let word = view.getUint8(position >>> 3) >> (8 - (position & 7))
+    for (; i < count; i++) {
+      const value = values[i]!
+      if (!(value > -smallMax && value <= smallMax)) break
+      const code = codes[(value | 0) + smallMax - 1]!
+      word = (word << (code & 31)) | (code >> 5)
+      view.setInt32(position >>> 3, word << (32 - (code & 31) - (position & 7)))
       position += code & 31
     }
     writer.position = position

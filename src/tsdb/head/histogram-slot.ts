@@ -103,19 +103,23 @@ export class HistogramSlot {
   appendInPlace(time: number, histogram: Histogram): boolean {
     if (!this.#hasShapeOf(histogram)) return false
     const encoder = this.isFloat ? encoders.float : encoders.integer
-    encoder.unpack(this.#readState(), this.buckets, this.maxTime)
-    if (!this.#isGauge && isReset(encoder.last, histogram)) return false
     const memory = this.#memory
     const { writer } = encoder
     const fullBytes = this.#chunkBits >>> 3
     const tailAt = this.#chunkAt + fullBytes
     writer.loadByte(memory.getUint8(tailAt), this.#chunkBits & 7)
-    encoder.next(time, histogram, false)
     packing.at = 0
-    packing.putBytes(writer.bytes, bytesOfBits(writer.position))
-    encoder.pack(packing, this.buckets)
-    if (tailAt + packing.at > this.byteLength) return false
-    copyRange(packing.view, 0, memory, tailAt, packing.at)
+    if (this.isFloat || !encoders.integer.nextPacked(this.#readState(), packing, this.maxTime, time, histogram)) {
+      encoder.unpack(this.#readState(), this.buckets, this.maxTime)
+      if (!this.#isGauge && isReset(encoder.last, histogram)) return false
+      encoder.next(time, histogram, false)
+      packing.at = 0
+      encoder.pack(packing, this.buckets)
+    }
+    const tailBytes = bytesOfBits(writer.position)
+    if (tailAt + tailBytes + packing.at > this.byteLength) return false
+    copyRange(writer.view, 0, memory, tailAt, tailBytes)
+    copyRange(packing.view, 0, memory, tailAt + tailBytes, packing.at)
     // A chunk begins with the number of its samples
     memory.setUint16(this.#chunkAt, memory.getUint16(this.#chunkAt) + 1)
     this.#chunkBits = fullBytes * 8 + writer.position

@@ -44,6 +44,7 @@ function* samplesFrom(first: Histogram, stepMax: number, rng: Rng): Generator<Hi
 const bothSides = { negativeSpans: [{ offset: -3, length: 1 }, { offset: 70, length: 1 }], negativeBuckets: Float64Array.of(4, 9) } // prettier-ignore
 const kinds = {
   integer: bothSides,
+  positive: {},
   float: { ...bothSides, isFloat: true },
   gauge: { ...bothSides, counterReset: counterReset.gauge },
   custom: { schema: customBucketsSchema, customBounds: Float64Array.from({ length: 12 }, (_, i) => i / 3) },
