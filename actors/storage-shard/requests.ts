@@ -42,6 +42,7 @@ import type { LastSamples } from '../../src/rules/querying.ts'
 import { queryRequests, type QueryOperation } from '../../src/query/worker-query.ts'
 import type { MemoryAccount } from '../../src/base/query-memory/account.ts'
 import { copiedBytes } from '../../src/base/query-memory/estimate.ts'
+import { peakReserver } from '../../src/base/query-memory/peak.ts'
 import { sharedPageBytes } from '../../src/base/memory/shared-pages.ts'
 import { replicaSizes } from '../../src/storage/worker/replica-sizes.ts'
 import { SeriesList } from '../../src/storage/worker/series-list.ts'
@@ -73,12 +74,14 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     return [...found].sort(compareText)
   }
   const values = (request: SelectRequest & { name: string }, memory: MemoryAccount): string[] => {
-    const found = labelValues(head, request.name, compiled(request), request.startMs, request.endMs)
-    for (const one of hinted.heads()) {
-      for (const value of labelValues(one, request.name, compiled(request), request.startMs, request.endMs)) found.add(value)
+    const { name, startMs, endMs } = request
+    const found = new Set<string>()
+    const reserveValues = peakReserver((count) => memory.reserve(count * labelValueBytes))
+    const add = (list: Iterable<string>): void => {
+      for (const value of list) reserveValues(found.add(value).size)
     }
-    for (const value of blocks.labelValues(request.name, compiled(request), request.startMs, request.endMs)) found.add(value)
-    memory.reserve(found.size * labelValueBytes)
+    for (const one of [head, ...hinted.heads()]) add(labelValues(one, name, compiled(request), startMs, endMs, reserveValues))
+    add(blocks.labelValues(name, compiled(request), startMs, endMs, reserveValues))
     return [...found].sort(compareText)
   }
   const series = (request: SelectRequest, memory: MemoryAccount): Labels[] => {

@@ -28,6 +28,8 @@ import { overlaps, spanOf } from '../shared/losses.ts'
 
 const pageCacheBytes = 64 << 20
 
+type Selectors = readonly (readonly CompiledMatcher[])[]
+
 export type WorkerBlocksDependencies = Readonly<{
   disk: Disk
   views: ReadViews
@@ -297,36 +299,31 @@ export class WorkerBlocks {
     this.#changed()
   }
 
-  labelNames(selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Iterable<string> {
-    return this.#collect(startMs, endMs, selectors, (block, matchers) => block.labelNames(matchers))
+  *labelNames(selectors: Selectors, startMs: number, endMs: number): Iterable<string> {
+    for (const [block, matchers] of this.#listed(selectors, startMs, endMs)) yield* block.labelNames(matchers)
   }
 
-  labelValues(name: string, selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Iterable<string> {
-    return this.#collect(startMs, endMs, selectors, (block, matchers) => block.labelValues(name, matchers))
+  /** Reads one block at a time. @param onCount gets the number of a block's values before they are read, if it is known. It may throw. */
+  *labelValues(name: string, selectors: Selectors, startMs: number, endMs: number, onCount?: (values: number) => void): Iterable<string> {
+    for (const [block, matchers] of this.#listed(selectors, startMs, endMs)) {
+      if (matchers.length === 0 && !block.isDamaged) onCount?.(block.index.table.valueCount(name))
+      yield* block.labelValues(name, matchers)
+    }
   }
 
-  selectEach(selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number, use: (set: SeriesSet) => void): void {
-    this.#collect(startMs, endMs, selectors, (block, matchers) => {
-      use(block.selectCompiled(matchers, startMs, endMs))
-      return []
-    })
+  selectEach(selectors: Selectors, startMs: number, endMs: number, use: (set: SeriesSet) => void): void {
+    for (const [block, matchers] of this.#listed(selectors, startMs, endMs)) use(block.selectCompiled(matchers, startMs, endMs))
   }
 
-  #collect<T>(
-    startMs: number,
-    endMs: number,
-    selectors: readonly (readonly CompiledMatcher[])[],
-    each: (block: BlockReader, matchers: readonly CompiledMatcher[]) => readonly T[],
-  ): T[] {
-    const out: T[] = []
+  /** Each block in the range with each selector. */
+  *#listed(selectors: Selectors, startMs: number, endMs: number): Iterable<[BlockReader, readonly CompiledMatcher[]]> {
     // In a hive, shard 0 may have imported a foreign block that other shards still read.
     const isListed = (block: BlockReader): boolean =>
       isForeign(block.meta) && this.#setup.hive !== undefined ? this.#readersOf(block).length > 0 : this.#shards.has(shardOf(block.meta))
     for (const block of this.all()) {
       if (endMs < block.meta.minTime || startMs >= block.meta.maxTime || !isListed(block)) continue
-      for (const matchers of selectors.length === 0 ? [[]] : selectors) for (const found of each(block, matchers)) out.push(found)
+      for (const matchers of selectors.length === 0 ? [[]] : selectors) yield [block, matchers]
     }
-    return out
   }
 
   /** meta.json of every block, oldest first. @param shards as for `parts`. */

@@ -11,20 +11,16 @@ export function byCreation(head: Head, found: Uint32Array): Uint32Array {
   if (ordered >= n) return found
   let to = found
   let from = byShard(head.shards, found)
-  let keys = new Float64Array(n)
-  for (let i = 0; i < n; i++) keys[i] = created[from[i]!]!
-  let keysTo = new Float64Array(n)
   // Merges neighbouring sorted runs two by two, until there is only one
   for (;;) {
     let runs = 0
     for (let start = 0; start < n; runs++) {
-      const middle = runEnd(keys, start)
-      const end = middle < n ? runEnd(keys, middle) : n
-      mergeRuns(from, keys, start, middle, end, to, keysTo)
+      const middle = runEnd(from, created, start)
+      const end = middle < n ? runEnd(from, created, middle) : n
+      mergeRuns(from, created, start, middle, end, to)
       start = end
     }
     ;[from, to] = [to, from]
-    ;[keys, keysTo] = [keysTo, keys]
     if (runs === 1) return from
   }
 }
@@ -44,27 +40,18 @@ function byShard(shards: Uint16Array, found: Uint32Array): Uint32Array {
   return out
 }
 
-function runEnd(keys: Float64Array, from: number): number {
+function runEnd(series: Uint32Array, created: Float64Array, from: number): number {
   let end = from + 1
-  while (end < keys.length && keys[end - 1]! <= keys[end]!) end++
+  while (end < series.length && created[series[end - 1]!]! <= created[series[end]!]!) end++
   return end
 }
 
 /** Merges [start, middle) and [middle, end) into the same places of `to`. Among equals, those of the first run come first. */
-function mergeRuns(
-  from: Uint32Array,
-  keys: Float64Array,
-  start: number,
-  middle: number,
-  end: number,
-  to: Uint32Array,
-  keysTo: Float64Array,
-): void {
+function mergeRuns(from: Uint32Array, created: Float64Array, start: number, middle: number, end: number, to: Uint32Array): void {
   let a = start
   let b = middle
   for (let at = start; at < end; at++) {
-    const next = b >= end || (a < middle && keys[a]! <= keys[b]!) ? a++ : b++
+    const next = b >= end || (a < middle && created[from[a]!]! <= created[from[b]!]!) ? a++ : b++
     to[at] = from[next]!
-    keysTo[at] = keys[next]!
   }
 }

@@ -57,26 +57,32 @@ export function labelNames(head: Head, selectors: readonly (readonly CompiledMat
   return names
 }
 
+/** @param onCount gets the number of values before their strings are made, and may throw. */
 export function labelValues(
   head: Head,
   name: string,
   selectors: readonly (readonly CompiledMatcher[])[],
   startMs: number,
   endMs: number,
-): Set<string> {
-  const values = new Set<string>()
-  if (head.minTime > endMs || head.maxTime < startMs) return values
-  if (selectors.length === 0) {
-    for (const pair of head.pairs.pairsOf(name)) if (head.postings.count(pair) > 0) values.add(head.pairs.value(pair))
-    return values
+  onCount?: (values: number) => void,
+): string[] {
+  if (head.minTime > endMs || head.maxTime < startMs) return []
+  const { pairs, postings } = head
+  let found: number[] = []
+  if (selectors.length === 0) found = pairs.pairsOf(name).filter((pair) => postings.count(pair) > 0)
+  else {
+    const nameId = pairs.findName(name)
+    const isFound = new Uint8Array(pairs.count)
+    for (const series of seriesInRange(head, selectors, startMs, endMs)) {
+      for (const pair of head.pairsOf(series)) {
+        if (pairs.nameId(pair) !== nameId || isFound[pair] === 1) continue
+        isFound[pair] = 1
+        found.push(pair)
+      }
+    }
   }
-  const nameId = head.pairs.findName(name)
-  const pairs = new Set<number>()
-  for (const series of seriesInRange(head, selectors, startMs, endMs)) {
-    for (const pair of head.pairsOf(series)) if (head.pairs.nameId(pair) === nameId) pairs.add(pair)
-  }
-  for (const pair of pairs) values.add(head.pairs.value(pair))
-  return values
+  onCount?.(found.length)
+  return found.map((pair) => pairs.value(pair))
 }
 
 /** Writes the series as JSON, at most `limit` of them (0 = all). @returns whether there were more. */

@@ -132,6 +132,7 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     const { endMs, inAnyOrder } = query
     const startOf = ({ isElsewhere = false }: SeriesPart): number => (isElsewhere ? query.startMs : Math.max(query.startMs, fromMs))
     const sets: PartSet[] = []
+    let setBytes = 0
     const others = parts().filter((part) => part.minTime <= endMs && part.maxTime >= startOf(part))
     // Samples of several parts may have the same times, and then count once
     const hints = query.countsOnly === true && others.length > 0 ? { ...query, countsOnly: false } : query
@@ -148,9 +149,11 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
       if (part.minTime > endMs || part.maxTime < startMs) continue
       const set = part.select(compiled, startMs, endMs, hints)
       if (set.length > 0) sets.push(set)
+      setBytes += set.length * (startMs <= part.minTime && endMs >= part.maxTime ? selectedBytes.ofWholePart : selectedBytes.ofRange)
+      if (sets.length > 1) reservePeak(setBytes)
     }
     if (sets.length === 1) return sets[0]!
-    const merged = mergeSets(sets, reservePeak)
+    const merged = mergeSets(sets, (bytes) => reservePeak(setBytes + bytes))
     return merged.createdUs === undefined || inAnyOrder === true ? merged : inCreationOrder(merged)
   }
   return {
@@ -164,6 +167,9 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     },
   }
 }
+
+/** The memory of a series in the set of one part. For a range within a block, the set also has the place of its chunk. */
+const selectedBytes = { ofWholePart: 4, ofRange: 12 }
 
 /** A match of a pattern costs as much as this many reads of samples. */
 const workOfPattern = 16

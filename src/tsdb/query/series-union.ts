@@ -22,6 +22,8 @@ const unions = new Map<string, SeriesUnion>()
 /** The memory of a union's objects, without their content. */
 const unionBytes = 2048
 const entriesPerReservation = 1024
+/** What a series with three labels takes in a union, without its texts. */
+const seriesBytesMin = 48
 
 export function seriesUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesUnion {
   if (sets.some(({ selectionId }) => selectionId === undefined)) return buildUnion(sets, reservePeak)
@@ -39,6 +41,8 @@ function sizeOf({ ids, merged, starts, first, last, next }: SeriesUnion): number
 function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesUnion {
   let total = 0
   for (const set of sets) total += set.length
+  // A union that cannot fit fails now, instead of leaving garbage as large as a query may be
+  reservePeak(total * 4 + sets.reduce((most, { length }) => Math.max(most, length), 0) * seriesBytesMin)
   const ids = new LabelIds()
   const merged = new LabelSets(ids)
   const starts = new Uint32Array(sets.length)

@@ -140,6 +140,13 @@ it('lists labels of the blocks that a range meets', () => {
   expect([blocks.overlap(0, 0), blocks.overlap(range, 5 * range - 1)]).toEqual([true, false])
 })
 
+it('announces the label values of one block at a time, so that a list stops when its memory is used up', () => {
+  const { blocks } = worker([0], [['early', 0, 0], ['late', 0, 5]]) // prettier-ignore
+  const events = []
+  for (const value of blocks.labelValues('__name__', [], 0, 9 * range, (count) => events.push(count))) events.push(value)
+  expect(events).toEqual([1, 'early', 1, 'late'])
+})
+
 it('merges blocks, but never one that lacks a deletion', async () => {
   const windows = [0, 1, 2, 3].map((window) => [`w${window}`, 0, window])
   const { compaction, deletions, disk, clock, served } = worker([0], windows)

@@ -182,6 +182,12 @@ describe('copies of labels', () => {
     expect(() => select([headPart(head)], 100 * series)).toThrow('no room')
   })
 
+  it('are not read if their union cannot fit', () => {
+    const part = headPart(head)
+    const unread = { ...part, select: (...given) => ({ ...part.select(...given), idReader: () => expect.unreachable() }) }
+    expect(() => select([unread], 50 * series)).toThrow('no room')
+  })
+
   it('are reserved once, however often data is removed', () => {
     const { set, view, memory } = select([headPart(head)])
     const sizes = [memory.bytes]
