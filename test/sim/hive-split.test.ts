@@ -1,6 +1,7 @@
 // What a shard holds besides plain samples survives its split. scripts/splits.txt has the faults.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
+import { shardDirectory } from '../../src/storage/shared/shard-files.ts'
 import { shardsOf } from '../../src/server/storage/layout.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { ByteWriter, utf8Text } from '../../src/base/bytes.ts'
@@ -128,6 +129,24 @@ it('keeps the active server of an HA pair, and the counts of series limits', { t
   const handles = Uint32Array.from({ length: 1_000 }, (_, i) => limited.open(['__name__', 'new', 'id', `${i}`]))
   const batch = { length: handles.length, handles, values: new Float64Array(handles.length), times: null, timeMs: timeMs + 8_000 }
   expect(await world.run(limited.append(batch))).toMatchObject({ appended: 2 * 257 - ids.length })
+  world.end()
+})
+
+it("gives each half its parent's part of a series limit only for the records that are in flight", { timeout }, async () => {
+  const { world, first, split, shards } = await startHive(['a', 'b'], { shards: 1 })
+  const { storage } = first()
+  await world.run(storage.configure({ ...storage.settings, seriesLimits: { seriesMax: 200, labels: [] } }))
+  const flood = async (name) => {
+    const limited = storage.appender.receiving()
+    const handles = Uint32Array.from({ length: 1_000 }, (_, i) => limited.open(['__name__', 'm', 'id', `${name}${i}`]))
+    await world.run(limited.append({ length: 1_000, handles, values: new Float64Array(1_000), times: null, timeMs: world.clock.nowMs() }))
+    await world.clock.advance(5_000)
+    return (await stored(world, first())).length
+  }
+  await split(2, 0)
+  while (!world.disk('a').exists(shardDirectory('/data', 1))) await world.clock.advance(1)
+  expect(shards()).toBe(1)
+  expect([await flood('during'), await flood('after')]).toEqual([2 * 200, 2 * 200])
   world.end()
 })
 
