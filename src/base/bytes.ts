@@ -72,10 +72,8 @@ export class ByteWriter {
   uvarint(value: number): void {
     this.reserve(10)
     let v = value
-    while (v >= 0x80) {
-      this.bytes[this.length++] = (v % 128) | 0x80
-      v = Math.floor(v / 128)
-    }
+    // `|` takes the low bits of any safe integer; `%` would be a slow call for those beyond 32 bits
+    for (; v >= 0x80; v = Math.floor(v / 128)) this.bytes[this.length++] = v | 0x80
     this.bytes[this.length++] = v
   }
   /** Zig-zag LEB128 of a safe integer. */

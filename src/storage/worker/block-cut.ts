@@ -107,7 +107,11 @@ export class BlockCut {
     if (!present(ulid)) {
       const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: hints() }
       const mine = yield* seriesByLabels([shard])
-      if (yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))) written(ulid)
+      const chunksOf = (series: number): ChunkData[] => {
+        if (shard.head.openFrom(series) < end) shard.head.closeChunk(series)
+        return this.#inOrder(shard, series, start, end)
+      }
+      if (yield* this.#write([shard], target, mine, chunksOf)) written(ulid)
     }
     yield
   }
@@ -125,7 +129,7 @@ export class BlockCut {
 
   *#writeStale(shard: Shard, stale: ReadonlySet<number>, nameOf: (start: number, end: number) => string, destination: Destination): Steps {
     const { directory, chunkRangeMs, present, written, hints } = destination
-    const mine = (yield* seriesByLabels([shard])).filter((series) => stale.has(series))
+    const mine = yield* seriesByLabels([shard], stale)
     let oldest = Infinity
     let newest = -Infinity
     for (const series of mine) {
@@ -219,7 +223,6 @@ export class BlockCut {
 
   #inOrder(shard: Shard, series: number, start: number, end: number): ChunkData[] {
     const { head } = shard
-    if (head.openFrom(series) < end) head.closeChunk(series)
     const chunks = this.#completed(head, series, headChunks(head, series, start, end - 1))
     for (const chunk of chunks) this.#metrics.firstCut(chunk)
     return chunks
@@ -235,7 +238,7 @@ export class BlockCut {
     const { applied } = shard
     const frozen: FrozenChunks = late.freeze(shard.id)
     if (frozen.size === 0) return
-    const mine = (yield* seriesByLabels([shard])).filter((series) => frozen.has(series))
+    const mine = yield* seriesByLabels([shard], frozen)
     for (const start of late.windowsOf(frozen, chunkRangeMs)) {
       const end = start + chunkRangeMs
       // A block from before a crash may have other samples, or a replay may have repeated a deletion in it. Compaction removes duplicates.

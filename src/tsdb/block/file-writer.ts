@@ -69,9 +69,11 @@ export class FileWriter {
     this.#view.setUint32(this.#used, value)
     this.#used += 4
   }
-  /** Writes the first `count` numbers. */
-  words(values: Uint32Array, count: number): void {
-    for (let i = 0; i < count; i++) this.u32(values[i]!)
+  /** For numbers below 2^32. */
+  uvarint(value: number): void {
+    let rest = value
+    for (; rest >= 0x80; rest >>>= 7) this.u8(rest | 0x80)
+    this.u8(rest)
   }
   /** Writes zeros up to the next multiple of `size`. */
   align(size: number): void {

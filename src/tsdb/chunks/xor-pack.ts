@@ -8,22 +8,24 @@
 // Groups of three values are joined to runs as long as that saves bits.
 // Planning the runs of a whole chunk would save another percent, and take more time.
 import { assert } from '../../base/assert.ts'
-import { highAt } from '../../model/staleness.ts'
+import { highAt, staleLow } from '../../model/staleness.ts'
 import { highHalf, putBits, putBits64, putUvarint64, putVarint64 } from './bits.ts'
-import { chunkTimeMax, putWindow, trailingZeros, xorSampleBytesMax } from './xor-append.ts'
+import { chunkTimeMax, trailingZeros, xorSampleBytesMax } from './xor-append.ts'
 
 const groupLength = 3
 const windowBits = 11
 
-let capacity = 512
+// These arrays never grow, because V8 compiles quicker code for constant ones. Pages that are never written take no memory
+const samplesMax = 0xffff
 /** For each value that differs from the previous one: its index, and the difference. */
-let changes = new Uint16Array(capacity + 1)
-let highs = new Uint32Array(capacity)
-let lows = new Uint32Array(capacity)
+const changes = new Uint16Array(samplesMax + 1)
+const highs = new Int32Array(samplesMax)
+const lows = new Int32Array(samplesMax)
 /** Zeros around the difference. At the first value of a run, those around all of its differences. */
-let leading = new Uint8Array(capacity)
-let trailing = new Uint8Array(capacity)
-let output = new Uint8Array(4096)
+const leading = new Uint8Array(samplesMax)
+const trailing = new Uint8Array(samplesMax)
+const output = new Uint8Array((samplesMax + 1) * xorSampleBytesMax)
+const outputView = new DataView(output.buffer)
 
 /**
  * Encodes samples [from, to) of the columns as one chunk, at most 65,535 samples. The staleness marker is written with its exact bits.
@@ -32,15 +34,14 @@ let output = new Uint8Array(4096)
  */
 export function packXor(times: Float64Array, bits: Uint32Array, from: number, to: number): Uint8Array {
   const count = to - from
-  assert(count > 0 && count <= 0xffff, 'an XOR chunk holds 1 to 65535 samples')
+  assert(count > 0 && count <= samplesMax, 'an XOR chunk holds 1 to 65535 samples')
   assert(times[to - 1]! <= chunkTimeMax && times[from]! >= -chunkTimeMax, 'time is too large for a chunk')
-  reserve(count)
   const changed = gather(bits, from, to)
   output[0] = count >>> 8
   output[1] = count & 0xff
   let at = putVarint64(output, 16, highHalf(times[from]!), times[from]! >>> 0)
   at = putBits64(output, at, highAt(bits, from), bits[from * 2]!, 64)
-  at = putSamples(output, at, times, from, count, changed)
+  at = putSamples(at, times, from, count, changed)
   const length = (at + 7) >>> 3
   const chunk = output.slice(0, length)
   output.fill(0, 0, length)
@@ -48,49 +49,64 @@ export function packXor(times: Float64Array, bits: Uint32Array, from: number, to
 }
 
 /** Writes all samples but the first. */
-function putSamples(out: Uint8Array, start: number, times: Float64Array, from: number, count: number, changed: number): number {
+function putSamples(start: number, times: Float64Array, from: number, count: number, changed: number): number {
   let at = start
   let delta = 0
   let next = 0
   /** The next changed value with which a run begins, and the window of the current run. */
   let runEnd = 0
   let size = 0
-  let zerosBehind = 0
-  for (let i = 1; i < count; i++) {
-    const step = times[from + i]! - times[from + i - 1]!
+  let zeros = 0
+  for (let i = 1, before = times[from]!; i < count; i++) {
+    const time = times[from + i]!
+    const step = time - before
+    before = time
     if (step === delta && i > 1) at++
     else {
-      at = i === 1 ? putUvarint64(out, at, highHalf(step), step >>> 0) : putDelta(out, at, step - delta)
+      at = i === 1 ? putUvarint64(output, at, highHalf(step), step >>> 0) : putDelta(output, at, step - delta)
       delta = step
     }
     if (changes[next] !== i) {
       at++
       continue
     }
-    const high = highs[next]!
-    const low = lows[next]!
+    let header = 2
+    let headerBits = 2
     if (next === runEnd) {
       runEnd = planRun(next, changed)
-      zerosBehind = trailing[next]!
-      size = 64 - leading[next]! - zerosBehind
-      at = putBits(out, at, 0x1800 | (leading[next]! << 6) | (size & 63), 13)
-      at = putWindow(out, at, high, low, zerosBehind, size)
-    } else if (size > 30) at = putWindow(out, putBits(out, at, 2, 2), high, low, zerosBehind, size)
-    else {
-      // Most values: the two bits and the window at once
-      const part =
-        zerosBehind === 0 ? low : zerosBehind < 32 ? (low >>> zerosBehind) | (high << (32 - zerosBehind)) : high >>> (zerosBehind - 32)
-      at = putBits(out, at, (2 << size) | part, size + 2)
+      zeros = leading[next]!
+      size = 64 - zeros - trailing[next]!
+      header = 0x1800 | (zeros << 6) | (size & 63)
+      headerBits = 13
     }
+    // Behind the window, the difference has only zeros, so whole words can be written
+    const low = lows[next]!
+    const upper = (highs[next]! << zeros) | ((low >>> 1) >>> (31 - zeros))
+    putWord(at, (header << (32 - headerBits)) | (upper >>> headerBits))
+    if (headerBits + size > 32) {
+      putWord(at + 32, upper << (32 - headerBits))
+      putWord(at + 32 + headerBits, low << zeros)
+    }
+    at += headerBits + size
     next++
   }
   return at
 }
 
+/** Writes 32 bits, where there are only zeros so far. */
+function putWord(position: number, word: number): void {
+  const at = position >>> 3
+  outputView.setInt32(at, (output[at]! << 24) | (word >>> (position & 7)))
+  output[at + 4] = word << (8 - (position & 7))
+}
+
+/** Without a branch, which the processor could not predict. */
+function smaller(a: number, b: number): number {
+  return (b + ((a - b) & ((a - b) >> 31))) | 0
+}
+
 /** Finds the run that begins with a changed value, and leaves its window there. Returns its end. */
 function planRun(first: number, changed: number): number {
-  const lead = leading
-  const trail = trailing
   let zeros = 64
   let zerosBehind = 64
   let bits = 0
@@ -101,19 +117,19 @@ function planRun(first: number, changed: number): number {
     let ownBehind = 64
     let single = 0
     for (let i = end; i < next; i++) {
-      if (lead[i]! < own) own = lead[i]!
-      if (trail[i]! < ownBehind) ownBehind = trail[i]!
-      single += windowBits + 66 - lead[i]! - trail[i]!
+      own = smaller(own, leading[i]!)
+      ownBehind = smaller(ownBehind, trailing[i]!)
+      single += windowBits + 66 - leading[i]! - trailing[i]!
     }
     if (single < windowBits + (next - end) * (66 - own - ownBehind)) {
       // The values have little in common, so the first one is a group of its own
       next = end + 1
-      own = lead[end]!
-      ownBehind = trail[end]!
+      own = leading[end]!
+      ownBehind = trailing[end]!
     }
     const apart = bits + windowBits + (next - end) * (66 - own - ownBehind)
-    if (zeros < own) own = zeros
-    if (zerosBehind < ownBehind) ownBehind = zerosBehind
+    own = smaller(own, zeros)
+    ownBehind = smaller(ownBehind, zerosBehind)
     const joined = (next - first) * (66 - own - ownBehind)
     if (end > first && joined > apart) break
     zeros = own
@@ -121,40 +137,28 @@ function planRun(first: number, changed: number): number {
     bits = joined
     end = next
   }
-  lead[first] = zeros
-  trail[first] = zerosBehind
+  leading[first] = zeros
+  trailing[first] = zerosBehind
   return end
-}
-
-function reserve(count: number): void {
-  if (count > capacity) {
-    capacity = count * 2
-    changes = new Uint16Array(capacity + 1)
-    highs = new Uint32Array(capacity)
-    lows = new Uint32Array(capacity)
-    leading = new Uint8Array(capacity)
-    trailing = new Uint8Array(capacity)
-  }
-  const need = count * xorSampleBytesMax + 2
-  if (output.length < need) output = new Uint8Array(need)
 }
 
 /** Records every changed value, and returns their number. */
 function gather(bits: Uint32Array, from: number, to: number): number {
   let n = 0
-  let highBefore = highAt(bits, from)
+  let highBefore = highAt(bits, from) | 0
+  let lowBefore = bits[from * 2]! | 0
   for (let i = from + 1; i < to; i++) {
-    if (bits[i * 2] === bits[i * 2 - 2] && bits[i * 2 + 1] === bits[i * 2 - 1]) continue
-    const valueHigh = highAt(bits, i)
+    const valueLow = bits[i * 2]! | 0
+    const valueHigh = valueLow === staleLow ? highAt(bits, i) | 0 : bits[i * 2 + 1]! | 0
     const high = highBefore ^ valueHigh
-    const low = bits[i * 2]! ^ bits[i * 2 - 2]!
-    // Two staleness markers may differ in their quiet bit
+    const low = lowBefore ^ valueLow
     if ((high | low) === 0) continue
     highBefore = valueHigh
+    lowBefore = valueLow
     changes[n] = i - from
     highs[n] = high
     lows[n] = low
-    leading[n] = Math.min(31, Math.clz32(high))
+    leading[n] = Math.clz32(high | 1)
     trailing[n] = low !== 0 ? trailingZeros(low) : 32 + trailingZeros(high)
     n++
   }

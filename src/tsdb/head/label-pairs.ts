@@ -8,10 +8,12 @@
 // Pairs that no series has any more are removed, so that changing values (pods, versions) do not accumulate.
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { assert } from '../../base/assert.ts'
-import { commonPrefix, viewOf } from '../../base/byte-ranges.ts'
+import { commonPrefix, copyRange, viewOf } from '../../base/byte-ranges.ts'
 import { ByteReader, ByteWriter, utf8Text } from '../../base/bytes.ts'
 import type { JsonBytes } from '../../model/json-bytes.ts'
 import { firstCapacity, lengthen } from '../../base/grow-column.ts'
+import { freeColumn } from '../../base/short-lived-columns.ts'
+import { compareText } from '../../model/labels.ts'
 import { hashBytes } from '../../model/label-bytes.ts'
 
 /** The arena is compacted only if it has at least this many unused bytes. */
@@ -35,7 +37,8 @@ export class LabelPairs {
   #nameIds = new Uint32Array(firstCapacity)
   #table = new Uint32Array(firstCapacity * 4)
   readonly #values: (string | undefined)[] = []
-  readonly #names: { name: string; pairs: number[] }[] = []
+  /** `bytes`: the size of the name with its length. */
+  readonly #names: { name: string; bytes: number; pairs: number[] }[] = []
   readonly #nameIndex = new Map<string, number>()
   readonly #freePairs: number[] = []
   readonly #freeNames: number[] = []
@@ -120,9 +123,7 @@ export class LabelPairs {
   value(pair: number): string {
     let value = this.#values[pair]
     if (value === undefined) {
-      const reader = new ByteReader(this.#arena, this.#starts[pair]!, this.#starts[pair]! + this.#lengths[pair]!)
-      reader.raw(reader.uvarint())
-      value = reader.text()
+      value = utf8Text(this.#arena.subarray(this.#valueAt(pair), this.#starts[pair]! + this.#lengths[pair]!))
       this.#valueBytes += stringBytes + value.length
       if (this.#valueBytes > threadCaches.labelValueBytesMax) {
         this.#values.fill(undefined)
@@ -131,6 +132,24 @@ export class LabelPairs {
       this.#values[pair] = value
     }
     return value
+  }
+
+  #valueAt(pair: number): number {
+    const arena = this.#arena
+    let at = this.#starts[pair]! + this.#names[this.#nameIds[pair]!]!.bytes
+    while (arena[at]! >= 0x80) at++
+    return at + 1
+  }
+
+  /** Orders pairs by name, then by value, without making strings. */
+  compare(a: number, b: number): number {
+    if (this.#nameIds[a] !== this.#nameIds[b]) return compareText(this.name(a), this.name(b))
+    const i = this.#valueAt(a)
+    const j = this.#valueAt(b)
+    const ofA = this.#starts[a]! + this.#lengths[a]! - i
+    const ofB = this.#starts[b]! + this.#lengths[b]! - j
+    const same = commonPrefix(this.#view, i, this.#view, j, Math.min(ofA, ofB))
+    return same === ofA || same === ofB ? ofA - ofB : this.#arena[i + same]! - this.#arena[j + same]!
   }
 
   /** Size of the pair in a label set of Prometheus, where the length of a text takes one byte, or four from 255 on. */
@@ -155,7 +174,7 @@ export class LabelPairs {
     return [...this.#nameIndex.keys()]
   }
 
-  /** Ids of all pairs with this name. Must not be changed. */
+  /** Ids of all pairs with this name. Must not be kept or changed. */
   pairsOf(name: string): readonly number[] {
     const id = this.#nameIndex.get(name)
     return id === undefined ? [] : this.#names[id]!.pairs
@@ -226,14 +245,9 @@ export class LabelPairs {
   }
 
   #add(hash: number, bytes: Uint8Array, from: number, to: number): number {
-    const pair = this.#freePairs.pop() ?? this.count++
     const length = to - from
-    if (this.#used + length > this.#arena.length) {
-      const grown = new Uint8Array(Math.max(this.#used + length, this.#arena.length * 2))
-      grown.set(this.#arena.subarray(0, this.#used))
-      this.#arena = grown
-      this.#view = viewOf(grown)
-    }
+    if (this.#used + length > this.#arena.length) this.#compact(length)
+    const pair = this.#freePairs.pop() ?? this.count++
     if (pair >= this.#hashes.length) {
       this.#starts = lengthen(this.#starts, pair * 2)
       this.#lengths = lengthen(this.#lengths, pair * 2)
@@ -273,7 +287,7 @@ export class LabelPairs {
     let nameId = this.#nameIndex.get(name)
     if (nameId === undefined) {
       nameId = this.#freeNames.pop() ?? this.#names.length
-      this.#names[nameId] = { name, pairs: [] }
+      this.#names[nameId] = { name, bytes: reader.position - from, pairs: [] }
       this.#nameIndex.set(name, nameId)
     }
     return nameId
@@ -288,34 +302,38 @@ export class LabelPairs {
       assert(this.#lengths[pair] !== 0, `label pair ${pair} is given back twice`)
       this.#dead += this.#lengths[pair]!
       this.#lengths[pair] = 0
-      this.#values[pair] = undefined
+      if (this.#values[pair] !== undefined) this.#values[pair] = undefined
       this.#freePairs.push(pair)
       touched.add(this.#nameIds[pair]!)
     }
     for (const id of touched) {
       const entry = this.#names[id]!
-      entry.pairs = entry.pairs.filter((pair) => this.#lengths[pair] !== 0)
-      if (entry.pairs.length > 0) continue
+      let kept = 0
+      for (const pair of entry.pairs) if (this.#lengths[pair] !== 0) entry.pairs[kept++] = pair
+      entry.pairs.length = kept
+      if (kept > 0) continue
       this.#nameIndex.delete(entry.name)
       this.#freeNames.push(id)
     }
     this.#rehash(this.#table.length)
-    if (this.#dead > deadBytesMin && this.#dead * 2 > this.#used) this.#compact()
+    if (this.#dead > deadBytesMin && this.#dead * 2 > this.#used) this.#compact(0)
   }
 
-  /** Closes the gaps that removed pairs have left in the arena. */
-  #compact(): void {
-    const arena = new Uint8Array(Math.max(1 << 16, Math.ceil((this.#used - this.#dead) * 1.25)))
+  /** Moves the pairs to a new arena with room to grow, without the gaps that removed ones have left. */
+  #compact(moreBytes: number): void {
+    const arena = new Uint8Array(2 ** Math.ceil(Math.log2((this.textBytes + moreBytes) * 1.125 + 1)))
+    const view = viewOf(arena)
     let used = 0
     for (let pair = 0; pair < this.count; pair++) {
       const length = this.#lengths[pair]!
       if (length === 0) continue
-      arena.set(this.#arena.subarray(this.#starts[pair], this.#starts[pair]! + length), used)
+      copyRange(this.#view, this.#starts[pair]!, view, used, length)
       this.#starts[pair] = used
       used += length
     }
+    freeColumn(this.#arena)
     this.#arena = arena
-    this.#view = viewOf(arena)
+    this.#view = view
     this.#used = used
     this.#dead = 0
   }
@@ -328,7 +346,7 @@ export class LabelPairs {
   }
 
   #rehash(size: number): void {
-    this.#table = new Uint32Array(size)
+    this.#table = size === this.#table.length ? this.#table.fill(0) : new Uint32Array(size)
     for (let pair = 0; pair < this.count; pair++) if (this.#lengths[pair] !== 0) this.#place(pair)
   }
 }

@@ -137,7 +137,9 @@ export class Postings {
     const view = this.#view(pair, n)
     let kept = 0
     for (let i = 0; i < n; i++) if (keep[view[i]!] !== 0) view[kept++] = view[i]!
-    if (kept === n) return
+    this.#lengths[pair] = kept
+    // A long list keeps its array while it fills a good part of it
+    if (kept === n || (kept > arenaListMax && kept * 3 > this.#long[this.#places[pair]!]!.length)) return
     const rest = view.slice(0, kept)
     this.#drop(pair, n)
     this.#lengths[pair] = 0

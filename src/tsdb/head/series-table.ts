@@ -39,7 +39,7 @@ export class SeriesTable {
 
   /** Rebuilds the table from all living series, with room for twice `live` series. The table never shrinks. */
   rebuild(live: number, count: number, alive: Uint8Array, hashes: Uint32Array): void {
-    this.#slots = new Uint32Array(Math.max(this.#slots.length, 2 ** Math.ceil(Math.log2((live + 1) * 2))))
+    this.#slots = this.hasRoomFor(live + 1) ? this.#slots.fill(0) : new Uint32Array(2 ** Math.ceil(Math.log2((live + 1) * 2)))
     for (let series = 0; series < count; series++) if (alive[series] === 1) this.add(series, hashes[series]!)
   }
 }

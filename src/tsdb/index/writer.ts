@@ -38,6 +38,8 @@ export class IndexWriter {
   readonly #table: SpilledList
   #file: FileWriter | null = null
   #last: Labels | null = null
+  /** The ids of the symbols in `#last`. Sorted series share most of them with their predecessor. */
+  readonly #lastIds: number[] = []
   #lastRef = -1
   readonly #chunks = new ByteWriter()
 
@@ -58,10 +60,14 @@ export class IndexWriter {
     if (this.#last !== null && compareLabels(this.#last, labels) >= 0) {
       assert(false, `series out of order in a block: ${printLabels(labels)} after ${printLabels(this.#last)}`)
     }
+    const last = this.#last ?? []
     this.#last = labels
     const out = this.#series.buffer
     out.uvarint(labels.length / 2)
-    for (const symbol of labels) out.uvarint(this.#symbols.idOf(symbol))
+    for (let k = 0; k < labels.length; k++) {
+      if (k >= last.length || labels[k] !== last[k]) this.#lastIds[k] = this.#symbols.idOf(labels[k]!)
+      out.uvarint(this.#lastIds[k]!)
+    }
     const list = this.#chunks
     list.length = 0
     list.uvarint(chunks.length)
@@ -76,9 +82,8 @@ export class IndexWriter {
       time = maxTime
       this.#lastRef = ref
     })
-    const bytes = list.written()
-    out.uvarint(bytes.length)
-    out.raw(bytes)
+    out.uvarint(list.length)
+    out.range(list.view, 0, list.length)
     this.#series.endEntry()
   }
 
@@ -102,7 +107,7 @@ export class IndexWriter {
     const labelIndicesAt = file.position
     file.align(4)
     const postingsAt = labelIndicesAt
-    this.#entriesOfName(0)(0, writePostings(file, refs, refs.length))
+    this.#entriesOfName(0)(0, writePostings(file, refs, 0, refs.length))
     yield* this.#writePostings(file, ranks, refs, uses)
     const tableAt = file.position
     yield* writeSection(file, this.#table, 'postings table')
@@ -127,21 +132,18 @@ export class IndexWriter {
 
   *#writeSeries(file: FileWriter, ranks: Uint32Array, refs: Uint32Array, uses: Uint32Array): Steps {
     const body = new ByteWriter()
-    const length = new ByteWriter(16)
     let i = 0
-    for (const { labels, ids, chunkList } of spilledSeries(this.#series)) {
+    for (const { labels, ids, reader, chunksAt } of spilledSeries(this.#series)) {
       body.length = 0
       body.uvarint(labels)
       for (let k = 0; k < labels * 2; k++) body.uvarint(ranks[ids[k]!]!)
       for (let k = 0; k < labels * 2; k += 2) uses[ranks[ids[k]!]!]!++
-      body.raw(chunkList)
+      body.range(reader.view, chunksAt, reader.position)
       file.align(seriesAlign)
       const ref = file.position / seriesAlign
       if (ref > 0xffffffff) throw new PromhiveError('TOO_LARGE', `cannot write ${this.#path}: an index must not exceed 64 GiB`)
       refs[i++] = ref
-      length.length = 0
-      length.uvarint(body.length)
-      file.raw(length.written())
+      file.uvarint(body.length)
       file.startCrc()
       file.raw(body.written())
       file.putCrc()
@@ -221,7 +223,7 @@ function* writeName(file: FileWriter, values: Uint32Array, series: Uint32Array, 
   at = 0
   for (let k = 0; k < distinct; k++) {
     const value = sorted[k]!
-    addEntry(value, writePostings(file, lists.subarray(at, at + lengths[k]!), lengths[k]!))
+    addEntry(value, writePostings(file, lists, at, lengths[k]!))
     at += lengths[k]!
     counts[value] = 0
     if (isPause(k)) yield
@@ -229,14 +231,14 @@ function* writeName(file: FileWriter, values: Uint32Array, series: Uint32Array, 
 }
 
 /** Writes a posting list and returns its offset. */
-function writePostings(file: FileWriter, series: Uint32Array, count: number): number {
+function writePostings(file: FileWriter, series: Uint32Array, from: number, count: number): number {
   if (4 + count * 4 > sectionBytesMax) throw new PromhiveError('TOO_LARGE', `cannot write ${file.path}: a posting list of ${count} series`)
   file.align(4)
   const offset = file.position
   file.u32(4 + count * 4)
   file.startCrc()
   file.u32(count)
-  file.words(series, count)
+  for (let i = from; i < from + count; i++) file.u32(series[i]!)
   file.putCrc()
   return offset
 }
@@ -259,17 +261,22 @@ function* writeSection(file: FileWriter, entries: SpilledList, what: string): St
   file.patch(bytes, start)
 }
 
-type SpilledSeries = { labels: number; ids: Uint32Array; chunkList: Uint8Array }
+/** The series' list of chunks lies between `chunksAt` and the reader's position. */
+type SpilledSeries = { labels: number; ids: Uint32Array; reader: ByteReader; chunksAt: number }
 
-/** Yields the same object each time, filled anew. */
+/** Yields the same object for all series of a page, filled anew. */
 function* spilledSeries(list: SpilledList): Generator<SpilledSeries> {
-  const entry: SpilledSeries = { labels: 0, ids: new Uint32Array(64), chunkList: new Uint8Array(0) }
-  for (const page of list.pages())
-    for (const reader = new ByteReader(page); reader.remaining() > 0;) {
+  for (const page of list.pages()) {
+    const reader = new ByteReader(page)
+    const entry: SpilledSeries = { labels: 0, ids: new Uint32Array(64), reader, chunksAt: 0 }
+    while (reader.remaining() > 0) {
       entry.labels = reader.uvarint()
       if (entry.labels * 2 > entry.ids.length) entry.ids = new Uint32Array(entry.labels * 4)
       for (let k = 0; k < entry.labels * 2; k++) entry.ids[k] = reader.uvarint()
-      entry.chunkList = reader.raw(reader.uvarint())
+      const length = reader.uvarint()
+      entry.chunksAt = reader.position
+      reader.position += length
       yield entry
     }
+  }
 }

@@ -34,3 +34,11 @@ it('knows the name of every pair, whatever came before it', () => {
   }
   expect(pairs.names().sort()).toEqual([...new Set(Array.from(model.values(), ([name]) => name))].sort())
 })
+
+it('orders pairs by the UTF-8 of their names and values', () => {
+  const texts = ['a', 'ab', 'b'.repeat(127), 'b'.repeat(128), 'b'.repeat(20_000), 'c', 'ä', '\uffff', '😀']
+  const pairs = new LabelPairs()
+  const ids = texts.flatMap((name) => texts.map((value) => intern(pairs, name, value)))
+  expect(ids.toReversed().sort((a, b) => pairs.compare(a, b))).toEqual(ids)
+  expect(ids.map((id) => pairs.value(id))).toEqual(texts.flatMap(() => texts))
+})
