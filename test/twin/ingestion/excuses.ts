@@ -131,12 +131,16 @@ const isEndedEarly = (c: Context, subject = c.subject): boolean =>
 
 /** The number of series whose timestamped sample of this step is refused only by Prometheus, after a marker that only it has written. */
 function refusedAfterMarker(c: Context): number {
-  const isOfStep = ({ subject, at }: Fact): boolean =>
+  const isExposedNow = ({ subject, at }: Fact): boolean =>
     metricsAt({ ...c, subject }, stepOf(c)).some(({ timeMs }) => Math.abs(timeMs - timeOf({ ...c, at })) <= 1)
-  return c.ofJob().filter((fact) => fact.at.startsWith('@') && isOfStep(fact) && c.theirs(fact) === '' && isEndedEarly(c, fact.subject))
+  return c.ofJob().filter((fact) => fact.at.startsWith('@') && isExposedNow(fact) && c.theirs(fact) === '' && isEndedEarly(c, fact.subject))
     .length
 }
 
+/** Whether the exemplar at hand has the time of a step, its own or that of a sample. OpenMetrics may lose a millisecond. */
+const isOfStep = (c: Context, step: number): boolean =>
+  c.at === `#${step}` ||
+  [c.baseMs + (step - 100) * tickMs, ...metricsAt(c, step).map(({ timeMs }) => timeMs)].some((ms) => Math.abs(ms - timeOf(c)) <= 1)
 const hasSurplusExemplar = (c: Context): boolean => c.series(c.view).some((fact) => c.theirs(fact) !== fact.value)
 
 /** Whether Promhive's values of a counter are exposed ones, less an earlier one. Other types are not checked. */
@@ -281,7 +285,7 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     c.view === 'forwarded exemplars' &&
     c.settings.forwarding === 1 &&
     c.actual === '' &&
-    c.steps.some((_, i) => (c.at === `#${i}` || timeOf(c) === c.baseMs + (i - 100) * tickMs) && isConverted(c, i)),
+    c.steps.some((_, i) => isOfStep(c, i) && isConverted(c, i)),
   // Source: prometheus storage/remote/queue_manager.go (AppendHistograms)
   'remote write 1 has no custom buckets': (c) =>
     c.view === 'forwarded' &&
@@ -358,6 +362,12 @@ export const excuses: Record<string, (c: Context) => boolean> = {
   },
   'Promhive keeps the exemplar of a refused sample, which may make a later one out of order': (c) =>
     isExposed(c) && isExemplar(c) && (c.expected === '' || hasSurplusExemplar(c)) && (soFar(c, isUntimely) || soFar(c, isRepeated)),
+  // Receivers of remote write 2 refuse an exemplar without a sample
+  'that exemplar is not forwarded without its sample': (c) =>
+    c.steps !== undefined &&
+    c.view === 'forwarded exemplars' &&
+    c.actual === '' &&
+    c.steps.some((_, i) => isOfStep(c, i) && (isRepeated(c, i) || isUntimely(c, i))),
   'of a series that is exposed twice, either start time may count': (c) =>
     isExposed(c) && c.at.startsWith('@') && /^(0$|\{0;0;)/.test(c.expected + c.actual) && soFar(c, isRepeated),
   'a syntax error in OpenMetrics is found before the samples of its family are counted': (c) =>
