@@ -51,6 +51,7 @@ import { affecting, refuseLosses } from '../../src/storage/shared/losses.ts'
 import { writeManifest } from '../../src/storage/shared/manifest-file.ts'
 import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
 import { uncutSamples } from '../../src/storage/worker/window-block.ts'
+import { offerOlderProgress } from '../../src/storage/shared/older-manifests.ts'
 
 export function workerRequests(state: WorkerState): Handlers & RepairHandlers {
   return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state), ...repairRequests(state) }
@@ -339,7 +340,11 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
 
 function linkShard(state: WorkerState, { shard, directory, withManifest }: RequestOf<Operations['linkShard']>): CopiedFile[] {
   const { ports, setup, blocks, manifests } = state
-  const files = [...linkShardFiles(ports.disk, setup.dataDirectory, shard, directory), ...blocks.linkTo(shard, directory)]
+  const files = [
+    ...linkShardFiles(ports.disk, setup.dataDirectory, shard, directory),
+    ...blocks.linkTo(shard, directory),
+    ...offerOlderProgress(ports.disk, directory, manifests.of(shard).deletedUntil),
+  ]
   if (withManifest)
     return [...files, { name: 'shard/manifest', bytes: writeManifest(ports.disk, `${directory}/shard`, manifests.of(shard)) }]
   // An older release would take the copy for complete.
@@ -414,7 +419,7 @@ function status(state: WorkerState): WorkerStatus {
     exemplarCapacity: ring.capacity,
     exemplarsFromMs: ring.oldestMs,
     applied: Array.from(shards, ([shard, { applied }]) => ({ shard, applied })),
-    filesDamaged: state.deletions.filesDamaged + state.damage.found + state.manifests.filesDamaged,
+    filesDamaged: state.damage.found + state.manifests.filesDamaged,
     families: [...blocks.metrics(), ...state.families()],
   }
 }

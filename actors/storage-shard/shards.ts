@@ -106,6 +106,7 @@ export class WorkerShards {
         snapshots.regressed(this.#of(given.shard), given.last)
         return
       case 'replaced':
+        deletions.lose(given.shard, this.#of(given.shard).applied, given.first)
         this.#of(given.shard).follow(given.first)
         // the new log lacks the records before `first`, so they must be saved in a snapshot now
         snapshots.now(this.#of(given.shard))
@@ -156,6 +157,7 @@ export class WorkerShards {
     const { id } = shard
     snapshots.opened(id, shard.applied)
     shard.ingester.onLate = (behindMs) => late.observe(behindMs / 1000)
+    shard.ledger = () => this.#deps.manifests.of(id).ledger
     shard.onDeletions = (offset, given) => {
       deletions.apply(id, offset, given, shard.minValidMs)
       this.#deps.hinted.delete(id, given)

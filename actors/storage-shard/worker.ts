@@ -74,7 +74,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const hasCutsAhead = (id: number, closedMs: number): boolean => awaitsCut(shards.get(id)!, closedMs)
   const passOn: BlockDeletionsDependencies['passOn'] = (given) => send({ kind: 'foreignDeletions', deletions: given })
   const isInHive = setup.hive !== undefined
-  const deletions = new BlockDeletions({ ...ofBlocks, dataDirectory, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
+  const deletions = new BlockDeletions({ ...ofBlocks, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
   const compaction = new BlockCompaction({ ...ofBlocks, blocks, deletions, damage, isReplaying: () => open.isReplaying })
   const cuts = new HeadCuts({ ...ofBlocks, blocks, deletions, onCut: () => compaction.start() })
   const snapshots = new WorkerSnapshots({ disk, dataDirectory, clock, jobs, chunks, deletions, manifests, schedule, log, send })

@@ -16,10 +16,24 @@ export type BatchDeletion = Readonly<{
   endMs: number
   /** The keys of the foreign blocks that the live nodes knew at that time. Releases before 0.3 ignore them. */
   imports?: readonly string[]
-  /** It also applies to the foreign blocks that a node had before this time. Releases before 0.4 ignore this and `request`. */
+  /** It also applies to the foreign blocks that a node had before this time. Releases before 0.4 ignore this and the fields below. */
   arrivedBeforeMs?: number
-  /** Identifies it outside the log, where `endMs` spares the samples that were yet to come. Missing if it repeats one of the bucket. */
-  request?: Readonly<{ id: string; endMs: number; ofAllServers: boolean }>
+  request?: DeletionRequest
+  /** A shard skips it if its ledger has the request. */
+  isRepeat?: boolean
+  /** Stands for all requests in the shard's ledger, within these times, except those with the ids in `known`. */
+  reapplies?: Readonly<{ startMs: number; endMs: number; known: readonly string[] }>
+}>
+/** A deletion as it is known outside the log. Its `endMs` spares the samples that were yet to come. */
+export type DeletionRequest = Readonly<{
+  id: string
+  startMs: number
+  endMs: number
+  ofAllServers: boolean
+  /** The external labels of its server; missing if that had no bucket. */
+  owner?: readonly string[] | undefined
+  /** It came with a backup or a joining node, so its owner may be another server. */
+  isInherited?: boolean | undefined
 }>
 /** The limits for the series that a record announces. `exempt` has a bit for each announcement, lowest first: it is never refused. */
 export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>

@@ -7,6 +7,7 @@ import type { StatePart } from '../alertmanager/cluster.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
 import type { VerificationAction } from '../http/verification-responses.ts'
+import type { BatchDeletion, DeletionRequest } from './batch-parts.ts'
 
 /** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'
@@ -130,11 +131,17 @@ export type PushgatewayRequest =
 export type AdminOrder =
   | Readonly<{ kind: 'cleanTombstones' }>
   | Readonly<{ kind: 'verify'; action: VerificationAction }>
-  | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean }>
+  | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean; origin?: StorageOrigin | null }>
   /** `withState` asks for the files that are not blocks too. Release 0.2 neither sets nor reads it. */
-  | Readonly<{ kind: 'startBackup'; name: string; withState?: boolean }>
+  | Readonly<{ kind: 'startBackup'; name: string; withState?: boolean; origin?: StorageOrigin | null }>
   | Readonly<{ kind: 'endBackup'; name: string }>
   | Readonly<{ kind: 'readBackup'; name: string; path: string; position: number }>
+
+/** See src/storage/shared/origin-file.ts. `labels` is empty if the storage has never had a bucket. Releases before 0.4 ignore it. */
+export type StorageOrigin = Readonly<{
+  labels: readonly string[]
+  deletions: readonly (DeletionRequest & Pick<BatchDeletion, 'matchers'>)[]
+}>
 
 export type CopiedFile = Readonly<{ name: string; bytes: number }>
 /**

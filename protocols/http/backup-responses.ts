@@ -1,7 +1,9 @@
 // Responses of /api/promhive/backups.
 
 /** The folders of a backup that are not blocks. */
-export const stateFolders: readonly string[] = ['alertmanager', 'dashboards', 'saved']
+export const stateFolders: readonly string[] = ['alertmanager', 'dashboards', 'origin', 'saved']
+/** See src/storage/shared/origin-file.ts. */
+export const originFile = 'origin/server.json'
 /** The files in `alertmanager/`: silences and the notification log. */
 export const alertmanagerFiles: readonly string[] = ['silences', 'nflog']
 

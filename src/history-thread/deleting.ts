@@ -8,6 +8,9 @@ import type { Deletion } from '../history/deletions.ts'
 import type { HistoryStatus } from '../history/history.ts'
 import type { HistoryState } from './state.ts'
 import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
+import type { Labels } from '../model/labels.ts'
+import { implies, requestsOf, type RequestedDeletion } from '../storage/shared/ledger.ts'
+import { recordOlderDeletions } from './older-deletions.ts'
 
 export type DeletingDependencies = Readonly<{
   logger: Logger
@@ -20,7 +23,10 @@ export type DeletingDependencies = Readonly<{
   /** Writes the state's deletions to the bucket. */
   upload: () => Promise<unknown>
   ledger: () => Promise<readonly BatchDeletion[]>
-  deleteLocally: (deletion: Deletion) => Promise<unknown>
+  /** Resolves when all shards have applied it. */
+  append: (deletion: BatchDeletion) => Promise<unknown>
+  /** In a hive: the fields of a deletion that name foreign blocks. */
+  presentBlocks: () => Promise<Partial<BatchDeletion> | undefined>
 }>
 
 export class Deleting {
@@ -33,25 +39,22 @@ export class Deleting {
   }
 
   /** How far a deletion reaches in the bucket. */
-  scope(): Readonly<{ newestMs: number; ofAllServers: boolean }> {
-    return { newestMs: this.#deps.status().uploadedUntilMs - 1, ofAllServers: this.#deps.ofAllServers }
+  scope(): Readonly<{ newestMs: number; ofAllServers: boolean; owner: Labels }> {
+    const { uploadedUntilMs, identity } = this.#deps.status()
+    return { newestMs: uploadedUntilMs - 1, ofAllServers: this.#deps.ofAllServers, owner: identity.externalLabels }
   }
 
   /** Applies deletions of the ledger to reads of the bucket, and to the next upload. */
-  async adopt(ledger: readonly BatchDeletion[]): Promise<void> {
-    const owner = this.#deps.status().identity.externalLabels
-    const deletions = ledger.flatMap(({ matchers: given, startMs, request }): Deletion[] => {
-      if (request === undefined || startMs > request.endMs) return []
-      const matchers = given.map(({ name, kind, value }) => ({ name, kind, value }))
-      return [{ ...request, owner, matchers, startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER) }]
-    })
-    await this.#deps.state.noteApplied(deletions)
+  async adopt(requests: readonly RequestedDeletion[]): Promise<void> {
+    const own = this.scope().owner
+    const deletions = requests.map(({ owner = own, isInherited = false, ...request }) => ({ ...request, owner, isInherited }))
+    await this.#deps.state.noteApplied(deletions.filter(({ startMs, endMs }) => startMs <= endMs))
   }
 
   /** Extends new deletions to the bucket at once. Throws UNAVAILABLE if they would not survive the loss of the storage. */
   async publish(deletions: readonly BatchDeletion[]): Promise<void> {
     const { announce, upload } = this.#deps
-    await this.adopt(deletions)
+    await this.adopt(requestsOf(deletions))
     await announce()
     await upload().catch((thrown: unknown) => {
       const message = `the samples are deleted here, but the bucket learns of it only when it is back: ${messageOf(thrown)}`
@@ -63,22 +66,27 @@ export class Deleting {
   missed(): Deletion[] {
     const { deletions } = this.#deps.status()
     if (deletions === this.#applied) return []
-    const missed = this.#deps.state.unapplied(deletions)
+    const { state } = this.#deps
+    const missed = state.unapplied(deletions).filter((deletion) => !state.deletions.some((one) => implies(one, deletion)))
     if (missed.length === 0) this.#applied = deletions
     return missed
   }
 
   /** Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket. */
   async repeatMissed(): Promise<void> {
-    const { state, logger, announce, ledger, deleteLocally } = this.#deps
-    await this.adopt(await ledger())
+    const { state, logger, announce, ledger, append, presentBlocks, status } = this.#deps
+    await this.adopt(requestsOf(await ledger()))
+    await recordOlderDeletions(this.#deps)
     const missed = this.missed()
+    // The ledger drops implied deletions, but uploads need exemptions from them too
+    await this.adopt(status().deletions.filter((deletion) => !missed.includes(deletion)))
     if (missed.length === 0) return
     // The storage also loses samples that were written after a deletion, which only the bucket can tell apart
     state.record(state.target, doubted(state.coverage, missed))
     await announce()
-    for (const deletion of missed) await deleteLocally(deletion)
-    await state.noteApplied(missed)
+    for (const { matchers, ...request } of missed)
+      await append({ matchers, startMs: request.startMs, endMs: request.endMs, ...(await presentBlocks()), request, isRepeat: true })
+    await this.adopt(missed)
     await announce()
     logger.info({ deletions: missed.length }, 'The deletions in the bucket are applied to the storage')
   }

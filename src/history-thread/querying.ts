@@ -160,6 +160,7 @@ export class HistoryQueries {
     )
     const about = (ranges: readonly TimeRange[] = [], what: string): string[] =>
       ranges.length === 0 ? [] : [`samples ${timesText(ranges)} ${what}`]
+    const doubled = scope.isRule === true ? [] : client.status!.duplicates.filter((one) => leaves.some(({ leaf }) => touches([one], leaf)))
     return {
       overlays: responses.map(({ steps, results }) => ({ steps, results })),
       hidden: responses.flatMap(({ missing }, i) =>
@@ -167,6 +168,7 @@ export class HistoryQueries {
       ),
       lacks: lacksOf(responses.flatMap(({ missing }) => missing)),
       warnings: [
+        ...about(doubled, 'may be counted twice, under former external labels too: see the page History'),
         ...about(tooCoarse, 'are left out: they are coarser than max_source_resolution'),
         ...about(costly, 'are downsampled, because they exceed --query.raw-samples-max: max_source_resolution=0s reads the raw ones'),
       ],

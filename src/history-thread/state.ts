@@ -1,5 +1,6 @@
 // What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), the deletions that it has applied, and
 // its uploaded blocks. All are statements about this storage's samples, so they are kept in its data directory, and not in a backup.
+// The deletions are only a copy, in memory, of the ledgers of all shards (src/storage/shared/ledger.ts).
 import { PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { noCoverage, type Coverage } from '../history/coverage.ts'
@@ -45,13 +46,12 @@ export class HistoryState {
   readonly #deps: HistoryStateDependencies
   #recorded: Readonly<{ target: string; coverage: Coverage }> | null
   #uploaded: Readonly<{ target: string; blocks: readonly UploadedBlock[] }> | null
-  #deletions: readonly Deletion[]
+  #deletions: readonly Deletion[] = []
 
   constructor(deps: HistoryStateDependencies) {
     this.#deps = deps
-    this.#recorded = this.#read('coverage.json')
-    this.#uploaded = this.#read('uploaded.json')
-    this.#deletions = this.#read<Deletion[]>('deletions.json') ?? []
+    this.#recorded = this.read('coverage.json')
+    this.#uploaded = this.read('uploaded.json')
   }
 
   get target(): string {
@@ -98,9 +98,8 @@ export class HistoryState {
   async noteApplied(deletions: readonly Deletion[]): Promise<void> {
     const added = this.unapplied(deletions)
     if (added.length === 0) return
-    this.#deletions = [...this.#deletions, ...added]
+    this.#deletions = [...this.#deletions, ...added].sort((a, b) => (a.id < b.id ? -1 : 1))
     await this.#deps.onDeletions(this.#deletions)
-    this.#write('deletions.json', this.#deletions)
   }
 
   #write(name: string, value: unknown): void {
@@ -108,7 +107,8 @@ export class HistoryState {
     writeState(disk, `${directory}/${name}`, format, { version: 1, hive, value })
   }
 
-  #read<T>(name: string): T | null {
+  /** Null if the file is missing, damaged, or that of another storage. */
+  read<T>(name: string): T | null {
     const { disk, directory, logger } = this.#deps
     const path = `${directory}/${name}`
     const file = readState(disk, path, format)

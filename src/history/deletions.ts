@@ -18,8 +18,9 @@ import { difference, rangeOf } from './ranges.ts'
 import type { Exemption } from './blocks/exemptions.ts'
 import { withoutSeams } from './blocks/older-exemptions.ts'
 
-/** `owner`: the external labels of the server that got the request. */
-export type Deletion = TimeRange & Readonly<{ id: string; owner: Labels; ofAllServers: boolean; matchers: readonly Matcher[] }>
+/** `owner`: the external labels of the server that got the request. Only those that come from a ledger have `isInherited`. */
+export type Deletion = TimeRange &
+  Readonly<{ id: string; owner: Labels; ofAllServers: boolean; matchers: readonly Matcher[]; isInherited?: boolean }>
 /** Returns the deleted times of a series. */
 export type DeletedTimes = (labels: Labels) => readonly TimeRange[]
 
@@ -36,7 +37,7 @@ export const deletionShape: Shape<Deletion> = object({
 })
 
 export function putDeletion(bucket: Bucket, deletion: Deletion): Promise<void> {
-  return bucket.put(`${deletionsPrefix}${deletion.id}.json`, uploadOf(utf8Bytes(JSON.stringify(deletion) + '\n')))
+  return bucket.put(`${deletionsPrefix}${deletion.id}.json`, uploadOf(utf8Bytes(JSON.stringify(deletionShape(deletion, '')) + '\n')))
 }
 
 /** @throws PromhiveError STORAGE_CORRUPT that names the file. */

@@ -42,6 +42,8 @@ export type HistoryOptions = Readonly<{
   /** How often the bucket is listed. */
   listEveryMs: number
   identity: HistoryIdentity
+  /** See own-labels.ts. */
+  originLabels?: Labels | undefined
   /** In a hive: the name of this node, because several nodes may upload and merge the same samples. */
   node?: string
   /** What this server does to its blocks in the bucket. Default: nothing. */
@@ -68,6 +70,8 @@ export type HistoryStatus = Readonly<{
   partialBlocks: number
   problems: readonly string[]
   unconfirmedRenames: number
+  /** The servers whose blocks may repeat this one's samples. */
+  duplicates: readonly SourceExtent[]
   /** Time up to which this server itself has uploaded samples. */
   uploadedUntilMs: number
   /** This server's blocks and deletions in the bucket. */
@@ -114,8 +118,8 @@ export class History {
   #confirmed: Catalog = emptyCatalog
   /** What the operator has to say about renames. */
   #questions: readonly string[] = []
-  /** Warnings of a history that may appear twice. They can be wrong, so they raise no alert. */
-  #duplicates: readonly string[] = []
+  /** These are guesses, so they raise no alert. */
+  #duplicates: readonly SourceExtent[] = []
   #listedMs: number | null = null
   #servers: KnownServers | null
   #savedServers = ''
@@ -141,8 +145,8 @@ export class History {
     this.#servers = readServers(disk, this.#serversFile)
     this.#files = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
     this.#identity = options.identity
-    this.#labels = new OwnLabels({ ...deps, directory: options.directory })
-    this.#recordLabels('start')
+    this.#labels = new OwnLabels({ ...deps, ...options })
+    this.#recordLabels()
     this.#maintenance = new Maintenance(options.maintenance ?? { compacts: 'off' }, {
       ...deps,
       bucket: this.#bucket,
@@ -158,10 +162,6 @@ export class History {
         // A patch can only be merged into a block with the same labels
         const patched = this.#confirmed.blocks.find((block) => this.#isOwn(block) && touches([rangeOf(block)], rangeOf(meta)))
         return isPatch(meta.ulid) && patched !== undefined ? storedLabelsOf(patched) : this.#identity.externalLabels
-      },
-      onUploaded: (ulid) => {
-        const own = this.#ownBlocks()
-        if (own.length === 1 && own[0]!.ulid === ulid) this.#labels.noteFirstUpload()
       },
       list: async () => {
         await this.listAgain()
@@ -232,7 +232,10 @@ export class History {
 
   /** The storage may have had other labels when it applied these. The bucket gets those, as the present ones may be a mistake. */
   #owned(deletions: readonly Deletion[]): Deletion[] {
-    return deletions.map((deletion) => ({ ...deletion, owner: this.#identity.externalLabels }))
+    // An inherited one is this server's only if a rename says so
+    const isOwn = ({ isInherited, owner }: Deletion): boolean =>
+      isInherited !== true || this.#catalog.blocks.some((block) => this.#isOwn(block) && labelsEqual(storedLabelsOf(block), owner))
+    return deletions.map((one) => (isOwn(one) ? { ...one, owner: this.#identity.externalLabels } : one))
   }
 
   #unlistedRenames(): Rename[] {
@@ -259,16 +262,18 @@ export class History {
   identify(identity: HistoryIdentity): void {
     this.#identity = identity
     this.#reader.identity = identity
-    this.#recordLabels('reload')
+    this.#recordLabels()
     this.#use(this.#listed)
     // The next start must not take the old labels for those of another server
     if (this.#listedMs !== null) this.#saveCatalog()
     this.#deps.listed?.(this.status())
   }
 
-  #recordLabels(at: 'start' | 'reload'): void {
-    const [labels, extents] = [this.#identity.externalLabels, this.#servers?.extents ?? []]
-    const from = this.#labels.set(labels, at, extents)
+  /** Needs the servers in the bucket, so a new data directory calls it again after its first list. */
+  #recordLabels(extents = this.#servers?.extents): void {
+    if (extents === undefined) return
+    const labels = this.#identity.externalLabels
+    const from = this.#labels.set(labels, extents)
     this.#servers &&= { ...this.#servers, extents: extents.map((one) => (labelsEqual(one.labels, from) ? { ...one, labels } : one)) }
   }
 
@@ -287,12 +292,10 @@ export class History {
     for (const problem of questions)
       if (!this.#questions.includes(problem)) this.#deps.logger.warn({ problem }, 'the external labels have changed')
     this.#questions = questions
-    const isDenied = (from: Labels): boolean =>
-      all.renames.some((one) => one.kind === 'copy' && labelsEqual(one.from, from) && labelsEqual(one.to, own))
-    const undecided = this.#labels.possibleDuplicates(this.#reader.extents()).filter((from) => isOther(from) && !isDenied(from))
-    const duplicates = undecided.map((from) => duplicateWarning(from, own))
-    for (const problem of duplicates)
-      if (!this.#duplicates.includes(problem)) this.#deps.logger.warn({ problem }, 'the history may appear twice')
+    const duplicates = this.#labels.possibleDuplicates(this.#reader.extents(), all.renames).filter(({ labels }) => isOther(labels))
+    for (const { labels } of duplicates)
+      if (!this.#duplicates.some((one) => labelsEqual(one.labels, labels)))
+        this.#deps.logger.warn({ problem: duplicateWarning(labels, own) }, 'the history may appear twice')
     this.#duplicates = duplicates
   }
 
@@ -355,6 +358,7 @@ export class History {
       partialBlocks: partial.length,
       problems,
       unconfirmedRenames: this.#questions.length,
+      duplicates: this.#duplicates,
       uploadedUntilMs: this.#uploadedUntilMs(),
       ownBlocks: this.#ownBlocks(),
       deletions: this.#catalog.deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels)),
@@ -388,7 +392,7 @@ export class History {
       problems: [
         ...failures,
         ...this.#questions,
-        ...this.#duplicates,
+        ...this.#duplicates.map(({ labels }) => duplicateWarning(labels, this.#identity.externalLabels)),
         ...problems,
         ...this.#maintenance.problems(this.#confirmed, this.#identity.externalLabels),
         ...overlaps(blocks),
@@ -449,6 +453,10 @@ export class History {
       for (const problem of catalog.problems)
         if (!this.#catalog.problems.includes(problem)) logger.error({ problem }, 'a block in the bucket is left out')
       this.#use(catalog)
+      if (this.#servers === null) {
+        this.#recordLabels(this.#reader.extents())
+        this.#use(catalog)
+      }
       if (this.#listedMs === null || before !== null)
         logger.info({ bucket: this.#bucket.name, blocks: catalog.blocks.length }, 'the bucket is listed')
       this.#listedMs = clock.nowMs()

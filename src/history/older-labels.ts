@@ -1,11 +1,23 @@
-// Release 0.3 recorded its external labels only as text, in the target of its coverage.
+// Release 0.3 recorded its external labels only as text, in the target of its coverage, and its backups do not name their server.
 import { utf8Text } from '../base/bytes.ts'
-import { printLabels, type Labels } from '../model/labels.ts'
+import { labelsEqual, printLabels, type Labels } from '../model/labels.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { SourceExtent } from './sources.ts'
+import { readServers } from './catalog-file.ts'
+import { touches } from './ranges.ts'
 
-export function olderLabels(disk: Disk, directory: string, servers: readonly SourceExtent[]): Labels | undefined {
+export function olderLabels(disk: Disk, directory: string): Labels | undefined {
+  const servers = readServers(disk, `${directory}/servers.json`)?.extents ?? []
   const path = `${directory}/coverage.json`
   const coverage = disk.exists(path) ? utf8Text(disk.read(path)) : ''
   return servers.find(({ labels }) => coverage.includes(JSON.stringify(` ${printLabels(labels)}`).slice(1)))?.labels
+}
+
+/**
+ * The servers of which this one may be a restored backup: those that have samples of the same time, and none since.
+ * @param unnamedMs when this data directory began a new history in the bucket without a known origin; 0 if it did not.
+ */
+export function possibleOrigins(servers: readonly SourceExtent[], labels: Labels, unnamedMs: number): SourceExtent[] {
+  const own = servers.filter((server) => labelsEqual(server.labels, labels))
+  return servers.filter((server) => server.endMs < unnamedMs && touches(own, server))
 }

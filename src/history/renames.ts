@@ -1,10 +1,9 @@
 // Changes of a server's external labels. Its blocks keep the labels of their upload, as Thanos expects. Each change is an object in
 // promhive/renames/, by which readers give old blocks and deletions the present labels, so that no other code has to know of it.
 //
-// A reload moves the blocks if this data directory has uploaded the first of them; in a hive, one such node is enough. Any other reload may
-// correct labels that were another server's, and a start with new labels may be that of a copy of the data directory. Until the operator
-// decides, the server and its partners read the old blocks as its history, which is true of a copy too, but nobody changes them on its
-// behalf. A rename ends when the old labels are used again, which also exposes a copy whose original is running.
+// A server cannot tell whether it is the original: it may run on a copy of the data directory or on a backup, or have had another one's
+// labels by mistake. Until the operator decides, it and its partners read the old blocks as its history, which is true of a copy too, but
+// nobody changes them on its behalf. A rename ends when the old labels are used again, which also exposes a copy whose original is running.
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { integer, list, object, text, textOf, type Shape } from '../base/shape.ts'

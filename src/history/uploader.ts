@@ -25,8 +25,6 @@ export type UploaderDependencies = Readonly<{
   /** Lists the bucket again. */
   list: () => Promise<Uploaded>
   labelsOf: (meta: BlockMeta) => Labels
-  /** Called when the list shows a block that was uploaded from here. */
-  onUploaded: (ulid: string) => void
 }>
 
 export class Uploader {
@@ -97,7 +95,6 @@ export class Uploader {
         there = await list()
         if (!there.names.has(ulid)) throw new PromhiveError('UNAVAILABLE', `${bucket.name} does not list block ${ulid} after its upload`)
         this.uploaded++
-        this.#deps.onUploaded(ulid)
         logger.info({ ulid, bucket: bucket.name }, 'a block is uploaded')
       }
       await this.#forget(ulid, there)

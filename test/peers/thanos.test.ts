@@ -20,7 +20,7 @@ import { freePort, temporaryDirectory } from '../support/processes.ts'
 import { node, program, ServerHome, type Server } from '../support/server.ts'
 import { histogramOf } from '../support/buckets/queries.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
-import { reloadLabels } from '../support/buckets/servers.ts'
+import { confirmRename, reloadLabels } from '../support/buckets/servers.ts'
 import { runThanos, startThanos, thanosMissing, type Thanos } from '../support/buckets/thanos.ts'
 import { writeBlock, type Sample } from '../support/tsdb/blocks.ts'
 import { putDeletion } from '../../src/history/deletions.ts'
@@ -191,8 +191,10 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     await written.remove(`${(await scraped.catalog()).blocks[0].ulid}/chunks/000001`)
     await scraped.scrape(1)
     await reloadLabels(scraped.system, { cluster: 'eu', env: 'prod' })
+    await confirmRename(scraped.system, { cluster: 'eu' })
+    await scraped.scrape(1)
     await scraped.append(startMs + 3.1 * hour)
-    await scraped.scrape(10)
+    await scraped.scrape(9)
     const { bucket, config } = newBucket('renamed')
     for await (const page of written.list('')) for (const { key } of page) await bucket.put(key, uploadOf(await written.get(key)))
     const flags = [`--data-dir=${join(path, 'compact renamed')}`, `--http-address=127.0.0.1:${await freePort()}`, '--consistency-delay=0s']

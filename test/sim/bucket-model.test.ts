@@ -14,7 +14,7 @@ import { smallWorld } from '../../src/server/simulation/small-storage.ts'
 import { newCompaction } from '../../src/tsdb/block/meta.ts'
 import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
 import { HistoryWorld, hour, readText } from '../support/buckets/history.ts'
-import { BucketHive, BucketServer, deleteSeries, reloadLabels } from '../support/buckets/servers.ts'
+import { BucketHive, BucketServer, confirmRename, deleteSeries, reloadLabels } from '../support/buckets/servers.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { openSeries } from '../support/storage/model.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
@@ -94,7 +94,7 @@ class Life {
     return new Map(Object.entries(series).flatMap(([name, text]) => text.split(' ').map((one) => entry(name, one.split(':')))))
   }
 
-  /** Loses all disks. Of the samples in the backup, those are safe that no earlier deletion matches. */
+  /** Loses all disks. `safe` has the values in the backup. */
   async loseDisks({ safe, restore }) {
     await this.risk((_, value) => !safe.has(value))
     await restore()
@@ -111,7 +111,6 @@ class Life {
     for (const [key, value] of this.samples) if (!uploaded.has(key) && isLost(Number(key.split(' ')[1]), value)) this.optional.add(value)
   }
 
-  deletions = []
   events = {
     late: () => this.write([this.pick(changed)], this.rng.chance(0.5) ? this.ago(3) : this.anyTime()),
     rewrite: async () => {
@@ -137,7 +136,6 @@ class Life {
       })
       const untilMs = Math.min(endMs, this.nowMs + 1)
       const matches = ([name, time]) => names.includes(name) && time >= startMs && time <= untilMs
-      this.deletions.push(matches)
       this.deletionBounds.push(startMs, untilMs)
       for (const key of this.samples.keys()) if (matches(key.split(' ')) && this.samples.delete(key)) this.deleted.push(key.split(' '))
     },
@@ -150,9 +148,12 @@ class Life {
     crash: () => this.system.crash(),
     relabel: async () => {
       const { system, store, rng } = this
+      const from = store.labels
       store.labels = this.pick(labelSets)
       this.isUnsettled = true
       await (system instanceof BucketServer && rng.chance(0.3) ? system.crash() : reloadLabels(system, store.labels))
+      // The tool refuses labels without blocks
+      if (from !== store.labels && rng.chance(0.7)) await confirmRename(system, from).catch(({ code }) => expect(code).toBe('NOT_FOUND'))
     },
     neighbour: async () => {
       const ulid = ulidFrom(this.nowMs, 'neighbour')
@@ -178,22 +179,22 @@ class Life {
     },
     withoutBucket: async () => {
       const { system } = this
-      if (!(system instanceof BucketServer)) return
       // Retention no longer waits for uploads
-      await this.risk((time) => time < this.retainedFromMs() + this.rangeMs)
+      await this.risk((time) => time < this.retainedFromMs() + 2 * this.rangeMs)
       system.hasBucket = false
-      await system.crash()
+      await system.restart()
       await this.scrape()
       await this.events.delete()
       await this.write([this.pick(changed)], this.ago(2))
       system.hasBucket = true
-      await system.crash()
+      if (this.rng.chance(0.7)) await system.restart()
+      else await this.events.backup().then(this.events.restore)
+      // Until then, the deletion would be lost with the disks
+      this.isUnsettled = true
     },
     backup: async () => {
       const { system, rng } = this
-      const safe = new Set(
-        [...this.samples].flatMap(([key, value]) => (this.deletions.some((matches) => matches(key.split(' '))) ? [] : [value])),
-      )
+      const safe = new Set(this.samples.values())
       const disk = system.rollBack && rng.chance(0.5) ? system.world.disk.copy(rng.fork()) : null
       const files = await system.snapshot()
       this.backup = { safe, restore: () => (disk === null ? system.restore(files) : system.rollBack(disk.copy(rng.fork()))) }
@@ -279,11 +280,14 @@ class Life {
 
   async live(rounds) {
     const { rng, store } = this
+    // Drawn without replacement, so that each life has all events
+    const undrawn = []
     for (let round = 0; round < rounds; round++) {
       await this.scrape()
       if (rng.chance(0.2)) store.isAway = false
       if (rng.chance(0.65)) {
-        const event = this.pick(['late', 'delete', ...Object.keys(this.events)])
+        if (undrawn.length === 0) undrawn.push('late', 'delete', ...Object.keys(this.events))
+        const [event] = undrawn.splice(rng.below(undrawn.length), 1)
         this.story.push(`${this.nowMs} ${event}, after value ${this.written}`)
         await this.events[event]()
       }
@@ -298,6 +302,9 @@ class Life {
     expect(await this.check(this.startMs - 7 * this.rangeMs)).toEqual([])
     this.compare(await this.inBucket(), 0, endMs, false)
     await this.checkPoints()
+    // The life of a hive is too short for downsampling. So are some others, if their old labels are never confirmed.
+    const hasPoints = (await this.catalog()).blocks.some(({ resolutionMs }) => resolutionMs > 0)
+    if (process.env['RUNS'] === undefined) expect(hasPoints).toBe(this.system instanceof BucketServer)
     const { result } = await this.query('{cluster="us"}[30d]', { timeMs: this.nowMs })
     expect(result.flatMap(({ values }) => values)).toHaveLength(this.ofNeighbour)
     expect(this.exact).toBeGreaterThan(rounds / 3)

@@ -54,6 +54,7 @@ describe('rules', () => {
 describe('new external labels', () => {
   const [from, to] = [{ cluster: 'eu' }, { cluster: 'eu', env: 'prod' }]
   const question = expect.stringContaining('bucket rename --from=cluster=eu --to=cluster=eu --to=env=prod')
+  const doubled = expect.stringContaining('may be counted twice')
 
   async function aged(store = newStore()) {
     const server = await Scraped.server(store, { retentionMs: 6 * hour, maxBlockMs: 2 * hour })
@@ -77,6 +78,7 @@ describe('new external labels', () => {
     for (const labels of [to, from]) {
       await reloadLabels(server.system, labels)
       expect(await server.count()).toEqual([server.written])
+      await runTool(server, renameServer, { from: labels === to ? from : to, to: labels })
       await server.append(server.nowMs - 7.1 * hour)
       await server.scrape(3)
       expect([await server.count(), await server.ruleCount(), await server.problems()]).toEqual([[server.written], [server.written], []])
@@ -124,6 +126,17 @@ describe('new external labels', () => {
     expect((await original.count('a{env="prod"}'))[0]).toBeGreaterThanOrEqual(8)
   })
 
+  it('of a copy that has started under those of the original leave its blocks alone', async () => {
+    const original = await aged()
+    const copy = await Scraped.server(original.store.sharedWith(from), {}, original.nowMs)
+    await copy.system.rollBack(original.node.disk.copy(seededRng(1)))
+    await reloadLabels(copy.system, to)
+    await copy.delete('b')
+    await runTool(copy, purgeBucket, {})
+    await original.scrape(0.25)
+    expect([await original.ruleCount('b'), await copy.problems()]).toEqual([[original.written], [question]])
+  })
+
   it('of an original do not give its blocks and deletions to an earlier copy', async () => {
     const original = await aged()
     const copy = await Scraped.server(original.store.sharedWith(to), {}, original.nowMs)
@@ -147,7 +160,11 @@ describe('new external labels', () => {
     await us.scrape(0.25)
     await reloadLabels(eu.system, corrected)
     await eu.scrape(0.25)
-    expect([await us.ruleCount('b'), await eu.ruleCount('b'), await eu.problems()]).toEqual([[us.written], [2], []])
+    expect([await us.ruleCount('b'), await eu.ruleCount('b'), await eu.problems()]).toEqual([
+      [us.written],
+      [2],
+      corrected === to ? [question] : [],
+    ])
     expect(await eu.ruleCount()).toEqual([eu.written])
   })
 
@@ -164,12 +181,14 @@ describe('new external labels', () => {
     expect([await added.ruleCount(), await added.problems()]).toEqual([[added.written], []])
   })
 
-  it('of a hive need no confirmation after a reload', async () => {
+  it('of a hive need one confirmation', async () => {
     const hive = await Scraped.hive()
     await hive.scrape(3)
     expect(await rawBlocks(hive)).not.toEqual([])
     await reloadLabels(hive.system, to)
-    await hive.scrape(2)
+    expect([await hive.count(), await hive.problems()]).toEqual([[hive.written], [question]])
+    await runTool(hive, renameServer, { from, to })
+    await hive.scrape(1)
     for (const { history } of hive.system.nodes) expect((await hive.run(history.overview([]))).problems).toEqual([])
   })
 
@@ -183,7 +202,9 @@ describe('new external labels', () => {
     await server.system.crash()
     await server.scrape(0.5)
     expect(await server.problems()).toEqual([question])
+    expect((await server.count()).slice(1)).toEqual([doubled])
     await runTool(server, renameServer, { from, to, copy })
+    expect(await server.count()).toHaveLength(1)
     expect(await server.problems()).toEqual([])
   })
 
@@ -208,13 +229,27 @@ describe('new external labels', () => {
     expect(await pair[1].count()).toEqual([28])
   })
 
-  it('that have doubled the history are mended by the tool', async () => {
+  it.each(['server', 'hive'])('of a restored %s keep one history', async (kind) => {
+    const restored = await Scraped[kind]()
+    await restored.scrape(4)
+    const backup = await restored.system.snapshot()
+    restored.store.labels = to
+    await restored.system.restore(backup)
+    for (const windows of [0, 3]) {
+      await restored.scrape(windows)
+      for (const node of restored.system.nodes) expect(await restored.count('a', node)).toEqual([restored.written])
+    }
+    expect(await restored.problems()).toEqual([question])
+  })
+
+  it('of a backup of release 0.3 double the history with a warning, until the tool mends it', async () => {
     const server = await aged()
-    const backup = await server.system.snapshot()
+    const backup = (await server.system.snapshot()).filter(([path]) => !path.includes('origin'))
     server.store.labels = to
     await server.system.restore(backup)
     await server.scrape(5)
     expect((await server.count())[0]).toBeGreaterThan(server.written)
+    expect((await server.count()).slice(1)).toEqual([doubled])
     expect(await server.problems()).toEqual([question])
     expect(server.system.log).toContainEqual(question)
     await expect(runTool(server, renameServer, { from: { cluster: 'ue' }, to })).rejects.toThrow('no block has exactly these labels')

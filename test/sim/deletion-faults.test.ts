@@ -2,9 +2,16 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { withPatches } from '../../src/history/blocks/patches.ts'
 import { equals } from '../../src/model/matcher.ts'
-import { HistoryWorld, readText } from '../support/buckets/history.ts'
+import { HistoryWorld, hour, readText } from '../support/buckets/history.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { StoredHive } from '../support/hive/stored-hive.ts'
+import { filesBelow } from '../../cluster/replication/replicas/replica-fetcher.ts'
+import { seal } from '../../cluster/replication/replicas/sealed-blocks.ts'
+import { directoryOf, makeDurableDirectory, replaceFile } from '../../src/ports/disk.ts'
+import { simulatedRandom } from '../../src/ports/simulated/random.ts'
+import { originOf } from '../../src/server/storage/origin.ts'
+import { readLedgers } from '../../src/storage/shared/ledger.ts'
+import { Scraped } from '../support/buckets/scraped.ts'
 
 const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))
 
@@ -64,27 +71,124 @@ it.each(['a', 'b', 'c'])('it spares a later block of %s, although b applies it o
   expect(await hive.readReplicas()).toMatchObject(equal)
 })
 
-it('it reaches the samples that a replica hands over after the loss of the log', async () => {
-  const hive = await hiveOf('abc')
+/** NATS loses its storage, `lost` goes down, and the logs continue from `behind`, which was down during `meanwhile`. */
+async function loseLogs(hive, [lost, behind], meanwhile) {
   const { world } = hive
-  world.crash('b')
+  world.crash(behind)
   await hive.wait(10)
-  await hive.delete('4', 0, Infinity)
-  await hive.write(1)
+  await meanwhile()
   await hive.wait(20)
-  world.crash('a')
+  world.crash(lost)
   world.nats.setDown(true)
   world.nats.loseAll()
-  world.startNode('b')
+  world.startNode(behind)
   await hive.wait(5)
   world.nats.setDown(false)
   await hive.wait(120)
-  await hive.delete('3')
   expect([...hive.samples.values()]).not.toContain('maybe')
-  world.startNode('a')
+}
+
+it('a replica that returns after the loss of the log brings its own deletions, and gets those of the hive', async () => {
+  const hive = await hiveOf('abc')
+  await loseLogs(hive, 'ab', () => hive.delete('4', 0, Infinity).then(() => hive.write(1)))
+  await hive.delete('3')
+  hive.world.startNode('a')
   await hive.wait(40)
-  expect(world.log.join()).toContain('Samples that only this replica')
-  expect(await hive.readReplicas(hive.nextMs - 240_000)).toMatchObject(equal)
+  expect(hive.world.log.join()).toContain('Samples that only this replica')
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it.each([false, true])('it reaches samples that are being handed over (their node then crashes: %s)', async (crashes) => {
+  const hive = await hiveOf('abc')
+  const { world } = hive
+  await loseLogs(hive, 'ab', () => hive.write(1))
+  world.startNode('a')
+  while (world.node('a') === null) await world.clock.step()
+  // Holds back a reading of the ledgers until it is out of date
+  const { holders, appender } = world.node('a').storage
+  const [requestAll, isRead, isDeleted] = [holders.requestAll.bind(holders), Promise.withResolvers(), Promise.withResolvers()]
+  holders.requestAll = (...request) => requestAll(...request).finally(() => (isRead.resolve(), isDeleted.promise))
+  await world.run(isRead.promise)
+  await hive.delete('3', 0, Infinity, world.node('b'))
+  isDeleted.resolve()
+  if (crashes) {
+    await world.clock.settle()
+    await world.run(appender.drain())
+    world.crash('a')
+    world.startNode('a')
+  }
+  await hive.wait(40)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it('a shard gets it from another one if its log is lost with the only replica that had it, and gets it once', async () => {
+  const hive = await hiveOf('abcd', { shards: 2 })
+  const { rows, nodes } = hive.world.node('a').membership.table
+  const names = rows[0].ready.map((node) => nodes.find(({ number }) => number === node).name)
+  await loseLogs(hive, names, async () => {
+    for (const id of '012345') await hive.delete(id, 0, Infinity)
+  })
+  expect(await hive.read()).toMatchObject(equal[0])
+  await hive.write(1)
+  hive.world.startNode(names[0])
+  await hive.wait(40)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+/** A server whose bucket has samples of `b` that were deleted in a run without it. One has been written again. */
+async function deletedWithoutBucket(server) {
+  await server.scrape(4)
+  server.system.hasBucket = false
+  await server.system.crash()
+  await server.delete('b')
+  await server.append(server.nowMs - 6.1 * hour)
+  return server
+}
+
+it('it reaches the bucket through two restores without one', async () => {
+  const server = await deletedWithoutBucket(await Scraped.server())
+  await server.system.restore(await server.system.snapshot())
+  server.system.hasBucket = true
+  await server.system.restore(await server.system.snapshot())
+  expect([await server.count(), await server.count('b')]).toEqual([[17], [1]])
+  await server.system.world.clock.advance(2 * hour)
+  await server.system.restore([])
+  expect(await server.count('b')).toEqual([1])
+})
+
+it.each(['eu', 'us'])('that of a server of %s which joins a hive reaches its own blocks in the bucket', async (cluster) => {
+  const store = new HiveBucket()
+  const alone = Object.assign(store.sharedWith({ cluster }), { everyMs: hour / 3 })
+  const server = await Scraped.server(alone, {}, 1_700_000_000_000 - (cluster === 'eu' ? 9 : 7) * hour)
+  const { disk, storage } = (await deletedWithoutBucket(server)).node
+  const files = { disk, dataDirectory: '/data', random: simulatedRandom(1) }
+  await server.run(seal({ ...files, origin: () => originOf(files, storage.workers) }, (to) => storage.workers.snapshotTo(to, false)))
+  const hive = await Scraped.hive(store)
+  await hive.scrape(3)
+  const { world } = hive.system
+  world.startNode('d')
+  world.crash('d')
+  for (const path of filesBelow(disk, '/data/promhive/sealed')) {
+    makeDurableDirectory(world.disk('d'), directoryOf(path))
+    replaceFile(world.disk('d'), path, disk.read(path))
+  }
+  world.startNode('d')
+  await hive.scrape(2)
+  for (const node of hive.system.nodes) expect((await hive.count('b', node))[0]).toBe(hive.written + 1)
+  expect((await hive.catalog()).deletions).toMatchObject([{ owner: ['cluster', cluster] }])
+})
+
+it('a request that is sent again and again takes one entry of the ledger, and a start repeats none', async () => {
+  const server = await Scraped.server()
+  await server.scrape(3)
+  for (const name of 'babb') await server.scrape(0.25).then(() => server.delete(name))
+  expect(await server.run(readLedgers(server.node.storage.holders))).toHaveLength(2)
+  await server.append(server.nowMs - 6.1 * hour)
+  await server.system.crash()
+  await server.scrape(3)
+  expect(await server.count('b')).toEqual([13])
+  await server.system.restore([])
+  expect(await server.count('b')).toEqual([(await server.count())[0] - 2])
 })
 
 it('it reaches a bucket that was not configured at the time, and spares what was written since', async () => {

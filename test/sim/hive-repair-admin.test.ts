@@ -20,10 +20,19 @@ async function hiveOf(names: string, options = {}) {
 }
 
 function adminsOf({ world }, isAlone = false) {
-  return world.nodes.map(({ name, member, storage: { workers, appender } }) => {
+  return world.nodes.map(({ name, member, storage: { workers, holders, appender } }) => {
     const ports = { disk: world.disk(name), clock: world.clock, random: simulatedRandom(1) }
     const hive = { orderOthers: isAlone ? null : member.order.bind(member), repair: member.repair }
-    const admin = new Admin({ ...ports, ...hive, workers, appender, dataDirectory: '/data', alertmanagerDirectory: '', onDeleted() {} })
+    const admin = new Admin({
+      ...ports,
+      ...hive,
+      holders,
+      workers,
+      appender,
+      dataDirectory: '/data',
+      alertmanagerDirectory: '',
+      onDeleted() {},
+    })
     member.obey = (order) => admin.obey(order)
     return admin
   })

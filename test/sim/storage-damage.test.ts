@@ -45,7 +45,7 @@ const kinds: readonly Kind[] = [
   { kind: 'head chunks', path: /\/chunks\/\d{8}$/, ending: 'closed', mayLose: true },
   { kind: 'log segments', path: /\/log\//, ending: 'crashed', mayLose: true },
   { kind: 'log segments of a closed storage', path: /\/log\//, ending: 'closed', mayLose: true },
-  { kind: 'progress of deletions', path: /\/deletions$/, ending: 'crashed', mayLose: false },
+  { kind: 'manifests', path: /\/manifest$/, ending: 'crashed', mayLose: false },
   { kind: 'layout', path: /layout\.json$/, ending: 'closed', mayLose: false },
 ]
 
@@ -88,7 +88,7 @@ function change(world: StorageWorld, path: string, rng: Rng): string {
 describe.each(kinds)('damaged $kind', ({ path: pattern, ending, mayLose }) => {
   it('gives no wrong answer, is told and set aside', { timeout: 300_000 }, async () => {
     const rng = seededRng(pattern.source.length * 31 + ending.length)
-    const origin = await filled(rng.fork(), ending, pattern.source.includes('deletions'))
+    const origin = await filled(rng.fork(), ending, pattern.source.includes('manifest'))
     const rounds = process.env['LONG'] === '1' ? 2000 : 6
     for (let round = 0; round < rounds; round++) {
       const world = new StorageWorld(origin.world.disk.copy(rng.fork()), origin.world.clock.nowMs(), options)

@@ -3,7 +3,8 @@
 //
 // The storage does not know which record a sample came from, only the oldest timestamp among the samples that arrived after an offset. So
 // all samples from that timestamp on are appended, including those that the other replicas already have. Duplicates have no effect.
-// Samples that the hive has deleted in the meantime are left out.
+// The deletions of those records go first, and samples that the hive has deleted in the meantime are left out.
+// A repair's block would be simpler, but remote write reads only the log.
 import { PromhiveError } from '../../../src/base/errors.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../../src/model/appender.ts'
 import { labelsKey } from '../../../src/model/labels.ts'
@@ -12,10 +13,15 @@ import { operations, type SeriesColumns, type SeriesHolders } from '../../../src
 import type { StorageWorkers } from '../../../src/storage/main/workers.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../../src/model/ids.ts'
-import { readLedgers } from '../../../src/storage/shared/ledger.ts'
+import { implies, readLedgers, reapplying, repeatOf, requestsOf } from '../../../src/storage/shared/ledger.ts'
 import { seriesTest, type DeletedTimes } from '../../../src/history/deletions.ts'
+import type { LogAppender } from '../../../src/storage/main/appender.ts'
+import { overlaps } from '../../../src/storage/shared/losses.ts'
+import { descendsFrom } from './lost-deletions.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 
-export type HandOverDependencies = Readonly<{ workers: StorageWorkers; holders: SeriesHolders; appender: Appender; clock: Clock }>
+export type HandOverDependencies = Readonly<{ workers: StorageWorkers; holders: SeriesHolders; appender: LogAppender; clock: Clock }>
 
 /** The length of the time range that one request reads. It limits memory, because a request reads all series of the shard. */
 const spanMs = 60_000
@@ -36,18 +42,22 @@ export async function handOver(
   isWanted: () => boolean,
 ): Promise<HandedOver> {
   const span = await workers.requestOwner(shard, operations.since, { shard, offset })
-  const own = await workers.requestAbout([shard], operations.status, { withLedger: true })
-  const applied = new Set(own.flatMap(({ ledger = [] }) => ledger.map(({ request }) => request?.id)))
-  const missed = (await readLedgers(holders)).flatMap(({ matchers, startMs, request }) =>
-    request === undefined || applied.has(request.id) ? [] : [{ matches: seriesTest({ matchers }), startMs, endMs: request.endMs }],
-  )
-  const deleted: DeletedTimes = (labels) => missed.filter(({ matches }) => matches(labels))
+  const own = (await workers.requestAbout([shard], operations.status, { withLedger: true })).flatMap(({ ledger = [] }) => ledger)
+  const isMeant = descendsFrom(shard, workers)
+  for (const entry of own) if (entry.offset > offset && entry.request !== undefined) await appender.appendDeletion(repeatOf(entry), isMeant)
+  const applied = requestsOf(own.filter((entry) => entry.offset < Infinity))
   const handles = new Map<string, SeriesHandle>()
   let samples = 0
-  const write = async (series: readonly SeriesColumns[]): Promise<void> => {
-    for (let tries = 0; isWanted(); tries++) {
+  const write = async (series: readonly SeriesColumns[], times: TimeSpan, ledger: readonly BatchDeletion[]): Promise<void> => {
+    const requests = requestsOf([...own, ...ledger].filter((entry) => overlaps(entry, times)))
+    const missed = requests.filter((request) => !applied.some((one) => implies(one, request)))
+    const deleted: DeletedTimes = (labels) => missed.filter((request) => seriesTest(request)(labels))
+    // A deletion may reach the log after the ledger was read, and before these samples
+    const guard = reapplying({ ...times, known: requests.map(({ id }) => id) })
+    while (isWanted()) {
       try {
-        await append(appender, handles, series, deleted, clock.nowMs() - span.fromMs + spanMs)
+        const lateMs = clock.nowMs() - span.fromMs + spanMs
+        await Promise.all([append(appender, handles, series, deleted, lateMs), appender.appendDeletion(guard, isMeant)])
         return
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
@@ -57,13 +67,15 @@ export async function handOver(
   }
   try {
     for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += spanMs) {
-      const range = { matchers: everything, startMs, endMs: startMs + spanMs - 1, samplesMax: Infinity }
+      const times = { startMs, endMs: startMs + spanMs - 1 }
+      const range = { matchers: everything, ...times, samplesMax: Infinity }
       const responses = (await workers.requestAbout([shard], operations.samples, range)).flat()
+      const ledger = responses.length === 0 ? [] : await readLedgers(holders)
       for (let from = 0; from < responses.length;) {
         let to = from
         let count = 0
         while (to < responses.length && count < samplesPerBatch) count += responses[to++]!.times.length
-        await write(responses.slice(from, to))
+        await write(responses.slice(from, to), times, ledger)
         samples += count
         from = to
       }

@@ -12,7 +12,7 @@ import type { CopiedFile, FileTransfer } from '../../../protocols/bus/peer-messa
 import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../../src/storage/shared/shard-files.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { NodeId, Offset, ShardId } from '../../../src/model/ids.ts'
-import { readManifest, type Manifest } from '../../../src/storage/shared/manifest-file.ts'
+import { loadManifest, readManifest, type Manifest } from '../../../src/storage/shared/manifest-file.ts'
 import { overlaps, spanOf } from '../../../src/storage/shared/losses.ts'
 import { readMeta } from '../../../src/tsdb/block/meta.ts'
 import { claimBlocks } from '../repair/block-origins.ts'
@@ -99,7 +99,7 @@ export class ReplicaFetcher {
       for (const file of files) await this.#file(directory, transferId, file, from, progress)
       for (const [block, own] of foreign) await this.#deletions(directory, transferId, block, own, from)
       claimBlocks(disk, `${directory}/blocks`, this.#deps.hive)
-      const deletionsIn = (path: string): string => (disk.exists(`${path}/deletions`) ? disk.read(`${path}/deletions`).join() : '')
+      const deletionsIn = (path: string): number => loadManifest(disk, path).deletedUntil
       const hasAllDeletions = deletionsIn(shardDirectory(dataDirectory, shard)) === deletionsIn(`${directory}/shard`)
       await clear()
       if (manifest !== null) this.#rescue(shard, directory, manifest, reusesBlocks && hasAllDeletions)

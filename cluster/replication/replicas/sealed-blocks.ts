@@ -5,17 +5,19 @@
 //   seal        writes the blocks to promhive/sealed.tmp, and renames that to promhive/sealed
 //   startOver   removes the old blocks and the other files in promhive/, and renames promhive/sealed to promhive/brought
 //
-// The node then joins like a new one, and brought-blocks.ts hands the blocks in promhive/brought to the hive.
-import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
+// The node then joins like a new one, and `placeSealed` moves the blocks back, from where the hive imports them like any others.
+import { makeDurableDirectory, replaceFile, type Disk } from '../../../src/ports/disk.ts'
 import type { Random } from '../../../src/ports/random.ts'
 import { blockNames, deleteBlock, isDamaged, linkBlock, setAsideBlock } from '../../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../../src/tsdb/block/meta.ts'
-import { broughtDirectory } from './brought-blocks.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { makeForeign } from '../../../src/tsdb/block/foreign.ts'
+import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
+import { takeOrigin, writeOrigin } from '../../../src/storage/shared/origin-file.ts'
 
-export type SealDependencies = Readonly<{ disk: Disk; random: Random; dataDirectory: string }>
+export type SealDependencies = Readonly<{ disk: Disk; random: Random; dataDirectory: string; origin: () => Promise<StorageOrigin | null> }>
 
+export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
 const sealedDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/sealed`
 
 /** Whether `seal` has finished and `startOver` has yet to follow. */
@@ -24,12 +26,16 @@ export function isSealed(disk: Disk, dataDirectory: string): boolean {
 }
 
 /** @param write writes the head as blocks into the given directory, and links the blocks that the storage has open. */
-export async function seal({ disk, random, dataDirectory }: SealDependencies, write: (directory: string) => Promise<void>): Promise<void> {
+export async function seal(deps: SealDependencies, write: (directory: string) => Promise<void>): Promise<void> {
+  const { disk, random, dataDirectory } = deps
   const unfinished = `${sealedDirectory(dataDirectory)}.tmp`
   const blocks = `${unfinished}/blocks`
   disk.remove(unfinished)
   makeDurableDirectory(disk, blocks)
   await write(blocks)
+  const origin = await deps.origin()
+  // The deletions of a server that has never had a bucket must not reach that of the hive
+  if (origin !== null && origin.labels.length > 0) writeOrigin(disk, unfinished, origin)
   finishSteps(makeForeign(disk, blocks, dataDirectory, () => random.bytes(8).join()))
   // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in promhive/brought to be
   // distributed.
@@ -67,4 +73,20 @@ export function startOver(disk: Disk, dataDirectory: string): void {
   disk.syncDirectory(own)
   disk.rename(sealed, broughtDirectory(dataDirectory))
   disk.syncDirectory(own)
+}
+
+/** Links the sealed blocks into the data directory, once. To be called before the storage opens its blocks. */
+export function placeSealed(disk: Disk, dataDirectory: string, node: number): void {
+  const brought = broughtDirectory(dataDirectory)
+  if (!disk.exists(brought) || disk.exists(`${brought}/told-${node}`)) return
+  takeOrigin(disk, brought, dataDirectory)
+  for (const name of blockNames(disk, `${brought}/blocks`)) {
+    const path = `${dataDirectory}/${name}`
+    if (disk.exists(path)) continue
+    disk.remove(`${path}.tmp`)
+    linkBlock(disk, `${brought}/blocks/${name}`, `${path}.tmp`)
+    disk.rename(`${path}.tmp`, path)
+  }
+  disk.syncDirectory(dataDirectory)
+  replaceFile(disk, `${brought}/told-${node}`, new Uint8Array(0))
 }

@@ -4,7 +4,7 @@
 //   superseded   A newer incarnation of its node has started, so replicas refuse its records. It resends the unacked ones under an alias:
 //                a publisher id that belongs to no node.
 //   displaced    Its hive must join an older one of the same name. It seals its replicas and its unacked records as blocks
-//                (sealed-blocks.ts), which the node distributes once it has joined the older hive (brought-blocks.ts).
+//                (sealed-blocks.ts), which the older hive imports once the node has joined it.
 //
 // The nodes of a displaced hive need not coordinate this. Each record is either still with its writer, or was acked by a replica that had
 // not been fenced yet. Writers and replicas both seal what they have, so no record is left out.
@@ -23,7 +23,7 @@ import { operations } from '../../../src/storage/shared/operations.ts'
 import { publisherEpochs } from '../../../src/storage/shared/publishers.ts'
 import { supersede } from './departed-writers.ts'
 import type { HiveLog } from './hive-log.ts'
-import { seal } from '../replicas/sealed-blocks.ts'
+import { seal, type SealDependencies } from '../replicas/sealed-blocks.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 
 export type FencedExitDependencies = Readonly<{
@@ -37,6 +37,7 @@ export type FencedExitDependencies = Readonly<{
   random: Random
   logger: Logger
   dataDirectory: string
+  origin: SealDependencies['origin']
 }>
 
 /** The node number of an alias is random, between this value and twice this value. No real node has such a high number. */

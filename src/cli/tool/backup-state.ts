@@ -1,6 +1,6 @@
 // Merges the silences, notification logs and saved documents of all nodes for a backup. One node's would not do: it may have missed
 // changes, or run no Alertmanager.
-import { alertmanagerFiles } from '../../../protocols/http/backup-responses.ts'
+import { alertmanagerFiles, originFile } from '../../../protocols/http/backup-responses.ts'
 import { silentLogger } from '../../base/logger.ts'
 import { DocumentFolder, type DocumentKind } from '../../documents/folder.ts'
 import { documentKinds } from '../../documents/kinds.ts'
@@ -17,6 +17,9 @@ export function mergeState(disk: Disk, parts: readonly string[], to: string): vo
     // The files are sequences of entries, and a start keeps the newest version of each
     replaceFile(disk, `${to}/alertmanager/${name}`, Buffer.concat(contents))
   }
+  // All nodes have the same one
+  const [origin] = existing(originFile)
+  if (origin !== undefined) disk.rename(directoryOf(origin), directoryOf(`${to}/${originFile}`))
   for (const kind of Object.values(documentKinds)) mergeDocuments(disk, kind, existing(kind.directory), `${to}/${kind.directory}`)
 }
 

@@ -40,7 +40,9 @@ import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { connectStorage, type HiveWindows } from './shipped-storage.ts'
 import { BucketRepair } from '../../../cluster/replication/repair/bucket-repair.ts'
 import type { MaintenanceOptions } from '../../history/maintenance.ts'
-import { readLedgers } from '../../storage/shared/ledger.ts'
+import { readLedgers, requestsOf } from '../../storage/shared/ledger.ts'
+import { olderDeletions } from '../../history-thread/older-deletions.ts'
+import { readOrigin } from '../../storage/shared/origin-file.ts'
 
 export type HistoryPorts = Readonly<{
   compute: Compute
@@ -148,6 +150,7 @@ export async function openHistory(
   const downtime = member === null ? await downtimeOf(storage, clock.nowMs()) : []
   const directory = `${dataDirectory}/promhive/history`
   makeDurableDirectory(disk, directory)
+  const origin = readOrigin(disk, dataDirectory, logger)
   const client = new HistoryClient({
     entry: historyWorker,
     ...ports,
@@ -158,6 +161,7 @@ export async function openHistory(
         pageCacheBytes: cacheBytes(settings.memory, 'history', pageCacheBytesDefault),
         listEveryMs,
         identity: identityOf(externalLabels),
+        originLabels: origin?.labels,
         maintenance: maintenanceOf(settings),
         ...(membership !== null && { node: String(membership.number) }),
       },
@@ -179,7 +183,6 @@ export async function openHistory(
     target: () => `${status().bucket} ${printLabels(status().identity.externalLabels)}`,
     onDeletions: (all) => client.hide(all),
   })
-  await client.hide(state.deletions)
   const shared = { ...ports, state, status, list: () => client.call('list', null) }
   const freeBytes = (): number => (membership === null ? disk.space(dataDirectory).freeBytes : collectingBytes(membership))
   const shipping = new Shipping({
@@ -202,8 +205,10 @@ export async function openHistory(
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),
   })
+  await deleting.adopt(requestsOf(await readLedgers(storage.workers)))
+  await deleting.adopt(origin?.deletions ?? [])
+  await state.noteApplied(olderDeletions(state))
   try {
-    await deleting.adopt(await readLedgers(storage.workers))
     if (hive !== null) await hive.exchange.pull()
     else if (status().listedMs !== null) await shipping.observe().then(() => deleting.repeatMissed())
   } catch (thrown) {
@@ -276,12 +281,12 @@ function localDeletions(
   storage: Storage,
   member: HistoryOfHive | null,
   clock: Clock,
-): Pick<DeletingDependencies, 'ledger' | 'deleteLocally'> {
+): Pick<DeletingDependencies, 'ledger' | 'append' | 'presentBlocks'> {
   return {
     ledger: () => readLedgers(storage.holders),
-    async deleteLocally({ matchers, startMs, endMs }) {
-      const blocks = await member?.storage.repair?.imports.presentBlocks()
-      if ((await storage.appender.deleteSeries(matchers, startMs, endMs, blocks)).pending) await awaitDeletions(storage.appender, clock)
+    presentBlocks: async () => member?.storage.repair?.imports.presentBlocks(),
+    async append(deletion) {
+      if ((await storage.appender.appendDeletion(deletion)).pending) await awaitDeletions(storage.appender, clock)
     },
   }
 }

@@ -80,6 +80,9 @@ import { LossReports } from '../../../cluster/replication/repair/loss-reports.ts
 import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
 import { secretRefusal, servePeer } from './peer-route.ts'
 import { BlockOrigins } from '../../../cluster/replication/repair/block-origins.ts'
+import { placeSealed } from '../../../cluster/replication/replicas/sealed-blocks.ts'
+import { repeatLostDeletions, type LostDeletionsDependencies } from '../../../cluster/replication/replicas/lost-deletions.ts'
+import { originOf } from '../storage/origin.ts'
 
 export type MemberStorageDependencies = Readonly<{
   bus: Bus
@@ -142,6 +145,8 @@ export class MemberStorage implements HivePart {
   /** Functions that stop the tasks in the background. */
   #tasks: readonly (() => void)[] = []
   #remoteWrite: HiveRemoteWrite | null = null
+  readonly #opened = Promise.withResolvers<LostDeletionsDependencies>()
+  #isStopped = false
   readonly #split = Promise.withResolvers<void>()
   readonly whenSplit = this.#split.promise
   /** Executes this node's part of an order. */
@@ -183,7 +188,10 @@ export class MemberStorage implements HivePart {
     this.#found = new Map(this.held.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]))
   }
 
-  prepareBlocks: HivePart['prepareBlocks'] = (previous) => this.#origins.prepare(previous)
+  prepareBlocks: HivePart['prepareBlocks'] = (previous) => {
+    this.#origins.prepare(previous)
+    placeSealed(this.#deps.disk, this.#deps.dataDirectory, this.#deps.membership.number)
+  }
 
   get shards(): number {
     return this.#deps.membership.table.rows.length
@@ -195,8 +203,12 @@ export class MemberStorage implements HivePart {
 
   /** Remote write needs a base at the start of a new shard's log, so such a replica waits until this node has started. */
   async #begins(shard: ShardId, first: Offset): Promise<void> {
-    const { membership, clock } = this.#deps
+    const { membership, clock, logger } = this.#deps
     if (membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined) while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
+    else
+      this.#opened.promise
+        .then((opened) => repeatLostDeletions(opened, shard, () => !this.#isStopped))
+        .catch((thrown: unknown) => logger.warn({ shard, err: String(thrown) }, 'Cannot look for deletions that were lost with a log'))
     await this.#remoteWrite?.begins(shard, first)
   }
 
@@ -443,14 +455,15 @@ export class MemberStorage implements HivePart {
       this.#origins.watch(clock, () => void onPlaced().catch(() => {})),
       () => diskRoom.stop(),
       logDataLoss(this.#deps),
-      distributeBroughtBlocks({ ...this.#deps, peers, give: (...given) => responder.give(...given), onPlaced }),
+      distributeBroughtBlocks({ ...this.#deps, peers, give: (...given) => responder.give(...given) }),
       trimLogs({ ...this.#deps, needed: (shard) => (workers.holds(shard) ? this.#log.needed(shard) : undefined) }),
       releaseDepartedWriters(this.#deps),
     ]
     this.#splitter = new ShardSplitter({ ...this.#deps, workers, replicas })
     const activeSeries = (shard: ShardId): Promise<number> => workers.requestOwner(shard, operations.activeSeries, { shard })
     if (this.#deps.autoSplit === true) this.#autoSplit = new AutoSplit({ ...this.#deps, activeSeries })
-    this.#fenced.resolve(fencedExit({ ...this.#deps, appender, workers, hiveLog: this.#log }))
+    this.#fenced.resolve(fencedExit({ ...this.#deps, appender, workers, hiveLog: this.#log, origin: () => originOf(this.#deps, workers) }))
+    this.#opened.resolve({ workers, holders, appender, clock })
     return holders
   }
 
@@ -581,6 +594,7 @@ export class MemberStorage implements HivePart {
   }
 
   stop(): void {
+    this.#isStopped = true
     this.#changes.stop()
     this.#replicas?.stop()
     this.#hints?.stop()

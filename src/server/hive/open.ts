@@ -18,6 +18,8 @@ import { joinHive, type Hive } from './join.ts'
 import { MemberStorage } from './member-storage.ts'
 import { isScaledAway } from './scale-down.ts'
 import { sendRest } from './send-rest.ts'
+import { originOf } from '../storage/origin.ts'
+import { originFile } from '../../../protocols/http/backup-responses.ts'
 
 export type HiveNode = Readonly<{
   hive: Hive
@@ -48,13 +50,14 @@ export async function openHiveNode(
     await sendRest(settings, loaded, alone, logger)
     await alone.close()
   }
-  const hasData = isNew && (shards !== null || blockNames(deps.disk, dataDirectory).length > 0)
+  const isRestored = blockNames(deps.disk, dataDirectory).length > 0 || deps.disk.exists(`${dataDirectory}/${originFile}`)
+  const hasData = isNew && (shards !== null || isRestored)
   const setDataAside = async (): Promise<void> => {
     const alone = await openAlone()
     const write = async (directory: string): Promise<void> =>
       void (await alone.workers.requestAll(operations.snapshotTo, { directory, skipHead: false }))
     try {
-      await seal({ ...deps, dataDirectory }, write)
+      await seal({ ...deps, dataDirectory, origin: () => originOf({ ...deps, dataDirectory }, alone.workers) }, write)
     } finally {
       await alone.close()
     }

@@ -3,7 +3,7 @@ import { takeSlices } from '../../base/slices.ts'
 import { makeForeign } from '../../tsdb/block/foreign.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { operations } from '../../storage/shared/operations.ts'
+import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import { stateFolders, type BackupFile } from '../../../protocols/http/backup-responses.ts'
 import type { AdminBackend } from '../../api/prometheus/admin-routes.ts'
@@ -22,6 +22,8 @@ import type { ReplicaRepair } from '../../../cluster/replication/repair/replica-
 import { printLoss } from '../../storage/shared/losses.ts'
 import type { Deleting } from '../../history-thread/deleting.ts'
 import { ulidFrom } from '../../tsdb/block/ulid.ts'
+import { originOf } from '../storage/origin.ts'
+import { writeOrigin } from '../../storage/shared/origin-file.ts'
 
 /** Sends an order to the other nodes of a hive, or only to the one with this name. See cluster/replication/peers/admin-orders.ts. */
 export type OrderOthers = (order: AdminOrder, only?: string, own?: Promise<unknown>) => Promise<ReadonlyMap<string, unknown>>
@@ -30,6 +32,7 @@ type SnapshotOrder = Extract<AdminOrder, { kind: 'snapshot' | 'startBackup' }>
 
 export type AdminDependencies = Readonly<{
   workers: StorageWorkers
+  holders: SeriesHolders
   appender: LogAppender
   disk: Disk
   clock: Clock
@@ -66,14 +69,15 @@ export class Admin implements AdminBackend {
     const { appender, clock, random, onDeleted, history, repair } = this.#deps
     const blocks = await repair?.imports.presentBlocks()
     const nowMs = Math.ceil(clock.nowMs())
-    const { newestMs = nowMs, ofAllServers = false } = history?.deleting.scope() ?? {}
+    const { newestMs = nowMs, ofAllServers = false, owner } = history?.deleting.scope() ?? {}
+    const times = { startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER), endMs: Math.min(endMs, Math.max(nowMs, newestMs)) }
     const deletions = selectors.map((matchers) => {
-      const request = { id: ulidFrom(nowMs, random.bytes(16).join()), endMs: Math.min(endMs, Math.max(nowMs, newestMs)), ofAllServers }
+      const request = { id: ulidFrom(nowMs, random.bytes(16).join()), ...times, ofAllServers, ...(owner && { owner }) }
       return { matchers, startMs, endMs, ...blocks, request }
     })
     let isPending = false
     for (const deletion of deletions) {
-      if ((await appender.deleteSeries(deletion.matchers, startMs, endMs, deletion)).pending) isPending = true
+      if ((await appender.appendDeletion(deletion)).pending) isPending = true
       onDeleted()
     }
     if (blocks !== undefined && blocks.imports.length > 0) await repair!.imports.announce(deletions)
@@ -87,15 +91,17 @@ export class Admin implements AdminBackend {
 
   async snapshot(skipHead: boolean): ReturnType<AdminBackend['snapshot']> {
     const name = this.#newName()
+    const origin = await originOf(this.#deps, this.#deps.holders)
     // Nodes of release 0.2 respond with null
-    const responses = (await this.#everywhere({ kind: 'snapshot', name, skipHead })) as Map<string, string[] | null>
+    const responses = (await this.#everywhere({ kind: 'snapshot', name, skipHead, origin })) as Map<string, string[] | null>
     return { name, warnings: [...responses].flatMap(([node, losses]) => (losses ?? []).map((loss) => (node && `${node}: `) + loss)) }
   }
 
   async startBackup(): ReturnType<AdminBackend['startBackup']> {
     const name = this.#newName()
+    const origin = await originOf(this.#deps, this.#deps.holders)
     try {
-      const responses = [...(await this.#everywhere({ kind: 'startBackup', name, withState: true }))]
+      const responses = [...(await this.#everywhere({ kind: 'startBackup', name, withState: true, origin }))]
       const parts = responses.flatMap(([node, all]) => {
         if (all instanceof Error) return []
         if (!Array.isArray(all)) throw new PromhiveError('UNAVAILABLE', `cannot start a backup: ${node} runs a version before 0.2.0`)
@@ -191,6 +197,7 @@ export class Admin implements AdminBackend {
       if (isBackup || this.#deps.orderOthers !== null)
         await takeSlices(makeForeign(disk, `${all}/${temporary}`, dataDirectory), this.#deps.clock)
       if (isBackup && order.withState === true) copyState(this.#deps, `${all}/${temporary}`)
+      if (order.origin) writeOrigin(disk, `${all}/${temporary}`, order.origin)
       disk.rename(`${all}/${temporary}`, `${all}/${name}`)
       disk.syncDirectory(all)
       return { directory: `${all}/${name}`, losses }

@@ -327,6 +327,7 @@ export class Server {
     const admin = new Admin({
       history,
       workers,
+      holders: storage.holders,
       appender,
       disk,
       clock,

@@ -2,13 +2,14 @@
 // could remove samples that were written again since, so the first start of a later version asks the operator to do it.
 import type { Logger } from '../../base/logger.ts'
 import type { Disk } from '../../ports/disk.ts'
-import { readProgress } from '../../storage/worker/block-deletions.ts'
 import type { Layout } from './layout.ts'
+import { loadManifest } from '../../storage/shared/manifest-file.ts'
+import { shardDirectory } from '../../storage/shared/shard-files.ts'
 
 /** @param layout as the previous run has left it. */
 export function warnOfEarlierDeletions(disk: Disk, dataDirectory: string, { needs, shards }: Layout, logger: Logger): void {
   if (needs !== '0.1.0') return
-  const offsets = Array.from({ length: shards }, (_, shard) => readProgress(disk, dataDirectory, shard, () => {}))
+  const offsets = Array.from({ length: shards }, (_, shard) => loadManifest(disk, shardDirectory(dataDirectory, shard)).deletedUntil)
   if (offsets.some((offset) => offset > 0))
     logger.warn(
       {},

@@ -13,11 +13,11 @@ import { finishSteps } from '../../base/steps.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { BlockCut } from '../../storage/worker/block-cut.ts'
-import { readProgress } from '../../storage/worker/block-deletions.ts'
 import { BlockMetrics } from '../../storage/worker/block-metrics.ts'
 import { SetAsideSnapshot, type ShardLog } from '../../storage/worker/set-aside-snapshot.ts'
 import { newestSnapshotOffset, setAsideNames, shardDirectory, takeBackSnapshot } from '../../storage/shared/shard-files.ts'
 import type { StorageOptions } from './storage-options.ts'
+import { loadManifest } from '../../storage/shared/manifest-file.ts'
 
 export type RecoveryDependencies = Readonly<{
   disk: Disk
@@ -80,7 +80,7 @@ async function writeBlocks(
   const { shard, offset, chunksLost } = snapshot
   let isProgressDamaged = false
   // Deletions from this offset on are applied to all blocks when the log is replayed, so also to the new ones
-  const deletedUntil = readProgress(disk, dataDirectory, shard.id, () => (isProgressDamaged = true))
+  const { deletedUntil } = loadManifest(disk, shardDirectory(dataDirectory, shard.id), () => (isProgressDamaged = true))
   const hasCaughtUp = continuing !== null && (await snapshot.catchUp(continuing))
   // Offsets of a log that was deleted and begun again cannot be compared with that of the snapshot
   const isTrimmed = log === null || log.first(shard.id) > offset

@@ -32,6 +32,8 @@ import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { storageWorker } from './storage-worker.ts'
 import type { ReplayProgress, WorkersOptions } from '../../storage/main/workers-options.ts'
 import { StorageWorkers, type ReadableLog } from '../../storage/main/workers.ts'
+import { takeOrigin } from '../../storage/shared/origin-file.ts'
+import { inheritDeletions } from './origin.ts'
 
 export type StorageDependencies = Readonly<{
   disk: Disk
@@ -190,13 +192,19 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     if (hasShrunk && hive !== undefined) opened.cutStaleSeries().catch(() => {})
     const openedMs = clock.monotonicMs() - startedMs
     const maintenance = new Maintenance({ options, disk, clock, logger: deps.logger, workers, appender: opened, logFiles, hive })
+    const holders = hive?.opened(workers, opened, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
+    const inherited = inheritDeletions({ disk, dataDirectory }, opened, deps.logger).catch((thrown: unknown) =>
+      deps.logger.warn({ err: messageOf(thrown) }, 'Cannot record the deletions of the backup: the next start tries again'),
+    )
+    // The shards of a hive may be unavailable
+    if (hive === undefined) await inherited
     return {
       logFiles,
       logMetrics,
       log: retained,
       hive: hive ?? null,
       workers,
-      holders: hive?.opened(workers, opened, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers,
+      holders,
       appender: opened,
       get shards() {
         return opened.shards
@@ -250,6 +258,7 @@ function beginLayout(
 ): ReturnType<typeof openLayout> {
   const own = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, own)
+  if (!disk.exists(`${own}/layout.json`)) takeOrigin(disk, dataDirectory, dataDirectory)
   const found = openLayout(disk, own, shards, logger, hive !== undefined)
   const known = { ...found.layout, hive: hive?.id }
   const layout = replicaTags === true ? { ...known, version: layoutVersion } : known

@@ -168,8 +168,13 @@ export class LogAppender implements Appender {
   }
 
   /** Deletes samples of matching series on every shard; resolves when all shards have done so, unless the result is `pending`. */
-  deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number, about: Partial<BatchDeletion> = {}): Promise<AppendResult> {
-    return this.#broadcast(({ builder }) => builder.addDeletion({ ...about, matchers, startMs, endMs }))
+  deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<AppendResult> {
+    return this.appendDeletion({ matchers, startMs, endMs })
+  }
+
+  /** Like `deleteSeries`, for the shards selected by `isMeant`. */
+  appendDeletion(deletion: BatchDeletion, isMeant?: (shard: number) => boolean): Promise<AppendResult> {
+    return this.#broadcast(({ builder }) => builder.addDeletion(deletion), isMeant)
   }
 
   /** Sends every shard a record, which may be empty. Unless the result is `pending`, all earlier records have been applied. */

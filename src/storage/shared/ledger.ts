@@ -1,10 +1,70 @@
-// The ledger is the list of all deletions that a replica has applied, in the order of its log. It is part of the manifest, and decides
-// which deletions apply to samples that reach the replica outside the log (docs/internals/repair.md#deletions).
-import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+// The ledger lists the deletions that a replica has applied, in the order of its log. It is part of the manifest, and the only record of
+// them in a data directory besides tombstones (docs/internals/repair.md#deletions).
+import type { BatchDeletion, DeletionRequest } from '../../../protocols/bus/batch-parts.ts'
 import type { ForeignBlock } from '../../../protocols/bus/repair-messages.ts'
 import { Gaps } from './gaps.ts'
 import type { StoredLoss } from './manifest-file.ts'
 import { operations, type SeriesHolders } from './operations.ts'
+import { labelsEqual } from '../../model/labels.ts'
+import { equals, type Matcher } from '../../model/matcher.ts'
+
+/** `offset` is that of its record; Infinity if a crash and the loss of the log have taken that record from the replica. */
+export type LedgerEntry = BatchDeletion & Readonly<{ offset: number }>
+export type RequestedDeletion = DeletionRequest & Readonly<{ matchers: readonly Matcher[] }>
+
+/** The times of a deletion that deletes nothing, in any release. */
+const never = { startMs: Number.MIN_SAFE_INTEGER, endMs: Number.MIN_SAFE_INTEGER, arrivedBeforeMs: -Infinity }
+
+export function requestsOf(deletions: readonly BatchDeletion[]): RequestedDeletion[] {
+  return deletions.flatMap(({ matchers, request }) =>
+    request === undefined ? [] : [{ ...request, matchers: matchers.map(({ name, kind, value }) => ({ name, kind, value })) }],
+  )
+}
+
+/** For shards that may have missed a deletion. */
+export function repeatOf(deletion: BatchDeletion): BatchDeletion {
+  return { ...deletion, endMs: Math.min(deletion.endMs, deletion.request!.endMs), isRepeat: true }
+}
+
+/** Only adds a request to the ledger, because its samples are gone already. */
+export function recordOnly({ matchers, ...request }: RequestedDeletion): BatchDeletion {
+  return { ...never, matchers, request, isRepeat: true }
+}
+
+/** Follows old samples in the log, and applies those deletions to their times of which their writer did not know. */
+export function reapplying(reapplies: Required<BatchDeletion>['reapplies']): BatchDeletion {
+  return { ...never, matchers: [equals('__name__', '')], reapplies }
+}
+
+/** Whether `a` is `b`, or a later request for the same series and at least the same times. */
+export function implies(a: RequestedDeletion, b: RequestedDeletion): boolean {
+  if (a.id <= b.id || a.startMs > b.startMs || a.endMs < b.endMs || (b.ofAllServers && !a.ofAllServers)) return a.id === b.id
+  const isSameServer = (a.isInherited !== true && b.isInherited !== true) || labelsEqual(a.owner ?? [], b.owner ?? [])
+  return isSameServer && JSON.stringify(a.matchers) === JSON.stringify(b.matchers)
+}
+
+/** What a shard deletes for the record at `offset`. In a replay, the ledger also has later entries. */
+export function resolved(deletions: readonly BatchDeletion[], offset: number, ledger: readonly LedgerEntry[]): BatchDeletion[] {
+  const earlier = ledger.filter((entry) => entry.offset < offset)
+  const applied = requestsOf(earlier)
+  return deletions.flatMap((deletion) => {
+    const { isRepeat = false, reapplies } = deletion
+    const [requested] = requestsOf([deletion])
+    if (reapplies === undefined) return isRepeat && applied.some((one) => implies(one, requested!)) ? [] : [deletion]
+    return earlier.flatMap(({ matchers, request, ...times }) => {
+      if (request === undefined || reapplies.known.includes(request.id)) return []
+      const [startMs, endMs] = [Math.max(times.startMs, reapplies.startMs), Math.min(times.endMs, request.endMs, reapplies.endMs)]
+      return startMs > endMs ? [] : [{ ...never, matchers, startMs, endMs }]
+    })
+  })
+}
+
+/** Drops the entries that a new one makes redundant, so that a request which is sent every hour takes one entry. */
+export function withoutImplied(ledger: readonly LedgerEntry[], added: BatchDeletion): readonly LedgerEntry[] {
+  const [request] = requestsOf([added])
+  if (request === undefined || added.isRepeat === true) return ledger
+  return ledger.filter((entry) => (entry.imports?.length ?? 0) > 0 || !requestsOf([entry]).some((one) => implies(request, one)))
+}
 
 /** Whether a foreign block was in the hive before a deletion. */
 export function precedes(
@@ -25,12 +85,12 @@ export function deletionsFor(
 }
 
 /** Each deletion is in the ledgers of all shards. */
-export function distinct(deletions: readonly BatchDeletion[]): BatchDeletion[] {
-  return [...new Map(deletions.map((deletion) => [deletion.request?.id ?? JSON.stringify(deletion), deletion])).values()]
+export function distinct(deletions: readonly LedgerEntry[]): LedgerEntry[] {
+  return [...new Map(deletions.map((deletion) => [deletion.request?.id ?? JSON.stringify({ ...deletion, offset: 0 }), deletion])).values()]
 }
 
 /** The deletions in the ledger of any shard that can be read. */
-export async function readLedgers(holders: Pick<SeriesHolders, 'requestAll'>): Promise<BatchDeletion[]> {
+export async function readLedgers(holders: Pick<SeriesHolders, 'requestAll'>): Promise<LedgerEntry[]> {
   const statuses = await holders.requestAll(operations.status, { withLedger: true }, undefined, new Gaps({ startMs: -Infinity }))
   return distinct(statuses.flatMap(({ ledger = [] }) => ledger))
 }

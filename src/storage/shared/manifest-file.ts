@@ -6,8 +6,10 @@ import type { ForeignBlock, Loss, TimeSpan } from '../../../protocols/bus/repair
 import { msgpackCodec } from '../../../protocols/msgpack.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { replaceFile, type Disk } from '../../ports/disk.ts'
-import { corrupt } from '../../tsdb/block/corrupt.ts'
-import { olderFields, withLedger, type AnyManifest } from './older-manifests.ts'
+import { corrupt, damagedFileOf } from '../../tsdb/block/corrupt.ts'
+import { olderFields, olderProgress, withLedger, type AnyManifest } from './older-manifests.ts'
+import type { LedgerEntry } from './ledger.ts'
+import { messageOf } from '../../base/errors.ts'
 
 /** `source` is one of the block's sources, by which a block that was compacted from it is recognized. */
 export type ListedBlock = TimeSpan & Readonly<{ ulid: string; source: string }>
@@ -27,12 +29,14 @@ export type Manifest = Readonly<{
   /** Keys of the foreign blocks whose series the replica has in its own blocks. Listed while any node still has such a block. */
   imported: readonly string[]
   /** See ledger.ts. */
-  ledger: readonly BatchDeletion[]
+  ledger: readonly LedgerEntry[]
+  /** The first offset whose deletions the blocks may lack (../worker/block-deletions.ts). */
+  deletedUntil: number
   /** The end of the newest block that retention has removed. */
   expiredMs: number
 }>
 
-export const emptyManifest: Manifest = { blocks: [], losses: [], imported: [], ledger: [], expiredMs: -Infinity }
+export const emptyManifest: Manifest = { blocks: [], losses: [], imported: [], ledger: [], deletedUntil: 0, expiredMs: -Infinity }
 
 const codec = msgpackCodec()
 
@@ -44,6 +48,19 @@ export function readManifest(disk: Disk, directory: string): Manifest | null {
   if (bytes.length <= 4 || new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true) !== crc32c(bytes, 4))
     throw corrupt(path, 0, 'checksum does not match')
   return withLedger(codec.unpack(bytes.subarray(4)) as AnyManifest) as Manifest
+}
+
+/** Like `readManifest`, but a missing or damaged file counts as an empty one. */
+export function loadManifest(disk: Disk, directory: string, onDamaged: (path: string, problem: string) => void = () => {}): Manifest {
+  let manifest = emptyManifest
+  try {
+    manifest = readManifest(disk, directory) ?? manifest
+  } catch (thrown) {
+    if (damagedFileOf(thrown) === null) throw thrown
+    onDamaged(`${directory}/manifest`, messageOf(thrown))
+  }
+  const deletedUntil = olderProgress(disk, directory, onDamaged)
+  return deletedUntil === null ? manifest : { ...manifest, deletedUntil }
 }
 
 /** Returns the size of the file. */

@@ -1,6 +1,11 @@
 // Release 0.3 has no ledger, but a list of deletions for each loss, and one for imports. It requires these lists in the manifests that it
 // copies during an upgrade, so they stay in the file, and are empty unless it has filled them.
+// Up to that release, `deletedUntil` was a file of its own beside the manifest, which copies of a replica still include.
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
+import { count, object } from '../../base/shape.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
 
 type Deletions = readonly BatchDeletion[]
 export type AnyManifest = Readonly<{ ledger?: Deletions; losses: readonly object[]; importDeletions: Deletions }>
@@ -8,6 +13,33 @@ export type AnyManifest = Readonly<{ ledger?: Deletions; losses: readonly object
 export const olderFields = { importDeletions: [] }
 
 export function withLedger({ importDeletions, ...manifest }: AnyManifest): object {
-  const ledger = [...(manifest.ledger ?? []), ...importDeletions]
-  return { ...manifest, ledger, losses: manifest.losses.map((loss) => ({ ledgerLength: ledger.length, ...loss })) }
+  const ledger = [...(manifest.ledger ?? []), ...importDeletions.map((deletion) => ({ ...deletion, offset: 0 }))]
+  return { deletedUntil: 0, ...manifest, ledger, losses: manifest.losses.map((loss) => ({ ledgerLength: ledger.length, ...loss })) }
+}
+
+const progressFormat: StateFormat<Readonly<{ offset: number }>> = {
+  shape: object({ offset: count }),
+  checked: ({ offset }) => `deletions until ${offset}`,
+}
+
+export function olderProgress(disk: Disk, directory: string, onDamaged: (path: string, problem: string) => void): number | null {
+  const progress = readState(disk, `${directory}/deletions`, progressFormat)
+  if (typeof progress !== 'string') return progress?.offset ?? null
+  onDamaged(`${directory}/deletions`, progress)
+  return null
+}
+
+/** To be called once the manifest is durable. */
+export function removeOlderProgress(disk: Disk, directory: string): void {
+  if (!disk.exists(`${directory}/deletions`)) return
+  disk.remove(`${directory}/deletions`)
+  disk.syncDirectory(directory)
+}
+
+/** Adds the file to the directory of a transfer. */
+export function offerOlderProgress(disk: Disk, directory: string, offset: number): CopiedFile[] {
+  if (offset === 0) return []
+  const name = 'shard/deletions'
+  writeState(disk, `${directory}/${name}`, progressFormat, { offset })
+  return [{ name, bytes: disk.stat(`${directory}/${name}`).sizeBytes }]
 }

@@ -1,5 +1,5 @@
 // Reads, writes and links the files in `‹data›/promhive/shards/‹shard›/`: head snapshots (`snapshot-‹applied offset›`), `chunks/`,
-// `deletions` and `decisions-…`. Two snapshots are kept, so that a start can use the older one if the newer one is damaged.
+// `manifest` and `decisions-…`. Two snapshots are kept, so that a start can use the older one if the newer one is damaged.
 import { crc32 } from '../../base/crc32.ts'
 import { messageOf } from '../../base/errors.ts'
 import { freeColumn } from '../../base/short-lived-columns.ts'
@@ -179,7 +179,7 @@ export function removeSnapshotsAfter(disk: Disk, dataDirectory: string, shard: n
 }
 
 /**
- * Hard-links the newest snapshot, `deletions`, the decisions and the chunks into `directory`/shard, and returns them with their sizes.
+ * Hard-links the newest snapshot, the decisions and the chunks into `directory`/shard, and returns them with their sizes.
  * Links are safe because these files are replaced, never modified.
  */
 export function linkShardFiles(disk: Disk, dataDirectory: string, shard: number, directory: string): CopiedFile[] {
@@ -187,7 +187,7 @@ export function linkShardFiles(disk: Disk, dataDirectory: string, shard: number,
   disk.makeDirectory(`${directory}/shard/chunks`)
   const chunks = listNumbered(disk, `${from}/chunks`)
   const decisions = decisionFiles(disk, from).map(({ name }) => name)
-  const names = [...snapshotNames(disk, from).slice(0, 1), 'deletions', ...decisions, ...chunks.map((name) => `chunks/${name}`)]
+  const names = [...snapshotNames(disk, from).slice(0, 1), ...decisions, ...chunks.map((name) => `chunks/${name}`)]
   return names.flatMap((name) => {
     if (!disk.exists(`${from}/${name}`)) return []
     disk.link(`${from}/${name}`, `${directory}/shard/${name}`)

@@ -9,6 +9,7 @@ import type { HeadMemory } from '../../tsdb/head/head.ts'
 import type { PoolSetup } from '../../base/query-memory/pool.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { LedgerEntry } from './ledger.ts'
 
 /** The worker that writes to foreign blocks, compacts and removes them. Other workers only read them. */
 export const foreignBlocksWorker = 0
@@ -183,7 +184,7 @@ export type WorkerStatus = Readonly<{
   /** On request, for the idle shards. Earlier releases do not send it. */
   uncut?: readonly UncutSamples[]
   /** On request. Releases before 0.4 do not send it. */
-  ledger?: readonly BatchDeletion[]
+  ledger?: readonly LedgerEntry[]
   applied: readonly Readonly<{ shard: number; applied: number }>[]
   /** The number of damaged files without a metric of their own. */
   filesDamaged: number

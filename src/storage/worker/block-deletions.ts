@@ -1,35 +1,30 @@
 // Applies the deletions in a shard's log to its blocks, as tombstones. If a crash comes first, the replay of the log writes them. A block
-// must not get the same deletion twice, because that would also hide samples appended after it. So the file
-// ‹data›/promhive/shards/‹shard›/deletions stores the first offset whose deletions the blocks may lack.
+// must not get the same deletion twice, because that would also hide samples appended after it. So the manifest stores
+// `deletedUntil`, the first offset whose deletions the blocks may lack.
 //
-//   record n applied ─▶ tombstones of every block of the shard, durable ─▶ no pending cut of earlier records ─▶ deletions: n + 1
+//   record n applied ─▶ tombstones of every block of the shard, durable ─▶ no pending cut of earlier records ─▶ deletedUntil: n + 1
 //
-// The file must wait for pending cuts. Otherwise a replay could cut a block with samples that n deletes, and then skip the deletion. Blocks
-// cut since startup do not depend on the file, because the offset of their last record is known. It must not wait for windows that were
+// It must wait for pending cuts. Otherwise a replay could cut a block with samples that n deletes, and then skip the deletion. Blocks
+// cut since startup do not depend on it, because the offset of their last record is known. It must not wait for windows that were
 // still open at n, because their blocks may have samples that were appended after it.
 //
-// A replay may cut a block that the first run did not, before it reaches deletions that the file covers. Such a block names its offset in a
+// A replay may cut a block that the first run did not, before it reaches deletions that count as done. Such a block names its offset in a
 // hint, so that it gets them after another crash too.
 //
 // The foreign blocks of a hive get their deletions from the ledger instead (../shared/ledger.ts).
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { count, object } from '../../base/shape.ts'
-import type { Disk } from '../../ports/disk.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import { shardDirectory } from '../shared/shard-files.ts'
 import { isForeign } from './block-owners.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { Manifests } from './repair/manifests.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
 import { damagedFileOf } from '../../tsdb/block/corrupt.ts'
-import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { LedgerEntry } from '../shared/ledger.ts'
 
 export type BlockDeletionsDependencies = Readonly<{
-  disk: Disk
-  dataDirectory: string
   isInHive: boolean
   clock: Pick<Clock, 'nowMs'>
   log: Logger
@@ -47,21 +42,12 @@ type Waiting = Readonly<{ offset: number; deletions: readonly BatchDeletion[]; c
 
 const replayHint = 'replayed-until-'
 
-const progressFormat: StateFormat<Readonly<{ offset: number }>> = {
-  shape: object({ offset: count }),
-  checked: ({ offset }) => `deletions until ${offset}`,
-}
-
 export class BlockDeletions {
   readonly #deps: BlockDeletionsDependencies
   /** Offset of the last record in blocks that were cut since the start. */
   readonly #cutAt = new WeakMap<BlockReader, number>()
-  /** By shard: the first offset whose deletions the blocks may lack. */
-  readonly #done = new Map<number, number>()
-  /** By shard: the deletions that its `deletions` file does not cover yet, in order. They are already hidden from queries. */
+  /** By shard: the deletions that `deletedUntil` does not cover yet, in order. They are already hidden from queries. */
   readonly #waiting = new Map<number, Waiting[]>()
-
-  filesDamaged = 0
 
   constructor(deps: BlockDeletionsDependencies) {
     this.#deps = deps
@@ -81,17 +67,17 @@ export class BlockDeletions {
     const isNew = offset >= this.#offset(shard)
     waiting.push({ offset, deletions, closedMs, isNew, isWritten: false })
     this.#waiting.set(shard, waiting)
-    if (isNew) this.#record(shard, deletions)
+    if (isNew) this.#record(shard, offset, deletions)
     this.retry(shard)
   }
 
   /** Adds deletions to the ledger, and hides their samples in foreign blocks. */
-  #record(shard: number, given: readonly BatchDeletion[]): void {
+  #record(shard: number, offset: number, given: readonly BatchDeletion[]): void {
     const { clock, isInHive, manifests, blocks, damage, passOn } = this.#deps
     // A writer's clock may be ahead, and earlier releases give no time
     const latestMs = Math.floor(clock.nowMs()) + 1
     const deletions = given.map((one) => ({ ...one, arrivedBeforeMs: Math.min(one.arrivedBeforeMs ?? Infinity, latestMs) }))
-    manifests.change(shard, { ledger: [...manifests.of(shard).ledger, ...deletions] })
+    for (const deletion of deletions) manifests.addDeletion(shard, { ...deletion, offset })
     if (!isInHive) return blocks.hide(deletions)
     damage.deleteInForeign(deletions)
     passOn(deletions)
@@ -112,7 +98,7 @@ export class BlockDeletions {
     return [...this.#waiting.values()].every((waiting) => waiting.every(({ isWritten }) => isWritten))
   }
 
-  /** Writes outstanding tombstones and updates the `deletions` file. Returns true if nothing is left to do. */
+  /** Writes outstanding tombstones and updates the manifest. Returns true if nothing is left to do. */
   retry(shard: number): boolean {
     const waiting = this.#waiting.get(shard)
     if (waiting === undefined) return true
@@ -121,10 +107,10 @@ export class BlockDeletions {
       let failure: unknown = null
       for (const one of waiting) if (!one.isWritten) failure = this.#write(shard, one) ?? failure
       if (failure !== null) throw failure
-      if (!this.#deps.manifests.save(shard)) return false
       const finished = waiting.findLastIndex(({ closedMs }) => !this.#deps.hasCutsAhead(shard, closedMs)) + 1
       const newest = waiting[finished - 1]
-      if (newest?.isNew === true) this.#save(shard, newest.offset + 1)
+      if (newest?.isNew === true) this.#deps.manifests.change(shard, { deletedUntil: newest.offset + 1 })
+      if (!this.#deps.manifests.save(shard)) return false
       waiting.splice(0, finished)
       if (waiting.length > 0) return false
     } catch (thrown) {
@@ -142,12 +128,21 @@ export class BlockDeletions {
   regress(shard: number, last: number): void {
     for (const block of this.#deps.blocks.of(shard)) if ((this.#cutAt.get(block) ?? last) > last) this.#cutAt.set(block, last)
     this.#waiting.delete(shard)
-    if (this.#offset(shard) > last + 1) this.#save(shard, last + 1)
+    if (this.#offset(shard) > last + 1) this.#deps.manifests.change(shard, { deletedUntil: last + 1 })
+    this.lose(shard, last, Infinity)
+  }
+
+  /** Notes that the records between two offsets are lost. The head lacks their deletions, so it must not skip a repeat of these. */
+  lose(shard: number, after: number, before: number): void {
+    const { manifests } = this.#deps
+    const { ledger } = manifests.of(shard)
+    const isLost = ({ offset }: LedgerEntry): boolean => offset > after && offset < before
+    if (ledger.some(isLost)) manifests.change(shard, { ledger: ledger.map((one) => (isLost(one) ? { ...one, offset: Infinity } : one)) })
+    manifests.save(shard)
   }
 
   forget(shard: number): void {
     this.#waiting.delete(shard)
-    this.#done.delete(shard)
   }
 
   /** Returns the last error, or null if all tombstones are durable. */
@@ -178,23 +173,7 @@ export class BlockDeletions {
 
   /** The first offset whose deletions the blocks may lack. */
   #offset(shard: number): number {
-    let offset = this.#done.get(shard)
-    if (offset === undefined) this.#done.set(shard, (offset = this.#load(shard)))
-    return offset
-  }
-
-  #load(shard: number): number {
-    const { disk, dataDirectory, log } = this.#deps
-    return readProgress(disk, dataDirectory, shard, (path, problem) => {
-      this.filesDamaged++
-      log.error({ path, problem }, 'the file is damaged: deletions that are still in the log are repeated in blocks')
-    })
-  }
-
-  #save(shard: number, offset: number): void {
-    const { disk, dataDirectory } = this.#deps
-    writeState(disk, progressPath(dataDirectory, shard), progressFormat, { offset })
-    this.#done.set(shard, offset)
+    return this.#deps.manifests.of(shard).deletedUntil
   }
 }
 
@@ -202,17 +181,4 @@ export class BlockDeletions {
 function replayedUntil({ meta }: BlockReader): number {
   const hint = meta.compaction.hints.find((one) => one.startsWith(replayHint))
   return hint === undefined || isForeign(meta) ? Infinity : Number(hint.slice(replayHint.length))
-}
-
-function progressPath(dataDirectory: string, shard: number): string {
-  return `${shardDirectory(dataDirectory, shard)}/deletions`
-}
-
-/** The first offset whose deletions the blocks of a shard may lack. `onDamaged` is called for a damaged file. */
-export function readProgress(disk: Disk, dataDirectory: string, shard: number, onDamaged: (path: string, problem: string) => void): number {
-  const path = progressPath(dataDirectory, shard)
-  const progress = readState(disk, path, progressFormat)
-  if (typeof progress !== 'string') return progress?.offset ?? 0
-  onDamaged(path, progress)
-  return 0
 }

@@ -29,6 +29,7 @@ import { judgeRecord, setReplica, type PublisherRefs } from '../shared/pair-verd
 import { counted, countsLength } from '../shared/counts.ts'
 import { publisherEpochs, replaces, successorOf } from '../shared/publishers.ts'
 import { OverLimitList, superseded } from '../shared/refusals.ts'
+import { resolved, type LedgerEntry } from '../shared/ledger.ts'
 
 interface Publisher extends PublisherRefs {
   lastSequence: number
@@ -71,6 +72,7 @@ export class Shard {
   onCutStaleSeries: ((offset: number) => void) | null = null
   /** Called before the shard rewinds: cuts in progress must be cancelled. */
   beforeRewind: (() => void) | null = null
+  ledger: () => readonly LedgerEntry[] = () => []
   blocks: () => readonly SeriesPart[] = () => []
   /** Null for a temporary shard, which remote write does not read. */
   decisions: DecisionJournal | null = null
@@ -141,11 +143,7 @@ export class Shard {
     const isWide = this.modulus > 1 && modulusOfRecord(bytes) < this.modulus
     const oldestMs = this.ingester.ingest({ publisherId, isWide, overLimit, publisher, batch, bounds, verdicts, counts, refusals })
     this.#addExemplars(batch, publisher, counts)
-    for (const deletion of batch.deletions) this.deleteSamples(deletion)
-    if (batch.deletions.length > 0) {
-      this.deletions += batch.deletions.length
-      this.onDeletions?.(offset, batch.deletions)
-    }
+    if (batch.deletions.length > 0) this.#delete(offset, resolved(batch.deletions, offset, this.ledger()))
     for (const ref of batch.released) this.#release(publisher, ref)
     this.limiter.advance(this.maxTime)
     if (batch.cutStaleSeries) this.limiter.cutStaleSeries(this.maxTime)
@@ -162,6 +160,12 @@ export class Shard {
         : 'BUG: samples of a ref that was not announced were dropped'
       this.#log.error({ shard: this.id, offset, samples: unknown }, why)
     }
+  }
+
+  #delete(offset: number, deletions: readonly BatchDeletion[]): void {
+    for (const deletion of deletions) this.deleteSamples(deletion)
+    this.deletions += deletions.length
+    if (deletions.length > 0) this.onDeletions?.(offset, deletions)
   }
 
   #addExemplars(batch: WriteBatch, publisher: Publisher, counts: Float64Array): void {

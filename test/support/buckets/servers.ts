@@ -17,10 +17,17 @@ import { makeForeign } from '../../../src/tsdb/block/foreign.ts'
 import { smallWorld, StorageWorld } from '../storage/world.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { Admin } from '../../../src/server/prometheus/admin.ts'
+import { originOf } from '../../../src/server/storage/origin.ts'
+import { writeOrigin } from '../../../src/storage/shared/origin-file.ts'
+import { renameServer } from '../../../src/cli/tool/bucket-rename.ts'
+import { withPatches } from '../../../src/history/blocks/patches.ts'
+import { CatalogReader } from '../../../src/history/catalog.ts'
 
 /** The files of a snapshot, by their paths in the data directory. */
 async function snapshotOf(world, { disk, storage }, isOfHive) {
   makeDurableDirectory(disk, '/snapshot')
+  const origin = await world.run(originOf({ disk, dataDirectory: '/data' }, storage.holders))
+  if (origin !== null) writeOrigin(disk, '/snapshot', origin)
   await world.run(storage.workers.snapshotTo('/snapshot', false))
   if (isOfHive) finishSteps(makeForeign(disk, '/snapshot', '/data'))
   const below = (path) =>
@@ -61,6 +68,12 @@ function restore(disk, files) {
 export async function reloadLabels({ store, world, nodes }, labels) {
   store.labels = labels
   for (const { history } of nodes) await world.run(history.identify(labelsFromObject(labels)))
+}
+
+/** Runs `bucket rename`, as an operator would after a change to the present labels. */
+export async function confirmRename({ store: { bucket, labels: to }, world: { clock } }, from) {
+  const catalog = await new CatalogReader(withPatches(bucket), clock).read()
+  await renameServer({ bucket, catalog, ports: { clock } }, { from, to }, () => {})
 }
 
 function unlessFull(thrown) {
@@ -106,6 +119,8 @@ export class BucketServer {
     await this.start()
   }
 
+  restart = this.crash
+
   snapshot() {
     return snapshotOf(this.world, this.nodes[0], false)
   }
@@ -132,6 +147,7 @@ const names = ['a', 'b', 'c']
 
 export class BucketHive {
   world = null
+  hasBucket = true
 
   constructor(store, rng, options) {
     Object.assign(this, { store, rng, options })
@@ -151,7 +167,10 @@ export class BucketHive {
   }
 
   async start(files = []) {
-    const world = new HiveWorld(this.rng.fork(), { ...this.options, openHistory: this.store.open })
+    const world = new HiveWorld(this.rng.fork(), {
+      ...this.options,
+      openHistory: async (node) => (this.hasBucket ? this.store.open(node) : undefined),
+    })
     if (this.world !== null) world.clock.jumpWall(this.world.clock.nowMs() - world.clock.nowMs())
     this.world = world
     calm(world)
@@ -174,6 +193,14 @@ export class BucketHive {
       world.startNode(name)
     }
     await world.clock.advance(40_000)
+  }
+
+  /** All nodes, one by one. */
+  async restart() {
+    for (const name of names) {
+      await this.world.run(this.world.restartNode(name, () => {}))
+      await this.world.clock.advance(5_000)
+    }
   }
 
   async snapshot() {

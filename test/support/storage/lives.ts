@@ -80,7 +80,7 @@ async function endAndReturn(
 
 export function strays(world: StorageWorld): string[] {
   const allowed =
-    /^\/data\/(lock|promhive\/(layout\.json|log\/\d+\.log|shards\/\d+\/(snapshot-\d{16}|decisions-\d+-\d+|deletions|manifest|chunks\/\d{8}))|[0-7][0-9A-Z]{25}\/(index|meta\.json|tombstones|chunks\/\d{6}))$/
+    /^\/data\/(lock|promhive\/(layout\.json|log\/\d+\.log|shards\/\d+\/(snapshot-\d{16}|decisions-\d+-\d+|manifest|chunks\/\d{8}))|[0-7][0-9A-Z]{25}\/(index|meta\.json|tombstones|chunks\/\d{6}))$/
   return world.files().filter((path) => !allowed.test(path))
 }
 

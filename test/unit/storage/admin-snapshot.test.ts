@@ -13,6 +13,7 @@ function adminOf(disk, workers, clock = simulatedClock()) {
   const appender = { drain: () => Promise.resolve() }
   return new Admin({
     workers: { ...workers, losses: new KnownLosses() },
+    holders: { requestAll: async () => [] },
     appender,
     disk,
     clock,

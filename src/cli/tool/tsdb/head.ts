@@ -24,11 +24,11 @@ import { readInOrder, readSeries } from '../../../tsdb/head/read.ts'
 import { refuseNewerFormats } from '../../../server/storage/newer-formats.ts'
 import { viewLog, type OpenedLog } from '../../../../cluster/embedded/log-open.ts'
 import { LogReader } from '../../../../cluster/embedded/log-read.ts'
-import { readProgress } from '../../../storage/worker/block-deletions.ts'
 import { cutUntil, shardOf } from '../../../storage/worker/block-owners.ts'
 import { countsLength } from '../../../storage/shared/counts.ts'
 import { Shard } from '../../../storage/worker/shard.ts'
 import { FileBuffer, newestSnapshotOffset, readSnapshot, setAsideNames, shardDirectory } from '../../../storage/shared/shard-files.ts'
+import { loadManifest, type Manifest } from '../../../storage/shared/manifest-file.ts'
 
 /** Reports a problem. `isGone`: a file is missing, which a running server may have removed. */
 export type ReportProblem = (message: string, isGone: boolean) => void
@@ -46,8 +46,7 @@ export class OwnHead {
   readonly #report: ReportProblem
   readonly #head: Head
   readonly #shards = new Map<number, Shard>()
-  /** By shard: the first offset whose deletions may be missing in its blocks. */
-  readonly #deleted = new Map<number, number>()
+  readonly #manifests = new Map<number, Manifest>()
   readonly #log: Logger
   #blocks: readonly BlockReader[] = []
   #ranks: Uint32Array | null = null
@@ -92,10 +91,10 @@ export class OwnHead {
       },
     })
     if (found !== null) this.#shard(id).restore(found.state)
-    const done = readProgress(this.#disk, this.#path, id, (path, problem) =>
+    const manifest = loadManifest(this.#disk, shardDirectory(this.#path, id), (path, problem) =>
       this.#report(`the file is damaged, deletions of the log are repeated: ${path}: ${problem}`, !this.#disk.exists(path)),
     )
-    this.#deleted.set(id, done)
+    this.#manifests.set(id, manifest)
   }
 
   /** Applies the log to its end. Its deletions are hidden in `blocks`, which must have been opened after `load`. */
@@ -147,8 +146,9 @@ export class OwnHead {
     const known = this.#shards.get(id)
     if (known !== undefined) return known
     const shard = new Shard(id, this.#head, new ExemplarRing(0), this.#log)
+    shard.ledger = () => this.#manifests.get(id)?.ledger ?? []
     shard.onDeletions = (offset, deletions) => {
-      if (offset < (this.#deleted.get(id) ?? 0)) return
+      if (offset < (this.#manifests.get(id)?.deletedUntil ?? 0)) return
       for (const block of this.#blocks) {
         if (shardOf(block.meta) !== id) continue
         for (const { matchers, startMs, endMs } of deletions) block.hide(matchers, startMs, endMs)

@@ -1,17 +1,17 @@
 // The manifests of a storage worker's shards (../../shared/manifest-file.ts). A change takes effect at once, even on a full disk. `save`
 // makes it durable, and must succeed before anything that would hide a loss from the next start, such as a head snapshot.
-import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import type { Loss } from '../../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Disk } from '../../../ports/disk.ts'
-import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
 import type { BlockMeta } from '../../../tsdb/block/meta.ts'
 import { spanOf } from '../../shared/losses.ts'
-import { emptyManifest, readManifest, writeManifest, type Manifest, type StoredLoss } from '../../shared/manifest-file.ts'
+import { emptyManifest, loadManifest, writeManifest, type Manifest, type StoredLoss } from '../../shared/manifest-file.ts'
 import { shardDirectory } from '../../shared/shard-files.ts'
 import type { WorkerSetup } from '../../shared/worker-protocol.ts'
-import { distinct } from '../../shared/ledger.ts'
+import { distinct, withoutImplied, type LedgerEntry } from '../../shared/ledger.ts'
+import { removeOlderProgress } from '../../shared/older-manifests.ts'
+import { assert } from '../../../base/assert.ts'
 
 export type ManifestsDependencies = Readonly<{
   disk: Disk
@@ -34,7 +34,7 @@ export class Manifests {
   }
 
   open(shard: number): void {
-    this.#manifests.set(shard, this.#read(shard) ?? emptyManifest)
+    this.#manifests.set(shard, this.#read(shard))
     this.#publish()
   }
 
@@ -52,6 +52,11 @@ export class Manifests {
   change(shard: number, change: Partial<Manifest>): void {
     if (!this.#manifests.has(shard)) return
     this.#manifests.set(shard, { ...this.of(shard), ...change })
+    const { losses, ledger } = this.of(shard)
+    assert(
+      losses.every(({ ledgerLength }) => ledgerLength <= ledger.length),
+      `shard ${shard}: the ledger has shrunk during a loss`,
+    )
     this.#unsaved.add(shard)
     if (change.losses !== undefined) this.#publish()
   }
@@ -62,6 +67,7 @@ export class Manifests {
     if (!this.#unsaved.has(shard)) return true
     try {
       writeManifest(disk, shardDirectory(setup.dataDirectory, shard), this.of(shard))
+      removeOlderProgress(disk, shardDirectory(setup.dataDirectory, shard))
       return this.#unsaved.delete(shard)
     } catch (thrown) {
       log.error({ shard, err: messageOf(thrown) }, 'cannot write the manifest of a shard: it is tried again')
@@ -71,7 +77,7 @@ export class Manifests {
 
   /** Writes the file again if it is damaged or missing. */
   verify(shard: number): void {
-    if (this.of(shard) !== emptyManifest && this.#read(shard) === null) this.#unsaved.add(shard)
+    if (this.of(shard) !== emptyManifest && this.#read(shard) === emptyManifest) this.#unsaved.add(shard)
     this.save(shard)
   }
 
@@ -110,6 +116,12 @@ export class Manifests {
     this.change(shard, { losses: this.of(shard).losses.filter((loss) => loss.id !== id) })
   }
 
+  addDeletion(shard: number, added: LedgerEntry): void {
+    const { ledger, losses } = this.of(shard)
+    // Losses refer to positions in the ledger
+    this.change(shard, { ledger: [...(losses.length > 0 ? ledger : withoutImplied(ledger, added)), added] })
+  }
+
   /** Forgets foreign blocks that no node has any more. */
   forgetImports(shard: number, keys: readonly string[]): void {
     const { imported, ledger } = this.of(shard)
@@ -120,7 +132,7 @@ export class Manifests {
   }
 
   /** The deletions of some shards, each once. @param shards 1 for each shard that is meant; null: all. */
-  ledger(shards: Uint8Array | null = null): BatchDeletion[] {
+  ledger(shards: Uint8Array | null = null): LedgerEntry[] {
     return distinct([...this.#manifests].flatMap(([shard, { ledger }]) => (shards === null || shards[shard] === 1 ? ledger : [])))
   }
 
@@ -138,16 +150,12 @@ export class Manifests {
     if (before.length + this.losses.length > 0) this.#deps.onLosses(this.losses)
   }
 
-  #read(shard: number): Manifest | null {
+  #read(shard: number): Manifest {
     const { disk, setup, log } = this.#deps
-    try {
-      return readManifest(disk, shardDirectory(setup.dataDirectory, shard))
-    } catch (thrown) {
-      if (damagedFileOf(thrown) === null) throw thrown
+    return loadManifest(disk, shardDirectory(setup.dataDirectory, shard), (path, problem) => {
       this.filesDamaged++
       this.#unsaved.add(shard)
-      log.error({ shard, err: messageOf(thrown) }, 'the manifest of a shard is damaged, and is written again')
-      return null
-    }
+      log.error({ shard, path, problem }, 'the manifest of a shard is damaged, and is written again')
+    })
   }
 }

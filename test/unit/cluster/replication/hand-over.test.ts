@@ -18,8 +18,8 @@ const startsOf = ({ startTimes, histograms }) => [[...(startTimes ?? [])], histo
 
 it('in the log, after a replica has diverged', async () => {
   const batches = []
-  const appender = { open: () => 0, release: () => {}, append: async (batch) => batches.push(batch) }
-  const workers = { requestOwner: async () => span, requestAbout: async () => [series] }
+  const appender = { appendDeletion() {}, open: () => 0, release: () => {}, append: async (batch) => batches.push(batch) }
+  const workers = { modulusOf: () => 1, requestOwner: async () => span, requestAbout: async () => [series] }
   await handOver({ workers, holders, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true)
   expect(batches.map(startsOf)).toEqual([[[0, 5], [7]]])
 })
@@ -32,10 +32,15 @@ it('in remote write, after a log was lost', async () => {
 
 it('releases the series that it has opened if the replica fails', async () => {
   const [open, released] = [new Set(), []]
-  const appender = { open: (labels) => open.add(labels).size, release: (handle) => released.push(handle), append: async () => {} }
+  const appender = {
+    appendDeletion() {},
+    open: (labels) => open.add(labels).size,
+    release: (handle) => released.push(handle),
+    append: async () => {},
+  }
   const requestAbout = async (_, __, { startMs = nowMs }) =>
     startMs === nowMs ? [series] : Promise.reject(new Error('the worker has failed'))
-  const workers = { requestOwner: async () => ({ fromMs: nowMs, toMs: nowMs + 3_600_000 }), requestAbout }
+  const workers = { modulusOf: () => 1, requestOwner: async () => ({ fromMs: nowMs, toMs: nowMs + 3_600_000 }), requestAbout }
   await expect(handOver({ workers, holders, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true)).rejects.toThrow(
     'the worker has failed',
   )

@@ -1,7 +1,6 @@
 // A node that brings its samples to a hive removes only what it has sealed.
 import { expect, it } from 'vitest'
-import { broughtDirectory } from '../../../../cluster/replication/replicas/brought-blocks.ts'
-import { seal, startOver } from '../../../../cluster/replication/replicas/sealed-blocks.ts'
+import { broughtDirectory, seal, startOver } from '../../../../cluster/replication/replicas/sealed-blocks.ts'
 import { seededRng } from '../../../../src/base/rng.ts'
 import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
 import { blockNames } from '../../../../src/tsdb/block/directory.ts'
@@ -17,7 +16,10 @@ it.each(['meta.json', 'index'])('keeps recovered blocks, and a block with a dama
   const recovered = writeBlock(disk, '/data/promhive/recovered', rowAt(3)).ulid
   disk.open(`/data/${damaged}/${file}`, 'create').close()
 
-  await seal({ disk, random: { bytes: (length) => new Uint8Array(length) }, dataDirectory: '/data' }, async () => {})
+  await seal(
+    { disk, random: { bytes: (length) => new Uint8Array(length) }, dataDirectory: '/data', origin: async () => null },
+    async () => {},
+  )
   startOver(disk, '/data')
   expect(blockNames(disk, `${broughtDirectory('/data')}/blocks`)).toContain(intact)
   expect(disk.list('/data').sort()).toEqual([`damaged-${damaged}`, 'promhive'])

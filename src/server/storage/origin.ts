@@ -1,0 +1,30 @@
+// Passes a storage's external labels and ledger on to the one that is made from its blocks (src/storage/shared/origin-file.ts).
+import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
+import { silentLogger, type Logger } from '../../base/logger.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { LogAppender } from '../../storage/main/appender.ts'
+import { readLedgers, recordOnly, requestsOf } from '../../storage/shared/ledger.ts'
+import type { SeriesHolders } from '../../storage/shared/operations.ts'
+import { readOrigin, writeOrigin } from '../../storage/shared/origin-file.ts'
+import { storedLabels } from '../../history/own-labels.ts'
+
+type Files = Readonly<{ disk: Disk; dataDirectory: string }>
+
+/** To be called before the blocks are written, so that these have all its deletions. Null if there is nothing to pass on. */
+export async function originOf({ disk, dataDirectory }: Files, holders: Pick<SeriesHolders, 'requestAll'>): Promise<StorageOrigin | null> {
+  const earlier = readOrigin(disk, dataDirectory, silentLogger)
+  const labels = storedLabels(disk, `${dataDirectory}/promhive/history`) ?? earlier?.labels ?? []
+  const requests = new Map([...(earlier?.deletions ?? []), ...requestsOf(await readLedgers(holders))].map((one) => [one.id, one]))
+  const deletions = Array.from(requests.values(), ({ owner = labels, ...request }) =>
+    owner.length === 0 ? request : { ...request, owner, isInherited: true },
+  )
+  return labels.length + deletions.length === 0 ? null : { labels, deletions }
+}
+
+/** Moves the deletions of the storage's origin to its ledger. After a failure, the next start tries again. */
+export async function inheritDeletions({ disk, dataDirectory }: Files, appender: LogAppender, logger: Logger): Promise<void> {
+  const origin = readOrigin(disk, dataDirectory, logger)
+  if (origin === null || origin.deletions.length === 0) return
+  for (const deletion of origin.deletions) await appender.appendDeletion(recordOnly(deletion))
+  if (!(await appender.barrier()).pending) writeOrigin(disk, `${dataDirectory}/promhive`, { ...origin, deletions: [] })
+}

@@ -1,0 +1,34 @@
+// What a storage's blocks do not say about it: its external labels and its ledger. Its bucket may still have deleted samples, and has its
+// blocks under those labels. Snapshots, backups and sealed blocks therefore come with origin/server.json. A new storage moves that folder
+// into promhive/. An existing one ignores it, because blocks that are copied there must not bring deletions for its own bucket.
+import { originFile } from '../../../protocols/http/backup-responses.ts'
+import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
+import type { Logger } from '../../base/logger.ts'
+import { list, object, text } from '../../base/shape.ts'
+import { directoryOf, makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
+import type { RequestedDeletion } from './ledger.ts'
+
+const format: StateFormat<StorageOrigin> = { shape: object({ labels: list(text), deletions: list((one) => one as RequestedDeletion) }) }
+
+export function writeOrigin(disk: Disk, directory: string, origin: StorageOrigin): void {
+  makeDurableDirectory(disk, directoryOf(`${directory}/${originFile}`))
+  writeState(disk, `${directory}/${originFile}`, format, origin)
+}
+
+/** Makes the origin in a directory, if there is one, that of the storage. */
+export function takeOrigin(disk: Disk, directory: string, dataDirectory: string): void {
+  if (!disk.exists(`${directory}/${originFile}`)) return
+  const target = directoryOf(`${dataDirectory}/promhive/${originFile}`)
+  disk.remove(target)
+  disk.rename(directoryOf(`${directory}/${originFile}`), target)
+  for (const changed of [directoryOf(target), directory]) disk.syncDirectory(changed)
+}
+
+export function readOrigin(disk: Disk, dataDirectory: string, logger: Logger): StorageOrigin | null {
+  const path = `${dataDirectory}/promhive/${originFile}`
+  const found = readState(disk, path, format)
+  if (typeof found !== 'string') return found
+  logger.error({ path, err: found }, 'the file is damaged: repeat the deletions that were made without the bucket before the backup')
+  return null
+}
