@@ -1,152 +1,73 @@
 // The storage of a node in a hive: all nodes share the log, this node has replicas of some shards,
-// and answers the other nodes' queries for these.
+// and answers the other nodes' queries for these. This is what the rest of the server sees of it; member-parts.ts does the work.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { orderOthers } from '../../../cluster/replication/peers/admin-orders.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
-import type { Http } from '../../ports/http.ts'
-import type { Random } from '../../ports/random.ts'
-import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
-import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
-import type { Bus, LogRecord, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
-import {
-  decodePeerMessage,
-  encodeFailure,
-  encodePeerMessage,
-  peerPath,
-  type AdminOrder,
-  type PeerRequest,
-  type PeerView,
-} from '../../../protocols/bus/peer-message.ts'
+import type { LogRecord } from '../../../cluster/ports.ts'
+import { peerPath, type AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import {
   accountingOf,
   allRead,
-  decodeTable,
   firstShardsOf,
   logOf,
   recordFormats,
   shardHeadBytes,
   totalOf,
-  type TableRow,
 } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { RecordAcks } from '../../../cluster/replication/writing/record-acks.ts'
-import { broughtTransferId, distributeBroughtBlocks } from '../../../cluster/replication/replicas/brought-blocks.ts'
-import { ReplicaResponder } from '../../../cluster/replication/reading/replica-responder.ts'
-import { ReplicaFetcher } from '../../../cluster/replication/replicas/replica-fetcher.ts'
-import { DiskRoom } from '../../../cluster/replication/disk/disk-room.ts'
-import { HintSender } from '../../../cluster/replication/spooling/hint-sender.ts'
-import { releaseDepartedWriters } from '../../../cluster/replication/writing/departed-writers.ts'
-import { logDataLoss } from '../../../cluster/replication/replicas/data-loss-logger.ts'
-import { fencedExit } from '../../../cluster/replication/writing/fenced-exit.ts'
-import { handOver } from '../../../cluster/replication/replicas/hand-over.ts'
-import { HiveHolders } from '../../../cluster/replication/reading/hive-holders.ts'
 import { HiveLog } from '../../../cluster/replication/writing/hive-log.ts'
 import { LogChanges } from '../../../cluster/replication/replicas/log-changes.ts'
-import { PeerResponder, type PeerResponderDependencies } from '../../../cluster/replication/peers/peer-responder.ts'
+import type { PeerResponderDependencies } from '../../../cluster/replication/peers/peer-responder.ts'
 import { Peers } from '../../../cluster/replication/peers/peers.ts'
 import { HiveRemoteWrite } from '../../../cluster/replication/sending/remote-write.ts'
-import { ReceivedRecords } from '../../../cluster/replication/writing/received-records.ts'
 import { RetentionHorizon } from '../../../cluster/replication/disk/retention-horizon.ts'
-import { AutoSplit } from '../../../cluster/replication/splitting/auto-split.ts'
-import { ShardSplitter } from '../../../cluster/replication/splitting/shard-splitter.ts'
 import { SplitWriter } from '../../../cluster/replication/splitting/split-writer.ts'
 import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
 import { hiveShardsMax, modulusOf } from '../../../protocols/bus/shard-numbers.ts'
-import { Spool } from '../../../cluster/replication/spooling/spool.ts'
-import { SpooledSeries } from '../../../cluster/replication/spooling/spooled-series.ts'
-import { ShardReplicas } from '../../../cluster/replication/replicas/shard-replicas.ts'
-import { trimLogs } from '../../../cluster/replication/writing/trimming.ts'
 import { collectedBlocks, collectWindow, type BlockLists } from '../../../cluster/replication/bucket/window-collector.ts'
-import type { FindOthers } from '../../../actors/membership/lost-table.ts'
-import type { Fence } from '../../../actors/membership/member-machine.ts'
-import type { Membership } from '../../../actors/membership/membership.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { publisherEpochs } from '../../storage/shared/publishers.ts'
-import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
 import { newestSnapshotOffset, shardDirectory } from '../../storage/shared/shard-files.ts'
 import type { ReplicaPosition } from '../../storage/main/other-replicas.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import type { HivePart, RemoteWriteOfHive } from '../storage/hive-part.ts'
-import { busyPollMs, heartbeatDueMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import { busyPollMs, heartbeatDueMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
-import { ReplicaRepair } from '../../../cluster/replication/repair/replica-repair.ts'
-import { LossReports } from '../../../cluster/replication/repair/loss-reports.ts'
 import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
-import { secretRefusal, servePeer } from './peer-route.ts'
+import { respondToPeer, servePeer } from './peer-route.ts'
 import { BlockOrigins } from '../../../cluster/replication/repair/block-origins.ts'
 import { placeSealed } from '../../../cluster/replication/replicas/sealed-blocks.ts'
-import { repeatLostDeletions, type LostDeletionsDependencies } from '../../../cluster/replication/replicas/lost-deletions.ts'
-import { originOf } from '../storage/origin.ts'
-
-export type MemberStorageDependencies = Readonly<{
-  bus: Bus
-  log: SharedLog
-  /** The shared progress of remote write in a shard. */
-  sent: (shard: ShardId) => VersionedValue
-  membership: Membership
-  disk: Disk
-  clock: Clock
-  random: Random
-  /** See LogChanges. */
-  nextLog?: (offset: Offset, chance: number) => Offset
-  http: Http
-  logger: Logger
-  dataDirectory: string
-  /** Whether this node asks for more shards when the hive has outgrown them. */
-  autoSplit?: boolean
-}>
-
-const copyBytesPerSecond = 50_000_000
-/** The limit for records that wait on disk for the NATS servers. */
-const spoolBytesMax = 16 * 2 ** 30
-
-/** Whether this node is the only one with a shard. The founder of a hive has all shards, even if they are empty. */
-function isAlone({ ready }: TableRow, node: NodeId): boolean {
-  return ready.length === 1 && ready[0] === node
-}
+import { isAlone, openMemberLog, type LocalRecords } from './member-log.ts'
+import { startMemberParts, type MemberParts, type MemberStorageDependencies } from './member-parts.ts'
 
 export class MemberStorage implements HivePart {
   readonly id: string
   readonly held: readonly ShardId[]
   readonly horizon: RetentionHorizon
-  readonly #fenced = Promise.withResolvers<Fence>()
+  readonly #opened = Promise.withResolvers<MemberParts>()
   /** Resolves if this process is fenced, once its samples are safe and it should exit. */
-  readonly fenced = this.#fenced.promise
+  readonly fenced = this.#opened.promise.then(({ fenced }) => fenced)
   readonly #deps: MemberStorageDependencies
   readonly #log: HiveLog
   readonly #acks: RecordAcks
   readonly #peers: Peers
   readonly #origins: BlockOrigins
-  #replicas: ShardReplicas | null = null
-  #spool: Spool | null = null
-  #hints: HintSender | null = null
+  /** Null until the storage is open. */
+  #parts: MemberParts | null = null
   readonly #changes: LogChanges
   #workers: StorageWorkers | null = null
   /** For each replica at the start, the offset of its snapshot; and whether the last run ended cleanly, with snapshots of all replicas. */
   readonly #found: ReadonlyMap<number, number>
   #hasEnded = true
-  #received: ReceivedRecords | null = null
+  #records: LocalRecords | null = null
   /** Replicas that were too old at the start. */
   readonly #outdated = new Set<number>()
   #respondToGossip: Parameters<GossipHive['serve']>[0] | null = null
-  #responder: PeerResponder | null = null
-  /** Null until the storage is open. */
-  repair: ReplicaRepair | null = null
-  #lossReports: LossReports | null = null
-  #fetcher: ReplicaFetcher | null = null
-  #splitter: ShardSplitter | null = null
-  #autoSplit: AutoSplit | null = null
-  /** Functions that stop the tasks in the background. */
-  #tasks: readonly (() => void)[] = []
   #remoteWrite: HiveRemoteWrite | null = null
-  readonly #opened = Promise.withResolvers<LostDeletionsDependencies>()
-  #isStopped = false
   readonly #split = Promise.withResolvers<void>()
   readonly whenSplit = this.#split.promise
   /** Executes this node's part of an order. */
@@ -170,8 +91,8 @@ export class MemberStorage implements HivePart {
       renew: (shard) => this.#renew(shard),
       save: (shard) => this.#workers?.requestOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
       begins: (...log) => this.#begins(...log),
-      parentOf: (child) => this.#replicas?.parentOf(child) ?? 'waiting',
-      joined: () => this.#replicas?.joined(),
+      parentOf: (child) => this.#parts?.replicas.parentOf(child) ?? 'waiting',
+      joined: () => this.#parts?.replicas.joined(),
       discardedTo: (shard) => this.#log.discardedTo(shard),
       ackedTo: (shard) => this.#log.ackedTo(shard),
       newestMs: async (shard) => (await this.#workers?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
@@ -203,17 +124,14 @@ export class MemberStorage implements HivePart {
 
   /** Remote write needs a base at the start of a new shard's log, so such a replica waits until this node has started. */
   async #begins(shard: ShardId, first: Offset): Promise<void> {
-    const { membership, clock, logger } = this.#deps
+    const { membership, clock } = this.#deps
     if (membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined) while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
-    else
-      this.#opened.promise
-        .then((opened) => repeatLostDeletions(opened, shard, () => !this.#isStopped))
-        .catch((thrown: unknown) => logger.warn({ shard, err: String(thrown) }, 'Cannot look for deletions that were lost with a log'))
+    else void this.#opened.promise.then((parts) => parts.onLogReplaced(shard))
     await this.#remoteWrite?.begins(shard, first)
   }
 
   #isTorn(shard: ShardId, offset: Offset): boolean {
-    return !this.#hasEnded && this.#received?.isNew !== false && offset <= (this.#found.get(shard) ?? -1)
+    return !this.#hasEnded && this.#records?.received.isNew !== false && offset <= (this.#found.get(shard) ?? -1)
   }
 
   #useLogs(): void {
@@ -223,8 +141,8 @@ export class MemberStorage implements HivePart {
   }
 
   #renew(shard: ShardId): void {
-    if (this.#replicas === null) this.#outdated.add(shard)
-    else this.#replicas.renew(shard)
+    if (this.#parts === null) this.#outdated.add(shard)
+    else this.#parts.replicas.renew(shard)
   }
 
   get recordBytesMax(): number {
@@ -232,37 +150,7 @@ export class MemberStorage implements HivePart {
   }
 
   async openLog(): Promise<HiveLog> {
-    const { log, disk, dataDirectory, logger, membership, clock } = this.#deps
-    const results = await Promise.allSettled(
-      this.#deps.membership.table.rows.map(async (_, shard) => {
-        await this.#log.refresh(shard)
-        const row = membership.table.rows[shard]!
-        if (membership.isPartitioned || !isAlone(row, membership.number) || row.logs !== undefined || (await log.isThere(shard))) return
-        // if this node founds a hive with existing data, the logs continue after its snapshots
-        await log.restart(shard, newestSnapshotOffset(disk, dataDirectory, shard) + 1)
-      }),
-    )
-    const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
-    const series = new SpooledSeries(await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced` }))
-    await series.load(
-      [...membership.table.rows.keys()].filter((shard) => spoolLog.first(shard) <= spoolLog.end(shard)),
-      logger,
-    )
-    this.#received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
-    this.#spool = new Spool({
-      log: spoolLog,
-      bytes: () => spoolLog.size().bytes,
-      bytesMax: spoolBytesMax,
-      shards: membership.table.rows.length,
-      send: (shard, record, id) => this.#log.send(shard, record, id),
-      show: (shard) => this.#hints?.send(shard) ?? Promise.resolve(),
-      clock,
-      logger,
-    })
-    this.#log.keepIn(this.#spool, this.#received, series, logger)
-    const failed = results.find((result) => result.status === 'rejected')
-    if (failed !== undefined)
-      logger.warn({ err: String(failed.reason) }, 'The logs of the hive are unavailable: queries see the samples on this node')
+    this.#records = await openMemberLog(this.#deps, this.#log, (shard) => this.#parts?.hints.send(shard) ?? Promise.resolve())
     return this.#log
   }
 
@@ -276,7 +164,7 @@ export class MemberStorage implements HivePart {
     const modulus = Math.max(ofReplica, modulusOf(shard, this.shards))
     const isOwn = Math.floor(publisher / publisherEpochs) === this.#deps.membership.number
     // If this node failed now, only NATS might have the record, so it is written to disk before it is acknowledged.
-    const written = this.#acks.acknowledges(shard) && this.#mayBeOnlyReplica(shard, isOwn) ? this.#received!.writeSoon() : undefined
+    const written = this.#acks.acknowledges(shard) && this.#mayBeOnlyReplica(shard, isOwn) ? this.#records!.received.writeSoon() : undefined
     this.#acks.applied(shard, offset, refusals, publisher, modulus > this.firstShards ? modulus : 1, written)
   }
 
@@ -317,7 +205,7 @@ export class MemberStorage implements HivePart {
 
   async *received(shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
     try {
-      yield* this.#received!.read(shard, from)
+      yield* this.#records!.received.read(shard, from)
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       this.#deps.logger.error({ shard, from, err: thrown.message }, 'Stored records for a replica of a shard cannot be read completely')
@@ -325,11 +213,11 @@ export class MemberStorage implements HivePart {
   }
 
   saved(shard: ShardId, offset: Offset): void {
-    this.#received!.saved(shard, offset)
+    this.#records!.received.saved(shard, offset)
   }
 
   mayWait(shard: ShardId): boolean {
-    return this.#replicas !== null && !this.#acks.acknowledges(shard)
+    return this.#parts !== null && !this.#acks.acknowledges(shard)
   }
 
   isInUse(shard: ShardId, log: Offset): boolean {
@@ -341,15 +229,15 @@ export class MemberStorage implements HivePart {
   }
 
   isMoving(shard: ShardId): boolean {
-    return this.#replicas?.isMoving(shard) ?? false
+    return this.#parts?.replicas.isMoving(shard) ?? false
   }
 
   cannotSplit(shard: ShardId): void {
-    void this.#splitter?.stepDown(shard)
+    void this.#parts?.splitter.stepDown(shard)
   }
 
   hasSplit(): void {
-    this.#replicas?.joined()
+    this.#parts?.replicas.joined()
   }
 
   async beforeUnacked(shard: ShardId): Promise<void> {
@@ -360,27 +248,8 @@ export class MemberStorage implements HivePart {
     return this.#changes.continueLog(shard, replica, isOver)
   }
 
-  /** Called if NATS has no table: asks the other members whether they have contact with the hive on other NATS servers. */
-  async #findOthers(): ReturnType<FindOthers> {
-    const { membership } = this.#deps
-    const { nodes, revision } = membership.table
-    const others = nodes.filter(({ number, state }) => state !== 'left' && number !== membership.number)
-    const views = await Promise.allSettled(
-      others.map(
-        async ({ number }) => (await this.#peers.request(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)) as PeerView,
-      ),
-    )
-    const found = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []))
-    for (const { table } of found) if (table !== null) membership.learn(decodeTable(table))
-    return {
-      hearing: found.filter(({ isCutOff }) => !isCutOff).length,
-      unresponsive: others.flatMap(({ number }, i) => (views[i]!.status === 'rejected' ? [number] : [])),
-      groups: found.flatMap(({ here }) => (here === undefined ? [] : [here])),
-    }
-  }
-
   opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean, limitBytes: () => number): SeriesHolders {
-    const { clock, membership } = this.#deps
+    const { membership } = this.#deps
     this.#hasEnded = hasEnded
     this.#workers = workers
     this.#log.announceBy(appender)
@@ -391,84 +260,36 @@ export class MemberStorage implements HivePart {
       writer.followTable()
       this.#useLogs()
     })
-    const peers = this.#peers
-    const mergeTombstones = async (ulid: string, from: string): Promise<void> =>
-      void (await workers.request(foreignBlocksWorker, operations.mergeTombstones, { ulid, from }))
-    const fetcher = new ReplicaFetcher({
+    this.#parts = startMemberParts({
       ...this.#deps,
-      peers,
-      hive: this.id,
-      bytesPerSecond: copyBytesPerSecond,
-      mergeTombstones,
-      importsBlocks: () => this.importsBlocks,
-    })
-    this.#fetcher = fetcher
-    const diskRoom = new DiskRoom({ ...this.#deps, workers, limitBytes })
-    const replicas = new ShardReplicas({
-      ...this.#deps,
-      diskRoom,
       workers,
+      appender,
       hiveLog: this.#log,
-      fetcher,
-      peers,
+      spool: this.#records!.spool,
+      peers: this.#peers,
+      origins: this.#origins,
+      hasCrashed: !hasEnded,
+      outdated: this.#outdated,
       isTorn: (...replica) => this.#isTorn(...replica),
-      handOver: (...given) => handOver({ workers, holders, appender, clock }, ...given),
+      importsBlocks: () => this.importsBlocks,
+      limitBytes,
+      obey: (order) => this.obey(order),
+      pushgateway: (request) => this.pushgateway(request),
+      baseOf: (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null,
+      sentOf: (shard) => this.#remoteWrite?.sentOf(shard) ?? null,
     })
-    this.#replicas = replicas
-    const own = new ReplicaResponder({ ...this.#deps, replicas, workers, hiveLog: this.#log, hasCrashed: !hasEnded })
-    const holders: SeriesHolders = new HiveHolders({ membership, own, peers, clock })
-    membership.findOthersBy?.(() => this.#findOthers())
     // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
     membership.onChange(() => workers.sendDeferred(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
-    this.#hints = new HintSender({ spool: this.#spool!, workers, peers, membership, clock })
-    for (const shard of this.#outdated) replicas.renew(shard)
-    const baseOf: PeerResponderDependencies['baseOf'] = (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null
-    const onPlaced = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
-    const sentOf: PeerResponderDependencies['sentOf'] = (shard) => this.#remoteWrite?.sentOf(shard) ?? null
-    const bring: PeerResponderDependencies['bring'] = async (files, from) => {
-      await fetcher.bring(from, broughtTransferId, files)
-      await onPlaced()
-    }
-    const obey: PeerResponderDependencies['obey'] = (order) => this.obey(order)
-    const recordsSpooled = (): number => this.recordsSpooled
-    const exchangeImports: PeerResponderDependencies['exchangeImports'] = (...given) => repair.imports.exchange(...given)
-    const responder = new PeerResponder({
-      ...this.#deps,
-      workers,
-      replicas,
-      own,
-      obey,
-      pushgateway: (request) => this.pushgateway(request),
-      recordsSpooled,
-      baseOf,
-      sentOf,
-      bring,
-      exchangeImports,
-    })
-    this.#responder = responder
-    const repair = new ReplicaRepair({ ...this.#deps, workers, replicas, own, peers, fetcher, responder, limitBytes })
-    this.repair = repair
-    this.#lossReports = new LossReports(this.#deps, workers.losses, repair.imports, this.#origins)
-    this.#tasks = [
-      () => repair.stop(),
-      this.#lossReports.stop,
-      this.#origins.watch(clock, () => void onPlaced().catch(() => {})),
-      () => diskRoom.stop(),
-      logDataLoss(this.#deps),
-      distributeBroughtBlocks({ ...this.#deps, peers, give: (...given) => responder.give(...given) }),
-      trimLogs({ ...this.#deps, needed: (shard) => (workers.holds(shard) ? this.#log.needed(shard) : undefined) }),
-      releaseDepartedWriters(this.#deps),
-    ]
-    this.#splitter = new ShardSplitter({ ...this.#deps, workers, replicas })
-    const activeSeries = (shard: ShardId): Promise<number> => workers.requestOwner(shard, operations.activeSeries, { shard })
-    if (this.#deps.autoSplit === true) this.#autoSplit = new AutoSplit({ ...this.#deps, activeSeries })
-    this.#fenced.resolve(fencedExit({ ...this.#deps, appender, workers, hiveLog: this.#log, origin: () => originOf(this.#deps, workers) }))
-    this.#opened.resolve({ workers, holders, appender, clock })
-    return holders
+    this.#opened.resolve(this.#parts)
+    return this.#parts.holders
+  }
+
+  get repair(): MemberParts['repair'] | null {
+    return this.#parts?.repair ?? null
   }
 
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): HiveRemoteWrite {
-    const request: Peers['request'] = (...request) => this.#peers.request(...request)
+    const request = this.requestPeer
     return (this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, request }))
   }
 
@@ -496,7 +317,7 @@ export class MemberStorage implements HivePart {
   }
 
   replicas(): readonly ReplicaStatus[] {
-    return this.#replicas?.status() ?? []
+    return this.#parts?.replicas.status() ?? []
   }
 
   /** See orderOthers. */
@@ -509,16 +330,21 @@ export class MemberStorage implements HivePart {
     const { table, number } = this.#deps.membership
     const shards = table.rows.flatMap(({ ready }, shard) => (ready.includes(number) ? [shard] : []))
     const about = { shards, total: totalOf(table), offsets: shards.map(() => 0), isLookedUp: true, isPatient: true }
-    await this.#responder!.respond({ kind: 'ask', operation: operations.lacking.name, question: null, ...about }, new Cancel())
+    await this.#parts!.responder.respond({ kind: 'ask', operation: operations.lacking.name, question: null, ...about }, new Cancel())
   }
 
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */
   collectWindow(window: Readonly<{ startMs: number; endMs: number }>, directory: string): Promise<string[]> {
-    return collectWindow(window, directory, { ...this.#deps, peers: this.#peers, fetcher: this.#fetcher!, own: this.#responder! })
+    return collectWindow(window, directory, {
+      ...this.#deps,
+      peers: this.#peers,
+      fetcher: this.#parts!.fetcher,
+      own: this.#parts!.responder,
+    })
   }
 
   collectedBlocks(): Promise<BlockLists> {
-    return collectedBlocks({ ...this.#deps, peers: this.#peers, own: this.#responder! })
+    return collectedBlocks({ ...this.#deps, peers: this.#peers, own: this.#parts!.responder })
   }
 
   /** For the embedded Alertmanager, which works while the storage is still opening. */
@@ -535,21 +361,10 @@ export class MemberStorage implements HivePart {
   }
 
   /** Answers another node, which must send the hive's secret. */
-  async respond(secret: string, body: Uint8Array, gone: Cancellation): Promise<Readonly<{ status: number; body: Uint8Array }>> {
-    try {
-      const refusal = secretRefusal(secret, this.#deps.membership.table.secret)
-      if (refusal !== null) return refusal
-      const { fence } = this.#deps.membership
-      if (fence !== null) throw new PromhiveError('UNAVAILABLE', fence.why)
-      const request = decodePeerMessage(body) as PeerRequest
-      const response = request.kind === 'gossip' ? this.#respondToGossip?.(request) : this.#responder?.respond(request, gone)
-      if (response === undefined) throw new PromhiveError('UNAVAILABLE', 'this node is starting')
-      return { status: 200, body: encodePeerMessage(await response) }
-    } catch (thrown) {
-      if (!(thrown instanceof PromhiveError))
-        this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: a question of another node failed')
-      return { status: 500, body: encodeFailure(thrown) }
-    }
+  respond(secret: string, body: Uint8Array, gone: Cancellation): ReturnType<typeof respondToPeer> {
+    return respondToPeer(this.#deps, secret, body, (request) =>
+      request.kind === 'gossip' ? this.#respondToGossip?.(request) : this.#parts?.responder.respond(request, gone),
+    )
   }
 
   refusal(isScrape: boolean): string | null {
@@ -571,22 +386,8 @@ export class MemberStorage implements HivePart {
     this.#log.announceAgain(shard)
   }
 
-  /** Descriptions of what this node still has to do for its replicas; empty if there is nothing. */
   unsettled(): string[] {
-    const { table } = this.#deps.membership
-    const { rows } = table
-    const owed = rows.filter((_, shard) => this.isLeader(shard) && owedUntilMs(this.#deps.membership, shard) > -Infinity).length
-    const isLost = (shard: ShardId): boolean => this.#workers?.isFollowing(shard) === false && this.#replicas?.isSplitting(shard) !== true
-    const lost = rows.filter((_, shard) => isLost(shard)).length
-    const outdated = this.#replicas?.outdated ?? 0
-    return [
-      ...(this.#lossReports?.texts() ?? []),
-      ...(this.#splitter?.progress() ?? []),
-      ...(lost === 0 ? [] : [`the NATS servers lack the logs of ${lost} shards, and new ones are begun`]),
-      ...(owed === 0 ? [] : [`${owed} shards lack samples that other nodes may have, and wait for them`]),
-      ...(outdated === 0 ? [] : [`${outdated} copies of this node give the new logs what only they have`]),
-      ...(this.recordsSpooled === 0 ? [] : [`${this.recordsSpooled} records wait on this node’s disk for the NATS servers`]),
-    ]
+    return this.#parts?.unsettled() ?? []
   }
 
   resendsFrom(shard: ShardId): number {
@@ -594,14 +395,8 @@ export class MemberStorage implements HivePart {
   }
 
   stop(): void {
-    this.#isStopped = true
     this.#changes.stop()
-    this.#replicas?.stop()
-    this.#hints?.stop()
-    this.#responder?.stop()
-    this.#splitter?.stop()
-    this.#autoSplit?.stop()
-    for (const stop of this.#tasks) stop()
+    this.#parts?.stop()
     this.#acks.stop()
     this.horizon.stop()
     void this.#peers.close()

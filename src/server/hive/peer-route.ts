@@ -1,10 +1,18 @@
 // The HTTP route between the nodes of a hive. The web configuration's users do not apply to it, so it checks the hive's secret first.
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { peerSecretHeader } from '../../../protocols/bus/peer-message.ts'
+import {
+  decodePeerMessage,
+  encodeFailure,
+  encodePeerMessage,
+  peerSecretHeader,
+  type PeerRequest,
+} from '../../../protocols/bus/peer-message.ts'
 import { readBody } from '../../api/edge/read-body.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { MemberStorageDependencies } from './member-parts.ts'
 
 const requestBytesMax = 64 << 20
 
@@ -12,7 +20,7 @@ type Reply = Readonly<{ status: number; body: Uint8Array }>
 type Responder = Readonly<{ respond(secret: string, body: Uint8Array, gone: Cancellation): Promise<Reply> }>
 
 /** The response to a wrong secret; null if it is correct. */
-export function secretRefusal(secret: string, hiveSecret: string): Reply | null {
+function secretRefusal(secret: string, hiveSecret: string): Reply | null {
   const [given, wanted] = [utf8Bytes(secret), utf8Bytes(hiveSecret)]
   const isCorrect = given.length === wanted.length && timingSafeEqual(given, wanted)
   return isCorrect ? null : { status: 403, body: utf8Bytes('this is for nodes of the hive') }
@@ -31,4 +39,26 @@ export async function servePeer(node: Responder, hiveSecret: string, request: In
   if (gone.aborted) return
   response.writeHead(reply.status, { 'content-type': 'application/octet-stream', 'content-length': reply.body.length })
   response.end(reply.body)
+}
+
+/** @param handle returns undefined while the part that would respond is starting. */
+export async function respondToPeer(
+  { membership, logger }: MemberStorageDependencies,
+  secret: string,
+  body: Uint8Array,
+  handle: (request: PeerRequest) => unknown,
+): Promise<Reply> {
+  try {
+    const refusal = secretRefusal(secret, membership.table.secret)
+    if (refusal !== null) return refusal
+    const { fence } = membership
+    if (fence !== null) throw new PromhiveError('UNAVAILABLE', fence.why)
+    const response = handle(decodePeerMessage(body) as PeerRequest)
+    if (response === undefined) throw new PromhiveError('UNAVAILABLE', 'this node is starting')
+    return { status: 200, body: encodePeerMessage(await response) }
+  } catch (thrown) {
+    if (!(thrown instanceof PromhiveError))
+      logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: a question of another node failed')
+    return { status: 500, body: encodeFailure(thrown) }
+  }
 }

@@ -1,0 +1,60 @@
+// Opens the logs of a hive on one of its nodes, with the files in which that node keeps records that NATS may lack.
+import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
+import type { TableRow } from '../../../protocols/bus/cluster-table.ts'
+import type { HiveLog } from '../../../cluster/replication/writing/hive-log.ts'
+import { ReceivedRecords } from '../../../cluster/replication/writing/received-records.ts'
+import { Spool } from '../../../cluster/replication/spooling/spool.ts'
+import { SpooledSeries } from '../../../cluster/replication/spooling/spooled-series.ts'
+import { newestSnapshotOffset } from '../../storage/shared/shard-files.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { MemberStorageDependencies } from './member-parts.ts'
+
+export type LocalRecords = Readonly<{ spool: Spool; received: ReceivedRecords }>
+
+/** The limit for records that wait on disk for the NATS servers. */
+const spoolBytesMax = 16 * 2 ** 30
+
+/** Whether this node is the only one with a shard. The founder of a hive has all shards, even if they are empty. */
+export function isAlone({ ready }: TableRow, node: NodeId): boolean {
+  return ready.length === 1 && ready[0] === node
+}
+
+/** @param show passes a shard's spooled records to its replicas, for queries. */
+export async function openMemberLog(
+  deps: MemberStorageDependencies,
+  hiveLog: HiveLog,
+  show: (shard: ShardId) => Promise<void>,
+): Promise<LocalRecords> {
+  const { log, disk, dataDirectory, logger, membership, clock } = deps
+  const results = await Promise.allSettled(
+    membership.table.rows.map(async (_, shard) => {
+      await hiveLog.refresh(shard)
+      const row = membership.table.rows[shard]!
+      if (membership.isPartitioned || !isAlone(row, membership.number) || row.logs !== undefined || (await log.isThere(shard))) return
+      // if this node founds a hive with existing data, the logs continue after its snapshots
+      await log.restart(shard, newestSnapshotOffset(disk, dataDirectory, shard) + 1)
+    }),
+  )
+  const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
+  const series = new SpooledSeries(await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced` }))
+  await series.load(
+    [...membership.table.rows.keys()].filter((shard) => spoolLog.first(shard) <= spoolLog.end(shard)),
+    logger,
+  )
+  const received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
+  const spool = new Spool({
+    log: spoolLog,
+    bytes: () => spoolLog.size().bytes,
+    bytesMax: spoolBytesMax,
+    shards: membership.table.rows.length,
+    send: (shard, record, id) => hiveLog.send(shard, record, id),
+    show,
+    clock,
+    logger,
+  })
+  hiveLog.keepIn(spool, received, series, logger)
+  const failed = results.find((result) => result.status === 'rejected')
+  if (failed !== undefined)
+    logger.warn({ err: String(failed.reason) }, 'The logs of the hive are unavailable: queries see the samples on this node')
+  return { spool, received }
+}

@@ -1,0 +1,181 @@
+// Starts and connects the parts of replication on a node of a hive, once its storage is open.
+import type { Logger } from '../../base/logger.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { Http } from '../../ports/http.ts'
+import type { Random } from '../../ports/random.ts'
+import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
+import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
+import type { PeerView } from '../../../protocols/bus/peer-message.ts'
+import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
+import { broughtTransferId, distributeBroughtBlocks } from '../../../cluster/replication/replicas/brought-blocks.ts'
+import { ReplicaResponder } from '../../../cluster/replication/reading/replica-responder.ts'
+import { ReplicaFetcher } from '../../../cluster/replication/replicas/replica-fetcher.ts'
+import { DiskRoom } from '../../../cluster/replication/disk/disk-room.ts'
+import { HintSender } from '../../../cluster/replication/spooling/hint-sender.ts'
+import { releaseDepartedWriters } from '../../../cluster/replication/writing/departed-writers.ts'
+import { logDataLoss } from '../../../cluster/replication/replicas/data-loss-logger.ts'
+import { fencedExit } from '../../../cluster/replication/writing/fenced-exit.ts'
+import { handOver } from '../../../cluster/replication/replicas/hand-over.ts'
+import { HiveHolders } from '../../../cluster/replication/reading/hive-holders.ts'
+import type { HiveLog } from '../../../cluster/replication/writing/hive-log.ts'
+import { PeerResponder, type PeerResponderDependencies } from '../../../cluster/replication/peers/peer-responder.ts'
+import type { Peers } from '../../../cluster/replication/peers/peers.ts'
+import { AutoSplit } from '../../../cluster/replication/splitting/auto-split.ts'
+import { ShardSplitter } from '../../../cluster/replication/splitting/shard-splitter.ts'
+import type { Spool } from '../../../cluster/replication/spooling/spool.ts'
+import { ShardReplicas } from '../../../cluster/replication/replicas/shard-replicas.ts'
+import { trimLogs } from '../../../cluster/replication/writing/trimming.ts'
+import type { FindOthers } from '../../../actors/membership/lost-table.ts'
+import type { Fence } from '../../../actors/membership/member-machine.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import type { LogAppender } from '../../storage/main/appender.ts'
+import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
+import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+import { ReplicaRepair } from '../../../cluster/replication/repair/replica-repair.ts'
+import { LossReports } from '../../../cluster/replication/repair/loss-reports.ts'
+import type { BlockOrigins } from '../../../cluster/replication/repair/block-origins.ts'
+import { repeatLostDeletions } from '../../../cluster/replication/replicas/lost-deletions.ts'
+import { originOf } from '../storage/origin.ts'
+
+export type MemberStorageDependencies = Readonly<{
+  bus: Bus
+  log: SharedLog
+  /** The shared progress of remote write in a shard. */
+  sent: (shard: ShardId) => VersionedValue
+  membership: Membership
+  disk: Disk
+  clock: Clock
+  random: Random
+  /** See LogChanges. */
+  nextLog?: (offset: Offset, chance: number) => Offset
+  http: Http
+  logger: Logger
+  dataDirectory: string
+  /** Whether this node asks for more shards when the hive has outgrown them. */
+  autoSplit?: boolean
+}>
+
+/** What the node has before these parts start. */
+export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' | 'baseOf' | 'sentOf'> &
+  Readonly<{
+    workers: StorageWorkers
+    appender: LogAppender
+    hiveLog: HiveLog
+    spool: Spool
+    peers: Peers
+    origins: BlockOrigins
+    hasCrashed: boolean
+    /** Replicas that were too old at the start. */
+    outdated: Iterable<ShardId>
+    isTorn: (shard: ShardId, offset: Offset) => boolean
+    importsBlocks: () => boolean
+    limitBytes: () => number
+  }>
+
+export type MemberParts = Readonly<{
+  holders: SeriesHolders
+  replicas: ShardReplicas
+  fetcher: ReplicaFetcher
+  hints: HintSender
+  responder: PeerResponder
+  repair: ReplicaRepair
+  splitter: ShardSplitter
+  fenced: Promise<Fence>
+  /** To be called when a replica begins to follow a log that replaces a lost one. */
+  onLogReplaced(shard: ShardId): void
+  /** Descriptions of what this node still has to do for its replicas; empty if there is nothing. */
+  unsettled(): string[]
+  stop(): void
+}>
+
+const copyBytesPerSecond = 50_000_000
+
+export function startMemberParts(deps: MemberStorageDependencies & OpenMember): MemberParts {
+  const { membership, workers, hiveLog, peers, origins, clock, logger } = deps
+  const mergeTombstones = async (ulid: string, from: string): Promise<void> =>
+    void (await workers.request(foreignBlocksWorker, operations.mergeTombstones, { ulid, from }))
+  const fetcher = new ReplicaFetcher({ ...deps, hive: membership.table.hive, bytesPerSecond: copyBytesPerSecond, mergeTombstones })
+  const diskRoom = new DiskRoom(deps)
+  const replicas = new ShardReplicas({ ...deps, diskRoom, fetcher, handOver: (...given) => handOver({ ...deps, holders }, ...given) })
+  const own = new ReplicaResponder({ ...deps, replicas })
+  const holders: SeriesHolders = new HiveHolders({ membership, own, peers, clock })
+  membership.findOthersBy?.(() => findOthers(membership, peers))
+  const hints = new HintSender(deps)
+  for (const shard of deps.outdated) replicas.renew(shard)
+  const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
+  const responder: PeerResponder = new PeerResponder({
+    ...deps,
+    replicas,
+    own,
+    recordsSpooled: () => hiveLog.recordsSpooled,
+    bring: (files, from) => fetcher.bring(from, broughtTransferId, files).then(openBlocks),
+    exchangeImports: (...given) => repair.imports.exchange(...given),
+  })
+  const repair = new ReplicaRepair({ ...deps, replicas, own, fetcher, responder })
+  const lossReports = new LossReports(deps, workers.losses, repair.imports, origins)
+  const stops = [
+    origins.watch(clock, () => void openBlocks().catch(() => {})),
+    logDataLoss(deps),
+    distributeBroughtBlocks({ ...deps, give: (...given) => responder.give(...given) }),
+    trimLogs({ ...deps, needed: (shard) => (workers.holds(shard) ? hiveLog.needed(shard) : undefined) }),
+    releaseDepartedWriters(deps),
+  ]
+  const splitter = new ShardSplitter({ ...deps, replicas })
+  const activeSeries = (shard: ShardId): Promise<number> => workers.requestOwner(shard, operations.activeSeries, { shard })
+  const autoSplit = deps.autoSplit === true ? new AutoSplit({ ...deps, activeSeries }) : null
+  let isStopped = false
+  return {
+    holders,
+    replicas,
+    fetcher,
+    hints,
+    responder,
+    repair,
+    splitter,
+    fenced: fencedExit({ ...deps, origin: () => originOf(deps, workers) }),
+    onLogReplaced(shard) {
+      repeatLostDeletions({ ...deps, holders }, shard, () => !isStopped).catch((thrown: unknown) =>
+        logger.warn({ shard, err: String(thrown) }, 'Cannot look for deletions that were lost with a log'),
+      )
+    },
+    unsettled: () => [...lossReports.texts(), ...splitter.progress(), ...unsettledLogs(deps, replicas)],
+    stop() {
+      isStopped = true
+      for (const part of [replicas, hints, responder, splitter, autoSplit, repair, lossReports, diskRoom]) part?.stop()
+      for (const stop of stops) stop()
+    },
+  }
+}
+
+function unsettledLogs({ membership, workers, hiveLog }: MemberStorageDependencies & OpenMember, replicas: ShardReplicas): string[] {
+  const { rows } = membership.table
+  const owed = rows.filter(({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity).length
+  const lost = rows.filter((_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard)).length
+  const [{ outdated }, { recordsSpooled }] = [replicas, hiveLog]
+  return [
+    ...(lost === 0 ? [] : [`the NATS servers lack the logs of ${lost} shards, and new ones are begun`]),
+    ...(owed === 0 ? [] : [`${owed} shards lack samples that other nodes may have, and wait for them`]),
+    ...(outdated === 0 ? [] : [`${outdated} copies of this node give the new logs what only they have`]),
+    ...(recordsSpooled === 0 ? [] : [`${recordsSpooled} records wait on this node’s disk for the NATS servers`]),
+  ]
+}
+
+/** Called if NATS has no table: asks the other members whether they have contact with the hive on other NATS servers. */
+async function findOthers(membership: Membership, peers: Peers): ReturnType<FindOthers> {
+  const { nodes, revision } = membership.table
+  const others = nodes.filter(({ number, state }) => state !== 'left' && number !== membership.number)
+  const views = await Promise.allSettled(
+    others.map(async ({ number }) => (await peers.request(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)) as PeerView),
+  )
+  const found = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []))
+  for (const { table } of found) if (table !== null) membership.learn(decodeTable(table))
+  return {
+    hearing: found.filter(({ isCutOff }) => !isCutOff).length,
+    unresponsive: others.flatMap(({ number }, i) => (views[i]!.status === 'rejected' ? [number] : [])),
+    groups: found.flatMap(({ here }) => (here === undefined ? [] : [here])),
+  }
+}
