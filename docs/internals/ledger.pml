@@ -15,7 +15,7 @@ byte earlier = WRITTEN | DIVERGED;  /* stored before the deletion */
 byte plain, exempt;                 /* in the bucket's blocks without and with an exemption */
 
 bool logged, inLedger[2], named[2], imported[2], pending[2], fetching[2];
-bool hasArrived, isUp = true, isDrained, namesBlock, isConfigured, inBucket, isHandedOver;
+bool hasArrived, isUp = true, isDrained, namesBlock, isConfigured, inBucket, hasReadLedger, isFiltered, isHandedOver;
 
 #define caughtUp(n) (inLedger[n] == logged)
 #define deleted (logged -> earlier : 0)
@@ -75,11 +75,15 @@ end:
   :: atomic { isUp = !isUp; isDrained = false }
   :: atomic { !isUp -> isDrained = true }
   :: isConfigured = !isConfigured
-  :: atomic { !isHandedOver && caughtUp(0) && caughtUp(1) ->     /* in one step: a deletion meanwhile is not modelled */
+  :: atomic { !hasReadLedger -> hasReadLedger = true; isFiltered = inLedger[0] }
+  :: atomic { hasReadLedger && !isHandedOver && caughtUp(0) && caughtUp(1) ->   /* the replicas apply the handed-over record */
        isHandedOver = true;
        if
 #ifndef WITHOUT_FILTER
-       :: inLedger[0]
+       :: isFiltered
+#endif
+#ifndef WITHOUT_REAPPLYING
+       :: !isFiltered && inLedger[0]
 #endif
        :: else -> stored[0] = stored[0] | DIVERGED; stored[1] = stored[1] | DIVERGED
        fi

@@ -10,7 +10,7 @@ import type { HistoryState } from './state.ts'
 import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
 import type { Labels } from '../model/labels.ts'
 import { implies, requestsOf, type RequestedDeletion } from '../storage/shared/ledger.ts'
-import { recordOlderDeletions } from './older-deletions.ts'
+import { olderDeletions, recordOlderDeletions } from './older-deletions.ts'
 
 export type DeletingDependencies = Readonly<{
   logger: Logger
@@ -44,8 +44,15 @@ export class Deleting {
     return { newestMs: uploadedUntilMs - 1, ofAllServers: this.#deps.ofAllServers, owner: identity.externalLabels }
   }
 
+  /** To be called once, before any query. @param inherited those of the storage's origin, which the ledger may not have yet. */
+  async load(ledger: readonly BatchDeletion[], inherited: readonly RequestedDeletion[] = []): Promise<void> {
+    await this.#adopt(requestsOf(ledger))
+    await this.#adopt(inherited)
+    await this.#deps.state.noteApplied(olderDeletions(this.#deps.state))
+  }
+
   /** Applies deletions of the ledger to reads of the bucket, and to the next upload. */
-  async adopt(requests: readonly RequestedDeletion[]): Promise<void> {
+  async #adopt(requests: readonly RequestedDeletion[]): Promise<void> {
     const own = this.scope().owner
     const deletions = requests.map(({ owner = own, isInherited = false, ...request }) => ({ ...request, owner, isInherited }))
     await this.#deps.state.noteApplied(deletions.filter(({ startMs, endMs }) => startMs <= endMs))
@@ -54,7 +61,7 @@ export class Deleting {
   /** Extends new deletions to the bucket at once. Throws UNAVAILABLE if they would not survive the loss of the storage. */
   async publish(deletions: readonly BatchDeletion[]): Promise<void> {
     const { announce, upload } = this.#deps
-    await this.adopt(requestsOf(deletions))
+    await this.#adopt(requestsOf(deletions))
     await announce()
     await upload().catch((thrown: unknown) => {
       const message = `the samples are deleted here, but the bucket learns of it only when it is back: ${messageOf(thrown)}`
@@ -75,18 +82,18 @@ export class Deleting {
   /** Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket. */
   async repeatMissed(): Promise<void> {
     const { state, logger, announce, ledger, append, presentBlocks, status } = this.#deps
-    await this.adopt(requestsOf(await ledger()))
-    await recordOlderDeletions(this.#deps)
+    await this.#adopt(requestsOf(await ledger()))
+    await recordOlderDeletions(state, append)
     const missed = this.missed()
     // The ledger drops implied deletions, but uploads need exemptions from them too
-    await this.adopt(status().deletions.filter((deletion) => !missed.includes(deletion)))
+    await this.#adopt(status().deletions.filter((deletion) => !missed.includes(deletion)))
     if (missed.length === 0) return
     // The storage also loses samples that were written after a deletion, which only the bucket can tell apart
     state.record(state.target, doubted(state.coverage, missed))
     await announce()
     for (const { matchers, ...request } of missed)
       await append({ matchers, startMs: request.startMs, endMs: request.endMs, ...(await presentBlocks()), request, isRepeat: true })
-    await this.adopt(missed)
+    await this.#adopt(missed)
     await announce()
     logger.info({ deletions: missed.length }, 'The deletions in the bucket are applied to the storage')
   }

@@ -2,7 +2,7 @@
 // the others. They are added to the ledger, or they would count as missed and be repeated. The file stays as it is.
 import { deletionShape, type Deletion } from '../history/deletions.ts'
 import { recordOnly } from '../storage/shared/ledger.ts'
-import type { DeletingDependencies } from './deleting.ts'
+import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
 import type { HistoryState } from './state.ts'
 
 const recorded = new WeakSet<Deletion>()
@@ -11,7 +11,7 @@ export function olderDeletions(state: HistoryState): Deletion[] {
   return (state.read<unknown[]>('deletions.json') ?? []).map((deletion) => deletionShape(deletion, ''))
 }
 
-export async function recordOlderDeletions({ state, append }: Pick<DeletingDependencies, 'state' | 'append'>): Promise<void> {
+export async function recordOlderDeletions(state: HistoryState, append: (deletion: BatchDeletion) => Promise<unknown>): Promise<void> {
   for (const deletion of state.deletions) {
     if (deletion.isInherited !== undefined || recorded.has(deletion)) continue
     await append(recordOnly(deletion))

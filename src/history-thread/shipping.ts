@@ -9,6 +9,7 @@ import { before, difference, intersection, rangeOf, touches } from '../history/r
 import type { CollectedWindow } from '../history/window.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { HistoryState } from './state.ts'
+import { assert } from '../base/assert.ts'
 
 /** The time [startMs, endMs). */
 export type Window = Readonly<{ startMs: number; endMs: number }>
@@ -85,6 +86,7 @@ export class Shipping {
     coverage = await this.observe()
     for (let range = this.#next(coverage); range !== null; range = this.#next(coverage)) {
       const window = { startMs: range.startMs, endMs: range.endMs + 1 }
+      assert(touches(coverage.pending, range), `the window at ${range.startMs} is uploaded, but not pending`)
       const { deletions } = state
       const isLost = touches(coverage.lost ?? [], range)
       try {

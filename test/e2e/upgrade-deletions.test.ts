@@ -1,4 +1,6 @@
 // Deletions of earlier releases hold after an upgrade, on the disk and in the bucket. LONG=1, in a checkout that has their commits.
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
 import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -17,6 +19,7 @@ const { path, remove } = temporaryDirectory()
 afterAll(remove)
 const launchers = releases.map((commit) => (isLong ? launcherOf(commit, path) : ''))
 const oldMs = Math.floor(Date.now() / (2 * hour)) * 2 * hour - 12 * hour
+const repeated = 'The deletions in the bucket are applied'
 const waitMs = 180_000
 
 async function nodeOf(launcher, flags = []) {
@@ -91,11 +94,33 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
     await node.delete('c')
     await node.start(bucket.flag).then(bucket.uploaded)
     expect(await node.ids()).toBe(deletesInBuckets ? 'def' : 'bdef')
+    expect(node.server.log).not.toContain(repeated)
     await node.delete('d')
     await node.server.stop()
     rmSync(node.home.dataDirectory, { recursive: true })
     await node.start(bucket.flag)
     expect(await node.ids()).toBe(deletesInBuckets ? 'ef' : 'bef')
+    expect(node.server.log).toContain(repeated)
+  })
+
+  it.skipIf(natsMissing)('of a run without the bucket, through a backup and into a hive', async () => {
+    const [nats, bucket, node] = [await startNats(), bucketOf('backup'), await nodeOf(launchers.at(-1))]
+    onTestFinished(() => nats.close())
+    backfill(node)
+    await node.start(bucket.flag)
+    await node.write(Date.now()).then(bucket.uploaded)
+    node.home.launcher = program
+    await node.start()
+    await node.delete('a')
+    const flags = [`--cluster.nats=${nats.url}`, '--cluster.shards=2', bucket.flag]
+    const [founder, restored] = [await nodeOf(program, flags), await nodeOf(program, flags)]
+    const cluster = (...args) => promisify(execFile)(process.execPath, [program, 'cluster', ...args])
+    await cluster('backup', join(path, 'backup'), `--url=${node.server.url}`)
+    await cluster('restore-backup', join(path, 'backup'), restored.home.dataDirectory)
+    await founder.start()
+    expect(await founder.ids()).toBe('abcdef')
+    await restored.start()
+    await until('the deletion applies', async () => (await founder.ids()) === 'bcdef', waitMs)
   })
 
   it.skipIf(natsMissing)('of a hive that is upgraded under writes', async () => {
@@ -146,6 +171,7 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
     expect(acknowledged.length).toBeGreaterThan(10)
     for (const node of nodes) {
       expect(await node.ids()).toBe('ef')
+      expect(node.server.log).not.toContain(repeated)
       const [{ values }] = await node.server.samples('live[1h]')
       expect(values.map(([timeMs]) => timeMs)).toEqual(expect.arrayContaining(acknowledged))
     }

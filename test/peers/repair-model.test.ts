@@ -7,7 +7,15 @@ import { missingPrograms, temporaryDirectory } from '../support/processes.ts'
 const missing = missingPrograms('spin', 'gcc')
 const variants = Object.entries({
   repair: ['ALL_RULES', 'WITHOUT_DELETIONS', 'WITHOUT_CATCHING_UP', 'WITHOUT_SCRUB', 'WITHOUT_MANIFEST'],
-  ledger: ['ALL_RULES', 'WITHOUT_ARRIVAL', 'WITHOUT_CATCHING_UP', 'WITHOUT_FILTER', 'WITHOUT_ADOPTING', 'WITHOUT_EXEMPTIONS'],
+  ledger: [
+    'ALL_RULES',
+    'WITHOUT_ARRIVAL',
+    'WITHOUT_CATCHING_UP',
+    'WITHOUT_FILTER',
+    'WITHOUT_REAPPLYING',
+    'WITHOUT_ADOPTING',
+    'WITHOUT_EXEMPTIONS',
+  ],
 }).flatMap(([name, all]) => all.map((variant) => [name, variant]))
 
 it.skipIf(missing).each(variants)(`%s %s ${missing}`, { timeout: 300_000 }, (name, variant) => {

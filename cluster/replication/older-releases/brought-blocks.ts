@@ -9,15 +9,16 @@ import { every, type Clock } from '../../../src/ports/clock.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import { transferredFiles } from '../replicas/replica-fetcher.ts'
+import { transferredFiles, type ReplicaFetcher } from '../replicas/replica-fetcher.ts'
 import type { Peers } from '../peers/peers.ts'
 import { slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId } from '../../../src/model/ids.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
 import { broughtDirectory } from '../replicas/sealed-blocks.ts'
+import { Serial } from '../../../src/base/serial.ts'
 
 /** The id under which other nodes fetch the files of these blocks. Other file transfers have random ids. */
-export const broughtTransferId = 'brought'
+const broughtTransferId = 'brought'
 
 export type BroughtBlocksDependencies = Readonly<{
   peers: Peers
@@ -61,4 +62,20 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
   give(broughtTransferId, directory, files)
   poll()
   return stop
+}
+
+/** Returns the handler of those requests. It runs one at a time, because a node repeats a request that has timed out. */
+export function broughtBlocksReceiver(
+  fetcher: ReplicaFetcher,
+  { disk, dataDirectory }: Pick<BroughtBlocksDependencies, 'disk' | 'dataDirectory'>,
+): (files: readonly CopiedFile[], from: NodeId) => Promise<void> {
+  const serial = new Serial()
+  return (offered, from) =>
+    serial.run(async () => {
+      const directory = `${dataDirectory}/promhive/incoming/${broughtTransferId}-${from}`
+      const files = offered.filter(({ name }) => !disk.exists(`${dataDirectory}/${name.split('/')[1]}`))
+      await fetcher.fetchGiven(from, { copy: broughtTransferId, files }, directory)
+      fetcher.placeBlocks(directory)
+      disk.remove(directory)
+    })
 }

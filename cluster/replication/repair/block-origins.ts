@@ -6,10 +6,10 @@ import { messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { every, type Clock } from '../../../src/ports/clock.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
-import { listNumbered } from '../../../src/ports/foreign-files.ts'
 import { blockNames, isDamaged } from '../../../src/tsdb/block/directory.ts'
 import { makeBlockForeign } from '../../../src/tsdb/block/foreign.ts'
 import { isOfOtherStorage, readMeta, writeMeta, type BlockMeta } from '../../../src/tsdb/block/meta.ts'
+import { setAsideUnreadBlocks } from '../older-releases/foreign-tombstones.ts'
 
 export type BlockOriginsDependencies = Readonly<{ disk: Disk; logger: Logger; dataDirectory: string; hive: string }>
 
@@ -19,17 +19,6 @@ const scanEveryMs = 10_000
 export function claimBlocks(disk: Disk, directory: string, hive: string): void {
   for (const meta of readableMetas(disk, directory))
     if (isOfOtherStorage(meta, hive)) writeMeta(disk, `${directory}/${meta.ulid}`, { ...meta, shard: { ...meta.shard!, hive } })
-}
-
-/** Under release 0.2, all nodes had all foreign blocks, but a node without replicas neither read them nor applied deletions to them. */
-function setAsideUnreadBlocks({ disk, logger, dataDirectory }: BlockOriginsDependencies): void {
-  for (const { ulid } of readableMetas(disk, dataDirectory).filter(({ shard }) => shard === null)) {
-    const path = `${dataDirectory}/outdated-${ulid}`
-    disk.remove(path)
-    disk.rename(`${dataDirectory}/${ulid}`, path)
-    logger.warn({ path }, 'A block that this node did not read may have missed deletions, and is set aside')
-  }
-  disk.syncDirectory(dataDirectory)
 }
 
 export class BlockOrigins {
@@ -46,12 +35,9 @@ export class BlockOrigins {
   /** To be called before any block is opened. @param previous the layout of the last run; `needs` is '' if there is none. */
   prepare(previous: Readonly<{ hive: string | undefined; needs: string }>): void {
     const { disk, dataDirectory, hive } = this.#deps
-    const own = `${dataDirectory}/promhive`
     if (previous.hive !== hive) {
-      if (disk.exists(`${own}/shards`)) claimBlocks(disk, dataDirectory, hive)
-      const hadNoReplicas = previous.hive === undefined && previous.needs !== '' && listNumbered(disk, `${own}/shards`).length === 0
-      // The other nodes may not have the blocks yet that this one has brought along
-      if (hadNoReplicas && !disk.exists(`${own}/brought`)) setAsideUnreadBlocks(this.#deps)
+      if (disk.exists(`${dataDirectory}/promhive/shards`)) claimBlocks(disk, dataDirectory, hive)
+      if (previous.hive === undefined && previous.needs !== '') setAsideUnreadBlocks(this.#deps, readableMetas(disk, dataDirectory))
     }
     this.#scan(0)
   }

@@ -4,7 +4,6 @@
 //
 //   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
 import { PromhiveError } from '../../../src/base/errors.ts'
-import { Serial } from '../../../src/base/serial.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
 import { blockNames, isDamaged, setAsideBlock } from '../../../src/tsdb/block/directory.ts'
@@ -16,6 +15,8 @@ import { loadManifest, readManifest, type Manifest } from '../../../src/storage/
 import { overlaps, spanOf } from '../../../src/storage/shared/losses.ts'
 import { readMeta } from '../../../src/tsdb/block/meta.ts'
 import { claimBlocks } from '../repair/block-origins.ts'
+import type { StorageWorkers } from '../../../src/storage/main/workers.ts'
+import { mergeTombstones } from '../older-releases/foreign-tombstones.ts'
 
 export type ReplicaFetcherDependencies = Readonly<{
   peers: Peers
@@ -26,8 +27,7 @@ export type ReplicaFetcherDependencies = Readonly<{
   bytesPerSecond: number
   /** Whether replicas import their series from foreign blocks, so that these need not be copied. */
   importsBlocks: () => boolean
-  /** Adds the tombstones in the directory `from` to this node's copy of a foreign block. */
-  mergeTombstones: (ulid: string, from: string) => Promise<void>
+  workers: StorageWorkers
 }>
 
 const partBytes = 4 << 20
@@ -39,10 +39,6 @@ export class ReplicaFetcher {
   readonly #deps: ReplicaFetcherDependencies
   /** The monotonic time at which the bytes fetched so far would have arrived at the permitted rate. */
   #paidMs = 0
-  /**
-   * Runs one `bring` at a time: a node whose request has timed out repeats it, while the first call may still be writing the same files.
-   */
-  readonly #bringing = new Serial()
   /** By shard: the progress of the running download, in bytes. */
   readonly progress = new Map<number, { fetched: number; all: number }>()
 
@@ -97,7 +93,10 @@ export class ReplicaFetcher {
       for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
       for (const [block, own] of blocks) if (reusesBlocks && intact.has(block)) this.#reuse(directory, own)
       for (const file of files) await this.#file(directory, transferId, file, from, progress)
-      for (const [block, own] of foreign) await this.#deletions(directory, transferId, block, own, from)
+      const tombstones = foreign.flatMap(([, own]) => own).filter((file) => !isIdentifiedBySize(file))
+      disk.remove(`${directory}/deletions`)
+      await this.fetchGiven(from, { copy: transferId, files: tombstones }, `${directory}/deletions`)
+      await mergeTombstones(this.#deps, `${directory}/deletions`)
       claimBlocks(disk, `${directory}/blocks`, this.#deps.hive)
       const deletionsIn = (path: string): number => loadManifest(disk, path).deletedUntil
       const hasAllDeletions = deletionsIn(shardDirectory(dataDirectory, shard)) === deletionsIn(`${directory}/shard`)
@@ -162,35 +161,9 @@ export class ReplicaFetcher {
     }
   }
 
-  /** Merges the source's tombstones into a foreign block that is here already. Only they show the deletions made under release 0.2. */
-  async #deletions(directory: string, transferId: string, block: string, files: readonly CopiedFile[], from: NodeId): Promise<void> {
-    const { disk, mergeTombstones } = this.#deps
-    const tombstones = files.find(({ name }) => name.endsWith('/tombstones'))
-    if (tombstones === undefined || tombstones.bytes <= emptyTombstonesBytes) return
-    const staging = `${directory}/deletions`
-    await this.#file(staging, transferId, tombstones, from, { fetched: 0 })
-    await mergeTombstones(block, `${staging}/blocks/${block}`)
-    disk.remove(staging)
-  }
-
   /** Downloads the files of a transfer into `directory`, and leaves them there. The caller requests and releases the transfer. */
   async fetchGiven(from: NodeId, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
     for (const file of files) await this.#file(directory, transferId, file, from, { fetched: 0 })
-  }
-
-  /** Fetches the blocks that another node had before it joined the hive, except those that this node has already. */
-  bring(from: NodeId, transferId: string, files: readonly CopiedFile[]): Promise<void> {
-    return this.#bringing.run(() => this.#bring(from, transferId, files))
-  }
-
-  async #bring(from: NodeId, transferId: string, files: readonly CopiedFile[]): Promise<void> {
-    const { disk, dataDirectory } = this.#deps
-    const directory = `${dataDirectory}/promhive/incoming/${transferId}-${from}`
-    const wanted = files.filter(({ name }) => !isHere(disk, dataDirectory, name))
-    makeDurableDirectory(disk, `${directory}/blocks`)
-    for (const file of wanted) await this.#file(directory, transferId, file, from, { fetched: 0 })
-    this.#placeBlocks(directory)
-    disk.remove(directory)
   }
 
   async #file(
@@ -246,7 +219,7 @@ export class ReplicaFetcher {
   #place(shard: ShardId, directory: string): void {
     const { disk, dataDirectory } = this.#deps
     this.clear(shard)
-    this.#placeBlocks(directory)
+    this.placeBlocks(directory)
     const own = shardDirectory(dataDirectory, shard)
     makeDurableDirectory(disk, `${dataDirectory}/promhive/shards`)
     disk.rename(`${directory}/shard`, own)
@@ -254,7 +227,8 @@ export class ReplicaFetcher {
     disk.remove(directory)
   }
 
-  #placeBlocks(directory: string): void {
+  /** Moves downloaded blocks into the data directory. */
+  placeBlocks(directory: string): void {
     const { disk, dataDirectory } = this.#deps
     for (const name of disk.list(`${directory}/blocks`)) {
       const path = `${dataDirectory}/${name}`
@@ -274,12 +248,6 @@ function blockOf(name: string): string {
 /** Whether a file with the same name and size has the same content. A deletion rewrites some files, often without changing their size. */
 function isIdentifiedBySize({ name, bytes }: CopiedFile): boolean {
   return name.endsWith('/tombstones') ? bytes <= emptyTombstonesBytes : !/\/(deletions|manifest)$/.test(name)
-}
-
-/** Whether this node already has a file's block. */
-function isHere(disk: Disk, dataDirectory: string, name: string): boolean {
-  const block = blockOf(name)
-  return block !== '' && disk.exists(`${dataDirectory}/${block}`)
 }
 
 /** The files below a folder of a transfer's directory, with the names by which other nodes fetch them. */

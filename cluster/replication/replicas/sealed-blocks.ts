@@ -57,7 +57,7 @@ function isForeign(disk: Disk, block: string): boolean {
 
 /**
  * Resets a sealed data directory, so that the storage finds only the sealed blocks; does nothing if it is not sealed. Files whose samples
- * could not be sealed are kept for the operator: damaged blocks are set aside, and promhive/recovered (snapshot-recovery.ts) stays. The
+ * could not be sealed are kept for the operator: damaged blocks are set aside, and promhive/recovered (older-snapshots.ts) stays. The
  * storage must be closed.
  */
 export function startOver(disk: Disk, dataDirectory: string): void {

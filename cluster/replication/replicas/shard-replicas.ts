@@ -27,6 +27,7 @@ import { replicaMachine, type Held, type Role } from './replica-machine.ts'
 import { ReplicaRoom } from './replica-room.ts'
 import { busyPollMs, requestDeadlineMs, retryMs, slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../../src/model/ids.ts'
+import { assert } from '../../../src/base/assert.ts'
 
 export type ShardReplicasDependencies = Readonly<{
   workers: StorageWorkers
@@ -397,7 +398,9 @@ export class ShardReplicas {
   }
 
   async #drop(shard: ShardId, keepsBlocks: boolean): Promise<void> {
-    const { workers, hiveLog, logger } = this.#deps
+    const { membership, workers, hiveLog, logger } = this.#deps
+    const { ready } = membership.table.rows[shard]!
+    assert(keepsBlocks || ready.length !== 1 || ready[0] !== membership.number, `the last in-sync replica of shard ${shard} is dropped`)
     await workers.drop(shard, keepsBlocks)
     hiveLog.forget(shard)
     logger.info({ shard }, keepsBlocks ? 'The replica of a shard is replaced by a new one' : 'The replica of a shard is dropped: other nodes have it') // prettier-ignore

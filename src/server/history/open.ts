@@ -40,8 +40,7 @@ import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { connectStorage, type HiveWindows } from './shipped-storage.ts'
 import { BucketRepair } from '../../../cluster/replication/repair/bucket-repair.ts'
 import type { MaintenanceOptions } from '../../history/maintenance.ts'
-import { readLedgers, requestsOf } from '../../storage/shared/ledger.ts'
-import { olderDeletions } from '../../history-thread/older-deletions.ts'
+import { readLedgers } from '../../storage/shared/ledger.ts'
 import { readOrigin } from '../../storage/shared/origin-file.ts'
 
 export type HistoryPorts = Readonly<{
@@ -171,10 +170,7 @@ export async function openHistory(
       userAgent: `Promhive/${buildInfo.version}`,
     },
   })
-  await firstList(client, directory, ports).catch(async (thrown: unknown) => {
-    await client.close()
-    throw thrown
-  })
+  await firstList(client, directory, ports).catch((thrown: Error) => client.close().then(() => Promise.reject(thrown)))
   const status = (): HistoryStatus => client.status!
   const state = new HistoryState({
     ...ports,
@@ -205,9 +201,7 @@ export async function openHistory(
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),
   })
-  await deleting.adopt(requestsOf(await readLedgers(storage.workers)))
-  await deleting.adopt(origin?.deletions ?? [])
-  await state.noteApplied(olderDeletions(state))
+  await deleting.load(await readLedgers(storage.workers), origin?.deletions)
   try {
     if (hive !== null) await hive.exchange.pull()
     else if (status().listedMs !== null) await shipping.observe().then(() => deleting.repeatMissed())

@@ -8,7 +8,7 @@ import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import type { PeerView } from '../../../protocols/bus/peer-message.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
-import { broughtTransferId, distributeBroughtBlocks } from '../../../cluster/replication/older-releases/brought-blocks.ts'
+import { broughtBlocksReceiver, distributeBroughtBlocks } from '../../../cluster/replication/older-releases/brought-blocks.ts'
 import { ReplicaResponder } from '../../../cluster/replication/reading/replica-responder.ts'
 import { ReplicaFetcher } from '../../../cluster/replication/replicas/replica-fetcher.ts'
 import { DiskRoom } from '../../../cluster/replication/disk/disk-room.ts'
@@ -31,7 +31,6 @@ import type { Fence } from '../../../actors/membership/member-machine.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
-import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
@@ -96,9 +95,7 @@ const copyBytesPerSecond = 50_000_000
 
 export function startMemberParts(deps: MemberStorageDependencies & OpenMember): MemberParts {
   const { membership, workers, hiveLog, peers, origins, clock, logger } = deps
-  const mergeTombstones = async (ulid: string, from: string): Promise<void> =>
-    void (await workers.request(foreignBlocksWorker, operations.mergeTombstones, { ulid, from }))
-  const fetcher = new ReplicaFetcher({ ...deps, hive: membership.table.hive, bytesPerSecond: copyBytesPerSecond, mergeTombstones })
+  const fetcher = new ReplicaFetcher({ ...deps, hive: membership.table.hive, bytesPerSecond: copyBytesPerSecond })
   const diskRoom = new DiskRoom(deps)
   const replicas = new ShardReplicas({ ...deps, diskRoom, fetcher, handOver: (...given) => handOver({ ...deps, holders }, ...given) })
   const own = new ReplicaResponder({ ...deps, replicas })
@@ -106,13 +103,14 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   membership.findOthersBy?.(() => findOthers(membership, peers))
   const hints = new HintSender(deps)
   for (const shard of deps.outdated) replicas.renew(shard)
+  const receiveBrought = broughtBlocksReceiver(fetcher, deps)
   const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
   const responder: PeerResponder = new PeerResponder({
     ...deps,
     replicas,
     own,
     recordsSpooled: () => hiveLog.recordsSpooled,
-    bring: (files, from) => fetcher.bring(from, broughtTransferId, files).then(openBlocks),
+    bring: (files, from) => receiveBrought(files, from).then(openBlocks),
     exchangeImports: (...given) => repair.imports.exchange(...given),
   })
   const repair = new ReplicaRepair({ ...deps, replicas, own, fetcher, responder })

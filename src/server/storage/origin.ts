@@ -7,6 +7,7 @@ import { readLedgers, recordOnly, requestsOf } from '../../storage/shared/ledger
 import type { SeriesHolders } from '../../storage/shared/operations.ts'
 import { readOrigin, writeOrigin } from '../../storage/shared/origin-file.ts'
 import { storedLabels } from '../../history/own-labels.ts'
+import { messageOf } from '../../base/errors.ts'
 
 type Files = Readonly<{ disk: Disk; dataDirectory: string }>
 
@@ -21,10 +22,14 @@ export async function originOf({ disk, dataDirectory }: Files, holders: Pick<Ser
   return labels.length + deletions.length === 0 ? null : { labels, deletions }
 }
 
-/** Moves the deletions of the storage's origin to its ledger. After a failure, the next start tries again. */
+/** Moves the deletions of the storage's origin to its ledger. */
 export async function inheritDeletions({ disk, dataDirectory }: Files, appender: LogAppender, logger: Logger): Promise<void> {
   const origin = readOrigin(disk, dataDirectory, logger)
   if (origin === null || origin.deletions.length === 0) return
-  for (const deletion of origin.deletions) await appender.appendDeletion(recordOnly(deletion))
-  if (!(await appender.barrier()).pending) writeOrigin(disk, `${dataDirectory}/promhive`, { ...origin, deletions: [] })
+  try {
+    for (const deletion of origin.deletions) await appender.appendDeletion(recordOnly(deletion))
+    if (!(await appender.barrier()).pending) writeOrigin(disk, `${dataDirectory}/promhive`, { ...origin, deletions: [] })
+  } catch (thrown) {
+    logger.warn({ err: messageOf(thrown) }, 'Cannot record the deletions of the backup: the next start tries again')
+  }
 }

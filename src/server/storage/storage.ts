@@ -193,9 +193,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const openedMs = clock.monotonicMs() - startedMs
     const maintenance = new Maintenance({ options, disk, clock, logger: deps.logger, workers, appender: opened, logFiles, hive })
     const holders = hive?.opened(workers, opened, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
-    const inherited = inheritDeletions({ disk, dataDirectory }, opened, deps.logger).catch((thrown: unknown) =>
-      deps.logger.warn({ err: messageOf(thrown) }, 'Cannot record the deletions of the backup: the next start tries again'),
-    )
+    const inherited = inheritDeletions({ disk, dataDirectory }, opened, deps.logger)
     // The shards of a hive may be unavailable
     if (hive === undefined) await inherited
     return {

@@ -3,13 +3,11 @@
 import type { BatchDeletion, DeletionRequest } from '../../../protocols/bus/batch-parts.ts'
 import type { ForeignBlock } from '../../../protocols/bus/repair-messages.ts'
 import { Gaps } from './gaps.ts'
-import type { StoredLoss } from './manifest-file.ts'
+import type { LedgerEntry, StoredLoss } from './manifest-file.ts'
 import { operations, type SeriesHolders } from './operations.ts'
 import { labelsEqual } from '../../model/labels.ts'
 import { equals, type Matcher } from '../../model/matcher.ts'
 
-/** `offset` is that of its record; Infinity if a crash and the loss of the log have taken that record from the replica. */
-export type LedgerEntry = BatchDeletion & Readonly<{ offset: number }>
 export type RequestedDeletion = DeletionRequest & Readonly<{ matchers: readonly Matcher[] }>
 
 /** The times of a deletion that deletes nothing, in any release. */

@@ -8,7 +8,6 @@ import { crc32c } from '../../base/crc32c.ts'
 import { replaceFile, type Disk } from '../../ports/disk.ts'
 import { corrupt, damagedFileOf } from '../../tsdb/block/corrupt.ts'
 import { olderFields, olderProgress, withLedger, type AnyManifest } from './older-manifests.ts'
-import type { LedgerEntry } from './ledger.ts'
 import { messageOf } from '../../base/errors.ts'
 
 /** `source` is one of the block's sources, by which a block that was compacted from it is recognized. */
@@ -21,6 +20,8 @@ export type StoredLoss = Omit<Loss, 'shard' | 'isCovered'> &
     /** See older-manifests.ts. */
     deletions: readonly BatchDeletion[]
   }>
+/** `offset` is that of its record; Infinity if a crash and the loss of the log have taken that record from the replica. */
+export type LedgerEntry = BatchDeletion & Readonly<{ offset: number }>
 
 export type Manifest = Readonly<{
   /** Empty outside a hive, where operators may remove blocks by hand. */

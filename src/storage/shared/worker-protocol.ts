@@ -9,7 +9,7 @@ import type { HeadMemory } from '../../tsdb/head/head.ts'
 import type { PoolSetup } from '../../base/query-memory/pool.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
-import type { LedgerEntry } from './ledger.ts'
+import type { LedgerEntry } from './manifest-file.ts'
 
 /** The worker that writes to foreign blocks, compacts and removes them. Other workers only read them. */
 export const foreignBlocksWorker = 0

@@ -22,7 +22,8 @@ import type { Manifests } from './repair/manifests.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
 import { damagedFileOf } from '../../tsdb/block/corrupt.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { LedgerEntry } from '../shared/ledger.ts'
+import type { LedgerEntry } from '../shared/manifest-file.ts'
+import { assert } from '../../base/assert.ts'
 
 export type BlockDeletionsDependencies = Readonly<{
   isInHive: boolean
@@ -64,6 +65,7 @@ export class BlockDeletions {
    */
   apply(shard: number, offset: number, deletions: readonly BatchDeletion[], closedMs: number): void {
     const waiting = this.#waiting.get(shard) ?? []
+    assert(offset > (waiting.at(-1)?.offset ?? -1), `shard ${shard}: the deletions of record ${offset} are out of order`)
     const isNew = offset >= this.#offset(shard)
     waiting.push({ offset, deletions, closedMs, isNew, isWritten: false })
     this.#waiting.set(shard, waiting)

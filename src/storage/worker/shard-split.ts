@@ -12,6 +12,7 @@ import { derivedUlid } from '../../tsdb/block/ulid.ts'
 import { linkShardFiles, removeReplicaFiles, shardDirectory } from '../shared/shard-files.ts'
 import type { Shard } from './shard.ts'
 import { writeManifest, type Manifest } from '../shared/manifest-file.ts'
+import { assert } from '../../base/assert.ts'
 
 type Parent = Readonly<{ shard: ShardId; blocks: readonly BlockReader[]; manifest: Manifest; hive: string | undefined }>
 
@@ -71,6 +72,7 @@ function childMeta(meta: BlockMeta, child: ShardId): BlockMeta {
 /** Gives a shard a larger modulus, and removes the series that now belong to other shards from its head. */
 export function narrowShard(shard: Shard, modulus: number): void {
   const { head } = shard
+  assert(modulus >= shard.modulus && shard.id < modulus, `shard ${shard.id} of modulus ${shard.modulus} cannot get ${modulus}`)
   shard.modulus = modulus
   const labels = new ByteWriter(1024)
   const isOther = (series: number): boolean => {

@@ -29,7 +29,8 @@ import { judgeRecord, setReplica, type PublisherRefs } from '../shared/pair-verd
 import { counted, countsLength } from '../shared/counts.ts'
 import { publisherEpochs, replaces, successorOf } from '../shared/publishers.ts'
 import { OverLimitList, superseded } from '../shared/refusals.ts'
-import { resolved, type LedgerEntry } from '../shared/ledger.ts'
+import { resolved } from '../shared/ledger.ts'
+import type { LedgerEntry } from '../shared/manifest-file.ts'
 
 interface Publisher extends PublisherRefs {
   lastSequence: number

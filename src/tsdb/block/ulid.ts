@@ -67,11 +67,6 @@ export function logPlaceOf(lateUlid: string): string {
   return lateUlid.slice(10, 20)
 }
 
-/** Whether a name is that of a block with late samples, or of its copy. The first letters of its offset are zeros; a hash's rarely are. */
-export function isLateUlid(ulid: string): boolean {
-  return logPlaceOf(ulid).startsWith('000')
-}
-
 /** Comes after every `logPlaceOf`. */
 export const afterAllPlaces = '~'
 

@@ -20,6 +20,7 @@ import { hashFilterOf, passes } from '../foreign-blocks.ts'
 import type { Shard } from '../shard.ts'
 import type { WorkerState } from '../state.ts'
 import { deletionsFor } from '../../shared/ledger.ts'
+import { assert } from '../../../base/assert.ts'
 
 const cacheBytes = 1 << 20
 const seriesPerStep = 64
@@ -118,6 +119,7 @@ function addBlock(
     block.close()
   }
   const { meta } = block
+  assert(meta.shard?.shard === shard.id, `shard ${shard.id} is repaired with a block of shard ${meta.shard?.shard}`)
   // Replicas that import the same block choose the same name, so that a backup has it once.
   let ulid = derivedUlid(meta.ulid, `${shard.id} ${meta.shard!.generation} ${loss.id} ${meta.stats.numSamples}`)
   const taken = new Set([...blocks.of(shard.id)].flatMap((one) => one.meta.compaction.sources))

@@ -9,6 +9,7 @@ import { countSamples, distinctShare, extractFromForeign, extractFromReplica, he
 import type { Shard } from '../shard.ts'
 import type { RequestHandler, WorkerState } from '../state.ts'
 import { precedes } from '../../shared/ledger.ts'
+import { assert } from '../../../base/assert.ts'
 
 type Operations = typeof repairOperations
 export type RepairHandlers = {
@@ -69,6 +70,7 @@ export function repairRequests(state: WorkerState): RepairHandlers {
     dropImported(imported) {
       for (const { ulid } of imported) {
         const block = blocks.get(ulid)
+        assert(block === undefined || isForeign(block.meta), `an import would remove block ${ulid} of a shard`)
         if (block === undefined || block.isDamaged) blocks.setAside(ulid)
         else blocks.remove(block)
       }

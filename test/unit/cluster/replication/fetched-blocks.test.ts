@@ -7,6 +7,7 @@ import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
 import { readTombstones, Tombstones, writeTombstones } from '../../../../src/tsdb/block/tombstones.ts'
 import { writeBlock } from '../../../support/tsdb/blocks.ts'
+import { broughtBlocksReceiver } from '../../../../cluster/replication/older-releases/brought-blocks.ts'
 
 it('leaves nothing of a block that only an interrupted transfer had', async () => {
   const disk = simulatedDisk(seededRng(1))
@@ -61,8 +62,9 @@ it.each(['meta.json', 'index', null])('fetches a block again only if its own one
 })
 
 it('fetches brought blocks once if their node repeats its request during the download', async () => {
-  const { files, reads, fetcher, settle, contentOf } = fetcherWithSource()
-  await settle(fetcher.bring(2, 'id', files), fetcher.bring(2, 'id', files))
+  const { disk, files, reads, fetcher, settle, contentOf } = fetcherWithSource()
+  const receive = broughtBlocksReceiver(fetcher, { disk, dataDirectory: '/data' })
+  await settle(receive(files, 2), receive(files, 2))
   expect(reads).toHaveLength(files.length)
   expect(contentOf('/data')).toEqual(contentOf('/source/blocks'))
 })
