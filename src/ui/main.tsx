@@ -5,7 +5,7 @@ import type { Page } from '../../protocols/http/pages.ts'
 import { followOldLink, go, goTo, serves, useAddress } from './navigation/address.ts'
 import { caller, isTenant, may } from './server/caller.ts'
 import { useClockOffset } from './server/clock.ts'
-import { editsRoutes, hasAlertmanager, hasHistory, isHive, showsAlertmanager, useFlags } from './server/flags.ts'
+import { editsRoutes, hasAlertmanager, hasHistory, isHive, showsAlertmanager, type Flags, FlagsContext } from './server/flags.ts'
 import { useKeyboard } from './navigation/keyboard.ts'
 import { loadPage, pages } from './pages.ts'
 import { Account } from './parts/account.tsx'
@@ -16,6 +16,8 @@ import { applyTheme } from './browser/theme.ts'
 import { durationText, zoneText } from './text.ts'
 import { Button } from './parts/elements.tsx'
 import { ownAlertmanager } from './server/where-alertmanagers-are.ts'
+import { useApiState } from './server/load.ts'
+import { LoadBoundary } from './parts/load-boundary.tsx'
 
 /** The address of the console templates' index, if there is one. The server writes it into the page. */
 const consoles = document.documentElement.dataset['consoles']
@@ -46,7 +48,8 @@ function App() {
       isGone = true
     }
   }, [name])
-  const flags = useFlags()
+  const loadedFlags = useApiState<Flags>(serves === 'prometheus' ? 'api/v1/status/flags' : '')
+  const flags = loadedFlags.answer?.data ?? null
   useEffect(showWhereWeAre, [name, flags])
   const openHelp = (): void => void import('./parts/preferences.tsx').then(({ Preferences: Body }) => setDialog({ Body }), fail)
   const openPalette = (): void =>
@@ -75,7 +78,7 @@ function App() {
   const isElsewhere = pages[name]!.needs === 'alertmanager' && has.alertmanager && !showsAlertmanager(flags)
   const more = links.filter(([, { place }]) => place === 'more')
   return (
-    <>
+    <FlagsContext.Provider value={flags}>
       <a class="skip" href="#content">
         To the content
       </a>
@@ -106,13 +109,15 @@ function App() {
             <a href={`${ownAlertmanager(flags!)}/${name}${location.search}`}>Open {pages[name]!.title} there</a>.
           </p>
         ) : shown?.name === name ? (
-          <shown.Body />
+          <LoadBoundary key={name} of={[loadedFlags]}>
+            <shown.Body />
+          </LoadBoundary>
         ) : (
           <p class="hint">Loading …</p>
         )}
       </main>
       {dialog !== null && <dialog.Body close={() => setDialog(null)} />}
-    </>
+    </FlagsContext.Provider>
   )
 }
 
@@ -133,13 +138,13 @@ function follow(event: MouseEvent, link: string): void {
 /** The links in the header. Numbers of problems are shown next to the pages that explain them. */
 function MainLinks({ links, name }: { links: readonly Link[]; name: string }) {
   const counts = useCounts()
-  useEffect(showWhereWeAre, [counts === undefined])
+  useEffect(showWhereWeAre, [counts.answer === null])
   return (
     <nav aria-label="Pages">
       {links.map((link) => (
         <Fragment key={link[0]}>
           <PageLink link={link} isHere={link[0] === name || pages[name]!.of === link[0]} />
-          {counts !== undefined && <Counts of={link[0]} counts={counts} follow={follow} />}
+          <Counts of={link[0]} counts={counts} follow={follow} />
         </Fragment>
       ))}
     </nav>

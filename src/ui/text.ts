@@ -205,3 +205,6 @@ export function bytesText(bytes: number): string {
   while (value >= 1000 && unit < units.length - 1) [value, unit] = [value / 1000, unit + 1]
   return `${value < 10 && unit > 0 ? value.toFixed(1) : Math.round(value)} ${units[unit]!}`
 }
+
+/** A message of the server, with a full stop. Its first letter stays, because it may be that of a name. */
+export const sentence = (message: string): string => message.replace(/[^.!?]$/, '$&.')

@@ -226,6 +226,6 @@ describe.skipIf(!isWanted)('pictures', () => {
     }
     await until('the hive has settled', async () => (await nodes[0]!.api<{ settled: boolean }>('cluster')).settled || null, 300_000, 500)
     await nodes[2]!.stop('SIGKILL')
-    await take(`${nodes[0]!.url}/cluster`, 'web-hive.png', 'cannot be heard')
+    await take(`${nodes[0]!.url}/cluster`, 'web-hive.png', 'No response from')
   })
 })

@@ -43,7 +43,7 @@ describe.skipIf(missing !== '')(`a team that serves itself ${missing}`, { timeou
   }
   const expectPaged = async (queue) => {
     const alert = await until(`the team is notified of ${queue}`, () => paged.find(({ labels }) => labels.queue === queue) ?? null, 120_000)
-    expect(alert).toMatchObject({ labels: { alertname: 'QueueLong', team: 'shop' }, annotations: { summary: 'The value is 7' } })
+    expect(alert).toMatchObject({ labels: { alertname: 'QueueLong', team: 'shop' }, annotations: { summary: 'QueueLong: the value is 7' } })
   }
   const expectAllThere = async (queue) => {
     await write(queue)

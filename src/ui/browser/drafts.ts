@@ -1,5 +1,6 @@
 // Keeps text that the user has typed but not sent.
 // It is restored when the page is opened or loaded again, and is deleted with the browser's tab.
+import { useMemo, useState } from 'preact/hooks'
 
 export function draft(key: string): string | null {
   try {
@@ -17,6 +18,24 @@ export function keepDraft(key: string, text: string | null): void {
   } catch {
     // There is no room, or the browser does not allow it
   }
+}
+
+/**
+ * The fields of a form, which survive a reload. Only changed fields are stored, so the others follow `initial`, which somebody else may
+ * have changed meanwhile. Call `discard` when the form is sent or cancelled.
+ */
+export function useForm<T extends object>(
+  key: string,
+  initial: T,
+): readonly [fields: T, change: (some: Partial<T>) => void, discard: () => void] {
+  const kept = useMemo(() => ({ changes: JSON.parse(draft(key) ?? 'null') as Partial<T> | null }), [key])
+  const [, redraw] = useState({})
+  const keep = (changes: Partial<T> | null): void => {
+    kept.changes = changes
+    keepDraft(key, changes && JSON.stringify(changes))
+    redraw({})
+  }
+  return [{ ...initial, ...kept.changes }, (some) => keep({ ...kept.changes, ...some }), () => keep(null)]
 }
 
 /** For signing out, because drafts may contain the secrets of receivers. */

@@ -1,14 +1,15 @@
 // Annotations of a dashboard: queries whose results are shown as marks in graphs.
-import { useEffect, useMemo, useState } from 'preact/hooks'
+import { useMemo } from 'preact/hooks'
 import type { SeriesData, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import type { AnnotationData } from '../../../protocols/http/dashboards.ts'
-import { callApi } from '../server/api.ts'
+import { callApi, messageOf } from '../server/api.ts'
 import { filtered } from './variables/filters.ts'
 import { legendOf } from './frames.ts'
 import type { Mark } from './marks.ts'
 import type { Shown } from './queries.ts'
 import { stepsOf, stepVariables } from './steps.ts'
 import { inExpression, readable, type Scope } from './variables/variables.ts'
+import { useLoad } from '../server/load.ts'
 
 /** Limit of marks, because more would cover the graph. */
 const marksMax = 300
@@ -48,7 +49,6 @@ export function useAnnotations(
   scope: Scope,
   scrapeMs: number,
 ): readonly AnnotationMarks[] {
-  const [found, setFound] = useState<readonly AnnotationMarks[]>([])
   const rangeMs = shown.endMs - shown.startMs
   const requests = annotations.filter(isOn).map((annotation) => {
     const queryInterval = inExpression(annotation.interval, scope) || '1m'
@@ -57,26 +57,23 @@ export function useAnnotations(
     const [start, end] = [shown.startMs, shown.endMs].map((ms) => Math.floor(ms / steps.stepMs) * steps.stepMs) as [number, number]
     return { annotation, stepMs: steps.stepMs, parameters: { query: expr, start: String(start / 1000), end: String(end / 1000), step: String(steps.stepMs / 1000), limit: String(marksMax) } } // prettier-ignore
   })
-  const key = JSON.stringify(requests.map(({ parameters }) => parameters))
-  useEffect(() => {
-    if (requests.length === 0) return setFound([])
-    const own = new AbortController()
-    void Promise.all(
+  const load = (signal: AbortSignal) =>
+    Promise.all(
       requests.map(async ({ annotation, stepMs, parameters }): Promise<AnnotationMarks> => {
         try {
-          const { data } = await callApi<SeriesData>('api/v1/query_range', parameters, own.signal)
+          const { data } = await callApi<SeriesData>('api/v1/query_range', parameters, signal)
           const words = { ...annotation, title: readable(annotation.title, scope), text: readable(annotation.text, scope) }
           return { annotation, marks: marksOf(words, data.result, stepMs).slice(0, marksMax), problem: '' }
         } catch (thrown) {
-          return { annotation, marks: [], problem: thrown instanceof Error ? thrown.message : String(thrown) }
+          return { annotation, marks: [], problem: messageOf(thrown) }
         }
       }),
-    ).then((next) => own.signal.aborted || setFound(next))
-    return () => own.abort()
-  }, [key])
-  return found
+    )
+  const key = requests.length === 0 ? null : JSON.stringify(requests.map(({ parameters }) => parameters.query))
+  return useLoad(key, load, { tick: JSON.stringify(requests.map(({ parameters }) => parameters)) }).answer ?? noAnnotations
 }
 
+const noAnnotations: readonly AnnotationMarks[] = []
 const none: readonly Mark[] = []
 
 /** The marks of one panel. Returns the same list as long as nothing changes. */

@@ -8,6 +8,7 @@ import { levelOf, rankOf } from '../alerts/severity.ts'
 import type { LabelSet } from '../text.ts'
 import type { Mark } from './marks.ts'
 import type { PanelRequest, Shown } from './queries.ts'
+import { useLoad } from '../server/load.ts'
 
 export type PageMark = Mark & Readonly<{ labels: LabelSet }>
 export type PageMarks = readonly PageMark[]
@@ -16,31 +17,25 @@ const marksMax = 20
 
 /** Begins after the panels have loaded. */
 export function usePageMarks(shown: Shown, isOn: boolean): PageMarks {
-  const [marks, setMarks] = useState<PageMarks>([])
+  const [isDue, setDue] = useState(false)
+  useEffect(() => void setTimeout(() => setDue(true), 1_000), [])
   const stepMs = Math.max(15_000, Math.ceil((shown.endMs - shown.startMs) / 250 / 1000) * 1000)
   const [startMs, endMs] = [shown.startMs, shown.endMs].map((ms) => Math.floor(ms / stepMs) * stepMs) as [number, number]
-  useEffect(() => {
-    if (!isOn) return setMarks([])
-    const own = new AbortController()
+  const load = async (signal: AbortSignal): Promise<PageMarks> => {
     const over = (query: string): Promise<SeriesData['result']> =>
       callApi<SeriesData>(
         'api/v1/query_range',
         { query, start: String(startMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000), limit: '500' },
-        own.signal,
+        signal,
       ).then(({ data }) => data.result)
-    const timer = window.setTimeout(() => {
-      Promise.all([
-        over('max by (job, instance, namespace, cluster) (process_start_time_seconds)'),
-        over('group by (job, instance, namespace, cluster, version) ({__name__=~".+_build_info", version!=""})'),
-        over('ALERTS{alertstate="firing"}'),
-      ]).then(([starts, versions, alerts]) => own.signal.aborted || setMarks([...restarts(starts, startMs), ...newVersions(versions, startMs, stepMs), ...firing(alerts, stepMs)]), () => {}) // prettier-ignore
-    }, 1_000)
-    return () => {
-      window.clearTimeout(timer)
-      own.abort()
-    }
-  }, [startMs, endMs, stepMs, isOn])
-  return marks
+    const [starts, versions, alerts] = await Promise.all([
+      over('max by (job, instance, namespace, cluster) (process_start_time_seconds)'),
+      over('group by (job, instance, namespace, cluster, version) ({__name__=~".+_build_info", version!=""})'),
+      over('ALERTS{alertstate="firing"}'),
+    ])
+    return [...restarts(starts, startMs), ...newVersions(versions, startMs, stepMs), ...firing(alerts, stepMs)]
+  }
+  return useLoad(isOn && isDue ? 'marks' : null, load, { tick: `${startMs} ${endMs}` }).answer ?? []
 }
 
 const where = ({ job = '', instance = '' }: LabelSet): string => [job, instance].filter((part) => part !== '').join(' ')

@@ -3,10 +3,10 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { AnnotationData, DashboardData } from '../../../protocols/http/dashboards.ts'
 import { go } from '../navigation/address.ts'
-import { nowMs } from '../server/clock.ts'
+import { nowMs, whileVisible, useNow } from '../server/clock.ts'
 import { useOutage } from '../server/outage.ts'
 import { Problem } from '../parts/elements.tsx'
-import { zoneNamed } from '../text.ts'
+import { zoneNamed, clockText } from '../text.ts'
 import { MarksControl, TimeControls, VariableControl } from './controls.tsx'
 import { useDisplayMode } from './display-mode.ts'
 import { Panels, type ToolsOf } from './grid.tsx'
@@ -18,7 +18,9 @@ import type { Shown } from './queries.ts'
 import { CopyLink, sharedLink } from './share.tsx'
 import { durationMs, timeOf } from './times.ts'
 import { dependentsOf, useVariables } from './variables/state.ts'
-import { readable, type Scope } from './variables/variables.ts'
+import { readable, shownText, type Scope } from './variables/variables.ts'
+import { Previous } from '../parts/load-boundary.tsx'
+import { SwitchedOff } from '../parts/switched-off.tsx'
 
 export function shownTime(from: string, to: string, now: number): Shown {
   const endMs = timeOf(to, now, true) ?? now
@@ -44,8 +46,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   useEffect(() => {
     const every = durationMs(refresh) ?? 0
     if (every <= 0) return
-    const timer = window.setInterval(() => document.hidden || setNow(nowMs()), Math.max(1_000, every))
-    return () => window.clearInterval(timer)
+    return whileVisible(Math.max(1_000, every), () => setNow(nowMs()))
   }, [refresh])
   useEffect(() => loadFirstBodies(dashboard.panels), [dashboard])
   useEffect(() => {
@@ -69,6 +70,9 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   }
   const time = new URLSearchParams({ from, to }).toString()
   const held = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
+  const choices = held
+    .filter(({ chosen }) => chosen.length > 0)
+    .map((one) => `${one.variable.label || one.variable.name}: ${shownText(one)}`)
   // the URL takes precedence over the file
   const isMarked = ({ name, isOn }: AnnotationData): boolean => (parameters.get(`mark-${name}`) ?? String(isOn)) === 'true'
   const marked = dashboard.annotations.filter(({ isHidden }) => !isHidden)
@@ -103,7 +107,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
       </div>
       {(mode === '' || mode === 'tv') && (
         <details class="variables" open={!isNarrow}>
-          <summary>Variables and links</summary>
+          <summary class="name">{choices.join(', ').slice(0, 200) || 'Variables and links'}</summary>
           <div class="bar">
             {held.map((one) => (
               <VariableControl key={one.variable.name} held={one} choose={(values) => choose(one.variable.name, values)} />
@@ -117,6 +121,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
               />
             ))}
             <MarksControl name="Alerts and restarts" isOn={hasMarks} set={(isOn) => set({ marks: isOn ? null : 'false' })} />
+            {mode === '' && <SwitchedOff feature="Editing dashboards" />}
             <span class="links push">
               {state !== null && <Links dashboard={dashboard} scope={state.scope} time={time} />}
               <CopyLink link={link} />
@@ -124,10 +129,13 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
           </div>
         </details>
       )}
+      {mode === 'kiosk' && choices.length > 0 && <p class="quiet name">{choices.join(', ').slice(0, 200)}</p>}
+      {shown.isRelative && !durationMs(refresh) && <Age sinceMs={now} />}
       {zone !== '' && zoneNamed(zone) === null && <p class="notice">There is no time zone "{zone.slice(0, 100)}", so your own is used.</p>}
       {state?.problems.map((text) => (
         <Problem key={text} text={text} />
       ))}
+      {state?.isPrevious === true && <Previous what="choice of variables" />}
       {state === null ? (
         <Problem text="" waits />
       ) : (
@@ -148,6 +156,11 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
       )}
     </>
   )
+}
+
+/** A dashboard that does not refresh still says "now" in its time range. */
+function Age({ sinceMs }: { sinceMs: number }) {
+  return useNow(60_000) - sinceMs > 5 * 60_000 && <p class="notice">Data of {clockText(sinceMs)}: automatic refresh is off.</p>
 }
 
 function Links({ dashboard, scope, time }: { dashboard: DashboardData; scope: Scope; time: string }) {

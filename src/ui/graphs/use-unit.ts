@@ -1,8 +1,8 @@
 // Finds the unit for a graph. The server parses its expressions.
-import { useEffect, useState } from 'preact/hooks'
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
 import { callApi } from '../server/api.ts'
 import { loadUnits } from './values.ts'
+import { useLoad } from '../server/load.ts'
 
 /** Units by expression, because many alerts have the same expression. */
 const known = new Map<string, Promise<string>>()
@@ -28,16 +28,6 @@ function unitOfQuery(query: string): Promise<string> {
 
 /** '' until the unit is known, and if the expressions have different units. */
 export function useUnit(exprs: readonly string[]): string {
-  const [unit, setUnit] = useState('')
-  const key = exprs.join('\0')
-  useEffect(() => {
-    if (exprs.length === 0) return
-    let isGone = false
-    Promise.all(exprs.map(unitOfQuery)).then(
-      (units) => isGone || setUnit(new Set(units).size === 1 ? units[0]! : ''),
-      () => {},
-    )
-    return () => void (isGone = true)
-  }, [key])
-  return unit
+  const units = useLoad(exprs.length === 0 ? null : exprs.join('\0'), () => Promise.all(exprs.map(unitOfQuery))).answer ?? []
+  return new Set(units).size === 1 ? units[0]! : ''
 }

@@ -8,12 +8,13 @@ export async function loadUnits(): Promise<void> {
   print ??= (await import('../dashboard/units.ts')).withUnit
 }
 
-const isTimestamp = (seconds: number): boolean => seconds > 0 && seconds < 1e11
+/** Names such as `…_time_seconds` are used for durations, too. No duration has a billion seconds. */
+const isTimestamp = (seconds: number): boolean => seconds >= 1e9 && seconds < 1e11
 
 /** @param unit Grafana's name; '' if there is none; `time` for seconds since 1970. */
 export function valueText(value: number, unit: string): string {
   if (unit === 'time' && isTimestamp(value)) return timeText(value * 1000)
-  return unit === '' || unit === 'time' || print === null ? shortNumber(value) : print(value, unit)
+  return unit === '' || print === null ? shortNumber(value) : print(value, unit === 'time' ? 's' : unit)
 }
 
 /** Uses the first part of the timestamps that distinguishes them: day and minute, time with seconds, date, or fraction of a second. */
@@ -36,7 +37,7 @@ function timestampTicks(ticks: readonly number[]): string[] {
 export function ticksWithUnit(ticks: readonly number[], unit: string): string[] {
   const printed = print
   if (unit === '' || printed === null) return tickTexts(ticks)
-  if (unit === 'time') return timestampTicks(ticks)
+  if (unit === 'time') return ticks.some(isTimestamp) ? timestampTicks(ticks) : ticksWithUnit(ticks, 's')
   for (let decimals = 0; decimals <= 6; decimals++) {
     const texts = ticks.map((tick) => printed(tick, unit, decimals === 0 ? undefined : decimals))
     if (new Set(texts).size === ticks.length) return texts

@@ -1,11 +1,11 @@
 // Loads parts that only some pages need.
-import { useEffect, useState } from 'preact/hooks'
+import { useRef } from 'preact/hooks'
+import { useLoad } from '../server/load.ts'
 
 /** The loaded part; null until it is there. */
 export function useLater<T>(isWanted: boolean, load: () => Promise<T>): T | null {
-  const [found, setFound] = useState<{ part: T } | null>(null)
-  useEffect(() => {
-    if (isWanted && found === null) load().then((part) => setFound({ part }), () => {}) // prettier-ignore
-  }, [isWanted])
-  return found?.part ?? null
+  const wasWanted = useRef(false)
+  wasWanted.current ||= isWanted
+  const fail = () => Promise.reject(new Error('A part of this page cannot be loaded: the server may have been updated. Reload the page.'))
+  return useLoad(wasWanted.current ? 'code' : null, () => load().catch(fail)).answer
 }

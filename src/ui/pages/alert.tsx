@@ -8,7 +8,7 @@ import { alertsSelector, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { useNow } from '../server/clock.ts'
 import { may } from '../server/caller.ts'
 import { setsSilences, useFlags } from '../server/flags.ts'
-import { useApi } from '../server/load.ts'
+import { isReliable, useApi } from '../server/load.ts'
 import { AlertDashboards } from '../parts/alert-dashboards.tsx'
 import { sinceText } from '../parts/decisions.tsx'
 import { Button, Labels, Problem, State, WebLink } from '../parts/elements.tsx'
@@ -24,6 +24,7 @@ import { AlertNotifications } from './parts/alert-notifications.tsx'
 import { ScrapeError, Where } from './parts/alert-where.tsx'
 import { useBegins, useLastActive, useStoredLabels } from './parts/alert-since.ts'
 import { Occurrences } from './parts/alert-occurrences.tsx'
+import { Section } from '../parts/load-boundary.tsx'
 
 const minuteMs = 60_000
 
@@ -60,8 +61,8 @@ export default function AlertPage() {
             {alert.state} since {sinceText(new Date(since + (alert.state === 'firing' ? (rule?.duration ?? 0) * 1000 : 0)).toISOString())}
           </State>
         ) : (
-          rules.answer !== null && (
-            <State of="good">
+          isReliable(rules) && (
+            <State of={rule?.health === 'ok' ? 'good' : 'off'}>
               not firing now{activeMs !== null && `; it was active until ${sinceText(new Date(activeMs).toISOString())}`}
             </State>
           )
@@ -69,7 +70,7 @@ export default function AlertPage() {
         {alert !== undefined && <span>value {valueText(Number(alert.value), unit)}</span>}
         <Actions labels={labels} rule={rule} runbook={alert?.annotations['runbook_url']} />
       </div>
-      <Problem text={rules.problem} waits={rules.answer === null} />
+      {rule?.health === 'err' && <Problem text={`Its rule is failing: ${rule.lastError}`} />}
       <p>
         <Labels labels={labels} without={['alertname']} />
       </p>
@@ -80,16 +81,24 @@ export default function AlertPage() {
       {rule !== undefined && <AlertDashboards expr={rule.query} labels={alert?.labels ?? labels} sinceMs={since} />}
       {alert !== undefined && <Where labels={alert.labels} siblings={all.flatMap(({ alerts }) => alerts ?? [])} />}
       <div class="columns">
-        <AlertNotifications labels={labels} isFiring={alert?.state === 'firing'} />
-        {alert !== undefined && <Before now={now} sinceMs={since} labels={labels} />}
+        <Section title="Who was notified">
+          <AlertNotifications labels={labels} isFiring={alert?.state === 'firing'} />
+        </Section>
+        {alert !== undefined && (
+          <Section title="Shortly before">
+            <Before now={now} sinceMs={since} labels={labels} />
+          </Section>
+        )}
       </div>
-      <Occurrences labels={stored} isFiring={alert?.state === 'firing'} />
+      <Section title="The last 30 days">
+        <Occurrences now={now} labels={stored} isFiring={alert?.state === 'firing'} />
+      </Section>
     </>
   )
 }
 
 function Actions({ labels, rule, runbook }: { labels: LabelSet; rule: AlertingRuleData | undefined; runbook: string | undefined }) {
-  const alertmanagers = useAlertmanagers()
+  const alertmanagers = useAlertmanagers() ?? []
   const isOwn = setsSilences(useFlags())
   const [isOpen, setOpen] = useState(false)
   return (
@@ -136,8 +145,8 @@ function Course({
   const range = { start: String(startMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000) }
   const comparison = parts?.comparison ?? null
   const text = comparison?.text ?? rule.query
-  const lines = useApi<SeriesData>(parts === undefined ? '' : 'api/v1/query_range', { query: text, ...range, limit: '1000' })
-  const states = useApi<SeriesData>('api/v1/query_range', { query: alertsSelector(labels), ...range }).answer?.data.result
+  const lines = useApi<SeriesData>(parts === undefined ? '' : 'api/v1/query_range', { query: text, limit: '1000' }, 0, range)
+  const states = useApi<SeriesData>('api/v1/query_range', { query: alertsSelector(labels) }, 0, range).answer?.data.result
   const all = lines.answer?.data.result ?? []
   // the rule's own labels are missing in the series
   const own = all.filter(({ metric }) =>
@@ -161,7 +170,6 @@ function Course({
           </span>
         )}
       </p>
-      <Problem text={lines.problem} />
       <Plot
         data={data}
         startMs={startMs}

@@ -4,7 +4,7 @@ import { goTo, useAddress } from '../navigation/address.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { newAddress } from '../navigation/old-links.ts'
-import { Problem, State } from '../parts/elements.tsx'
+import { State } from '../parts/elements.tsx'
 import { type Trouble, Troubles } from '../parts/troubles.tsx'
 import { webLink } from '../text.ts'
 import { ownAlertmanager } from '../server/where-alertmanagers-are.ts'
@@ -12,25 +12,26 @@ import { ownAlertmanager } from '../server/where-alertmanagers-are.ts'
 type Alertmanagers = Readonly<Record<'activeAlertmanagers' | 'droppedAlertmanagers', readonly Readonly<{ url: string }>[]>>
 
 export default function AlertmanagersPage() {
-  const { answer, problem } = useApi<Alertmanagers>('api/v1/alertmanagers', {}, 30_000)
-  const flags = useApi<Readonly<Record<string, string>>>('api/v1/status/flags').answer?.data ?? {}
+  const flags = useFlags()
+  const isAgent = flags?.['agent'] === 'true'
+  const { answer } = useApi<Alertmanagers>(flags === null || isAgent ? '' : 'api/v1/alertmanagers', {}, 30_000)
   const troubles = (useApi<readonly Trouble[]>('api/v1/targets/discovery', {}, 30_000).answer?.data ?? []).filter(
     (one) => one.alertmanagers !== '',
   )
   const link = useAddress().parameters.get('link') ?? ''
-  const isHere = showsAlertmanager(useFlags())
+  const isHere = showsAlertmanager(flags)
   useEffect(() => {
     // the server also has these pages for the embedded Alertmanager
     const address = isHere ? newAddress(link, 'alertmanager') : null
     if (address !== null && /^(silences|notifications)/.test(address)) goTo(address, true)
   }, [isHere, link])
   const active = (answer?.data.activeAlertmanagers ?? []).map(({ url }) => url.replace(/\/api\/v2\/alerts$/, ''))
-  const own = ownAlertmanager(flags)
+  const own = ownAlertmanager(flags ?? {})
   const all = [...new Set([...(own === '' ? [] : [own]), ...active])]
   return (
     <>
       <h1>Alertmanagers</h1>
-      <Problem text={problem} waits={answer === null} />
+      {isAgent && <p class="empty">An agent evaluates no rules, so it sends no alerts.</p>}
       {troubles.length > 0 && <Troubles all={troubles} />}
       {link !== '' && <p class="notice">The link you followed is for an Alertmanager. Open it there:</p>}
       {answer !== null && all.length === 0 && (

@@ -1,7 +1,7 @@
 // /status of an Alertmanager: its version, its peers and its configuration.
 import { isTenant } from '../server/caller.ts'
 import { useApi } from '../server/load.ts'
-import { Problem, State } from '../parts/elements.tsx'
+import { State } from '../parts/elements.tsx'
 import { agoText } from '../text.ts'
 
 type Status = Readonly<{
@@ -12,12 +12,11 @@ type Status = Readonly<{
 }>
 
 export default function AlertmanagerStatusPage() {
-  const { answer, problem } = useApi<Status>('api/v2/status', {}, 10_000)
+  const { answer } = useApi<Status>('api/v2/status', {}, 10_000)
   const status = answer?.data
   return (
     <>
       <h1>Status</h1>
-      <Problem text={problem} waits={answer === null} />
       {status !== undefined && (
         <>
           <p>

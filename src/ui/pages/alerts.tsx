@@ -5,9 +5,9 @@ import { useChoices, useParameter } from '../navigation/address.ts'
 import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { alertsOf, deliveries, lostMessages, type SentGroup } from '../alerts/alerts-of-alertmanager.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
-import { useApi } from '../server/load.ts'
+import { isReliable, useApi } from '../server/load.ts'
 import { DeadReceivers, type Known, type NamedSilence } from '../parts/decisions.tsx'
-import { Chips, Choice, Filter, matches, Problem, State } from '../parts/elements.tsx'
+import { Chips, Choice, Filter, matches, State } from '../parts/elements.tsx'
 import { AlertLines } from './parts/alert-lines.tsx'
 import { receiversOf, rowsOf, statesOf } from './parts/alert-rows.ts'
 import { useBegins } from './parts/alert-since.ts'
@@ -18,7 +18,8 @@ const byName = 'alertname'
 const byReceiver = '→'
 
 export default function AlertsPage() {
-  const { answer, problem } = useApi<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
+  const loaded = useApi<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
+  const { answer } = loaded
   const isShown = showsAlertmanager(useFlags())
   const groupsAnswer = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000).answer
   const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
@@ -30,6 +31,7 @@ export default function AlertsPage() {
   const lost = useMemo(() => lostMessages(history?.data), [history])
   const known: Known = { silences, alerts: sent }
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
+  const failing = rules.filter(({ health }) => health === 'err').length
   const beganAt = useBegins('')
   const all = useMemo(() => rowsOf(rules, sent, beganAt), [answer, sent, beganAt])
   const found = search === '' ? all : all.filter(({ alert }) => matches(search, JSON.stringify([alert.labels, alert.annotations])))
@@ -70,13 +72,19 @@ export default function AlertsPage() {
           />
         </label>
       </div>
-      <Problem text={problem} waits={answer === null} />
       <DeadReceivers history={history?.data} />
-      {answer !== null && all.length === 0 && (
+      {isReliable(loaded) && all.length === 0 && (
         <p class="empty">
           {rules.length > 0 ? (
             <>
-              <State of="good">Nothing is firing.</State> {rules.length} alerting rules are evaluated.
+              <State of={rules.every(({ health }) => health === 'ok') ? 'good' : 'off'}>Nothing is firing.</State>{' '}
+              {failing > 0 ? (
+                <a href="rules?health=err">
+                  {failing} of {rules.length} rules are failing.
+                </a>
+              ) : (
+                `${rules.length} alerting rules are evaluated.`
+              )}
             </>
           ) : (
             <>

@@ -4,24 +4,20 @@ import { largest } from '../graphs/extremes.ts'
 import { isHive, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { Facts, Problem, State } from '../parts/elements.tsx'
-import { bytesText, countText, durationText } from '../text.ts'
+import { bytesText, countText, durationText, sentence } from '../text.ts'
 
 /** A smaller number of waiting records is normal. */
 const behindMin = 50
 
 export default function ClusterPage() {
   const flags = useFlags()
-  const { answer, problem } = useApi<ClusterStatus>(isHive(flags) ? 'api/v1/cluster' : '', {}, 3_000)
+  const { answer } = useApi<ClusterStatus>(isHive(flags) ? 'api/v1/cluster' : '', {}, 3_000)
   const replicas = useApi<readonly ReplicaStatus[]>(isHive(flags) ? 'api/promhive/copies' : '', {}, 3_000).answer?.data ?? []
   if (answer === null) {
     return (
       <>
         <h1>Hive</h1>
-        {flags !== null && !isHive(flags) ? (
-          <p class="empty">This server is alone. With --cluster.nats several of them are a hive.</p>
-        ) : (
-          <Problem text={problem} />
-        )}
+        {flags !== null && !isHive(flags) && <p class="empty">This server is alone. With --cluster.nats several of them are a hive.</p>}
       </>
     )
   }
@@ -35,28 +31,24 @@ export default function ClusterPage() {
       <div class="bar">
         <h1>Hive</h1>
         <span class="quiet">
-          {status.hive}, asked at {status.node}
+          {status.hive}, as seen by {status.node}
         </span>
       </div>
-      <Problem text={problem} />
       {status.natsFull !== null && <Problem text={natsFullText(status.natsFull)} />}
-      {status.warnings?.map((text) => (
-        <p key={text}>
-          <State of="warning">warning</State> {text}
-        </p>
-      ))}
       {status.cutOff && <Problem text="This node has no contact to the others: its data may be outdated." />}
       <p>
         <State of={silent.length > 0 || short > 0 ? 'bad' : status.settled ? 'good' : 'waiting'}>
           {silent.length > 0
-            ? `${silent.map(({ name }) => name).join(', ')} cannot be heard.`
-            : status.settled
-              ? 'Every shard has all its copies.'
-              : 'The hive has not settled.'}
+            ? `No response from ${silent.map(({ name }) => name).join(', ')}.`
+            : !status.settled
+              ? 'The hive has not settled.'
+              : short > 0
+                ? 'Replicas are missing.'
+                : 'Every shard has all its replicas.'}
         </State>{' '}
-        {lost > 0 && <State of="bad">{`${lost} shards have no copy that answers: queries miss their series. `}</State>}
-        {short > lost && `${short - lost} of ${status.shards.length} shards have fewer than ${status.copies} copies that answer. `}
-        {status.shards.length} shards, {status.copies} copies each.
+        {lost > 0 && <State of="bad">{`${lost} shards have no live replica: queries miss their series. `}</State>}
+        {short > lost && `${short - lost} of ${status.shards.length} shards have fewer than ${status.copies} live replicas. `}
+        {short === 0 && `${status.shards.length} shards, replication factor ${status.copies}.`}
       </p>
       {!status.settled && (
         <ul>
@@ -71,6 +63,11 @@ export default function ClusterPage() {
           {status.shards.length} of {status.shardsWanted} shards exist.
         </p>
       )}
+      {status.warnings?.map((text) => (
+        <p key={text} class="notice name">
+          <State of="warning">Warning:</State> {sentence(text)}
+        </p>
+      ))}
       <Nodes nodes={status.nodes} copies={replicas} />
       <Moves status={status} copies={replicas} />
       <h2>Shards</h2>
@@ -89,7 +86,7 @@ function Nodes({ nodes, copies: replicas }: { nodes: readonly ClusterNodeStatus[
           </td>
           <td>
             <State of={node.state === 'left' ? 'off' : !node.alive ? 'bad' : node.state === 'draining' ? 'waiting' : 'good'}>
-              {node.state === 'left' || node.alive ? node.state : `silent for ${durationText(node.silentSeconds * 1000)}`}
+              {node.state === 'left' || node.alive ? node.state : `unresponsive for ${durationText(node.silentSeconds * 1000)}`}
             </State>
           </td>
           <td class="number">
@@ -109,8 +106,9 @@ function Nodes({ nodes, copies: replicas }: { nodes: readonly ClusterNodeStatus[
 }
 
 function behindText(replicas: readonly ReplicaStatus[]): string {
+  if (replicas.length === 0) return '–'
   const most = Math.max(0, largest(replicas.map(({ behind }) => behind)))
-  return most < behindMin ? 'level' : `${countText(most)} records`
+  return most < behindMin ? 'in sync' : `${countText(most)} records`
 }
 
 function Moves({ status, copies: replicas }: { status: ClusterStatus; copies: readonly ReplicaStatus[] }) {
@@ -159,10 +157,10 @@ function Shards({ status, copies: replicas }: { status: ClusterStatus; copies: r
             return (
               <td key={name}>
                 {ready.includes(name) && !alive ? (
-                  <State of="bad">silent</State>
+                  <State of="bad">unresponsive</State>
                 ) : ready.includes(name) ? (
                   <State of={behind < behindMin ? 'good' : 'waiting'}>
-                    copy
+                    replica
                     {behind >= behindMin && `, ${behind} behind`}
                   </State>
                 ) : copying.includes(name) ? (

@@ -9,7 +9,6 @@ import { Dashboard, shownTime } from '../dashboard/view.tsx'
 import { editsDashboards, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
-import { useOutage } from '../server/outage.ts'
 import { Button, Problem } from '../parts/elements.tsx'
 
 /** An unchanged dashboard costs a response with status 304. */
@@ -18,16 +17,14 @@ const pollEveryMs = 10_000
 export default function DashboardPage() {
   const { parameters } = useAddress()
   const uid = parameters.get('uid') ?? ''
-  const { answer, problem, again } = useApi<DashboardData>(uid === '' ? '' : 'api/promhive/dashboard', { uid }, pollEveryMs)
+  const { answer, again } = useApi<DashboardData>(uid === '' ? '' : 'api/promhive/dashboard', { uid }, pollEveryMs)
   // An unchanged dashboard stays the same object, so that nothing is drawn again
   const content = useMemo(() => JSON.stringify(answer?.data), [answer])
   const dashboard = useMemo(() => answer?.data, [content])
-  const outage = useOutage()
   if (uid === '') return <p class="empty">Choose one on the page Dashboards.</p>
-  if (dashboard?.uid !== uid) return <Problem text={problem} waits />
+  if (dashboard?.uid !== uid) return null
   return (
     <>
-      {outage === '' && <Problem text={problem} />}
       {dashboard.conflict !== undefined && (
         <p class="notice">This dashboard has a conflict: {dashboard.conflict}. The editor lists all versions; save the right one there.</p>
       )}

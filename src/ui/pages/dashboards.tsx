@@ -5,15 +5,16 @@ import { useChoices, useParameter } from '../navigation/address.ts'
 import { editsDashboards, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
-import { Button, Chips, Filter, matches, Problem } from '../parts/elements.tsx'
+import { Button, Chips, Filter, matches } from '../parts/elements.tsx'
 import { countText } from '../text.ts'
+import { SwitchedOff } from '../parts/switched-off.tsx'
 
 const tagsMax = 20
 
 export default function DashboardsPage() {
   const [search, setSearch] = useParameter('search')
   const [tags, toggleTag] = useChoices('tag')
-  const { answer, problem } = useApi<DashboardList>('api/promhive/dashboards', {}, 30_000)
+  const { answer } = useApi<DashboardList>('api/promhive/dashboards', {}, 30_000)
   const mayEdit = editsDashboards(useFlags())
   const all = answer?.data.dashboards ?? []
   const found = all.filter((one) => matches(search, `${one.title} ${one.folder} ${one.tags.join(' ')}`))
@@ -31,6 +32,7 @@ export default function DashboardsPage() {
         <Filter value={search} set={setSearch} what="dashboards by title, folder or tag" />
         <span class="hint">{answer !== null && `${countText(shown.length)} dashboards`}</span>
         {mayEdit && <Create />}
+        <SwitchedOff feature="Editing dashboards" />
       </div>
       {chips.length > 1 && (
         <div class="bar">
@@ -41,7 +43,6 @@ export default function DashboardsPage() {
           />
         </div>
       )}
-      <Problem text={problem} waits={answer === null} />
       {folders.map(([folder, some]) => (
         <section key={folder}>
           {(folder !== '' || folders.length > 1) && <h2>{folder || 'In no folder'}</h2>}

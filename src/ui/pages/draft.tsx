@@ -9,7 +9,7 @@ import { go, useAddress } from '../navigation/address.ts'
 import { caller, isTenant } from '../server/caller.ts'
 import { nowMs } from '../server/clock.ts'
 import { columnsOf } from '../graphs/columns.ts'
-import { useApi } from '../server/load.ts'
+import { useApi, useApiState } from '../server/load.ts'
 import { Button, Problem } from '../parts/elements.tsx'
 import { Plot, type Shade } from '../parts/plot.tsx'
 import { clockText, countText, durationText, readDuration, seriesText } from '../text.ts'
@@ -22,6 +22,7 @@ import { DraftSave, savedParameters } from './rules/draft-save.tsx'
 import { savesRules } from './rules/requests.ts'
 import { useFlags } from '../server/flags.ts'
 import { firstTenant, TenantChoice } from '../parts/tenant-choice.tsx'
+import { SwitchedOff } from '../parts/switched-off.tsx'
 
 const ranges = ['1h', '6h', '1d', '7d', '30d']
 const dayMs = 86_400_000
@@ -124,17 +125,17 @@ type DraftProps = Readonly<{
 
 function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, submit, zoom }: DraftProps) {
   const isEmpty = rule.expr.trim() === ''
-  const parts = useApi<QueryParts>(isEmpty ? '' : 'api/promhive/query_parts', { query: rule.expr })
-  const isParsed = !isEmpty && parts.answer !== null && parts.problem === ''
+  const parts = useApiState<QueryParts>(isEmpty ? '' : 'api/promhive/query_parts', { query: rule.expr })
+  const isParsed = parts.state === 'current'
   const comparison = parts.answer?.data.comparison ?? null
   const isCondition = isParsed && (isSubmitted || comparison !== null)
   const times = { start: String(range.startMs / 1000), end: String(range.endMs / 1000) }
-  const backtest = useApi<Backtest>(isCondition ? 'api/promhive/backtest' : '', {
+  const backtest = useApiState<Backtest>(isCondition ? 'api/promhive/backtest' : '', {
     rules: ruleFile(rule),
     ...times,
     ...restrictionTo(tenant),
   })
-  const result = isCondition && !backtest.isLoading && backtest.problem === '' ? backtest.answer?.data : undefined
+  const result = backtest.answer?.data
   const found = result?.rules[0]
   const failures = found?.failures ?? null
   const firings = useMemo(() => (found === undefined ? [] : firingsOf(found)), [found])
@@ -152,22 +153,20 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
       ? 'The rule has changed. Press Backtest to update the results and to export it.'
       : found !== undefined
         ? `${countText(found.evaluations)} evaluations, one every ${durationText(found.intervalMs)}, as if the rule had been added ${clockText(range.startMs)}.`
-        : backtest.isLoading
+        : backtest.state === 'loading'
           ? 'The backtest is running …'
           : ''
   return (
     <>
       <DraftForm rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} setEdited={setEdited} />
-      <Problem text={parts.problem} />
+      <Problem text={parts.problem} waits={!isEmpty && !isParsed} />
       {labelWarning !== '' && <p class="notice">Warning: {labelWarning}.</p>}
       {isParsed && <Course query={query} threshold={comparison?.threshold ?? null} {...{ range, tenant, found, unit, zoom }} />}
       <p class="hint" role="status">
         {status}
       </p>
       {/* The position is that in a file which the user has not written */}
-      {isCondition && !backtest.isLoading && (
-        <Problem text={backtest.problem.replace(/^rules:\d+:\d+: \S+: (group ".*?", rule 1, ".*?": )?/gm, '')} />
-      )}
+      {isCondition && <Problem text={backtest.problem.replace(/^rules:\d+:\d+: \S+: (group ".*?", rule 1, ".*?": )?/gm, '')} />}
       {failures !== null && (
         <Problem
           text={`${countText(failures.count)} evaluations would have failed, first ${clockText(failures.firstAtMs)}: ${failures.message}`}
@@ -188,6 +187,7 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
             <Notifications notifications={result.notifications} />
           </div>
           {!isEdited && save}
+          <SwitchedOff feature="Saving rules" />
           {!isEdited && <DraftFiles rule={rule} firing={firings.at(-1)} />}
         </>
       )}
@@ -204,7 +204,7 @@ function Course({ query, threshold, range: { startMs, endMs }, tenant, found, un
   // The last step is at the end, so that a server that has just started has a value to show
   const firstMs = endMs - Math.floor((endMs - startMs) / stepMs) * stepMs
   const grid = { start: String(firstMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000) }
-  const { answer, problem } = useApi<SeriesData>('api/v1/query_range', {
+  const { answer } = useApi<SeriesData>('api/v1/query_range', {
     query,
     ...grid,
     ...restrictionTo(tenant),
@@ -217,7 +217,6 @@ function Course({ query, threshold, range: { startMs, endMs }, tenant, found, un
   const shades = useMemo(() => (found === undefined ? [] : shadesOf(found, endMs)), [found])
   return (
     <section class="panel">
-      <Problem text={problem} />
       <Plot
         {...{ data, startMs, endMs, threshold, shades, unit, names, zoom }}
         heightPx={260}

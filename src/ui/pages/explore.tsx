@@ -3,7 +3,8 @@ import { useMemo, useState } from 'preact/hooks'
 import { go, useAddress, useParameter } from '../navigation/address.ts'
 import { useApi } from '../server/load.ts'
 import { equalMatchers, matchersText } from '../alerts/matchers.ts'
-import { metricsOf, expressionOf, type Metadata, type Metric } from '../queries/metrics.ts'
+import { metricsOf, type Metadata, type Metric } from '../../../protocols/http/metric-types.ts'
+import { expressionOf } from '../queries/metrics.ts'
 import { Button, Chips, Choice, Filter, matches, MetricName, Problem } from '../parts/elements.tsx'
 import { SmallGraph } from '../parts/small-graph.tsx'
 import { countText } from '../text.ts'
@@ -17,27 +18,26 @@ export default function ExplorePage() {
   const job = parameters.get('job') ?? ''
   const names = useApi<readonly string[]>('api/v1/label/__name__/values', job === '' ? {} : { 'match[]': `{job=${JSON.stringify(job)}}` })
   const metadata = useApi<Metadata>('api/v1/metadata', { limit_per_metric: '1' })
-  const metrics = useMemo(() => metricsOf(names.answer?.data ?? [], metadata.answer?.data ?? {}), [names.answer, metadata.answer])
+  // the display of a metric depends on its type
+  const isKnown = names.answer !== null && metadata.state !== 'loading'
+  const metrics = useMemo(() => (isKnown ? metricsOf(names.answer.data, metadata.answer?.data ?? {}) : []), [names, metadata])
   const name = parameters.get('metric') ?? ''
   const metric = metrics.find((one) => one.name === name)
-  // the display of a metric depends on its type
-  const isKnown = names.answer !== null && (metadata.answer !== null || metadata.problem !== '')
-  if (!isKnown) return <Problem text={names.problem} waits />
+  if (!isKnown && name !== '') return null
   if (name !== '' && metric !== undefined) return <OneMetric key={name} metric={metric} />
   return (
     <>
       {name !== '' && <Problem text={`There is no metric ${name} now.`} />}
-      <Problem text={names.problem} />
-      {metrics.length === 0 && job === '' ? (
+      {isKnown && metrics.length === 0 && job === '' ? (
         <p class="empty">There are no metrics yet. Configure scrape_configs in prometheus.yml.</p>
       ) : (
-        <MetricList metrics={metrics} />
+        <MetricList metrics={metrics} isKnown={isKnown} />
       )}
     </>
   )
 }
 
-function MetricList({ metrics }: { metrics: readonly Metric[] }) {
+function MetricList({ metrics, isKnown }: { metrics: readonly Metric[]; isKnown: boolean }) {
   const [search, setSearch] = useParameter('search')
   const [prefix, setPrefix] = useParameter('prefix')
   const [type, setType] = useParameter('type')
@@ -64,7 +64,7 @@ function MetricList({ metrics }: { metrics: readonly Metric[] }) {
         <label class="push">
           Job <Choice value={job} choose={setJob} options={[['', 'all'], ...jobs]} />
         </label>
-        <span class="hint">{countText(shown.length)} metrics</span>
+        {isKnown && <span class="hint">{countText(shown.length)} metrics</span>}
       </div>
       {prefixes.length > 1 && (
         <div class="bar">
@@ -93,7 +93,7 @@ function MetricList({ metrics }: { metrics: readonly Metric[] }) {
       {shown.length > cards && (
         <Button onClick={() => setCards(cards + 4 * cardsStep)}>Show more of {countText(shown.length - cards)}</Button>
       )}
-      {shown.length === 0 && (
+      {isKnown && shown.length === 0 && (
         <p class="empty">
           No metric fits. <Button onClick={() => go('explore')}>Show all</Button>
         </p>

@@ -1,11 +1,11 @@
 // /flags: the flags of this server.
 import { useParameter } from '../navigation/address.ts'
 import { useApi } from '../server/load.ts'
-import { Filter, matches, Problem } from '../parts/elements.tsx'
+import { Filter, matches } from '../parts/elements.tsx'
 import { Rows } from '../parts/rows.tsx'
 
 export default function FlagsPage() {
-  const { answer, problem } = useApi<Readonly<Record<string, string>>>('api/v1/status/flags')
+  const { answer } = useApi<Readonly<Record<string, string>>>('api/v1/status/flags')
   const [search, setSearch] = useParameter('search')
   const defaults = useApi<Readonly<Record<string, string>>>('api/promhive/flag_defaults').answer?.data
   const rows = Object.entries(answer?.data ?? {}).filter((pair) => matches(search, pair.join(' ')))
@@ -17,7 +17,6 @@ export default function FlagsPage() {
         <h1>Flags</h1>
         <Filter value={search} set={setSearch} what="flags" />
       </div>
-      <Problem text={problem} waits={answer === null} />
       {answer !== null && rows.length === 0 && <p class="empty">No flag has all these words.</p>}
       {chosen.length > 0 && <h2>Chosen for this server</h2>}
       <Rows rows={chosen.map(([name, value]) => [`--${name}`, value])} />

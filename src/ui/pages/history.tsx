@@ -10,15 +10,13 @@ const problemsMax = 100
 
 export default function HistoryPage() {
   const flags = useFlags()
-  const { answer, problem } = useApi<HistoryOverview>(hasHistory(flags) ? 'api/promhive/history' : '', {}, 15_000)
+  const { answer } = useApi<HistoryOverview>(hasHistory(flags) ? 'api/promhive/history' : '', {}, 15_000)
   if (answer === null)
     return (
       <>
         <h1>History</h1>
-        {flags !== null && !hasHistory(flags) ? (
+        {flags !== null && !hasHistory(flags) && (
           <p class="empty">This server has no bucket. With --objstore.config-file it keeps years of samples in one.</p>
-        ) : (
-          <Problem text={problem} waits />
         )}
       </>
     )
@@ -33,7 +31,6 @@ export default function HistoryPage() {
           {bucket}, {listedMs === null ? 'not listed yet' : `listed ${agoText(listedMs)}`}
         </span>
       </div>
-      <Problem text={problem} />
       <p>
         <State of={uploadedUntilMs === null || oldest !== undefined ? 'waiting' : 'good'}>
           {uploadedUntilMs === null

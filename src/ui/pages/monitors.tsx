@@ -23,7 +23,7 @@ const shownMax = 500
 export default function MonitorsPage() {
   const [search, setSearch] = useParameter('search')
   const [chosen, choose] = useChoices('state')
-  const { answer, problem } = useApi<MonitorsStatus>('api/promhive/monitors', {}, 10_000)
+  const { answer } = useApi<MonitorsStatus>('api/promhive/monitors', {}, 10_000)
   const { problems, resources } = answer?.data ?? { problems: [], resources: [] }
   const shown = resources.filter(
     (resource) =>
@@ -46,7 +46,6 @@ export default function MonitorsPage() {
           waits={answer === null}
         />
       </div>
-      <Problem text={problem} waits={answer === null} />
       {problems.map(({ kind, namespace, message }) => (
         <Problem
           key={`${kind} ${namespace}`}

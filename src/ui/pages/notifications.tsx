@@ -22,7 +22,7 @@ import { useApi } from '../server/load.ts'
 import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
 import { equalMatchers, matchersText, matcherText, readMatchers } from '../alerts/matchers.ts'
 import { DeadReceivers, DecisionList, quietText, Unreached, type Known, type NamedSilence } from '../parts/decisions.tsx'
-import { Button, Filter, Labels, matches, Problem, State, WebLink } from '../parts/elements.tsx'
+import { Button, Filter, Labels, matches, State, WebLink } from '../parts/elements.tsx'
 import { OrderButton } from '../parts/order-button.tsx'
 import { rankOf } from '../alerts/severity.ts'
 import { agoText, commonLabels, durationText, shortened, storyLink, webLink, type LabelSet } from '../text.ts'
@@ -64,7 +64,7 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
   const matchers = /[=~]/.test(filter) ? readMatchers(filter) : null
   const flags = useFlags()
   const takes = serves === 'alertmanager' ? may('admin') : takesOrders(flags)
-  const { answer, problem, again } = useApi<readonly SentGroup[]>(
+  const { answer, state, again } = useApi<readonly SentGroup[]>(
     alertmanagerPath('api/v2/alerts/groups'),
     { filter: (matchers ?? []).map(matcherText), ...(receiver !== '' && { receiver }) },
     10_000,
@@ -124,9 +124,8 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
           </Button>
         )}
       </div>
-      <Problem text={problem} waits={answer === null} />
       <DeadReceivers history={history} />
-      {answer !== null && shown.length === 0 && (
+      {state === 'current' && shown.length === 0 && (
         <p class="empty">
           {alerts.length === 0 ? (
             <State of="good">No alerts{filter === '' ? '' : ' that match'}.</State>
@@ -295,14 +294,13 @@ function Why(props: { group: string; receiver: string; known: Known }) {
 type Explained = Readonly<{ groups: readonly Readonly<{ decisions: readonly DecisionResponse[] }>[] }>
 
 function DecisionsOfGroup({ group, receiver, known }: { group: string; receiver: string; known: Known }) {
-  const { answer, problem } = useApi<Explained>(alertmanagerPath('api/promhive/decisions'), { group }, 10_000)
+  const { answer } = useApi<Explained>(alertmanagerPath('api/promhive/decisions'), { group }, 10_000)
   // routes with the same matchers have the same group keys
   const decisions = (answer?.data.groups ?? [])
     .flatMap((one) => one.decisions)
     .filter((one) => one.receiver === undefined || one.receiver.startsWith(`${receiver}/`))
   return (
     <>
-      <Problem text={problem} waits={answer === null} />
       {answer !== null && decisions.length === 0 && <p class="hint">Nothing was decided since this Alertmanager started.</p>}
       <DecisionList decisions={decisions.toReversed()} known={known} names />
     </>

@@ -6,23 +6,26 @@ import { alertsOf, deliveries, lostMessages, type SentGroup } from '../alerts/al
 import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { isTenant } from '../server/caller.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
-import { useApi, type Loaded } from '../server/load.ts'
+import { isReliable, useApi, type LoadedApi, useApiState } from '../server/load.ts'
 import { DeadReceivers, type NamedSilence } from '../parts/decisions.tsx'
-import { Long, Problem, State } from '../parts/elements.tsx'
+import { Long, State } from '../parts/elements.tsx'
 import { countText } from '../text.ts'
 import { AlertLines } from './parts/alert-lines.tsx'
 import { linesOf, rowsOf } from './parts/alert-rows.ts'
 import { useBegins } from './parts/alert-since.ts'
 import { Machines } from './parts/machines.tsx'
 import { NextStep } from './parts/next-step.tsx'
+import { Sites, useSites } from './parts/sites.tsx'
+import { Section } from '../parts/load-boundary.tsx'
 
 const linesMax = 8
 const dashboardsMax = 12
 
 export default function OverviewPage() {
-  const rules = useApi<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
-  const targets = useApi<TargetsOverview>('api/v1/targets/overview', { health: 'down' }, 10_000)
+  const rules = useApiState<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
+  const targets = useApiState<TargetsOverview>('api/v1/targets/overview', { health: 'down' }, 10_000)
   const alerts = useAlerts(rules)
+  const sites = useSites()
   const counts = targets.answer?.data.counts
   return (
     <>
@@ -33,29 +36,36 @@ export default function OverviewPage() {
           hasRules={rules.answer.data.groups.some((group) => group.rules.length > 0)}
         />
       )}
-      <Firing {...rules} {...alerts} />
+      <Section title="Alerts" of={[rules, alerts.groups]}>
+        <Firing isCertain={isReliable(rules)} {...alerts} />
+      </Section>
       <Machines firing={alerts.firing} />
+      <Sites {...sites} />
       <div class="columns two">
-        <DownTargets {...targets} />
-        <Dashboards />
+        <Section title="Targets" of={[targets]}>
+          <DownTargets targets={targets} sites={sites} />
+        </Section>
+        <Section title="Dashboards with data">
+          <Dashboards />
+        </Section>
       </div>
     </>
   )
 }
 
 /** The alerts of the rules, with what the Alertmanager knows of them. */
-function useAlerts({ answer }: Loaded<RulesData>) {
+function useAlerts({ answer }: LoadedApi<RulesData>) {
   const isShown = showsAlertmanager(useFlags())
-  const groups = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000).answer
-  const sent = useMemo(() => alertsOf(groups?.data ?? []), [groups])
+  const groups = useApiState<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000)
+  const sent = useMemo(() => alertsOf(groups.answer?.data ?? []), [groups.answer])
   const beganAt = useBegins('')
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
   const all = useMemo(() => rowsOf(rules, sent, beganAt), [answer, sent, beganAt])
   const firing = useMemo(() => all.filter(({ alert }) => alert.state === 'firing'), [all])
-  return { rules, sent, all, firing }
+  return { rules, groups, sent, all, firing }
 }
 
-function Firing({ answer, problem, rules, sent, all, firing }: Loaded<RulesData> & ReturnType<typeof useAlerts>) {
+function Firing({ isCertain, rules, sent, all, firing }: { isCertain: boolean } & ReturnType<typeof useAlerts>) {
   const isShown = showsAlertmanager(useFlags())
   const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
   const silences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000).answer?.data ?? []
@@ -63,15 +73,18 @@ function Firing({ answer, problem, rules, sent, all, firing }: Loaded<RulesData>
   const shown = useMemo(() => linesOf(firing, true).slice(0, linesMax).flat(), [firing])
   const failing = rules.filter(({ health }) => health === 'err').length
   return (
-    <section>
-      <h2>Alerts</h2>
-      <Problem text={problem} waits={answer === null} />
+    <>
       <DeadReceivers history={history?.data} />
       {shown.length > 0 && <AlertLines rows={shown} lost={lost} known={{ silences, alerts: sent }} isGrouped />}
-      {answer !== null && (
+      {(isCertain || rules.length > 0) && (
         <p class="links">
           {firing.length === 0 &&
-            (rules.length > 0 ? <State of="good">Nothing is firing.</State> : <State of="off">There are no alerting rules.</State>)}
+            isCertain &&
+            (rules.length > 0 ? (
+              <State of={rules.every(({ health }) => health === 'ok') ? 'good' : 'off'}>Nothing is firing.</State>
+            ) : (
+              <State of="off">There are no alerting rules.</State>
+            ))}
           {firing.length > shown.length && <a href="alerts?state=firing">{countText(firing.length - shown.length)} more are firing</a>}
           {all.length > firing.length && <a href="alerts?state=pending">{countText(all.length - firing.length)} pending</a>}
           {failing > 0 && (
@@ -83,19 +96,20 @@ function Firing({ answer, problem, rules, sent, all, firing }: Loaded<RulesData>
           )}
         </p>
       )}
-    </section>
+    </>
   )
 }
 
-function DownTargets({ answer, problem }: Loaded<TargetsOverview>) {
+function DownTargets({ targets: { answer }, sites }: { targets: LoadedApi<TargetsOverview>; sites: ReturnType<typeof useSites> }) {
+  // The scrape of a dead site succeeds, because the blackbox exporter responds
+  const sitesDown = sites.all.filter(({ state }) => state === 'down').length
+  const isScrapedUp = isReliable(sites.loaded) && sitesDown === 0
   const { up = 0, down = 0, unknown = 0 } = answer?.data.counts ?? {}
   const shown = (answer?.data.pools ?? [])
     .flatMap(({ name, targets }) => targets.map((target) => ({ pool: name, ...target })))
     .slice(0, linesMax)
   return (
-    <section>
-      <h2>Targets</h2>
-      <Problem text={problem} waits={answer === null} />
+    <>
       {shown.length > 0 && (
         <ul class="cards">
           {shown.map(({ pool, labels, scrapeUrl, lastError }, i) => (
@@ -116,24 +130,25 @@ function DownTargets({ answer, problem }: Loaded<TargetsOverview>) {
         <p class="links">
           {down > shown.length && <a href="targets?health=down">{countText(down - shown.length)} more are down</a>}
           <a href="targets">
-            <State of={up > 0 ? 'good' : 'off'}>
-              {up + down + unknown === 0 ? 'No targets' : `${countText(up)} of ${countText(up + down + unknown)} up`}
+            <State of={up > 0 && down === 0 && isScrapedUp ? 'good' : 'off'}>
+              {up + down + unknown === 0
+                ? 'No targets'
+                : `${countText(up)} of ${countText(up + down + unknown)} ${isScrapedUp ? 'up' : 'scraped'}`}
             </State>
           </a>
+          {sitesDown > 0 && <State of="bad">{sitesDown === 1 ? '1 site' : `${countText(sitesDown)} sites`} down</State>}
           {unknown > 0 && <span class="quiet">{countText(unknown)} not scraped yet</span>}
         </p>
       )}
-    </section>
+    </>
   )
 }
 
 function Dashboards() {
-  const { answer, problem } = useApi<readonly ListedDashboard[]>('api/promhive/dashboards_with_data', {}, 30_000)
+  const { answer } = useApi<readonly ListedDashboard[]>('api/promhive/dashboards_with_data', {}, 30_000)
   const all = answer?.data ?? []
   return (
-    <section>
-      <h2>Dashboards with data</h2>
-      <Problem text={problem} waits={answer === null} />
+    <>
       {all.length > 0 && (
         <ul class="cards shortcuts">
           {all.slice(0, dashboardsMax).map(({ uid, title }) => (
@@ -151,6 +166,6 @@ function Dashboards() {
           <a href="dashboards">All dashboards</a>
         </p>
       )}
-    </section>
+    </>
   )
 }

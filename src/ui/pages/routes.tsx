@@ -2,13 +2,14 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { SavedRoutesData, SavedRoutesParts } from '../../../protocols/http/saved-routes.ts'
 import { useParameter } from '../navigation/address.ts'
-import { exchange } from '../server/api.ts'
+import { exchange, messageOf } from '../server/api.ts'
 import { tenantHeader, tenantsWith } from '../server/caller.ts'
 import { draft, keepDraft } from '../browser/drafts.ts'
 import { Button, Choice, Problem } from '../parts/elements.tsx'
 import { Sure } from '../parts/sure.tsx'
 import { timeText } from '../text.ts'
 import { exampleParts, RoutesFields } from './parts/routes-fields.tsx'
+import { SwitchedOff } from '../parts/switched-off.tsx'
 
 /** Unsaved changes, with the version that they began from. */
 type Edited = Readonly<{ parts: SavedRoutesParts; version: string }>
@@ -22,6 +23,7 @@ export default function RoutesPage() {
         <h1>Routes{tenant !== '' && ` of ${tenant}`}</h1>
         {tenants !== null && tenants.length > 1 && <Choice aria-label="Tenant" value={tenant} choose={setTenant} options={tenants} />}
       </div>
+      <SwitchedOff feature="Saving routes" />
       <Editor key={tenant} tenant={tenant} />
     </>
   )
@@ -43,7 +45,7 @@ function Editor({ tenant }: { tenant: string }) {
     setOutcome({ isBusy: true })
     work().then(
       () => setOutcome({ done }),
-      (thrown: unknown) => setOutcome({ problem: thrown instanceof Error ? thrown.message : String(thrown) }),
+      (thrown: unknown) => setOutcome({ problem: messageOf(thrown) }),
     )
   }
   useEffect(() => run(async () => setSaved(await load())), [])

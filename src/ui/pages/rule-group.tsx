@@ -4,13 +4,14 @@ import type { VersionData } from '../../../protocols/http/dashboard-edits.ts'
 import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
 import { goTo, useAddress } from '../navigation/address.ts'
 import { callApi } from '../server/api.ts'
-import { draft, keepDraft } from '../browser/drafts.ts'
+import { draft, keepDraft, useForm } from '../browser/drafts.ts'
 import { Button, Problem } from '../parts/elements.tsx'
 import { Sure } from '../parts/sure.tsx'
 import { firstTenant, TenantChoice } from '../parts/tenant-choice.tsx'
 import { timeText } from '../text.ts'
 import { defaultNamespace, deleteGroup, groupLink, saveGroup, textOf, versionsOf, type GroupAddress } from './rules/requests.ts'
 import { useChange } from './rules/use-change.ts'
+import { SwitchedOff } from '../parts/switched-off.tsx'
 
 /** A text, and the saved version that it began from; '' for none. */
 type Source = Readonly<{ text: string; version: string }>
@@ -37,7 +38,7 @@ async function load(address: GroupAddress): Promise<Source & Readonly<{ versions
 }
 
 function Editor({ opened }: { opened: GroupAddress }) {
-  const [address, setAddress] = useState(opened)
+  const [address, setAddress, discardAddress] = useForm(`address ${groupLink(opened)}`, opened)
   const [saved, setSaved] = useState<Awaited<ReturnType<typeof load>> | null>(null)
   const [edited, setEdited] = useState(() => JSON.parse(draft(groupLink(opened)) ?? 'null') as Source | null)
   const [isDeleting, setDeleting] = useState(false)
@@ -45,6 +46,7 @@ function Editor({ opened }: { opened: GroupAddress }) {
   const edit = (next: Source | null): void => {
     keepDraft(groupLink(opened), next && JSON.stringify(next))
     setEdited(next)
+    if (next === null) discardAddress()
   }
   const reload = (): void => run(async () => setSaved(await load(opened)))
   useEffect(reload, [])
@@ -57,14 +59,15 @@ function Editor({ opened }: { opened: GroupAddress }) {
   return (
     <form class="form" onSubmit={(event) => (event.preventDefault(), finish(saveGroup(address, text, version)))}>
       <h1 class="name">{isNew ? 'New rule group' : `Rule group ${opened.name}`}</h1>
-      {isNew && <TenantChoice right="configure" value={address.tenant} choose={(tenant) => setAddress({ ...address, tenant })} />}
+      <SwitchedOff feature="Saving rules" />
+      {isNew && <TenantChoice right="configure" value={address.tenant} choose={(tenant) => setAddress({ tenant })} />}
       <label>
         Namespace
         <input
           required
           disabled={!isNew}
           value={address.namespace}
-          onInput={(event) => setAddress({ ...address, namespace: event.currentTarget.value })}
+          onInput={(event) => setAddress({ namespace: event.currentTarget.value })}
         />
       </label>
       <label>

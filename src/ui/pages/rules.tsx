@@ -10,13 +10,14 @@ import { agoText, durationText, seriesText } from '../text.ts'
 import { draftParameters } from './parts/draft-rule.ts'
 import { groupLink, savesRules } from './rules/requests.ts'
 import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
+import { SwitchedOff } from '../parts/switched-off.tsx'
 
 type Group = RulesData['groups'][number]
 
 export default function RulesPage() {
   const flags = useFlags()
   const takes = takesOrders(flags)
-  const { answer, problem, again } = useApi<RulesData>('api/v1/rules', {}, 15_000)
+  const { answer, again } = useApi<RulesData>('api/v1/rules', {}, 15_000)
   const [health, chooseHealth] = useChoices('health')
   const [search, setSearch] = useParameter('search')
   const groups = answer?.data.groups ?? []
@@ -51,6 +52,7 @@ export default function RulesPage() {
           choose={chooseHealth}
           waits={answer === null}
         />
+        <SwitchedOff feature="Saving rules" />
         {savesRules(flags) && (
           <>
             <a class="push" href="draft">
@@ -60,7 +62,6 @@ export default function RulesPage() {
           </>
         )}
       </div>
-      <Problem text={problem} waits={answer === null} />
       <SavedProblems flags={flags} />
       {answer !== null && groups.length === 0 && (
         <p class="empty">{savesRules(flags) ? 'There are no rules yet.' : 'No rule files are configured.'}</p>

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import type { DiscoveredCounts, TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
 import { useChoices, useParameter } from '../navigation/address.ts'
 import { useApi } from '../server/load.ts'
-import { Button, Chips, Filter, Labels, matches, Problem, State } from '../parts/elements.tsx'
+import { Button, Chips, Filter, Labels, matches, State } from '../parts/elements.tsx'
 import { type Trouble, Troubles } from '../parts/troubles.tsx'
 import { countText, type LabelSet } from '../text.ts'
 
@@ -18,8 +18,8 @@ type Found = Readonly<{
 }>
 
 export default function DiscoveryPage() {
-  const { answer, problem } = useApi<Readonly<{ scrapePools: readonly string[] }>>('api/v1/scrape_pools', {}, 30_000)
-  const dropped = useApi<Readonly<{ droppedTargetCounts: Readonly<Record<string, number>> }>>('api/v1/targets', { state: 'dropped', scrapePool: '-' }) // prettier-ignore
+  const { answer } = useApi<Readonly<{ scrapePools: readonly string[] }>>('api/v1/scrape_pools', {}, 30_000)
+  const dropped = useApi<Readonly<{ droppedTargetCounts: Readonly<Record<string, number>> }>>('api/v1/targets', { state: 'dropped', scrapePool: '-' }, 30_000) // prettier-ignore
   const troubles = useApi<readonly Trouble[]>('api/v1/targets/discovery', {}, 30_000).answer?.data ?? []
   const kept = useApi<TargetsOverview>('api/v1/targets/overview', {}, 30_000).answer?.data
   const [pool, setPool] = useParameter('pool')
@@ -62,8 +62,7 @@ export default function DiscoveryPage() {
           </Button>
         )}
       </div>
-      <Problem text={problem} waits={answer === null} />
-      {answer !== null && pools.length === 0 && (
+      {answer !== null && pools.length === 0 && isCounted && (
         <p class="empty">
           {answer.data.scrapePools.length > 0
             ? isSearched
@@ -121,7 +120,7 @@ function Pool({ name, kept, dropped, troubles, isOpen, search, state }: PoolProp
 }
 
 function PoolTargets({ pool, search, state }: { pool: string; search: string; state: readonly string[] }) {
-  const { answer, problem } = useApi<Found>('api/v1/targets', { scrapePool: pool }, 30_000)
+  const { answer } = useApi<Found>('api/v1/targets', { scrapePool: pool }, 30_000)
   const wants = (kind: string): boolean => state.length === 0 || state.includes(kind)
   const found = answer?.data
   const all = [
@@ -130,7 +129,6 @@ function PoolTargets({ pool, search, state }: { pool: string; search: string; st
   ].filter(({ discoveredLabels, labels }) => matches(search, `${pool} ${textOf(discoveredLabels)} ${textOf(labels ?? {})}`))
   return (
     <>
-      <Problem text={problem} waits={answer === null} />
       {answer !== null && all.length === 0 && <p class="hint">Nothing was found{search === '' ? '' : ' that fits the filter'}.</p>}
       {all.slice(0, 100).map(({ discoveredLabels, labels }) => (
         <div key={JSON.stringify(discoveredLabels)} class="rule">
@@ -172,11 +170,10 @@ function Why({ pool, labels, isDropped }: { pool: string; labels: LabelSet; isDr
 type Step = Readonly<{ rule: Readonly<Record<string, unknown>>; output: LabelSet; keep: boolean }>
 
 function Steps({ pool, labels }: { pool: string; labels: LabelSet }) {
-  const { answer, problem } = useApi<Readonly<{ steps: readonly Step[] }>>('api/v1/targets/relabel_steps', { scrapePool: pool, labels: JSON.stringify(labels) }) // prettier-ignore
+  const { answer } = useApi<Readonly<{ steps: readonly Step[] }>>('api/v1/targets/relabel_steps', { scrapePool: pool, labels: JSON.stringify(labels) }) // prettier-ignore
   const steps = answer?.data.steps ?? []
   return (
     <>
-      <Problem text={problem} waits={answer === null} />
       {answer !== null && steps.length === 0 && <p class="hint">The pool has no relabel_configs.</p>}
       <ol class="story">
         {steps.map(({ rule, output, keep }, i) => {

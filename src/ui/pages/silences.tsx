@@ -1,7 +1,7 @@
 // /silences of an Alertmanager: silences with their author, reason and duration, and the number of alerts that they currently affect.
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { go, useAddress, useChoices, useParameter } from '../navigation/address.ts'
-import { sendChange } from '../server/api.ts'
+import { sendChange, messageOf } from '../server/api.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { may } from '../server/caller.ts'
 import { nowMs } from '../server/clock.ts'
@@ -20,7 +20,7 @@ const undoMs = 10_000
 export default function SilencesPage() {
   const { parameters } = useAddress()
   const silences = useApi<readonly Silence[]>(alertmanagerPath('api/v2/silences'), {}, 10_000)
-  const { answer, problem } = silences
+  const { answer } = silences
   const silenced = useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { active: 'false' }, 10_000)
   const muted = useMemo(() => {
     const counts = new Map<string, number>()
@@ -46,7 +46,7 @@ export default function SilencesPage() {
     setFailure('')
     what().then(
       () => (setUndo(next), again()),
-      (thrown: unknown) => setFailure(thrown instanceof Error ? thrown.message : String(thrown)),
+      (thrown: unknown) => setFailure(messageOf(thrown)),
     )
   }
   const expire = (silence: Silence): void =>
@@ -56,7 +56,7 @@ export default function SilencesPage() {
     })
   if (parameters.has('new') && may('silence')) {
     const edited = all.find((silence) => silence.id === id)
-    if (id !== '' && answer === null) return <p class="hint">Loading …</p>
+    if (id !== '' && answer === null) return null
     return (
       <SilenceForm
         edited={edited === undefined ? null : { id: edited.status.state === 'expired' ? '' : edited.id, ...draftOf(edited) }}
@@ -101,7 +101,7 @@ export default function SilencesPage() {
           </Button>
         )}
       </div>
-      <Problem text={problem || failure} waits={answer === null} />
+      <Problem text={failure} />
       <div role="status">
         {undo !== null && (
           <p class="notice">
@@ -109,7 +109,7 @@ export default function SilencesPage() {
           </p>
         )}
       </div>
-      {answer !== null && shown.length === 0 && (
+      {silences.state === 'current' && shown.length === 0 && (
         <p class="empty">{id !== '' ? `There is no silence ${id}: it may have been deleted some time after its end.` : 'No silences.'}</p>
       )}
       {shown.length > 0 && (

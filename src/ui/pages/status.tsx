@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks'
 import type { BuildInfoData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
-import { sendChange } from '../server/api.ts'
+import { sendChange, messageOf } from '../server/api.ts'
 import { may } from '../server/caller.ts'
 import { useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
@@ -19,7 +19,6 @@ export default function StatusPage() {
   return (
     <>
       <h1>Status</h1>
-      <Problem text={runtime.problem} waits={info === undefined} />
       {info !== undefined && (
         <>
           <p>
@@ -52,14 +51,14 @@ export default function StatusPage() {
 }
 
 function Queries() {
-  const { answer, problem, again } = useApi<QueriesOfServer>('api/promhive/queries', {}, 3_000)
+  const { answer, again } = useApi<QueriesOfServer>('api/promhive/queries', {}, 3_000)
   const [failure, setFailure] = useState('')
-  if (answer === null) return <Problem text={problem} />
+  if (answer === null) return null
   const { running, slowest, canStop } = answer.data
   const stop = (id: number): void => {
     setFailure('')
     sendChange('POST', `api/promhive/queries/stop?id=${id}`).then(again, (thrown: unknown) => {
-      setFailure(thrown instanceof Error ? thrown.message : String(thrown))
+      setFailure(messageOf(thrown))
     })
   }
   return (

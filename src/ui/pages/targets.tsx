@@ -6,7 +6,7 @@ import { useChoices, useParameter } from '../navigation/address.ts'
 import { isTenant } from '../server/caller.ts'
 import { takesOrders, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { Button, Chips, Filter, Labels, Problem, State } from '../parts/elements.tsx'
+import { Button, Chips, Filter, Labels, State } from '../parts/elements.tsx'
 import { OrderButton, PauseButton } from '../parts/order-button.tsx'
 import { agoText, countText, durationText } from '../text.ts'
 import { AddTarget } from './parts/add-target.tsx'
@@ -19,7 +19,7 @@ export default function TargetsPage() {
   const [health, chooseHealth] = useChoices('health')
   const [search, setSearch] = useParameter('search')
   const takes = takesOrders(useFlags())
-  const { answer, problem, again } = useApi<TargetsOverview>('api/v1/targets/overview', { scrapePool: pool, health, search }, 10_000)
+  const { answer, again } = useApi<TargetsOverview>('api/v1/targets/overview', { scrapePool: pool, health, search }, 10_000)
   const { counts, reasons, pools } = answer?.data ?? { counts: { up: 0, down: 0, unknown: 0 }, reasons: [], pools: [] }
   const isFiltered = pool !== '' || search !== '' || health.length > 0
   return (
@@ -43,7 +43,6 @@ export default function TargetsPage() {
           </Button>
         )}
       </div>
-      <Problem text={problem} waits={answer === null} />
       {answer !== null && pools.length === 0 && <p class="empty">{isFiltered ? 'No target fits the filter.' : 'No targets were found.'}</p>}
       {reasons.length > 0 && (
         <ul class="reasons">

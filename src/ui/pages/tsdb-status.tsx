@@ -5,7 +5,7 @@ import { useAddress, useParameter } from '../navigation/address.ts'
 import { takesOrders, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
-import { Choice, Long, Problem } from '../parts/elements.tsx'
+import { Choice, Long } from '../parts/elements.tsx'
 import { bytesText, clockText, countText, timeText } from '../text.ts'
 import { CountList, selectorOf } from './parts/cardinality-lists.tsx'
 import { DropRule, isUnused, MetricUses, UseMark } from './parts/metric-use.tsx'
@@ -72,10 +72,10 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   const grown = useApi<GrowthData>('api/promhive/cardinality/growth', { ...query, limit: '10', window })
   const [counts, growth] = [status.answer?.data, grown.answer?.data]
   const listed = [...(growth?.seriesByMetricName ?? []), ...(counts?.seriesCountByMetricName ?? [])].map(({ name }) => name)
-  const isKnown = counts !== undefined && !grown.isLoading && label === ''
+  const isKnown = counts !== undefined && grown.state !== 'loading' && label === ''
   const used = useApi<MetricUseData>(isKnown && !isTenant ? 'api/promhive/cardinality/use' : '', { metric: [...new Set(listed)] })
   const use = used.answer?.data
-  if (counts === undefined) return <Problem text={status.problem} waits />
+  if (counts === undefined) return null
 
   const { headStats: head, totalSeries = head.numSeries, seriesCountByFocusLabelValue: focused = [] } = counts
   const metrics = {
@@ -107,7 +107,6 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
         <h2>What grew</h2>
         <Choice value={window} choose={setWindow} options={windows} aria-label="Time in which series count as new" />
       </div>
-      <Problem text={grown.problem || used.problem} waits={growth === undefined} />
       {growth !== undefined && <Cause growth={growth} scope={scope} />}
       {growth !== undefined && (
         <div class="columns two">

@@ -1,6 +1,7 @@
 // Links to dashboards about the subject of an alert, with its labels and the time before it began.
 import { useMemo } from 'preact/hooks'
 import type { DashboardList } from '../../../protocols/http/dashboards.ts'
+import { equalMatchers, matchersText } from '../alerts/matchers.ts'
 import { useApi } from '../server/load.ts'
 import type { LabelSet } from '../text.ts'
 
@@ -8,6 +9,8 @@ type Tree = Readonly<{ type?: string; name?: string; matchers?: readonly Readonl
 
 const shownMax = 6
 const beforeMs = 30 * 60_000
+/** Metrics that identify a machine, a site, and a server like this one. */
+const markers = 'node_boot_time_seconds|probe_http_status_code|prometheus_tsdb_head_series'
 
 /** Names of the metrics in a syntax tree of /api/v1/parse_query. */
 export function metricsOfTree(node: unknown): readonly string[] {
@@ -21,12 +24,20 @@ export function metricsOfTree(node: unknown): readonly string[] {
 
 export function AlertDashboards({ expr, labels, sinceMs }: { expr: string; labels: LabelSet; sinceMs: number }) {
   const tree = useApi<unknown>('api/v1/parse_query', { query: expr }).answer?.data
-  const metrics = useMemo(() => metricsOfTree(tree), [tree])
+  const named = useMemo(() => metricsOfTree(tree), [tree])
+  // Every target has `up`, so the target's other metrics decide which dashboards are about it
+  const target = equalMatchers(labels).filter(({ name }) => name === 'job' || name === 'instance')
+  const isOfTarget = named.includes('up') && target.length > 0
+  const match = { 'match[]': `{__name__=~"${markers}", ${matchersText(target)}}` }
+  const exposed = useApi<readonly string[]>(isOfTarget ? 'api/v1/label/__name__/values' : '', match, 0, {
+    start: String((sinceMs - beforeMs) / 1000),
+  })
+  const metrics = isOfTarget ? [...named.filter((name) => name !== 'up'), ...(exposed.answer?.data ?? [])] : named
   const { answer } = useApi<DashboardList>(metrics.length === 0 ? '' : 'api/promhive/dashboards', { metric: metrics })
   const found = (answer?.data.dashboards ?? []).slice(0, shownMax).map(({ uid, title }) => ({ uid, title }))
   // Every job has metrics, so there is always a dashboard for the job
   const all = labels['job'] === undefined ? found : [...found, { uid: `job:${labels['job']}`, title: `Job ${labels['job']}` }]
-  if (answer === null || all.length === 0) return null
+  if (all.length === 0) return null
   const { alertname: _, ...own } = labels
   const about = [
     ...Object.entries(own).map(([name, value]) => [`label-${name}`, value]),

@@ -1,7 +1,7 @@
 // Shows the numbers of alerts, of failed targets and of silent nodes in the header of every page, with links to them.
 import { serves } from '../navigation/address.ts'
 import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
-import { useApi } from '../server/load.ts'
+import { type LoadedApi, useApiState } from '../server/load.ts'
 import { levelOf } from '../alerts/severity.ts'
 import { countText } from '../text.ts'
 
@@ -24,16 +24,27 @@ const marks: readonly Mark[] = [
   { page: 'alerts', kind: 'waiting', shape: '▲', link: 'alerts?state=firing', what: ['firing warning', 'firing warnings'], count: (counts) => firing(counts, 'warning') }, // prettier-ignore
   { page: 'alerts', kind: 'waiting', shape: '◐', link: 'alerts?state=pending', what: ['pending alert', 'pending alerts'], count: ({ pending }) => pending }, // prettier-ignore
   { page: 'targets', kind: 'bad', shape: '▲', link: 'targets?health=down', what: ['target is down', 'targets are down'], count: ({ targetsDown }) => targetsDown }, // prettier-ignore
-  { page: 'cluster', kind: 'bad', shape: '▲', link: 'cluster', what: ['node cannot be heard', 'nodes cannot be heard'], count: ({ nodesSilent }) => nodesSilent }, // prettier-ignore
+  { page: 'cluster', kind: 'bad', shape: '▲', link: 'cluster', what: ['node is unresponsive', 'nodes are unresponsive'], count: ({ nodesSilent }) => nodesSilent }, // prettier-ignore
 ]
 
-/** Undefined until the counts are known, and if the server has none. */
-export const useCounts = (): AlertCounts | undefined =>
-  useApi<AlertCounts>(serves === 'prometheus' ? 'api/promhive/alert_counts' : '', {}, 10_000).answer?.data
+export const useCounts = (): LoadedApi<AlertCounts> => useApiState(serves === 'prometheus' ? 'api/promhive/alert_counts' : '', {}, 10_000)
 
-type Props = Readonly<{ /** A page. */ of: string; counts: AlertCounts; follow: (event: MouseEvent, link: string) => void }>
+type Props = Readonly<{ /** A page. */ of: string; counts: LoadedApi<AlertCounts>; follow: (event: MouseEvent, link: string) => void }>
 
-export function Counts({ of, counts, follow }: Props) {
+export function Counts({ of, counts: loaded, follow }: Props) {
+  // A header without numbers would say that all is well
+  if (loaded.state !== 'current')
+    return (
+      marks.some(({ page }) => page === of) && (
+        <span
+          class={`count state off ${loaded.problem === '' ? 'late' : ''}`}
+          title={`The number of problems is unknown. ${loaded.problem}`}
+        >
+          ?
+        </span>
+      )
+    )
+  const counts = loaded.answer.data
   return marks
     .filter(({ page, count }) => page === of && count(counts) > 0)
     .map(({ count, kind, shape, link, what }) => {

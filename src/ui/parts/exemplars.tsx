@@ -3,7 +3,6 @@ import type { Answered } from '../pages/parts/query-answers.ts'
 import { useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { seriesText, shortNumber, timeText, type LabelSet } from '../text.ts'
-import { Problem } from './elements.tsx'
 import { LongTable } from './long-table.tsx'
 
 type Found = readonly Readonly<{
@@ -12,7 +11,7 @@ type Found = readonly Readonly<{
 }>[]
 
 export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answered }) {
-  const { answer, problem } = useApi<Found>('api/v1/query_exemplars', {
+  const { answer } = useApi<Found>('api/v1/query_exemplars', {
     query: expr,
     start: String(startMs / 1000),
     end: String(endMs / 1000),
@@ -24,7 +23,6 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
   return (
     <>
       <h2>Exemplars</h2>
-      <Problem text={problem} />
       {answer !== null && rows.length === 0 && (
         <p class="hint">
           These series have none. {!keeps && 'They are kept with --enable-feature=exemplar-storage, for metrics whose program gives them.'}

@@ -1,13 +1,18 @@
 // Messages about the server: its own notices, the progress of its start, and that it cannot be reached.
 import { useEffect } from 'preact/hooks'
-import { useApi } from '../server/load.ts'
+import { useApi, useApiState } from '../server/load.ts'
+import { unreachable } from '../server/api.ts'
+import { late } from '../server/loader.ts'
 import { setOutage } from '../server/outage.ts'
+import { LoadBoundary } from './load-boundary.tsx'
 
 type Notice = Readonly<{ text: string; active: boolean; details?: readonly string[] }>
 type Replay = Readonly<{ min: number; max: number; current: number }>
 
 export function Notices({ path }: Readonly<{ path: string }>) {
-  const { answer, problem } = useApi<readonly Notice[]>(path, {}, 5_000)
+  const { answer, problem: cause } = useApiState<readonly Notice[]>(path, {}, 5_000)
+  // This request takes the server no time
+  const problem = cause === late ? unreachable : cause
   const notices = answer?.data.filter(({ active }) => active) ?? []
   const isStarting = notices.some(({ text }) => text.includes('is starting'))
   useEffect(() => setOutage(problem), [problem])
@@ -27,7 +32,11 @@ export function Notices({ path }: Readonly<{ path: string }>) {
             )}
           </div>
         ))}
-      {isStarting && <Progress />}
+      {isStarting && (
+        <LoadBoundary>
+          <Progress />
+        </LoadBoundary>
+      )}
     </div>
   )
 }

@@ -1,6 +1,6 @@
 // Buttons for orders to an actor: to do its work now, e.g. scrape a target, or to pause.
 import { useState } from 'preact/hooks'
-import { sendChange } from '../server/api.ts'
+import { sendChange, messageOf } from '../server/api.ts'
 import { clockText } from '../text.ts'
 import { Button } from './elements.tsx'
 
@@ -13,7 +13,7 @@ export function OrderButton({ name, path, parameters, done }: Props) {
     setUnderWay(true)
     setProblem('')
     sendChange('POST', `${path}?${new URLSearchParams(parameters).toString()}`)
-      .then(done, (thrown: unknown) => setProblem(thrown instanceof Error ? thrown.message : String(thrown)))
+      .then(done, (thrown: unknown) => setProblem(messageOf(thrown)))
       .finally(() => setUnderWay(false))
   }
   return (

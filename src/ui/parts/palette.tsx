@@ -4,7 +4,7 @@ import type { DashboardList } from '../../../protocols/http/dashboards.ts'
 import type { AlertsData } from '../../../protocols/http/prometheus-responses.ts'
 import { goTo, serves } from '../navigation/address.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
-import { useApi } from '../server/load.ts'
+import { useApiState } from '../server/load.ts'
 import { matchersText } from '../alerts/matchers.ts'
 import { namedQueries } from '../queries/named-queries.ts'
 import { pastQueries } from '../queries/query-history.ts'
@@ -12,6 +12,7 @@ import { isOn } from '../browser/settings.ts'
 import { alertLink, queryLink, seriesText } from '../text.ts'
 import type { Silence } from '../pages/silences.tsx'
 import { matches } from './elements.tsx'
+import { LoadBoundary } from './load-boundary.tsx'
 
 export type Command = Readonly<{ kind: string; text: string; link: string }>
 
@@ -22,11 +23,18 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
   const [typed, setTyped] = useState('')
   const [at, setAt] = useState(0)
   const isPrometheus = serves === 'prometheus'
-  const alerts = useApi<AlertsData>(isPrometheus ? 'api/v1/alerts' : '').answer?.data.alerts ?? []
-  const dashboards = useApi<DashboardList>(isPrometheus ? 'api/promhive/dashboards' : '').answer?.data.dashboards ?? []
-  const metrics = useApi<readonly string[]>(isPrometheus ? 'api/v1/label/__name__/values' : '').answer?.data ?? []
-  const ownSilences = isPrometheus ? (showsAlertmanager(useFlags()) ? 'alertmanager/api/v2/silences' : '') : 'api/v2/silences'
-  const silences = useApi<readonly Silence[]>(ownSilences).answer?.data ?? []
+  const ownSilences = showsAlertmanager(useFlags()) ? 'alertmanager/api/v2/silences' : ''
+  const hasSamples = useFlags()?.['agent'] !== 'true' && isPrometheus
+  const sources = {
+    alerts: useApiState<AlertsData>(hasSamples ? 'api/v1/alerts' : ''),
+    dashboards: useApiState<DashboardList>(hasSamples ? 'api/promhive/dashboards' : ''),
+    metrics: useApiState<readonly string[]>(hasSamples ? 'api/v1/label/__name__/values' : ''),
+    silences: useApiState<readonly Silence[]>(isPrometheus ? ownSilences : 'api/v2/silences'),
+  }
+  const alerts = sources.alerts.answer?.data.alerts ?? []
+  const dashboards = sources.dashboards.answer?.data.dashboards ?? []
+  const metrics = sources.metrics.answer?.data ?? []
+  const silences = sources.silences.answer?.data ?? []
   useEffect(() => {
     const before = document.activeElement
     dialog.current?.showModal()
@@ -103,6 +111,7 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
         ))}
       </ul>
       {found.length === 0 && <p class="quiet">Nothing has all these words.</p>}
+      <LoadBoundary of={Object.values(sources)} />
     </dialog>
   )
 }

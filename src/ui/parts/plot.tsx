@@ -198,7 +198,7 @@ const pointAt = (plot: uPlot, index: number): void =>
   plot.setCursor({ left: plot.valToPos(plot.data[0][index]!, 'x'), top: plot.over.clientHeight / 2 })
 
 /** Ticks for an axis with bytes, so that its numbers are round. */
-const powersOfTwo = Array.from({ length: 60 }, (_, power) => 2 ** power)
+const powersOfTwo = Array.from({ length: 70 }, (_, power) => 2 ** power)
 const decimalSteps = Array.from({ length: 50 }, (_, power) => [1, 2, 2.5, 5].map((part) => part * 10 ** (power - 20))).flat()
 
 /** The line under the pointer, and the position of its name. */

@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { exportedQueries, forgetQuery, importQueries, namedQueries, nameQuery, type NamedQuery } from '../queries/named-queries.ts'
 import { countText } from '../text.ts'
 import { Button, Filter, matches, Problem } from './elements.tsx'
+import { useForm } from '../browser/drafts.ts'
 
 type Props = Readonly<{ exprs: readonly string[]; open: (exprs: readonly string[]) => void; close: () => void }>
 
@@ -10,7 +11,7 @@ export function SavedQueries({ exprs, open, close }: Props) {
   const dialog = useRef<HTMLDialogElement>(null)
   const file = useRef<HTMLInputElement>(null)
   const [all, setAll] = useState(namedQueries)
-  const [name, setName] = useState('')
+  const [{ name }, change, discard] = useForm('saved query', { name: '' })
   const [search, setSearch] = useState('')
   const [remark, setRemark] = useState('')
   const [problem, setProblem] = useState('')
@@ -52,7 +53,7 @@ export function SavedQueries({ exprs, open, close }: Props) {
             event.preventDefault()
             if (name.trim() === '') return
             save({ name: name.trim(), exprs: typed })
-            setName('')
+            discard()
           }}
         >
           <input
@@ -62,7 +63,7 @@ export function SavedQueries({ exprs, open, close }: Props) {
             placeholder="Name for this query"
             maxLength={200}
             value={name}
-            onInput={(event) => setName(event.currentTarget.value)}
+            onInput={(event) => change({ name: event.currentTarget.value })}
           />
           <button type="submit" class="main" disabled={name.trim() === ''}>
             {isKnown ? 'Replace' : 'Save'}

@@ -3,7 +3,7 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import { nowMs } from '../server/clock.ts'
 import { largest, smallest } from '../graphs/extremes.ts'
-import { useApi } from '../server/load.ts'
+import { useApiState } from '../server/load.ts'
 import { tickTexts } from '../text.ts'
 import { colorOf } from './plot.tsx'
 
@@ -21,7 +21,7 @@ export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number })
     return () => watch.disconnect()
   }, [])
   const end = useMemo(() => Math.floor(nowMs() / 1000), [expr, rangeMs])
-  const { answer, problem } = useApi<SeriesData>(isSeen ? 'api/v1/query_range' : '', {
+  const { answer, problem } = useApiState<SeriesData>(isSeen ? 'api/v1/query_range' : '', {
     query: expr,
     start: String(end - rangeMs / 1000),
     end: String(end),
@@ -57,7 +57,9 @@ export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number })
           <span class="quiet small">{[...new Set(tickTexts([low, high]))].join(' – ')}</span>
         </>
       ) : (
-        <span class="quiet small">{problem !== '' ? problem : answer === null ? '…' : 'no samples in this time'}</span>
+        <span class={`small ${problem === '' ? 'quiet' : 'problem'}`}>
+          {problem || (answer === null ? isSeen && 'Loading …' : 'no samples in this time')}
+        </span>
       )}
     </div>
   )

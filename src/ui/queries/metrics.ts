@@ -1,37 +1,6 @@
-// Lists metrics by the names that programs gave them, each with a useful expression.
+// A useful expression for each type of metric.
+import type { Metric } from '../../../protocols/http/metric-types.ts'
 import { matcherText, type Matcher } from '../alerts/matchers.ts'
-
-export type MetricType = 'counter' | 'gauge' | 'histogram' | 'summary' | 'unknown'
-export type Metric = Readonly<{
-  name: string
-  type: MetricType
-  help: string
-  /** Whether it has separate series for its buckets, as classic histograms do. */
-  hasBuckets: boolean
-}>
-export type Metadata = Readonly<Record<string, readonly Readonly<{ type: string; help: string; unit: string }>[]>>
-
-/** Groups names to metrics: `_bucket`, `_sum` and `_count` of a histogram are one metric. */
-export function metricsOf(names: readonly string[], metadata: Metadata): Metric[] {
-  const all = new Set(names)
-  const found = new Map<string, Metric>()
-  for (const name of names) {
-    const family = name.replace(/_(bucket|sum|count)$/, '')
-    const isPart = family !== name && (all.has(`${family}_bucket`) || metadata[family]?.[0]?.type === 'summary')
-    const shown = isPart ? family : name
-    if (found.has(shown)) continue
-    const about = metadata[shown]?.[0] ?? metadata[shown.replace(/_total$/, '')]?.[0]
-    const hasBuckets = all.has(`${shown}_bucket`)
-    found.set(shown, { name: shown, type: typeOf(shown, about?.type, hasBuckets), help: about?.help ?? '', hasBuckets })
-  }
-  return [...found.values()]
-}
-
-function typeOf(name: string, declared: string | undefined, hasBuckets: boolean): MetricType {
-  if (hasBuckets) return 'histogram'
-  if (declared === 'counter' || declared === 'gauge' || declared === 'histogram' || declared === 'summary') return declared
-  return /_(total|count|sum|bucket)$/.test(name) ? 'counter' : 'unknown'
-}
 
 /** Shows the rate of a counter, a quantile of a histogram, and the mean of other metrics. @param by a label to group by, or ''. */
 export function expressionOf({ name, type, hasBuckets }: Metric, filters: readonly Matcher[], by = '', quantile = 0.9): string {

@@ -17,6 +17,11 @@ export const unreachable = 'The server cannot be reached. It may be restarting: 
 export const isPassing = (thrown: unknown): boolean => thrown instanceof ApiFailure && ['unreachable', 'starting'].includes(thrown.kind)
 export const againMs = 3_000
 
+export const messageOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : String(thrown))
+
+/** The warnings about missing data, such as that of an unresponsive shard. The others concern the expression or its `limit`. */
+export const gapsIn = (warnings: readonly string[]): readonly string[] => warnings.filter((text) => !/^PromQL |truncated/.test(text))
+
 export type ApiResponse<T> = Readonly<{ data: T; warnings: readonly string[]; infos: readonly string[]; tookMs: number }>
 
 type Envelope<T> = { status: string; data: T; errorType?: string; error?: string; warnings?: string[]; infos?: string[] }
@@ -118,6 +123,8 @@ async function read<T>(response: Response, signal?: AbortSignal): Promise<T> {
       signInAgain()
       throw new ApiFailure('unauthorized', 'The session has ended. Load the page again to sign in.')
     }
+    // A proxy in front of a server that is down
+    if (response.status === 502) throw new ApiFailure('unreachable', unreachable)
     if (response.status === 503) throw new ApiFailure('starting', 'The server is starting or stopping: this page tries again.')
     if (response.ok) throw new ApiFailure('broken', 'The answer was cut off. Try again.')
     throw new ApiFailure('error', said || `The server answers ${response.status} ${response.statusText}.`)

@@ -34,9 +34,17 @@ export function useClockOffset(): number {
 /** The time of the server, which advances in steps while the page is visible. Unlike `nowMs()`, it can be a parameter of `useApi`. */
 export function useNow(everyMs: number): number {
   const [localMs, setLocalMs] = useState(() => Date.now())
-  useEffect(() => {
-    const timer = setInterval(() => document.hidden || setLocalMs(Date.now()), everyMs)
-    return () => clearInterval(timer)
-  }, [everyMs])
+  useEffect(() => whileVisible(everyMs, () => setLocalMs(Date.now())), [everyMs])
   return localMs + useClockOffset()
+}
+
+/** Calls `act` regularly while the page is visible, and at once when it becomes visible. Returns a function that ends this. */
+export function whileVisible(everyMs: number, act: () => void): () => void {
+  const run = (): void => void (document.hidden || act())
+  const timer = setInterval(run, everyMs)
+  document.addEventListener('visibilitychange', run)
+  return () => {
+    clearInterval(timer)
+    document.removeEventListener('visibilitychange', run)
+  }
 }

@@ -1,32 +1,14 @@
 // Flags of the server, which show which parts it has. They are requested once.
-import { useEffect, useState } from 'preact/hooks'
-import { serves } from '../navigation/address.ts'
-import { againMs, callApi, isPassing } from './api.ts'
+import { createContext } from 'preact'
+import { useContext } from 'preact/hooks'
 import { caller, may } from './caller.ts'
 
 export type Flags = Readonly<Record<string, string>>
 
-let asked: Promise<Flags> | null = null
-
-async function flags(): Promise<Flags> {
-  for (;;) {
-    try {
-      return (await callApi<Flags>('api/v1/status/flags')).data
-    } catch (thrown) {
-      if (!isPassing(thrown)) return {}
-      await new Promise((resolve) => setTimeout(resolve, againMs))
-    }
-  }
-}
+export const FlagsContext = createContext<Flags | null>(null)
 
 /** Null until the flags are known. */
-export function useFlags(): Flags | null {
-  const [found, setFound] = useState<Flags | null>(null)
-  useEffect(() => {
-    if (serves === 'prometheus') void (asked ??= flags()).then(setFound)
-  }, [])
-  return found
-}
+export const useFlags = (): Flags | null => useContext(FlagsContext)
 
 export const isHive = (found: Flags | null): boolean => (found?.['cluster.nats'] ?? '') !== ''
 

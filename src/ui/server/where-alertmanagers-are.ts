@@ -10,12 +10,13 @@ export const alertmanagerPath = (path: string): string => (serves === 'alertmana
 
 type Found = Readonly<{ activeAlertmanagers: readonly Readonly<{ url: string }>[] }>
 
-/** Addresses of the Alertmanagers. The one inside this server comes first. */
-export function useAlertmanagers(): readonly string[] {
+/** Addresses of the Alertmanagers. The one inside this server comes first. Null while they are unknown. */
+export function useAlertmanagers(): readonly string[] | null {
   const isAsked = serves === 'prometheus'
   const flags = useFlags() ?? {}
-  const found = useApi<Found>(isAsked ? 'api/v1/alertmanagers' : '').answer?.data.activeAlertmanagers ?? []
+  const found = useApi<Found>(isAsked ? 'api/v1/alertmanagers' : '').answer?.data.activeAlertmanagers
   const own = ownAlertmanager(flags)
+  if (found === undefined) return own === '' ? null : [own]
   return [...new Set([...(own === '' ? [] : [own]), ...found.map(({ url }) => url.replace(/\/api\/v2\/alerts$/, ''))])]
 }
 

@@ -1,6 +1,7 @@
 // What the metrics explorer makes of names and metadata.
 import { expect, it } from 'vitest'
-import { expressionOf, metricsOf } from '../../../src/ui/queries/metrics.ts'
+import { metricsOf } from '../../../protocols/http/metric-types.ts'
+import { expressionOf } from '../../../src/ui/queries/metrics.ts'
 
 const metadata = {
   requests: [{ type: 'counter', help: 'Requests.', unit: '' }],
@@ -24,4 +25,11 @@ it.each([
   ['a.b', 'c.d', 'avg by ("c.d") ({"a.b", a="b"})'],
 ])('%s by "%s" is %s', (name, by, expression) => {
   expect(expressionOf(found.get(name)!, [{ name: 'a', value: 'b', isRegex: false, isEqual: true }], by)).toBe(expression)
+})
+
+it('believes a declared type more than a name', () => {
+  const gauges = ['handles', 'handles_total', 'queue_bucket', 'queue_count', 'queue_sum']
+  const declared = Object.fromEntries(gauges.map((name) => [name, [{ type: 'gauge', help: '' }]]))
+  expect(metricsOf(gauges, declared).map(({ name, type }) => [name, type])).toEqual(gauges.map((name) => [name, 'gauge']))
+  expect(metricsOf(gauges, { handles: declared.handles }).map(({ type }) => type)).toEqual(['gauge', 'counter', 'histogram'])
 })

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import { parseExpr } from '../../../src/promql/parse/parse.ts'
 import { queryParts } from '../../../src/server/prometheus/query-parts.ts'
 import { unitOf } from '../../../src/ui/graphs/unit-of.ts'
+import { loadUnits, ticksWithUnit, valueText } from '../../../src/ui/graphs/values.ts'
 
 const features = { experimentalFunctions: false, binopFillModifiers: false, delayedNameRemoval: false, printsUnquotedNames: false }
 
@@ -30,3 +31,9 @@ it.each([
   ['took_seconds_bucket', ''],
   ['{__name__="free_bytes"}', 'bytes'],
 ])('%s is in %j', (query, unit) => expect(unitOf(queryParts(parseExpr(query, features).expr).whole)).toBe(unit))
+
+it('tells durations from timestamps by their values', async () => {
+  await loadUnits()
+  expect([valueText(0.02, 'time'), ...ticksWithUnit([0.01, 2], 'time')]).toEqual(['20 ms', '10 ms', '2 s'])
+  expect(valueText(1.8e9, 'time')).toMatch(/^2027-01/)
+})

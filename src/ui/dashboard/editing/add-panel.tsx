@@ -4,12 +4,13 @@ import type { DashboardEdit } from '../../../../protocols/http/dashboard-edits.t
 import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
 import { goTo } from '../../navigation/address.ts'
 import { useApi } from '../../server/load.ts'
-import { Choice, Problem } from '../../parts/elements.tsx'
+import { Choice } from '../../parts/elements.tsx'
 import { remember, remembered } from '../../browser/remembered.ts'
 import { useUnit } from '../../graphs/use-unit.ts'
 import { FormDialog, KindField, TitleInput } from './fields.tsx'
 import { dashboardLink, drafted, save, saveAsNew, sourceOf } from './requests.ts'
 import { firstTenant, TenantChoice } from '../../parts/tenant-choice.tsx'
+import { useForm } from '../../browser/drafts.ts'
 
 async function addTo(uid: string, edit: DashboardEdit): Promise<string> {
   const { text, version } = await drafted(await sourceOf(uid))
@@ -18,14 +19,16 @@ async function addTo(uid: string, edit: DashboardEdit): Promise<string> {
 }
 
 export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; close: () => void }>) {
-  const { answer, problem } = useApi<DashboardList>('api/promhive/dashboards')
+  const { answer } = useApi<DashboardList>('api/promhive/dashboards')
   const editable = (answer?.data.dashboards ?? []).filter(({ readOnly }) => readOnly === '').sort((a, b) => a.title.localeCompare(b.title))
-  const [chosen, choose] = useState(remembered('dashboard'))
+  const [{ chosen, tenant, dashboardTitle, title, type }, change, discard] = useForm(`add panel ${exprs.join()}`, {
+    chosen: remembered('dashboard'),
+    tenant: firstTenant('edit'),
+    dashboardTitle: '',
+    title: exprs[0]!.trim().replace(/\s+/g, ' ').slice(0, 80),
+    type: 'timeseries',
+  })
   const uid = editable.find((one) => one.uid === chosen)?.uid ?? ''
-  const [tenant, setTenant] = useState(firstTenant('edit'))
-  const [dashboardTitle, setDashboardTitle] = useState('')
-  const [title, setTitle] = useState(exprs[0]!.trim().replace(/\s+/g, ' ').slice(0, 80))
-  const [type, setType] = useState('timeseries')
   const unit = useUnit(exprs)
   const [savedUid, setSavedUid] = useState('')
   const add = async (): Promise<void> => {
@@ -40,18 +43,18 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
         <p role="status">The panel is saved.</p>
       </FormDialog>
     )
-  if (answer === null) return <Problem text={problem} waits />
+  if (answer === null) return null
   const options = editable.map((one) => [one.uid, one.folder === '' ? one.title : `${one.title} (${one.folder})`] as const)
   return (
-    <FormDialog title="Add to dashboard" action="Add" act={add} close={close}>
+    <FormDialog title="Add to dashboard" action="Add" act={add} close={close} discard={discard}>
       <label>
         Dashboard
-        <Choice value={uid} choose={choose} options={[['', 'A new dashboard'], ...options]} />
+        <Choice value={uid} choose={(next) => change({ chosen: next })} options={[['', 'A new dashboard'], ...options]} />
       </label>
-      {uid === '' && <TitleInput label="Title of the dashboard" value={dashboardTitle} set={setDashboardTitle} />}
-      {uid === '' && <TenantChoice right="edit" value={tenant} choose={setTenant} />}
-      <TitleInput label="Title of the panel" value={title} set={setTitle} />
-      <KindField type={type} set={setType} />
+      {uid === '' && <TitleInput label="Title of the dashboard" value={dashboardTitle} set={(next) => change({ dashboardTitle: next })} />}
+      {uid === '' && <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />}
+      <TitleInput label="Title of the panel" value={title} set={(next) => change({ title: next })} />
+      <KindField type={type} set={(next) => change({ type: next })} />
     </FormDialog>
   )
 }

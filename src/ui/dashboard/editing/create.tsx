@@ -7,49 +7,50 @@ import { FormDialog, TitleInput } from './fields.tsx'
 import { fileText } from './file-text.ts'
 import { dashboardLink, drafted, failureKind, messageOf, save, saveAsNew, sourceOf } from './requests.ts'
 import { firstTenant, TenantChoice } from '../../parts/tenant-choice.tsx'
+import { useForm } from '../../browser/drafts.ts'
 
 type Closable = Readonly<{ close: () => void }>
 
 export function NewDashboard({ close }: Closable) {
-  const [title, setTitle] = useState('')
-  const [tenant, setTenant] = useState(firstTenant('edit'))
+  const [{ title, tenant }, change, discard] = useForm('new dashboard', { title: '', tenant: firstTenant('edit') })
   const act = async (): Promise<void> => goTo(`${dashboardLink(await saveAsNew(tenant, '', title.trim()))}&edit=1`)
   return (
-    <FormDialog title="New dashboard" action="Create" act={act} close={close}>
-      <TitleInput label="Title" value={title} set={setTitle} />
-      <TenantChoice right="edit" value={tenant} choose={setTenant} />
+    <FormDialog title="New dashboard" action="Create" act={act} close={close} discard={discard}>
+      <TitleInput label="Title" value={title} set={(next) => change({ title: next })} />
+      <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />
     </FormDialog>
   )
 }
 
 export function CopyDashboard({ dashboard, close }: Closable & Readonly<{ dashboard: DashboardData }>) {
-  const [title, setTitle] = useState(`${dashboard.title} (copy)`)
-  const [tenant, setTenant] = useState(firstTenant('edit'))
+  const [{ title, tenant }, change, discard] = useForm(`copy ${dashboard.uid}`, {
+    title: `${dashboard.title} (copy)`,
+    tenant: firstTenant('edit'),
+  })
   const act = async (): Promise<void> =>
     goTo(`${dashboardLink(await saveAsNew(tenant, await sourceOf(dashboard.uid), title.trim()))}&edit=1`)
   return (
-    <FormDialog title="Save a copy" action="Save" act={act} close={close}>
+    <FormDialog title="Save a copy" action="Save" act={act} close={close} discard={discard}>
       <p>This dashboard cannot be changed, because {dashboard.readOnly}. A copy can.</p>
-      <TitleInput label="Title" value={title} set={setTitle} />
-      <TenantChoice right="edit" value={tenant} choose={setTenant} />
+      <TitleInput label="Title" value={title} set={(next) => change({ title: next })} />
+      <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />
     </FormDialog>
   )
 }
 
 /** The dashboard keeps its uid if it can, because links from other dashboards use it. */
 export function ImportDashboard({ close }: Closable) {
-  const [text, setText] = useState('')
+  const [{ text, tenant }, change, discard] = useForm('import', { text: '', tenant: firstTenant('edit') })
   const [isTaken, setTaken] = useState(false)
   const [fileProblem, setFileProblem] = useState('')
   const show = (next: string, problem = ''): void => {
-    setText(next)
+    change({ text: next })
     setTaken(false)
     setFileProblem(problem)
   }
   const load = (file: File | undefined): void => {
     if (file !== undefined) fileText(file).then(show, (thrown: unknown) => show('', messageOf(thrown)))
   }
-  const [tenant, setTenant] = useState(firstTenant('edit'))
   const act = async (): Promise<void> => {
     const { uid, title } = (await drafted(text)).dashboard
     if (isTaken || !/^[\w-]{1,40}$/.test(uid))
@@ -63,7 +64,7 @@ export function ImportDashboard({ close }: Closable) {
     goTo(dashboardLink(tenantUid(uid, tenant)))
   }
   return (
-    <FormDialog title="Import a dashboard" action={isTaken ? 'Import as a copy' : 'Import'} act={act} close={close}>
+    <FormDialog title="Import a dashboard" action={isTaken ? 'Import as a copy' : 'Import'} act={act} close={close} discard={discard}>
       <label>
         File
         <input type="file" class="wide" accept=".json,application/json" onChange={(event) => load(event.currentTarget.files?.[0])} />
@@ -73,7 +74,7 @@ export function ImportDashboard({ close }: Closable) {
         JSON, as Grafana exports it
         <textarea class="json" required spellcheck={false} value={text} onInput={(event) => show(event.currentTarget.value)} />
       </label>
-      <TenantChoice right="edit" value={tenant} choose={setTenant} />
+      <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />
     </FormDialog>
   )
 }

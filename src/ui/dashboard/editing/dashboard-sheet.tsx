@@ -2,12 +2,14 @@
 import { useState } from 'preact/hooks'
 import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
-import { useApi } from '../../server/load.ts'
+import { useApi, useApiState } from '../../server/load.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import { timeText } from '../../text.ts'
 import type { Draft } from './draft.ts'
 import { TextField } from './fields.tsx'
 import { earlierSource, messageOf } from './requests.ts'
+import { LoadBoundary } from '../../parts/load-boundary.tsx'
+import { useForm } from '../../browser/drafts.ts'
 
 export function DashboardSettings({ draft, dashboard }: Readonly<{ draft: Draft; dashboard: DashboardData }>) {
   const { isBusy } = draft
@@ -57,8 +59,7 @@ function Variable({ draft, variable: { name, kind, query, isMulti } }: Readonly<
 }
 
 function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly string[] }>) {
-  const [label, setLabel] = useState('')
-  const [selector, setSelector] = useState('')
+  const [{ label, selector }, change, discard] = useForm('new variable', { label: '', selector: '' })
   const labels = useApi<readonly string[]>('api/v1/labels', { limit: '1000' }).answer?.data ?? []
   const name = label.trim().replace(/^_+|_+$/g, '')
   const isTaken = taken.includes(name)
@@ -66,8 +67,7 @@ function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly 
     event.preventDefault()
     const query = `label_values(${[selector.trim(), label.trim()].filter((part) => part !== '').join(', ')})`
     draft.apply({ kind: 'variable', name, query, isMulti: true })
-    setLabel('')
-    setSelector('')
+    discard()
   }
   return (
     <form onSubmit={add}>
@@ -75,7 +75,13 @@ function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly 
         <legend>New variable</legend>
         <label>
           With the values of the label
-          <input list="labels" required value={label} aria-invalid={isTaken} onInput={(event) => setLabel(event.currentTarget.value)} />
+          <input
+            list="labels"
+            required
+            value={label}
+            aria-invalid={isTaken}
+            onInput={(event) => change({ label: event.currentTarget.value })}
+          />
         </label>
         <datalist id="labels">
           {labels.map((one) => (
@@ -87,7 +93,7 @@ function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly 
           <input
             placeholder='all, or such as up{job="node"}'
             value={selector}
-            onInput={(event) => setSelector(event.currentTarget.value)}
+            onInput={(event) => change({ selector: event.currentTarget.value })}
           />
         </label>
         <p class="bar">
@@ -103,7 +109,8 @@ function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly 
 
 /** Loading a version is an edit like any other: it is shown, and can be saved or undone. */
 export function Versions({ draft, uid }: Readonly<{ draft: Draft; uid: string }>) {
-  const { answer, problem } = useApi<readonly VersionData[]>('api/promhive/dashboard/versions', { uid })
+  const loaded = useApiState<readonly VersionData[]>('api/promhive/dashboard/versions', { uid })
+  const { answer } = loaded
   const [failure, setFailure] = useState('')
   const load = (version: string): void =>
     void earlierSource(uid, version).then(
@@ -112,7 +119,8 @@ export function Versions({ draft, uid }: Readonly<{ draft: Draft; uid: string }>
     )
   return (
     <>
-      <Problem text={problem || failure} waits={answer === null} />
+      <LoadBoundary of={[loaded]} />
+      <Problem text={failure} />
       {answer?.data.length === 0 && <p class="hint">This dashboard has not been saved here yet.</p>}
       <ul class="versions">
         {answer?.data.map(({ version, author, isFromFile, timeMs }, i) => (

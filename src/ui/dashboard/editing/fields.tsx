@@ -97,11 +97,13 @@ type DialogProps = Readonly<{
   action: string
   act: () => Promise<void>
   close: () => void
+  /** Drops the input, after the action has succeeded or the user has closed the dialog. */
+  discard?: () => void
   children: ComponentChildren
 }>
 
 /** A modal form. It stays open and shows the reason if its action fails. */
-export function FormDialog({ title, action, act, close, children }: DialogProps) {
+export function FormDialog({ title, action, act, close, discard, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null)
   useEffect(() => dialog.current?.showModal(), [])
   const [problem, setProblem] = useState('')
@@ -114,13 +116,13 @@ export function FormDialog({ title, action, act, close, children }: DialogProps)
     setRunning(true)
     act()
       .then(
-        () => setProblem(''),
+        () => (setProblem(''), discard?.()),
         (thrown: unknown) => setProblem(messageOf(thrown)),
       )
       .finally(() => setRunning(false))
   }
   return (
-    <dialog ref={dialog} aria-label={title} onClose={close}>
+    <dialog ref={dialog} aria-label={title} onClose={() => (discard?.(), close())}>
       <form class="form" onSubmit={submit}>
         <h2 class="first">{title}</h2>
         {children}

@@ -6,6 +6,7 @@ import type { PanelAnswer } from './data.ts'
 import type { Shown } from '../queries.ts'
 import { hasRows } from '../transformations/tables.ts'
 import type { PanelProps } from './props.ts'
+import { useLoad } from '../../server/load.ts'
 
 type Body = ComponentType<PanelProps>
 
@@ -67,17 +68,9 @@ export const isEmpty = ({ frames }: PanelAnswer): boolean => !hasRows(frames)
 
 /** Explains why the first expression has no result, like the page /query. */
 export function WhyEmpty({ answer, shown }: { answer: PanelAnswer; shown: Shown }) {
-  const [reason, setReason] = useState('')
   const expr = answer.requests[0]?.expr ?? ''
-  useEffect(() => {
-    const own = new AbortController()
-    const explain = async (): Promise<void> => {
-      const text = await (await import('../../queries/why-empty.ts')).whyEmpty(expr, shown.endMs, own.signal)
-      if (!own.signal.aborted) setReason(text)
-    }
-    if (expr !== '') explain().catch(() => {})
-    return () => own.abort()
-  }, [expr])
+  const explain = async (signal: AbortSignal) => (await import('../../queries/why-empty.ts')).whyEmpty(expr, shown.endMs, signal)
+  const reason = useLoad(expr || null, explain).answer
   return (
     <p class="nothing">
       <b>No data.</b> {reason}

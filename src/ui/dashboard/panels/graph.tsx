@@ -13,7 +13,7 @@ import { drawThresholds } from './thresholds.ts'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
 
-const powersOfTwo = Array.from({ length: 60 }, (_, i) => 2 ** i)
+const powersOfTwo = Array.from({ length: 70 }, (_, i) => 2 ** i)
 const isBinary = (unit = ''): boolean => /^([kmgtp]?(bytes|bits)|bin[Bb]ps)$/.test(unit)
 
 const keyOf = ({ item: { frame, field, name } }: Line): string => JSON.stringify([frame.ref, field.name, field.labels, name])

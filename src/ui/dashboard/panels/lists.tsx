@@ -3,7 +3,7 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import type { AlertsData } from '../../../../protocols/http/prometheus-responses.ts'
 import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
 import { useApi } from '../../server/load.ts'
-import { Problem, State } from '../../parts/elements.tsx'
+import { State } from '../../parts/elements.tsx'
 import { agoText, alertLink, seriesText } from '../../text.ts'
 import { settlePatterns } from '../patterns/patterns.ts'
 import { matchesAlertFilter } from './alert-filter.ts'
@@ -13,7 +13,7 @@ import { inExpression } from '../variables/variables.ts'
 const entriesMax = 100
 
 export function AlertsPanel({ panel, scope }: PanelProps) {
-  const { answer, problem } = useApi<AlertsData>('api/v1/alerts', {}, 30_000)
+  const { answer, state } = useApi<AlertsData>('api/v1/alerts', {}, 30_000)
   const filter = inExpression(panel.options.search ?? '', scope)
   const alerts = (answer?.data.alerts ?? []).filter(({ labels }) => matchesAlertFilter(labels, filter))
   const [, setSettled] = useState(0)
@@ -21,8 +21,7 @@ export function AlertsPanel({ panel, scope }: PanelProps) {
   useLayoutEffect(() => void settlePatterns().then((hasRun) => hasRun && setSettled((count) => count + 1)))
   return (
     <div class="listed" tabIndex={0} role="group" aria-label="Alerts">
-      <Problem text={problem} waits={answer === null} />
-      {answer !== null && alerts.length === 0 && <p class="nothing">No alert is active.</p>}
+      {state === 'current' && alerts.length === 0 && <p class="nothing">No alert is active.</p>}
       <ul>
         {alerts.slice(0, entriesMax).map(({ labels, state, activeAt }) => {
           const { alertname = '', ...rest } = labels
@@ -42,14 +41,13 @@ export function AlertsPanel({ panel, scope }: PanelProps) {
 }
 
 export function DashboardsPanel({ panel }: PanelProps) {
-  const { answer, problem } = useApi<DashboardList>('api/promhive/dashboards')
+  const { answer } = useApi<DashboardList>('api/promhive/dashboards')
   const { search = '', tags = [], limit = 30 } = panel.options
   const found = (answer?.data.dashboards ?? []).filter(
     (one) => tags.every((tag) => one.tags.includes(tag)) && one.title.toLowerCase().includes(search.toLowerCase()),
   )
   return (
     <div class="listed" tabIndex={0} role="group" aria-label="Dashboards">
-      <Problem text={problem} waits={answer === null} />
       <ul>
         {found.slice(0, limit).map(({ uid, title }) => (
           <li key={uid}>

@@ -15,7 +15,8 @@ import type { Placed } from '../arrange.ts'
 import { useMarksOfPanel, type AnnotationMarks } from '../annotations.ts'
 import { marksFor, type PageMarks } from '../page-marks.ts'
 import { readable, type Scope } from '../variables/variables.ts'
-import { Button } from '../../parts/elements.tsx'
+import { Button, Problem } from '../../parts/elements.tsx'
+import { LoadBoundary } from '../../parts/load-boundary.tsx'
 
 type Props = Readonly<{
   placed: Placed
@@ -39,7 +40,7 @@ type Props = Readonly<{
   tools?: ComponentChildren
 }>
 
-const nothing: PanelAnswer = { requests: [], frames: [], items: [], problems: [], isCut: false }
+const nothing: PanelAnswer = { requests: [], frames: [], items: [], problems: [], gaps: [], isCut: false }
 
 export function Panel(props: Props) {
   const { placed, shown, scope: page, scrapeMs, pageWidthPx, zoom, marks, annotations, time, view, link, isOffline, isAlone } = props
@@ -49,14 +50,15 @@ export function Panel(props: Props) {
   const wasSeen = useRef(false)
   wasSeen.current ||= isInView
   const widthPx = Math.max(100, Math.round(isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * place[2]) / 24) - 24)
-  const { answer, isLoading, isStale: hasFailed, answeredMs } = usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }, isInView)
-  const isStale = (hasFailed || isOffline) && answeredMs > 0 && panel.queries.length > 0
+  const loaded = usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }, isInView)
+  const isLoading = isInView && loaded.state !== 'current' && loaded.problem === ''
+  const isStale = loaded.answer !== null && (loaded.state === 'outdated' || isOffline) && panel.queries.length > 0
   const [chosenLinks, choose] = useState<LinkChoice | null>(null)
   const linking = { scope, time, choose }
   const Body = useBody(panel.kind, wasSeen.current)
   const own = timeOfPanel(panel, shown, scope)
   const title = titleOf(panel, shown, widthPx, scrapeMs, scope)
-  const found = hasNoQueries(panel.kind) ? nothing : answer
+  const found = hasNoQueries(panel.kind) ? nothing : loaded.answer
   const happened = marksFor(marks, found?.requests ?? [], panel.kind)
   const allMarks = useMarksOfPanel(annotations, panel.id, happened.marks)
   const [x, y, width, height] = place
@@ -71,12 +73,22 @@ export function Panel(props: Props) {
     >
       <header>
         <h3 title={title}>{title}</h3>
-        {panel.description !== '' && <Hint text={readable(panel.description, scope)} />}
+        {panel.description !== '' && <Hint text={readable(panel.description, scope)} label="About this panel" />}
         {(panel.timeFrom !== '' || panel.timeShift !== '') && own.startMs !== shown.startMs && (
           <span class="quiet small">since {clockText(own.startMs)}</span>
         )}
         {happened.count > 0 && <span class="quiet small">{happened.count} restarts, versions and alerts</span>}
-        {isStale && <span class="state warning small">data of {clockText(answeredMs)}</span>}
+        {isStale && (
+          <span class="state warning small late" title={loaded.problem}>
+            {isLoading ? 'Loading …' : `data of ${clockText(loaded.atMs)}`}
+          </span>
+        )}
+        {found !== null && found.gaps.length > 0 && (
+          <>
+            <span class="state warning small">incomplete</span>
+            <Hint text={found.gaps.join(' ')} label="What is missing" />
+          </>
+        )}
         {props.tools}
         <Menu
           title={title}
@@ -92,12 +104,12 @@ export function Panel(props: Props) {
       {chosenLinks !== null && <ChosenLinks choice={chosenLinks} linking={linking} close={() => choose(null)} />}
       {panel.missing !== '' && <p class={panel.kind === 'none' ? 'nothing' : 'remark'}>{panel.missing}</p>}
       {found?.problems.map((text) => (
-        <p key={text} class="problem" role="alert">
-          {text}
-        </p>
+        <Problem key={text} text={text} />
       ))}
       {found?.isCut === true && <p class="remark">The first 1,000 series are shown.</p>}
-      {panel.kind === 'none' ? null : found === null || Body === null ? (
+      {panel.kind === 'none' ? null : loaded.state === 'failed' ? (
+        <LoadBoundary of={[loaded]} />
+      ) : found === null || Body === null ? (
         <p class="quiet late">{wasSeen.current ? 'Loading …' : ''}</p>
       ) : !hasNoQueries(panel.kind) && isEmpty(found) ? (
         found.problems.length === 0 &&
@@ -113,17 +125,19 @@ export function Panel(props: Props) {
           <b>No numbers.</b> All values are NaN, for example because there were no observations in this time.
         </p>
       ) : (
-        <Body
-          panel={panel}
-          answer={found}
-          shown={own}
-          scope={scope}
-          zoom={zoom}
-          marks={allMarks}
-          time={time}
-          linking={linking}
-          widthPx={widthPx}
-        />
+        <LoadBoundary>
+          <Body
+            panel={panel}
+            answer={found}
+            shown={own}
+            scope={scope}
+            zoom={zoom}
+            marks={allMarks}
+            time={time}
+            linking={linking}
+            widthPx={widthPx}
+          />
+        </LoadBoundary>
       )}
     </section>
   )
@@ -132,17 +146,11 @@ export function Panel(props: Props) {
 /** On narrower pages, panels are placed one below the other. */
 export const narrowPx = 640
 
-function Hint({ text }: { text: string }) {
+function Hint({ text, label }: { text: string; label: string }) {
   const [isOpen, setOpen] = useState(false)
   return (
     <span class="about">
-      <Button
-        class="plain"
-        aria-label="About this panel"
-        aria-expanded={isOpen}
-        onClick={() => setOpen(!isOpen)}
-        onBlur={() => setOpen(false)}
-      >
+      <Button class="plain" aria-label={label} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)} onBlur={() => setOpen(false)}>
         i
       </Button>
       {isOpen && <span role="note">{text.slice(0, 2000)}</span>}

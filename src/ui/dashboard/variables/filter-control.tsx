@@ -1,23 +1,16 @@
 // Shows the filters that users have added to all queries of a dashboard, and a form for adding another one.
-import { useEffect, useId, useState } from 'preact/hooks'
-import { callApi } from '../../server/api.ts'
+import { useId, useState } from 'preact/hooks'
 import { operators, printFilter, readFilter, type Filter } from './filters.ts'
 import type { Held } from './variables.ts'
 import { Button, Choice } from '../../parts/elements.tsx'
+import { useApi } from '../../server/load.ts'
+import { useForm } from '../../browser/drafts.ts'
 
 const offeredMax = 500
 
 /** Suggestions for label names, or for the values of a label. They are requested when the field gets the focus. */
 function useOffers(path: string, isWanted: boolean): readonly string[] {
-  const [offers, setOffers] = useState<readonly string[]>([])
-  useEffect(() => {
-    setOffers([])
-    if (!isWanted) return
-    const own = new AbortController()
-    callApi<readonly string[]>(path, { limit: String(offeredMax) }, own.signal).then(({ data }) => own.signal.aborted || setOffers(data), () => {}) // prettier-ignore
-    return () => own.abort()
-  }, [path, isWanted])
-  return offers
+  return useApi<readonly string[]>(isWanted ? path : '', { limit: String(offeredMax) }).answer?.data ?? []
 }
 
 type Props = Readonly<{ held: Held; label: string; choose: (values: readonly string[]) => void }>
@@ -25,7 +18,7 @@ type Props = Readonly<{ held: Held; label: string; choose: (values: readonly str
 export function FilterControl({ held: { chosen, variable }, label, choose }: Props) {
   const id = useId()
   const [isOpen, setOpen] = useState(false)
-  const [wanted, setWanted] = useState<Filter>({ label: '', operator: '=', value: '' })
+  const [wanted, setWanted, discard] = useForm<Filter>(`filter ${variable.name}`, { label: '', operator: '=', value: '' })
   const labels = useOffers('api/v1/labels', isOpen)
   const values = useOffers(`api/v1/label/${encodeURIComponent(wanted.label)}/values`, isOpen && labels.includes(wanted.label))
   const first = variable.options.map(({ value }) => value)
@@ -33,7 +26,7 @@ export function FilterControl({ held: { chosen, variable }, label, choose }: Pro
     event.preventDefault()
     if (wanted.label.trim() === '') return
     choose([...chosen, printFilter({ ...wanted, label: wanted.label.trim() })])
-    setWanted({ label: '', operator: '=', value: '' })
+    discard()
     setOpen(false)
   }
   const shown = chosen.flatMap((text) => {
@@ -60,13 +53,13 @@ export function FilterControl({ held: { chosen, variable }, label, choose }: Pro
             placeholder="label"
             list={`${id}l`}
             value={wanted.label}
-            onInput={(event) => setWanted({ ...wanted, label: event.currentTarget.value })}
+            onInput={(event) => setWanted({ label: event.currentTarget.value })}
             ref={(input) => void (wanted.label === '' && wanted.value === '' && input?.focus())}
           />
           <Choice
             aria-label="Comparison"
             value={wanted.operator}
-            choose={(operator) => setWanted({ ...wanted, operator: operator as Filter['operator'] })}
+            choose={(operator) => setWanted({ operator: operator as Filter['operator'] })}
             options={operators}
           />
           <input
@@ -74,7 +67,7 @@ export function FilterControl({ held: { chosen, variable }, label, choose }: Pro
             placeholder="value"
             list={`${id}v`}
             value={wanted.value}
-            onInput={(event) => setWanted({ ...wanted, value: event.currentTarget.value })}
+            onInput={(event) => setWanted({ value: event.currentTarget.value })}
           />
           <button type="submit">Add</button>
         </span>

@@ -2,7 +2,7 @@
 // and their values are in the address.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
-import { callApi, isPassing } from '../../server/api.ts'
+import { callApi, isPassing, messageOf } from '../../server/api.ts'
 import type { Shown } from '../queries.ts'
 import { durationOf } from '../times.ts'
 import { matchingOptions, optionsRequestOf } from './options.ts'
@@ -29,7 +29,7 @@ export function useVariables(
   shown: Shown,
   range: string,
   changed: Readonly<{ current: ReadonlySet<string> }>,
-): VariableState | null {
+): (VariableState & Readonly<{ isPrevious: boolean }>) | null {
   const [state, setState] = useState<VariableState | null>(null)
   const cache = useRef<OptionCache['responses']>(new Map())
   const loaded = useRef<Readonly<{ dashboard: DashboardData; given: string; range: string }> | null>(null)
@@ -51,7 +51,7 @@ export function useVariables(
               options = await optionsFor(variable, scope, shown, { version, responses: cache.current }, own.signal)
             } catch (thrown) {
               if (own.signal.aborted) throw thrown
-              problems.push(`${variable.label || variable.name}: ${thrown instanceof Error ? thrown.message : String(thrown)}`)
+              problems.push(`${variable.label || variable.name}: ${messageOf(thrown)}`)
             }
             const values = address.getAll(`var-${variable.name}`)
             // A refresh must not switch to another machine because one has appeared or is down
@@ -70,7 +70,9 @@ export function useVariables(
     load().catch(() => {})
     return () => own.abort()
   }, [dashboard, given, version])
-  return useMemo(() => state && { ...state, scope: { ...state.scope, ...timesFor(shown) } }, [state, shown])
+  // After a choice, the previous values stay until the variables that depend on it have their options
+  const isPrevious = loaded.current?.given !== given
+  return useMemo(() => state && { ...state, isPrevious, scope: { ...state.scope, ...timesFor(shown) } }, [state, shown, isPrevious])
 }
 
 /** The variables that follow from the time range. */

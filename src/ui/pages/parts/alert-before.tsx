@@ -1,7 +1,6 @@
 // Events in the half hour before an alert: restarts, failed targets, reloaded configurations, and other alerts.
-import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { smallest } from '../../graphs/extremes.ts'
-import { useApi } from '../../server/load.ts'
+import { isReliable, useApi } from '../../server/load.ts'
 import { State } from '../../parts/elements.tsx'
 import { alertLink, clockText, durationText, seriesText, type LabelSet } from '../../text.ts'
 
@@ -9,37 +8,43 @@ type Vector = Readonly<{ result: readonly Readonly<{ metric: LabelSet; value: re
 type Event = Readonly<{ atMs: number; text: string; link?: string; isBad: boolean }>
 
 const windowMs = 30 * 60_000
+/** The cause is often detected slightly later than the alert. */
+const afterMs = 60_000
+const span = `${(windowMs + afterMs) / 1000}s`
 
-/** The value of each query is the time of the event in seconds. */
+/** When `up` last fell to 0, to 15 seconds. The second part finds a failure after the last step of the subquery. */
+const lostAt = `max_over_time(timestamp(min_over_time(up[15s]) < up offset 15s)[${span}:15s]) or timestamp(resets(up[${span}]) > 0)`
+
+/** The value of each query is the time of the event in seconds. They read ranges, to find what has ended or recovered since. */
 const questions = [
-  ['started', 'max by (job, instance) (process_start_time_seconds) > START', 'started', false],
-  ['reloaded', 'max by (job, instance) (prometheus_config_last_reload_success_timestamp_seconds) > START', 'read its configuration', false],
-  ['down', 'max by (job, instance) (timestamp(up == 0)) and changes(up[30m]) > 0', 'stopped answering', true],
-] as const
+  { query: `max_over_time(process_start_time_seconds[${span}])`, text: 'started', isBad: false },
+  {
+    query: `max_over_time(prometheus_config_last_reload_success_timestamp_seconds[${span}])`,
+    text: 'read its configuration',
+    isBad: false,
+  },
+  { query: lostAt, text: 'stopped answering', isBad: true },
+]
 
 export function Before({ sinceMs, now, labels }: { sinceMs: number; now: number; labels: LabelSet }) {
-  // one minute more, because the cause is often detected slightly later
-  const endMs = sinceMs + 60_000
-  const time = String(Math.min(endMs, now) / 1000)
-  const start = String((sinceMs - windowMs) / 1000)
-  const answers = questions.map(([, query]) => useApi<Vector>('api/v1/query', { query: query.replace('START', start), time, limit: '50' }))
-  const rules = useApi<RulesData>('api/v1/rules', { type: 'alert' }).answer?.data.groups ?? []
-  const events: Event[] = answers.flatMap(({ answer }, i) =>
-    (answer?.data.result ?? []).map(({ metric, value }) => ({
-      // the exact time of a target's failure is unknown
-      atMs: questions[i]![0] === 'down' ? Math.min(Number(value[1]) * 1000, sinceMs) : Number(value[1]) * 1000,
-      text: `${bare(metric)} ${questions[i]![2]}`,
-      isBad: questions[i]![3],
+  const time = String(Math.min(sinceMs + afterMs, now) / 1000)
+  const useTimes = (query: string) =>
+    useApi<Vector>('api/v1/query', { query: `${query} > ${(sinceMs - windowMs) / 1000}`, limit: '5000' }, 0, { time })
+  const answers = questions.map(({ query }) => useTimes(`max by (job, instance) (${query})`))
+  const alerts = useTimes(`max_over_time(ALERTS_FOR_STATE[${span}])`)
+  const events: Event[] = questions.flatMap(({ text, isBad }, i) =>
+    (answers[i]!.answer?.data.result ?? []).map(({ metric, value }) => ({
+      atMs: Number(value[1]) * 1000,
+      text: `${bare(metric)} ${text}`,
+      isBad,
     })),
   )
-  const others = rules
-    .flatMap((group) => group.rules)
-    .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : []))
-    .filter((alert) => Date.parse(alert.activeAt) >= sinceMs - windowMs && Date.parse(alert.activeAt) <= endMs)
+  const others = (alerts.answer?.data.result ?? [])
+    .map(({ metric, value }) => ({ labels: metric, activeMs: Number(value[1]) * 1000 }))
     .filter((alert) => !sameLabels(alert.labels, labels))
   // one line for all alerts with the same name, because a failed machine causes many
   for (const [name, some] of Map.groupBy(others, (alert) => alert.labels['alertname'] ?? '')) {
-    const atMs = smallest(some.map(({ activeAt }) => Date.parse(activeAt)))
+    const atMs = smallest(some.map(({ activeMs }) => activeMs))
     const { alertname: _, ...rest } = some[0]!.labels
     events.push(
       some.length === 1
@@ -54,9 +59,8 @@ export function Before({ sinceMs, now, labels }: { sinceMs: number; now: number;
   }
   events.sort((a, b) => b.atMs - a.atMs)
   return (
-    <section>
-      <h2>Shortly before</h2>
-      {events.length === 0 && (
+    <>
+      {events.length === 0 && [...answers, alerts].every(isReliable) && (
         <p class="quiet">No restart, no new configuration, no target lost, no other alert in the half hour before.</p>
       )}
       <ol class="story">
@@ -69,7 +73,7 @@ export function Before({ sinceMs, now, labels }: { sinceMs: number; now: number;
         ))}
       </ol>
       {events.length > 15 && <p class="quiet">{events.length - 15} more.</p>}
-    </section>
+    </>
   )
 }
 

@@ -9,7 +9,7 @@ import { showsAlertmanager, useFlags } from '../../server/flags.ts'
 import { useApi } from '../../server/load.ts'
 import { equalMatchers, matcherText } from '../../alerts/matchers.ts'
 import { DecisionList, quietText, type Known, type NamedSilence } from '../../parts/decisions.tsx'
-import { Button, Problem, State } from '../../parts/elements.tsx'
+import { Button, State } from '../../parts/elements.tsx'
 import { durationText, type LabelSet } from '../../text.ts'
 import { useAlertmanagers } from '../../server/where-alertmanagers-are.ts'
 
@@ -32,9 +32,8 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
   const next = groups.flatMap(({ nextLookAt }) => (nextLookAt === null ? [] : [Date.parse(nextLookAt)]))
   if (flags !== null && !isShown) {
     return (
-      <section>
-        <h2>Who was notified</h2>
-        {alertmanagers.length === 0 ? (
+      <>
+        {alertmanagers === null ? null : alertmanagers.length === 0 ? (
           <p>Nobody: this server knows no Alertmanager.</p>
         ) : (
           <p>
@@ -50,13 +49,11 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
             ))}
           </p>
         )}
-      </section>
+      </>
     )
   }
   return (
-    <section>
-      <h2>Who was notified</h2>
-      <Problem text={decided.problem} waits={decided.answer === null} />
+    <>
       {own !== undefined && (
         <p>
           {quiet === '' ? (
@@ -70,14 +67,14 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
         </p>
       )}
       {own === undefined && isFiring && groupsAnswer !== null && <p>The Alertmanager has not heard of it yet.</p>}
-      {decisions.length === 0 && decided.answer !== null && !isFiring && <p class="quiet">Nobody: nothing was decided about it.</p>}
+      {decisions.length === 0 && decided.state === 'current' && !isFiring && <p class="quiet">Nobody: nothing was decided about it.</p>}
       <DecisionList decisions={isWhole ? decisions.slice(0, 100) : short} known={known} names={false} />
       {decisions.length > short.length && (
         <Button class="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
           {isWhole ? 'In short' : `All ${decisions.length} decisions`}
         </Button>
       )}
-    </section>
+    </>
   )
 }
 

@@ -1,23 +1,22 @@
 // The times when an alert was firing in the last thirty days.
-import { useEffect, useMemo, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { alertsSelector } from '../../alerts/alerts-of-alertmanager.ts'
-import { nowMs } from '../../server/clock.ts'
-import { useApi } from '../../server/load.ts'
-import { Problem } from '../../parts/elements.tsx'
+import { isReliable, useApi } from '../../server/load.ts'
 import { clockText, durationText, type LabelSet } from '../../text.ts'
 
 const days = 30
 const dayMs = 86_400_000
 const stepMs = 30 * 60_000
 
-export function Occurrences({ labels, isFiring }: { labels: LabelSet; isFiring: boolean }) {
-  const endMs = useMemo(() => Math.floor(nowMs() / stepMs) * stepMs + stepMs, [])
+export function Occurrences({ labels, isFiring, now }: { now: number; labels: LabelSet; isFiring: boolean }) {
+  const endMs = Math.floor(now / stepMs) * stepMs + stepMs
   const startMs = endMs - days * dayMs
   const query = `max(max_over_time(${alertsSelector(labels, 'alertstate="firing"')}[30m]))`
   const [isTooEarly, setTooEarly] = useState(false)
   const range = { start: String(startMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000) }
-  const { answer, problem } = useApi<SeriesData>('api/v1/query_range', { query, ...range }, isTooEarly ? 3_000 : 0)
+  const loaded = useApi<SeriesData>('api/v1/query_range', { query }, isTooEarly ? 3_000 : 0, range)
+  const { answer } = loaded
   const times = (answer?.data.result[0]?.values ?? []).map(([seconds]) => seconds * 1000)
   const spans: { fromMs: number; toMs: number }[] = []
   for (const ms of times) {
@@ -31,10 +30,8 @@ export function Occurrences({ labels, isFiring }: { labels: LabelSet; isFiring: 
   const before = spans.at(isFiring ? -2 : -1)
   const place = (ms: number): string => `${((ms - startMs) / (endMs - startMs)) * 100}%`
   return (
-    <section>
-      <h2>The last {days} days</h2>
-      <Problem text={problem} waits={answer === null} />
-      {answer !== null && spans.length === 0 && !isFiring && <p class="quiet">It did not fire.</p>}
+    <>
+      {isReliable(loaded) && spans.length === 0 && !isFiring && <p class="quiet">It did not fire.</p>}
       {spans.length > 0 && (
         <>
           <p>
@@ -58,6 +55,6 @@ export function Occurrences({ labels, isFiring }: { labels: LabelSet; isFiring: 
           </div>
         </>
       )}
-    </section>
+    </>
   )
 }

@@ -1,10 +1,11 @@
 // Forms for deleting samples, and for freeing the space that deleted samples take. Only for servers with --web.enable-admin-api.
 import { useState } from 'preact/hooks'
-import { callApi, formOf, sendChange } from '../../server/api.ts'
+import { callApi, formOf, sendChange, messageOf } from '../../server/api.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import { Sure } from '../../parts/sure.tsx'
 import { countText } from '../../text.ts'
 import { deletionOf } from './deletion.ts'
+import { useForm } from '../../browser/drafts.ts'
 
 type Order = Readonly<{ question: string; action: string; path: string; done: string }>
 
@@ -19,9 +20,7 @@ const cleaning: Order = {
 }
 
 export function DeleteSamples() {
-  const [selector, setSelector] = useState('')
-  const [from, setFrom] = useState('')
-  const [until, setUntil] = useState('')
+  const [{ selector, from, until }, change] = useForm('deletion', { selector: '', from: '', until: '' })
   const [order, setOrder] = useState<Order | null>(null)
   const [isUnderWay, setUnderWay] = useState(false)
   const [remark, setRemark] = useState('')
@@ -31,7 +30,7 @@ export function DeleteSamples() {
     setRemark('')
     setProblem('')
     work()
-      .catch((thrown: unknown) => setProblem(thrown instanceof Error ? thrown.message : String(thrown)))
+      .catch((thrown: unknown) => setProblem(messageOf(thrown)))
       .finally(() => setUnderWay(false))
   }
   const prepare = async (): Promise<void> => {
@@ -64,16 +63,22 @@ export function DeleteSamples() {
           placeholder={'Series, such as up{job="old"}'}
           required
           value={selector}
-          onInput={(event) => setSelector(event.currentTarget.value)}
+          onInput={(event) => change({ selector: event.currentTarget.value })}
         />
         <input
           class="time"
           aria-label="From"
           placeholder="beginning"
           value={from}
-          onInput={(event) => setFrom(event.currentTarget.value)}
+          onInput={(event) => change({ from: event.currentTarget.value })}
         />
-        <input class="time" aria-label="Until" placeholder="end" value={until} onInput={(event) => setUntil(event.currentTarget.value)} />
+        <input
+          class="time"
+          aria-label="Until"
+          placeholder="end"
+          value={until}
+          onInput={(event) => change({ until: event.currentTarget.value })}
+        />
         <button type="submit" disabled={isUnderWay}>
           Delete …
         </button>

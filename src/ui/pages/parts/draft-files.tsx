@@ -1,11 +1,12 @@
 // A drafted rule as files to copy. The server writes the unit test, from the samples of a time at which the rule fired.
 import { useState } from 'preact/hooks'
 import { copyText } from '../../browser/copy.ts'
-import { useApi } from '../../server/load.ts'
-import { Button, Problem } from '../../parts/elements.tsx'
+import { useApiState } from '../../server/load.ts'
+import { Button } from '../../parts/elements.tsx'
 import { seriesText } from '../../text.ts'
 import type { Firing } from './draft-results.tsx'
 import { prometheusRule, ruleFile, type DraftRule } from './draft-rule.ts'
+import { LoadBoundary } from '../../parts/load-boundary.tsx'
 
 const hints = {
   'Rule file': 'Save it in a file that rule_files of prometheus.yml names, and reload the server.',
@@ -19,9 +20,8 @@ export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing |
   const [copied, setCopied] = useState('')
   const isTest = kind === 'Unit test'
   const parameters = { rules: ruleFile(rule), time: String((firing?.firedAtMs ?? 0) / 1000), alert: seriesText(firing?.labels ?? {}) }
-  const test = useApi<string>(isTest && firing !== undefined ? 'api/promhive/backtest/unit_test' : '', parameters)
-  const testText = firing === undefined || test.isLoading || test.problem !== '' ? '' : (test.answer?.data ?? '')
-  const text = isTest ? testText : kind === 'Rule file' ? ruleFile(rule) : prometheusRule(rule)
+  const test = useApiState<string>(isTest && firing !== undefined ? 'api/promhive/backtest/unit_test' : '', parameters)
+  const text = isTest ? (test.answer?.data ?? '') : kind === 'Rule file' ? ruleFile(rule) : prometheusRule(rule)
   return (
     <section>
       <h2>Use it</h2>
@@ -44,7 +44,7 @@ export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing |
         {isTest && firing === undefined && (
           <p>A unit test is made from a time at which the rule fired. Choose a longer time or another threshold.</p>
         )}
-        {isTest && firing !== undefined && <Problem text={test.problem} waits={test.isLoading} />}
+        <LoadBoundary of={[test]} />
         {text !== '' && (
           <>
             <pre class="file" tabIndex={0} role="region" aria-label={kind}>

@@ -3,11 +3,14 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { Button, Choice } from '../../parts/elements.tsx'
 import { Expression } from '../../parts/expression.tsx'
-import { compared, type DraftRule, type Pairs } from './draft-rule.ts'
+import { compared, renamed, type DraftRule, type Pairs } from './draft-rule.ts'
+import { useForm } from '../../browser/drafts.ts'
 
 const operators = ['>', '>=', '<', '<=', '==', '!='].map((operator) => [operator, `is ${operator}`] as const)
 /** In place of an operator: every series of the query is an alert. */
 const anyResult = ''
+
+type Fields = DraftRule & Readonly<{ query: string; operator: string; threshold: string }>
 
 type Props = Readonly<{
   rule: DraftRule
@@ -20,18 +23,24 @@ type Props = Readonly<{
 }>
 
 export function DraftForm({ rule: initial, comparison, isCondition, submit, setEdited }: Props) {
-  const [rule, setRule] = useState(initial)
-  const [query, setQuery] = useState(comparison?.text ?? initial.expr)
-  const [operator, setOperator] = useState(comparison?.operator ?? (isCondition ? anyResult : '>'))
-  const [threshold, setThreshold] = useState(comparison === null ? '' : String(comparison.threshold))
-  const expr = operator === anyResult ? query : compared(query, operator, threshold)
+  const [opened] = useState<Fields>({
+    ...initial,
+    query: comparison?.text ?? initial.expr,
+    operator: comparison?.operator ?? (isCondition ? anyResult : '>'),
+    threshold: comparison === null ? '' : String(comparison.threshold),
+  })
   // Joining the parts again may spell them differently, so an untouched comparison keeps its text
-  const [first] = useState({ joined: expr, written: comparison === null ? expr : initial.expr })
-  const typed = { ...rule, expr: expr === first.joined ? first.written : expr }
-  const [submitted, setSubmitted] = useState(typed)
-  const isEdited = JSON.stringify(typed) !== JSON.stringify(submitted)
+  const ruleOf = ({ query, operator, threshold, ...rest }: Fields): DraftRule => {
+    const isUntouched = threshold !== '' && query === opened.query && operator === opened.operator && threshold === opened.threshold
+    return { ...rest, expr: isUntouched ? opened.expr : operator === anyResult ? query : compared(query, operator, threshold) }
+  }
+  const [submitted, setSubmitted] = useState(opened)
+  // All fields are stored together, because after a reload the server may divide the expression differently
+  const [rule, keep, discard] = useForm(`rule ${JSON.stringify(initial)}`, submitted)
+  const change = (changes: Partial<Fields>): void => keep({ ...rule, ...changes })
+  const { query, operator, threshold } = rule
+  const isEdited = JSON.stringify(ruleOf(rule)) !== JSON.stringify(ruleOf(submitted))
   useLayoutEffect(() => setEdited(isEdited), [isEdited])
-  const change = (changes: Partial<DraftRule>): void => setRule((before) => ({ ...before, ...changes }))
   const duration = (field: 'for' | 'keepFiringFor', text: string) => (
     <label>
       {text}
@@ -51,15 +60,16 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
       class="panel draft"
       onSubmit={(event) => {
         event.preventDefault()
-        setSubmitted(typed)
-        submit(typed)
+        discard()
+        setSubmitted(rule)
+        submit(ruleOf(rule))
       }}
     >
       <div class="ask">
         <Expression
           text={query}
           version={0}
-          set={setQuery}
+          set={(next) => change({ query: next })}
           run={() => document.forms.namedItem('draft')!.requestSubmit()}
           cancel={() => {}}
           wantsEditor
@@ -69,7 +79,7 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
       <div class="bar">
         <label>
           Fire if it
-          <Choice value={operator} choose={setOperator} options={[...operators, [anyResult, 'has a result']]} />
+          <Choice value={operator} choose={(next) => change({ operator: next })} options={[...operators, [anyResult, 'has a result']]} />
         </label>
         {operator !== anyResult && (
           <input
@@ -80,14 +90,14 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
             pattern="[^,]*"
             title="A number such as 0.9, without commas"
             value={threshold}
-            onInput={(event) => setThreshold(event.currentTarget.value)}
+            onInput={(event) => change({ threshold: event.currentTarget.value })}
           />
         )}
         {duration('for', 'for')}
         {duration('keepFiringFor', 'keep firing for')}
         <label>
           Name
-          <input value={rule.name} required onInput={(event) => change({ name: event.currentTarget.value })} />
+          <input value={rule.name} required onInput={(event) => change(renamed(rule, event.currentTarget.value))} />
         </label>
       </div>
       <div class="columns">

@@ -15,19 +15,26 @@ export type DraftRule = Readonly<{
   interval: string
 }>
 
-const suggestions = {
-  for: '5m',
-  labels: [['severity', 'warning']],
-  annotations: [['summary', 'The value is {{ $value | humanize }}']],
-} as const
+/** The summary is often all that a notification shows. The template of an annotation cannot read the alert's name. */
+const summaryOf = (name: string): string =>
+  `${name.replaceAll('{', '{{ "{" }}')}{{ with $labels.instance }} on {{ . }}{{ end }}: the value is {{ $value | humanize }}`
+
+/** A suggested summary follows the name, until the user changes it. */
+export const renamed = (rule: DraftRule, name: string): DraftRule => ({
+  ...rule,
+  name,
+  annotations: rule.annotations.map(([key, text]) => [key, text === summaryOf(rule.name) ? summaryOf(name) : text]),
+})
 
 /** A link from a query has only `expr`, and gets suggestions for the rest. */
 export function readDraft(parameters: URLSearchParams): DraftRule {
   const read = (name: string): string => parameters.get(name) ?? ''
   const pairs = (prefix: string): Pairs =>
     [...parameters].flatMap(([name, value]) => (name.startsWith(prefix) ? [[name.slice(prefix.length), value] as const] : []))
+  const name = read('name') || 'NewAlert'
+  const suggestions = { for: '5m', labels: [['severity', 'warning']], annotations: [['summary', summaryOf(name)]] } as const
   return {
-    name: read('name') || 'NewAlert',
+    name,
     expr: read('expr'),
     keepFiringFor: read('keep_firing_for'),
     group: read('group'),

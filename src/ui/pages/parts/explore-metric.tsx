@@ -1,14 +1,16 @@
 // One metric of /explore: its graph, and all labels with their values. A click groups by a label, or selects a value.
 import { useMemo } from 'preact/hooks'
+import type { Metric } from '../../../../protocols/http/metric-types.ts'
 import { go, useAddress, useParameter } from '../../navigation/address.ts'
 import { useApi } from '../../server/load.ts'
 import { matchersText, readMatchers, type Matcher } from '../../alerts/matchers.ts'
-import { expressionOf, selectorOf, type Metric } from '../../queries/metrics.ts'
+import { expressionOf, selectorOf } from '../../queries/metrics.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import { queryLink, type LabelSet } from '../../text.ts'
 import { stepOf } from '../../graphs/resolution.ts'
 import { useQueries } from './query-answers.ts'
 import { Results } from './query-results.tsx'
+import { Previous } from '../../parts/load-boundary.tsx'
 
 type Vector = Readonly<{ result: readonly Readonly<{ metric: LabelSet; value: readonly [number, string] }>[] }>
 
@@ -79,9 +81,9 @@ export function OneMetric({ metric }: { metric: Metric }) {
           <Problem key={text} text={text} />
         ))}
         {queries.isRunning && queries.answers.length === 0 && <Problem text="" waits />}
+        {queries.isPrevious && <Previous what="results" />}
         <Results isRange answers={queries.answers} isStacked={false} showsExemplars={false} zoom={() => go('explore', parameters)} />
       </section>
-      <Problem text={labels.problem} />
       {names.length > 0 && <h2>Labels</h2>}
       <div class="columns">
         {names.slice(0, labelsMax).map((name) => (
@@ -120,9 +122,7 @@ function LabelValues({ name, metric, filters, isSplit, split, keep }: ValuesProp
     <section class="box values">
       <div class="bar">
         <b class="name">{name}</b>
-        <span class="quiet">
-          {values.length} {values.length === 1 ? 'value' : 'values'}
-        </span>
+        <span class="quiet">{answer !== null && `${values.length} ${values.length === 1 ? 'value' : 'values'}`}</span>
         {values.length > 1 && (
           <Button class="push" aria-pressed={isSplit} onClick={split}>
             Split

@@ -1,10 +1,11 @@
 // The table of machines on the overview. A server without node exporters shows nothing.
 import { useMemo, useState } from 'preact/hooks'
 import { useChoices, useParameter } from '../../navigation/address.ts'
-import { formOf, unreachable } from '../../server/api.ts'
+import { formOf } from '../../server/api.ts'
 import { printFilter } from '../../dashboard/variables/filters.ts'
-import { useApi } from '../../server/load.ts'
-import { Button, Chips, Choice, Filter, Labels, matches, Problem, State, stateChips } from '../../parts/elements.tsx'
+import { useApiState } from '../../server/load.ts'
+import { Button, Chips, Choice, Filter, Labels, matches, State, stateChips } from '../../parts/elements.tsx'
+import { WithoutRows, LoadBoundary } from '../../parts/load-boundary.tsx'
 import { alertLink, countText } from '../../text.ts'
 import type { Row } from './alert-rows.ts'
 import {
@@ -24,13 +25,14 @@ const titles = { cpu: 'CPU', memory: 'Memory', disk: 'Fullest disk' } as const
 const stateNames = { down: 'Down', missing: 'No data', up: 'Up' }
 
 export function Machines({ firing }: { firing: readonly Row[] }) {
-  const { answer, problem } = useApi<Readonly<{ result: readonly MachineSample[] }>>('api/v1/query', { query: machinesQuery }, 15_000)
+  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>('api/v1/query', { query: machinesQuery }, 15_000)
+  const { answer } = loaded
   const all = useMemo(() => machinesOf(answer?.data.result ?? [], firing), [answer, firing])
   const [search, setSearch] = useParameter('search')
   const [states, chooseState] = useChoices('state')
   const [order, setOrder] = useParameter('sort')
   const [rowsMax, setRowsMax] = useState(firstRows)
-  if (all.length === 0 && (problem === '' || problem === unreachable)) return null
+  if (all.length === 0) return <WithoutRows title="Machines" loaded={loaded} />
   const found = all.filter((machine) => matches(search, wordsOf(machine)))
   const chosen = sorted(found, order).filter(({ state }) => states.length === 0 || states.includes(state))
   const foundStates = found.map(({ state }) => state)
@@ -50,14 +52,9 @@ export function Machines({ firing }: { firing: readonly Row[] }) {
           </>
         )}
       </div>
-      <Problem text={problem} />
-      {answer?.warnings.map((text) => (
-        <p key={text} class="notice">
-          {text}
-        </p>
-      ))}
-      {chosen.length > 0 && <MachineTable machines={chosen.slice(0, rowsMax)} isStale={problem !== ''} />}
-      {chosen.length === 0 && all.length > 0 && <p class="hint">No machine fits the filter.</p>}
+      <LoadBoundary of={[loaded]} />
+      {chosen.length > 0 && <MachineTable machines={chosen.slice(0, rowsMax)} />}
+      {chosen.length === 0 && <p class="hint">No machine fits the filter.</p>}
       {chosen.length > rowsMax && (
         <p>
           <Button onClick={() => setRowsMax(rowsMax + moreRows)}>Show {countText(Math.min(moreRows, chosen.length - rowsMax))} more</Button>
@@ -76,9 +73,9 @@ function sorted(machines: readonly Machine[], order: string): readonly Machine[]
   return order === 'name' ? machines.toSorted(byName) : machines
 }
 
-function MachineTable({ machines, isStale }: { machines: readonly Machine[]; isStale: boolean }) {
+function MachineTable({ machines }: { machines: readonly Machine[] }) {
   return (
-    <table class={isStale ? 'stale' : ''}>
+    <table>
       <thead>
         <tr>
           {['Machine', 'State', ...Object.values(titles), 'Alerts'].map((title) => (

@@ -5,7 +5,7 @@ import type { HistoryResponse } from '../../../../protocols/http/decision-respon
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { DecisionList, wordOf, type Known } from '../../parts/decisions.tsx'
-import { Chips, Filter, Problem } from '../../parts/elements.tsx'
+import { Chips, Filter } from '../../parts/elements.tsx'
 
 const kinds = ['sent', 'failed', 'silenced', 'inhibited', 'muted', 'deduplicated'] as const
 /** The default selection: notifications that were sent, or should have been. */
@@ -14,7 +14,7 @@ const ordinary = ['sent', 'failed']
 export function History({ known, children }: { known: Known; children: ComponentChildren }) {
   const [search, setSearch] = useParameter('search')
   const [chosen, choose] = useChoices('decision', ordinary)
-  const { answer, problem } = useApi<HistoryResponse>(
+  const { answer } = useApi<HistoryResponse>(
     alertmanagerPath('api/promhive/history'),
     { decision: chosen, ...(search !== '' && { search }) },
     10_000,
@@ -28,7 +28,6 @@ export function History({ known, children }: { known: Known; children: Component
         <Filter value={search} set={setSearch} what="by receiver, reason or labels" />
         <Chips chips={kinds.map((value) => ({ value, name: wordOf(value), count: null }))} chosen={chosen} choose={choose} />
       </div>
-      <Problem text={problem} waits={answer === null} />
       {answer !== null && decisions.length === 0 && (
         <p class="empty">
           {search === '' ? 'No notifications were sent since this Alertmanager started.' : 'Nothing has all these words.'}

@@ -4,7 +4,6 @@ import { useParameter } from '../../navigation/address.ts'
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { readMatchers } from '../../alerts/matchers.ts'
-import { Problem } from '../../parts/elements.tsx'
 import { durationText } from '../../text.ts'
 
 type Found = readonly Readonly<{
@@ -23,7 +22,7 @@ export function WhereTo({ children }: { children: ComponentChildren }) {
   const read = readMatchers(text)
   const isGood = read !== null && read.every(({ isEqual, isRegex }) => isEqual && !isRegex)
   const labels = JSON.stringify(Object.fromEntries((isGood ? read : []).map(({ name, value }) => [name, value])))
-  const { answer, problem } = useApi<Found>(alertmanagerPath('api/promhive/receivers'), { labels })
+  const { answer } = useApi<Found>(alertmanagerPath('api/promhive/receivers'), { labels })
   return (
     <>
       <div class="bar">
@@ -40,7 +39,6 @@ export function WhereTo({ children }: { children: ComponentChildren }) {
         />
       </div>
       {!isGood && <p class="hint">Write labels as alertname="DiskFull", severity="page".</p>}
-      <Problem text={problem} waits={answer === null} />
       {answer !== null && isGood && (
         <ul class="alerts">
           {answer.data.map((route) => (

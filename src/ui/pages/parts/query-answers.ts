@@ -1,6 +1,6 @@
 // Runs the expressions of a panel, and repeats them if the server is unavailable; the previous results are kept until then.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { againMs, callApi, isPassing } from '../../server/api.ts'
+import { againMs, callApi, isPassing, messageOf } from '../../server/api.ts'
 import { nowMs, useClockOffset } from '../../server/clock.ts'
 import { columnOf } from '../../graphs/columns.ts'
 import type { QueryData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
@@ -41,6 +41,9 @@ const rowsMax = 50_000
 export function useQueries(asked: Asked, isOff: boolean) {
   const { exprs, isRange, rangeMs, endMs, stepMs: step, compareMs } = asked
   const [state, setState] = useState<Readonly<{ answers: readonly Answered[]; problems: readonly string[] }>>({ answers: [], problems: [] })
+  const key = JSON.stringify(asked)
+  /** What the answers belong to; '' if they were kept after a failure. */
+  const [answeredKey, setAnsweredKey] = useState('')
   const [isRunning, setRunning] = useState(false)
   const [runs, setRuns] = useState(0)
   const request = useRef<AbortController | null>(null)
@@ -106,18 +109,21 @@ export function useQueries(asked: Asked, isOff: boolean) {
       if (own.signal.aborted) return
       const failed = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
       const answers = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
+      // keeps the previous results while the server is unavailable
+      const isKept = answers.length === 0 && failed.some(isPassing)
+      setAnsweredKey(isKept ? '' : key)
       setState((before) => ({
-        // keeps the previous results while the server is unavailable
-        answers: answers.length === 0 && failed.some(isPassing) ? before.answers : answers,
-        problems: [...new Set(failed.map((thrown) => (thrown instanceof Error ? thrown.message : String(thrown))))],
+        answers: isKept ? before.answers : answers,
+        problems: [...new Set(failed.map((thrown) => messageOf(thrown)))],
       }))
       setRunning(false)
       if (failed.some(isPassing)) window.setTimeout(() => own.signal.aborted || setRuns((count) => count + 1), againMs)
     })
     return () => own.abort()
-  }, [exprs.join('\0'), isRange, rangeMs, endMs, step, compareMs, runs, isOff, offset])
+  }, [key, runs, isOff, offset])
   return {
     ...state,
+    isPrevious: state.answers.length > 0 && answeredKey !== key,
     isRunning,
     again: () => setRuns((count) => count + 1),
     cancel: () => {

@@ -1,22 +1,21 @@
 // The parts of an expression, with the number of series in each result: the first part without series explains an empty result.
-import { useEffect, useState } from 'preact/hooks'
 import type { QueryPart, QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { callApi } from '../../server/api.ts'
-import { useApi } from '../../server/load.ts'
-import { Problem, State } from '../../parts/elements.tsx'
+import { useApi, useLoadState } from '../../server/load.ts'
+import { State } from '../../parts/elements.tsx'
 import { countText, durationText, queryLink, valueCounts } from '../../text.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { WhereItRuns } from './query-plan.tsx'
+import { LoadBoundary } from '../../parts/load-boundary.tsx'
 
 export function Explain({ exprs, timeMs }: { exprs: readonly string[]; timeMs: number | null }) {
   return exprs.filter((expr) => expr.trim() !== '').map((expr) => <OneExpression key={expr} expr={expr} timeMs={timeMs} />)
 }
 
 function OneExpression({ expr, timeMs }: { expr: string; timeMs: number | null }) {
-  const { answer, problem } = useApi<QueryParts>('api/promhive/query_parts', { query: expr })
+  const { answer } = useApi<QueryParts>('api/promhive/query_parts', { query: expr })
   return (
     <>
-      <Problem text={problem} waits={answer === null} />
       {answer !== null && (
         <ul class="tree">
           <Part part={answer.data.whole} timeMs={timeMs} />
@@ -32,29 +31,17 @@ type Found = Readonly<{ count: number; tookMs: number; labels: readonly (readonl
 const sampledMax = 500
 
 function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
-  const [found, setFound] = useState<Found | null>(null)
-  const [problem, setProblem] = useState('')
   const { text, name, type, parts } = part
-  useEffect(() => {
-    if (type === 'scalar' || type === 'string') return
-    setFound(null)
-    setProblem('')
-    const own = new AbortController()
+  const load = async (signal: AbortSignal): Promise<Found> => {
     const vector = type === 'matrix' ? `last_over_time(${text})` : text
     const time: Readonly<Record<string, string>> = timeMs === null ? {} : { time: String(timeMs / 1000) }
-    const count = callApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${vector})`, ...time }, own.signal)
-    const some = callApi<{ result: readonly WireSeries[] }>(
-      'api/v1/query',
-      { query: vector, limit: String(sampledMax), ...time },
-      own.signal,
-    )
-    Promise.all([count, some]).then(
-      ([counted, { data }]) =>
-        setFound({ count: Number(counted.data.result[0]?.value?.[1] ?? 0), tookMs: counted.tookMs, labels: labelsOf(data.result) }),
-      (thrown: unknown) => own.signal.aborted || setProblem(thrown instanceof Error ? thrown.message : String(thrown)),
-    )
-    return () => own.abort()
-  }, [text, type, timeMs])
+    const count = callApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${vector})`, ...time }, signal)
+    const some = callApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: vector, limit: String(sampledMax), ...time }, signal)
+    const [counted, { data }] = await Promise.all([count, some])
+    return { count: Number(counted.data.result[0]?.value?.[1] ?? 0), tookMs: counted.tookMs, labels: labelsOf(data.result) }
+  }
+  const loaded = useLoadState(type === 'scalar' || type === 'string' ? null : `${timeMs} ${text}`, load)
+  const found = loaded.answer
   return (
     <li>
       <div class="part">
@@ -76,7 +63,7 @@ function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
           </>
         )}
       </div>
-      <Problem text={problem} />
+      <LoadBoundary of={[loaded]} />
       {parts.length > 0 && (
         <ul>
           {parts.map((child, i) => (

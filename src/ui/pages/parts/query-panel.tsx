@@ -1,7 +1,7 @@
 // One panel of /query: its expressions, time range and results.
 import type { ComponentProps } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { callApi } from '../../server/api.ts'
+import { callApi, messageOf } from '../../server/api.ts'
 import { nowMs } from '../../server/clock.ts'
 import { copyText } from '../../browser/copy.ts'
 import { draft, keepDraft } from '../../browser/drafts.ts'
@@ -19,6 +19,7 @@ import { AddToDashboard } from './query-add.tsx'
 import { useQueries, type Asked } from './query-answers.ts'
 import type { DashboardVariables } from './query-variables.tsx'
 import { Results } from './query-results.tsx'
+import { LoadBoundary, Previous } from '../../parts/load-boundary.tsx'
 
 /** Lists are repeated parameters; null removes a parameter. */
 export type PanelValues = Readonly<Record<string, string | readonly string[] | null>>
@@ -73,7 +74,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
     setRemark('')
     Promise.all(
       typed.map(async (query) => (query.trim() === '' ? '' : (await callApi<string>('api/v1/format_query', { query })).data)),
-    ).then(replace, (thrown: unknown) => setRemark(thrown instanceof Error ? thrown.message : String(thrown)))
+    ).then(replace, (thrown: unknown) => setRemark(messageOf(thrown)))
   }
   return (
     <section class="panel">
@@ -141,6 +142,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
       {queries.problems.map((text) => (
         <Problem key={text} text={text.replace(/^invalid parameter "query": /, '')} />
       ))}
+      {queries.isPrevious && <Previous what="results" />}
       {tab === 'explain' ? (
         <Explained exprs={exprs} timeMs={asked.endMs} />
       ) : (
@@ -328,7 +330,13 @@ function Variables(props: ComponentProps<typeof DashboardVariables>) {
 
 function Explained(props: { exprs: readonly string[]; timeMs: number | null }) {
   const Explain = useLater(true, async () => (await import('./query-explain.tsx')).Explain)
-  return Explain === null ? <Problem text="" waits /> : <Explain {...props} />
+  return (
+    Explain !== null && (
+      <LoadBoundary>
+        <Explain {...props} />
+      </LoadBoundary>
+    )
+  )
 }
 
 function answeredText({ answers }: ReturnType<typeof useQueries>): string {

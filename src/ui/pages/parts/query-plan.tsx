@@ -4,11 +4,10 @@ import { useApi } from '../../server/load.ts'
 import { State } from '../../parts/elements.tsx'
 import { bytesText, countText } from '../../text.ts'
 
-/** Shows nothing if the query fails, because the tree of its parts has the error. */
 export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | null }) {
   const time = timeMs === null ? {} : { time: String(timeMs / 1000) }
-  const { answer, problem } = useApi<QueryPlan>('api/promhive/query_plan', { query: expr, ...time })
-  if (answer === null || problem !== '') return null
+  const { answer } = useApi<QueryPlan>('api/promhive/query_plan', { query: expr, ...time })
+  if (answer === null) return null
   const { root, workers, stages, bytesToShards, bytesToCoordinator } = answer.data
   if (stages === 0) return <p class="hint">One storage worker evaluates the whole query, so nothing moves.</p>
   return (

@@ -1,6 +1,5 @@
 // Displays results as a graph, a heat map, a table or a large number, or explains why there are none.
-import { useEffect, useMemo, useState } from 'preact/hooks'
-import { callApi } from '../../server/api.ts'
+import { useMemo } from 'preact/hooks'
 import { useLater } from '../../navigation/later.ts'
 import { Problem } from '../../parts/elements.tsx'
 import { Exemplars } from '../../parts/exemplars.tsx'
@@ -11,6 +10,7 @@ import { useUnit } from '../../graphs/use-unit.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import type { Answered } from './query-answers.ts'
 import { ResultTable } from './query-table.tsx'
+import { useApi, useLoad } from '../../server/load.ts'
 
 type Zoom = (startMs: number, endMs: number) => void
 
@@ -75,15 +75,8 @@ function Remarks({ answer: { expr, series, scalar, warnings, infos, isCut, endMs
 }
 
 function Cut({ expr, timeMs, shown }: { expr: string; timeMs: number; shown: number }) {
-  const [count, setCount] = useState('more')
-  useEffect(() => {
-    const own = new AbortController()
-    callApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${expr}\n)`, time: String(timeMs / 1000) }, own.signal).then(
-      ({ data }) => setCount(countText(Number(data.result[0]?.value?.[1] ?? shown))),
-      () => {},
-    )
-    return () => own.abort()
-  }, [expr, timeMs])
+  const { answer } = useApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${expr}\n)`, time: String(timeMs / 1000) })
+  const count = answer === null ? 'more' : countText(Number(answer.data.result[0]?.value?.[1] ?? shown))
   return (
     <p class="notice">
       There are {count} series; {countText(shown)} of them are shown. topk(10, …) or sum by (…) (…) makes fewer of them.
@@ -92,18 +85,8 @@ function Cut({ expr, timeMs, shown }: { expr: string; timeMs: number; shown: num
 }
 
 function Empty({ expr, timeMs }: { expr: string; timeMs: number }) {
-  const [reason, setReason] = useState('')
-  useEffect(() => {
-    const own = new AbortController()
-    setReason('')
-    import('../../queries/why-empty.ts')
-      .then(({ whyEmpty }) => whyEmpty(expr, timeMs, own.signal))
-      .then(
-        (text) => own.signal.aborted || setReason(text),
-        () => {},
-      )
-    return () => own.abort()
-  }, [expr, timeMs])
+  const explain = async (signal: AbortSignal) => (await import('../../queries/why-empty.ts')).whyEmpty(expr, timeMs, signal)
+  const reason = useLoad(`${timeMs} ${expr}`, explain).answer
   return (
     <p class="empty">
       <b>Nothing was found.</b> {reason}
@@ -136,7 +119,7 @@ function Bars(props: { series: readonly WireSeries[] }) {
 /** Loaded if there are histograms. */
 function Heat(props: { answer: Answered; zoom: Zoom }) {
   const HeatMap = useLater(true, async () => (await import('../../parts/heat-map.tsx')).HeatMap)
-  return HeatMap === null ? <Problem text="" waits /> : <HeatMap {...props} />
+  return HeatMap !== null && <HeatMap {...props} />
 }
 
 function linesOf(answers: readonly Answered[]): Line[] {

@@ -1,6 +1,6 @@
 // A dialog with the form for a silence, filled in for the alert on the page below.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { sendChange } from '../../server/api.ts'
+import { sendChange, messageOf } from '../../server/api.ts'
 import { useLater } from '../../navigation/later.ts'
 import { equalMatchers, matchersText } from '../../alerts/matchers.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
@@ -15,9 +15,7 @@ export function SilenceDialog({ labels, close }: { labels: LabelSet; close: () =
   useEffect(() => dialog.current?.showModal(), [])
   const filter = matchersText(equalMatchers(labels))
   const undo = (): void => {
-    sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)).then(close, (thrown: unknown) =>
-      setProblem(thrown instanceof Error ? thrown.message : String(thrown)),
-    )
+    sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)).then(close, (thrown: unknown) => setProblem(messageOf(thrown)))
   }
   return (
     <dialog ref={dialog} aria-label="Silence" onClose={close}>

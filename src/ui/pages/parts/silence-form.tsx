@@ -1,11 +1,11 @@
 // The form for creating or changing a silence. It shows the affected alerts during typing.
-import { useEffect, useMemo, useState } from 'preact/hooks'
-import { callApi, sendChange } from '../../server/api.ts'
-import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
+import { useEffect, useState } from 'preact/hooks'
+import { sendChange, messageOf } from '../../server/api.ts'
+import type { DecisionResponse, DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
 import type { SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
 import { caller } from '../../server/caller.ts'
 import { nowMs } from '../../server/clock.ts'
-import { draft, keepDraft } from '../../browser/drafts.ts'
+import { useForm } from '../../browser/drafts.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { matchersText, matcherText, readMatchers, type Matcher } from '../../alerts/matchers.ts'
 import { Button, Labels, Problem } from '../../parts/elements.tsx'
@@ -13,6 +13,8 @@ import { remember, remembered } from '../../browser/remembered.ts'
 import { rankOf } from '../../alerts/severity.ts'
 import { clockText, durationText, readDuration, timeText, type LabelSet } from '../../text.ts'
 import { silenceTimes, timeFieldsOf, type TimeFields } from './silence-times.ts'
+import { useApiState } from '../../server/load.ts'
+import { LoadBoundary } from '../../parts/load-boundary.tsx'
 
 export type Draft = Readonly<{
   matchers: readonly Matcher[]
@@ -37,29 +39,27 @@ export function SilenceForm({
   done: (id: string) => void
 }) {
   const given = edited === null ? matchersText(readMatchers(filter) ?? []) || filter : matchersText(edited.matchers)
-  const draftKey = `silence ${edited?.id ?? ''} ${given}`
-  const before = useMemo(() => JSON.parse(draft(draftKey) ?? '{}') as Readonly<{ text?: string; why?: string }>, [])
-  const [text, setText] = useState(before.text ?? given)
+  const [fields, change, discard] = useForm(`silence ${edited?.id ?? ''} ${given}`, {
+    text: given,
+    timeChanges: {} as Partial<TimeFields>,
+    author: edited?.createdBy ?? remembered('author') ?? '',
+    why: edited?.comment ?? comment,
+  })
+  const { text, timeChanges, why } = fields
   const stored = edited?.id === '' ? null : edited
-  const [timeChanges, setTimeChanges] = useState<Partial<TimeFields>>({})
   const { start, duration: span } = { ...timeFieldsOf(stored, nowMs()), ...timeChanges }
   const times = silenceTimes(stored, timeChanges, nowMs())
-  const [author, setAuthor] = useState(() =>
-    caller === null ? (edited?.createdBy ?? remembered('author') ?? '') : caller.name || 'anonymous',
-  )
-  const [why, setWhy] = useState(before.why ?? edited?.comment ?? comment)
-  // A draft of an untouched form would later replace a comment that someone else has changed
-  const isTouched = text !== given || why !== (edited?.comment ?? comment)
-  useEffect(() => keepDraft(draftKey, isTouched ? JSON.stringify({ text, why }) : null), [text, why])
+  const author = caller === null ? fields.author : caller.name || 'anonymous'
   const leave = (made: string): void => {
-    keepDraft(draftKey, null)
+    discard()
     done(made)
   }
   const [problem, setProblem] = useState('')
   const [isSending, setSending] = useState(false)
   const matchers = readMatchers(text)
   const spanMs = readDuration(span)
-  const { found, notifications } = useMatches(text, setProblem)
+  const matches = useMatches(text)
+  const { found } = matches
   const send = async (): Promise<void> => {
     const current = silenceTimes(stored, timeChanges, nowMs())
     if (typeof current === 'string') return setProblem('The start has passed. Leave it empty to start now.')
@@ -71,7 +71,7 @@ export function SilenceForm({
       const { silenceID } = await sendChange<Readonly<{ silenceID: string }>>('POST', alertmanagerPath('api/v2/silences'), body)
       leave(id === '' ? silenceID : '')
     } catch (thrown) {
-      setProblem(thrown instanceof Error ? thrown.message : String(thrown))
+      setProblem(messageOf(thrown))
       setSending(false)
     }
   }
@@ -101,23 +101,23 @@ export function SilenceForm({
           value={text}
           aria-invalid={matchers === null}
           placeholder={'alertname="DiskFull", instance=~"db-.*"'}
-          onInput={(event) => setText(event.currentTarget.value)}
+          onInput={(event) => change({ text: event.currentTarget.value })}
         />
       </label>
       {matchers === null && <p class="hint">Write labels as alertname="DiskFull", with =, !=, =~ or !~, and commas between them.</p>}
-      <TimeInputs start={start} span={span} times={times} change={(fields) => setTimeChanges({ ...timeChanges, ...fields })} />
+      <TimeInputs start={start} span={span} times={times} change={(some) => change({ timeChanges: { ...timeChanges, ...some } })} />
       <label>
         Your name
         <input
           value={author}
           readOnly={caller !== null}
           autocomplete="username"
-          onInput={(event) => setAuthor(event.currentTarget.value)}
+          onInput={(event) => change({ author: event.currentTarget.value })}
         />
       </label>
       <label>
         Why
-        <input value={why} placeholder="Ticket, or what is being done" onInput={(event) => setWhy(event.currentTarget.value)} />
+        <input value={why} placeholder="Ticket, or what is being done" onInput={(event) => change({ why: event.currentTarget.value })} />
       </label>
       <Problem text={problem} />
       {critical > 0 && (
@@ -133,7 +133,7 @@ export function SilenceForm({
         <Button onClick={() => leave('')}>Cancel</Button>
         {!isReady && <span class="hint">Still missing: {missing.join(', ')}.</span>}
       </div>
-      <Matches found={found} notifications={notifications} />
+      <Matches {...matches} />
     </form>
   )
 }
@@ -180,42 +180,24 @@ function TimeInputs({ start, span, times, change }: TimeProps) {
 }
 
 /** The alerts that these matchers select, and the notifications sent about them. Requested after a pause in typing. */
-function useMatches(text: string, setProblem: (text: string) => void) {
-  const [found, setFound] = useState<readonly SentAlert[] | null>(null)
-  const [notifications, setNotifications] = useState<readonly DecisionResponse[]>([])
+function useMatches(text: string) {
+  const [settled, setSettled] = useState(text)
   useEffect(() => {
-    setFound(null)
-    setNotifications([])
-    const matchers = readMatchers(text)
-    if (matchers === null || matchers.length === 0) return
-    const own = new AbortController()
-    const timer = window.setTimeout(() => {
-      const filter = matchers.map(matcherText)
-      callApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { filter }, own.signal).then(
-        ({ data }) => (setFound(data), setProblem('')),
-        (thrown: unknown) => own.signal.aborted || setProblem(String((thrown as Error).message)),
-      )
-      // only Promhive's Alertmanager stores decisions
-      callApi<Readonly<{ groups: readonly Readonly<{ decisions: readonly DecisionResponse[] }>[] }>>(
-        alertmanagerPath('api/promhive/decisions'),
-        { filter },
-        own.signal,
-      ).then(
-        ({ data }) => setNotifications(messagesOf(data.groups.flatMap(({ decisions }) => decisions))),
-        () => {},
-      )
-    }, 250)
-    return () => {
-      window.clearTimeout(timer)
-      own.abort()
-    }
+    const timer = window.setTimeout(() => setSettled(text), 250)
+    return () => window.clearTimeout(timer)
   }, [text])
-  return { found, notifications }
+  const filter = settled === text ? (readMatchers(text) ?? []).map(matcherText) : []
+  const pathOf = (path: string): string => (filter.length === 0 ? '' : alertmanagerPath(path))
+  const alerts = useApiState<readonly SentAlert[]>(pathOf('api/v2/alerts'), { filter }, 10_000)
+  const decided = useApiState<DecisionsResponse>(pathOf('api/promhive/decisions'), { filter })
+  const notifications = messagesOf(decided.answer?.data.groups.flatMap(({ decisions }) => decisions) ?? [])
+  return { found: alerts.answer?.data ?? null, notifications, sources: [alerts, decided] }
 }
 
-function Matches({ found, notifications }: ReturnType<typeof useMatches>) {
+function Matches({ found, notifications, sources }: ReturnType<typeof useMatches>) {
   return (
     <>
+      <LoadBoundary of={sources} />
       <p role="status">
         {found !== null &&
           (found.length === 0

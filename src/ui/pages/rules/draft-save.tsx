@@ -1,19 +1,21 @@
 // Saves a drafted rule. The URL then says where it is, so that the next save replaces it.
-import { useState } from 'preact/hooks'
 import { go } from '../../navigation/address.ts'
 import { Problem } from '../../parts/elements.tsx'
 import { ruleGroup, type DraftRule } from '../parts/draft-rule.ts'
 import { defaultNamespace, groupLink, saveRule } from './requests.ts'
 import { useChange } from './use-change.ts'
+import { useForm } from '../../browser/drafts.ts'
 
 /** The parameters of /draft that locate a saved rule, besides `group`. */
 export const savedParameters = ['tenant', 'namespace', 'index', 'version']
 
 export function DraftSave({ rule, tenant, parameters }: Readonly<{ rule: DraftRule; tenant: string; parameters: URLSearchParams }>) {
-  const [namespace, setNamespace] = useState(parameters.get('namespace') ?? defaultNamespace)
-  const [name, setName] = useState(rule.group || rule.name)
   const { isBusy, problem, run } = useChange()
   const version = parameters.get('version')
+  const [{ namespace, name }, change, discard] = useForm(`save rule ${version} ${rule.name}`, {
+    namespace: parameters.get('namespace') ?? defaultNamespace,
+    name: rule.group || rule.name,
+  })
   const replaced = version === null ? null : { version, index: Number(parameters.get('index')) }
   const address = { tenant, namespace: namespace.trim(), name }
   const save = async (): Promise<void> => {
@@ -21,6 +23,7 @@ export function DraftSave({ rule, tenant, parameters }: Readonly<{ rule: DraftRu
     const next = new URLSearchParams(parameters)
     for (const [key, value] of Object.entries({ tenant, namespace: address.namespace, group: name, ...saved, saved: 1 }))
       next.set(key, String(value))
+    discard()
     go('draft', next, true)
   }
   return (
@@ -30,11 +33,16 @@ export function DraftSave({ rule, tenant, parameters }: Readonly<{ rule: DraftRu
         <div class="bar">
           <label>
             Namespace
-            <input required disabled={replaced !== null} value={namespace} onInput={(event) => setNamespace(event.currentTarget.value)} />
+            <input
+              required
+              disabled={replaced !== null}
+              value={namespace}
+              onInput={(event) => change({ namespace: event.currentTarget.value })}
+            />
           </label>
           <label>
             Group
-            <input required disabled={replaced !== null} value={name} onInput={(event) => setName(event.currentTarget.value)} />
+            <input required disabled={replaced !== null} value={name} onInput={(event) => change({ name: event.currentTarget.value })} />
           </label>
           <button type="submit" class="main" disabled={isBusy}>
             Save

@@ -1,0 +1,75 @@
+// Shows that data of the components inside is loading, missing or outdated. The style sheet dims what follows a mark of outdated data.
+import type { ComponentChildren } from 'preact'
+import { useCallback, useState } from 'preact/hooks'
+import { smallest } from '../graphs/extremes.ts'
+import { isReliable, LoadReports, type Loaded } from '../server/load.ts'
+import { useOutage } from '../server/outage.ts'
+import { Button } from './elements.tsx'
+import { clockText, sentence } from '../text.ts'
+
+/** `of` is data that was loaded further up. */
+type Props = Readonly<{ of?: readonly Loaded<unknown>[]; children?: ComponentChildren }>
+
+export function LoadBoundary({ of = [], children }: Props) {
+  const [{ reported }, setReported] = useState({ reported: new Set<Loaded<unknown>>() })
+  const report = useCallback((loaded: Loaded<unknown>) => {
+    setReported({ reported: reported.add(loaded) })
+    return () => {
+      reported.delete(loaded)
+      setReported({ reported })
+    }
+  }, [])
+  return (
+    <LoadReports.Provider value={report}>
+      <Marks all={[...of, ...reported].filter(({ isWanted }) => isWanted)} />
+      {children}
+    </LoadReports.Provider>
+  )
+}
+
+function Marks({ all }: { all: readonly Loaded<unknown>[] }) {
+  const outage = useOutage()
+  const failed = all.filter(({ problem }) => problem !== '')
+  const times = all.flatMap((one) => (one.state === 'outdated' ? [one.atMs] : []))
+  const outdated = times.length > 0 ? 'outdated' : ''
+  const title = outdated ? `Outdated: data of ${clockText(smallest(times))}.` : 'Data is missing.'
+  return (
+    <>
+      {[...new Set(all.flatMap(({ gaps }) => gaps))].map((text) => (
+        <p key={text} class="notice name">
+          Warning: {text}
+        </p>
+      ))}
+      {failed.length > 0 ? (
+        <p class={`problem ${outdated}`} role="alert">
+          {/* During an outage, the banner at the top has the cause */}
+          <b>{title}</b> {outage === '' && [...new Set(failed.map(({ problem }) => sentence(problem)))].slice(0, 3).join(' ')}{' '}
+          <Button class="link" onClick={() => failed.forEach(({ again }) => again())}>
+            Try again
+          </Button>
+        </p>
+      ) : (
+        all.some(({ state }) => state !== 'current') && <p class={`hint late loading ${outdated}`}>Loading …</p>
+      )}
+    </>
+  )
+}
+
+/** A part of a page that stays useful if another part fails. */
+export const Section = ({ title, ...props }: Props & Readonly<{ title: string }>) => (
+  <section>
+    <h2>{title}</h2>
+    <LoadBoundary {...props} />
+  </section>
+)
+
+/** Stands for a section that is left out when it is empty, as long as that is not certain. */
+export const WithoutRows = ({ title, loaded }: { title: string; loaded: Loaded<unknown> }) =>
+  !isReliable(loaded) && (
+    <div class="late">
+      <Section title={title} of={[loaded]} />
+    </div>
+  )
+
+/** Marks what follows as belonging to the user's previous input. */
+export const Previous = ({ what }: { what: string }) => <p class="notice late outdated">Still showing the previous {what}.</p>

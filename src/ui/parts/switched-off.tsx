@@ -1,0 +1,20 @@
+// Names the flag that a feature needs, to users who would have the right to use it.
+import { may } from '../server/caller.ts'
+import { useFlags } from '../server/flags.ts'
+
+const features = {
+  'Editing dashboards': ['web.enable-dashboard-editing', 'edit'],
+  'Saving rules': ['web.enable-config-api', 'configure'],
+  'Saving routes': ['web.enable-config-api', 'configure'],
+} as const
+
+export function SwitchedOff({ feature }: { feature: keyof typeof features }) {
+  const flags = useFlags()
+  const [flag, right] = features[feature]
+  if (flags === null || flags[flag] === 'true' || !may(right)) return null
+  return (
+    <p class="hint switched-off">
+      {feature} is off. Start the server with <code>--{flag}</code> to switch it on.
+    </p>
+  )
+}

@@ -1,0 +1,108 @@
+// Loads one thing, repeatedly, and knows whether its last answer is still current.
+//
+//   loading ──▶ current ◀──▶ outdated     a refresh has failed or is late; the previous answer stays
+//      └──▶ failed ──┘
+import { againMs, isPassing, messageOf } from './api.ts'
+import { nowMs } from './clock.ts'
+
+/** `atMs` is when the answer arrived. An outdated answer without a problem is about to be replaced. */
+export type LoadState<T> = Readonly<
+  | { state: 'loading'; answer: null; problem: '' }
+  | { state: 'failed'; answer: null; problem: string }
+  | { state: 'outdated'; answer: T; problem: string; atMs: number }
+  | { state: 'current'; answer: T; problem: ''; atMs: number }
+>
+export type Load<T> = (signal: AbortSignal) => Promise<T>
+
+/** A server that hangs, or whose network drops packets, causes no error. It is reported after this time. */
+const lateMs = 10_000
+export const late = 'The server is slow to respond.'
+/** An answer is marked while it is refreshed if it is older than this, as after a time in a hidden tab. */
+const oldMs = 65_000
+/** A little more than the default query timeout. */
+const pendingMsMax = 130_000
+
+export class Loader<T> {
+  value: LoadState<T>
+  load: Load<T>
+  /** 0 if it is not polled. */
+  everyMs = 0
+  readonly #onChange: () => void
+  #request = new AbortController()
+  #pendingSinceMs: number | null = null
+  #wantedTick = ''
+  #sentTick: string | null = null
+
+  /** @param previous its answer is shown as outdated until the first new one arrives. */
+  constructor(load: Load<T>, previous: LoadState<T> | null, onChange: () => void) {
+    this.load = load
+    this.#onChange = onChange
+    this.value =
+      previous !== null && 'atMs' in previous
+        ? { ...previous, state: 'outdated', problem: '' }
+        : { state: 'loading', answer: null, problem: '' }
+  }
+
+  /** Refreshes, unless it has already done so for this tick. */
+  advance(tick: string): void {
+    this.#wantedTick = tick
+    if (tick !== this.#sentTick) this.refresh()
+  }
+
+  /** Leaves a pending request alone until its connection seems dead, because a slow response would otherwise never arrive. */
+  refresh(isPoll = false): void {
+    const limitMs = isPoll ? Math.max(2 * lateMs, 4 * this.everyMs) : pendingMsMax
+    if (this.#pendingSinceMs === null || Date.now() - this.#pendingSinceMs >= limitMs) void this.#send(isPoll)
+  }
+
+  readonly again = (): void => {
+    if (this.value.state === 'failed') this.#set({ state: 'loading', answer: null, problem: '' })
+    void this.#send(false)
+  }
+
+  cancel(): void {
+    this.#request.abort()
+    if (this.#pendingSinceMs !== null || this.value.state !== 'current') this.#sentTick = null
+    this.#pendingSinceMs = null
+  }
+
+  async #send(isPoll: boolean): Promise<void> {
+    this.#request.abort()
+    const { signal } = (this.#request = new AbortController())
+    const after = (ms: number, act: () => void) => setTimeout(() => signal.aborted || act(), ms)
+    this.#pendingSinceMs = Date.now()
+    this.#sentTick = this.#wantedTick
+    if (this.value.state === 'current' && nowMs() - this.value.atMs > this.everyMs + oldMs) this.#fail('')
+    // A single long request, such as a backtest, is just loading
+    const timer = after(lateMs, () => (this.everyMs > 0 || this.value.state !== 'loading') && this.#fail(late))
+    try {
+      const answer = await this.load(signal).finally(() => clearTimeout(timer))
+      if (isPoll && this.value.state === 'current') await pointerAtRest()
+      if (signal.aborted) return
+      this.#set({ state: 'current', answer, problem: '', atMs: nowMs() })
+    } catch (thrown) {
+      if (signal.aborted) return
+      this.#fail(messageOf(thrown))
+      if (isPassing(thrown)) after(againMs, () => this.refresh())
+    }
+    this.#pendingSinceMs = null
+    this.advance(this.#wantedTick)
+  }
+
+  #fail(problem: string): void {
+    this.#set('atMs' in this.value ? { ...this.value, state: 'outdated', problem } : { state: 'failed', answer: null, problem })
+  }
+
+  #set(value: LoadState<T>): void {
+    this.value = value
+    this.#onChange()
+  }
+}
+
+let movedMs = -Infinity
+globalThis.addEventListener?.('pointermove', () => (movedMs = performance.now()), { passive: true })
+
+/** Delays a change by up to two seconds while the pointer moves, so that nobody clicks on something that has just moved. */
+async function pointerAtRest(): Promise<void> {
+  for (let i = 0; i < 10 && performance.now() - movedMs < 600; i++) await new Promise((resolve) => setTimeout(resolve, 200))
+}

@@ -1,0 +1,346 @@
+// Pages in a real browser never present missing or old data as current, and forms survive a reload.
+// LONG=1 tries the requests of all pages instead of the overview's. SCREENSHOTS=‹directory› saves pictures.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { pagesOfAlertmanager, pagesOfPrometheus } from '../../protocols/http/pages.ts'
+import { bearer, startGuarded, tokenLine } from '../support/access/guarded.ts'
+import { eventually, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
+import { isLong, variants } from '../support/long-tests.ts'
+import { ServerHome } from '../support/server.ts'
+import { siteMissing, startSmallSite } from '../support/small-site.ts'
+
+/** Pages that need parameters, or have several views. DOWN stands for the machine that is down, and UP for the other one. */
+const views = {
+  alert: ['?alertname=TargetDown&instance=DOWN&job=node&severity=critical&zone=north'],
+  query: ['?g0.expr=node_load1&g0.show_exemplars=1', '?g0.expr=up&g0.tab=explain'],
+  explore: ['?search=node_load5', '?metric=node_load1'],
+  dashboard: ['?uid=promhive-machine&var-instance=UP&from=now-5m'],
+  notifications: ['', '?view=history', '?view=route'],
+  silences: ['', '?new=1&filter=job="node"'],
+  draft: ['?expr=up==0&last=5m'],
+  'rule-group': ['?namespace=alerts&name=saved'],
+}
+const paths = [
+  ...Object.keys(pagesOfPrometheus).flatMap((name) => (views[name] ?? ['']).map((view) => name + view)),
+  ...Object.keys(pagesOfAlertmanager).map((name) => `am/${name}`),
+]
+const alertPath = `alert${views.alert[0]}`
+const api = /\/api\//
+const ofHeader = /v1\/notifications|promhive\/notices|alert_counts|status\/flags/
+/** A request without its times. */
+const idOf = (request) => request.url().replace(/\d{10}(\.\d+)?/g, '')
+const refuse = (route, status) => route.fulfill({ status, contentType: 'text/plain', body: 'The disk has failed.' })
+const signs = { hang: /Loading …|running …/i, 500: /The disk has failed/, 401: /asks for a user/ }
+
+describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`, { timeout: 300_000 }, () => {
+  const ends = []
+  const pending = new Set()
+  let site, browser, page, errors
+
+  beforeAll(async () => {
+    browser = await startBrowser()
+    site = await startSmallSite(ends)
+    const body = 'name: saved\nrules: [{record: one, expr: "1"}]'
+    expect((await fetch(`${site.server.url}/config/v1/rules/alerts`, { method: 'POST', body })).status).toBe(202)
+    const dashboard = { method: 'PUT', headers: { 'If-None-Match': '*' }, body: '{"uid":"own","title":"Own","panels":[]}' }
+    expect((await fetch(`${site.server.url}/api/promhive/dashboard/source?uid=own`, dashboard)).ok).toBe(true)
+  }, 300_000)
+  afterAll(async () => {
+    await browser?.close()
+    for (const end of ends.toReversed()) await end()
+  }, 60_000)
+  beforeEach(async () => {
+    page = await browser.newPage({ timezoneId: 'UTC', viewport: { width: 1440, height: 900 } })
+    page.setDefaultTimeout(20_000)
+    errors = []
+    page.on('pageerror', (error) => errors.push(error))
+    page.on('dialog', (dialog) => dialog.accept())
+    page.on('request', (request) => (request.isNavigationRequest() ? pending.clear() : pending.add(request)))
+    for (const event of ['requestfinished', 'requestfailed']) page.on(event, (request) => pending.delete(request))
+  })
+  afterEach(async () => {
+    await page.close()
+    expect(errors).toEqual([])
+  })
+
+  const open = (path) =>
+    page.goto(
+      path.startsWith('am/')
+        ? site.alertmanager + path.slice(2)
+        : `${site.server.url}/${path.replace('UP', site.machines[0]).replace('DOWN', site.machines[1])}`,
+    )
+  const text = () => page.innerText('body')
+  const section = (name) => page.locator('section', { has: page.getByRole('heading', { name, exact: true }) })
+  const click = (name) => page.getByRole('button', { name }).first().click()
+  /** Waits until no request has been pending for a moment, but no longer than five seconds. */
+  async function settled() {
+    for (let i = 0, quiet = 0; i < 100 && quiet < 5; i++) {
+      await sleep(50)
+      quiet = pending.size === 0 ? quiet + 1 : 0
+    }
+  }
+  async function loaded() {
+    await settled()
+    await eventually(() => page.textContent('main')).not.toMatch(signs.hang)
+  }
+  async function pictures(name) {
+    if (process.env['SCREENSHOTS'] === undefined) return
+    for (const width of [360, 1440]) {
+      await page.setViewportSize({ width, height: 900 })
+      await sleep(450)
+      await screenshot(page, `${name.replace(/\W+/g, '-')}-${width}`)
+    }
+  }
+
+  it.each(variants(paths))('%s shows each request that hangs or fails', async (path) => {
+    const name = `${paths.indexOf(path)}-${path.split('?')[0]}`
+    const seen = new Set()
+    let [broken, fault, held] = ['', '', []]
+    await page.route(api, (route) => {
+      const id = idOf(route.request())
+      if (!ofHeader.test(id) || (/^(overview|flags)/.test(path) && id.includes('flags'))) seen.add(id)
+      if (id !== broken) return route.continue()
+      pending.delete(route.request())
+      return fault === 'hang' ? held.push(route) : refuse(route, fault)
+    })
+    await open(path)
+    await loaded()
+    if (path.startsWith('dashboard?')) await eventually(() => [...seen].join()).toContain('ALERTS')
+    // This server is not on Kubernetes
+    expect(await page.getByRole('alert').allInnerTexts()).toEqual(
+      path === 'monitors' ? [expect.stringContaining('--kubernetes.monitors')] : [],
+    )
+    const ids = [...seen]
+    expect(ids.length > 0).toBe(!path.endsWith('account'))
+    await pictures(name)
+    for (broken of ids) {
+      const expectSign = async () => {
+        await expect.poll(text, { timeout: 20_000, message: `${fault} of ${broken}` }).toMatch(signs[fault])
+        if (broken === (fault === 'hang' ? ids[0] : fault === 500 && ids.at(-1))) await pictures(`${name}-${ids.indexOf(broken)}-${fault}`)
+      }
+      ;[fault, held] = ['hang', []]
+      await open(path)
+      await expect.poll(() => held.length, { timeout: 20_000, message: broken }).toBeGreaterThan(0)
+      // The sign must not be that of another request
+      await settled()
+      await expectSign()
+      fault = 500
+      await Promise.all(held.map((route) => refuse(route, 500)))
+      await expectSign()
+      fault = 401
+      await open(path)
+      await expectSign()
+    }
+  })
+
+  it.each(variants(['overview', alertPath, 'alerts', 'notifications', 'silences', 'rules', 'targets', 'cluster', 'status', 'history']))(
+    '%s marks its data while refreshes hang or fail, and recovers',
+    async (path) => {
+      await page.clock.install()
+      await open(path)
+      await loaded()
+      const held = []
+      await page.route(api, (route) => (ofHeader.test(route.request().url()) ? route.continue() : held.push(route)))
+      await page.clock.fastForward(15_000)
+      await page.clock.fastForward(10_000)
+      await eventually(text).toMatch(/Outdated: data of [\d: -]+\. The server is slow/)
+      await Promise.all(held.map((route) => refuse(route, 500)))
+      await eventually(text).toMatch(/Outdated: data of .*The disk has failed/)
+      await pictures(`outdated-${path.split('?')[0]}`)
+      await page.unroute(api)
+      await eventually(async () => (await page.clock.fastForward(5_000), await settled(), text())).not.toContain('Outdated')
+    },
+  )
+
+  it.each(['hang', 500, 401])('shows in the header that its requests fail: %s', async (fault) => {
+    await page.clock.install()
+    await open('config')
+    await page.getByLabel('1 firing alert').waitFor()
+    await page.route(ofHeader, (route) => fault === 'hang' || refuse(route, fault))
+    for (let i = 0; i < 2; i++) await page.clock.fastForward(10_000)
+    await eventually(text).toMatch(fault === 'hang' ? /cannot be reached/ : signs[fault])
+    await eventually(text).toMatch(/Alerts\s+\?/)
+  })
+
+  it('withdraws good news when it cannot be confirmed, and refreshes while a word is selected', async () => {
+    await page.clock.install()
+    let isFailing = false
+    await page.route(/v1\/rules/, (route) =>
+      isFailing ? refuse(route, 500) : route.continue({ url: `${route.request().url()}&exclude_alerts=true` }),
+    )
+    await open('overview')
+    await page.getByText('Nothing is firing').waitFor()
+    await page.getByRole('heading', { name: 'Machines' }).selectText()
+    isFailing = true
+    await page.clock.fastForward(10_000)
+    await page.getByText('Nothing is firing').waitFor({ state: 'detached' })
+    await page.unroute(/v1\/rules/)
+    await page.clock.fastForward(10_000)
+    await section('Alerts').getByText('TargetDown').waitFor()
+  })
+
+  it('does not call a hive complete that has fewer nodes than replicas', async () => {
+    await open('cluster')
+    await eventually(text).toMatch(/Replicas are missing[^]*Warning: A FILESYSTEM bucket/)
+  })
+
+  it('lists sites, and does not count a dead one as up', async () => {
+    await open('overview')
+    await eventually(() => section('Sites').innerText()).toMatch(/down\s+\S+blog\s+HTTP 503\s+● up\s+\S+shop/)
+    await eventually(() => section('Targets').innerText()).toMatch(/5 of 6 scraped\s+▲ 1 site down/)
+  })
+
+  it('tells what happened before an alert, or that this is unknown, and links to its machine', async () => {
+    await open(alertPath)
+    for (const event of [/job="app".* stopped answering/, /job="node".* stopped answering/, /TargetDown .*job="app"/])
+      await eventually(() => section('Shortly before').innerText()).toMatch(event)
+    await eventually(() => page.locator('a[href^="dashboard?"]').allInnerTexts()).toEqual(['Machine', 'Job node'])
+    await page.getByRole('link', { name: 'Machine' }).click()
+    await eventually(() => page.getByRole('combobox', { name: 'Machine' }).inputValue()).toBe(site.machines[1])
+    await page.route(/v1\/query\?/, (route) => refuse(route, 500))
+    await open(alertPath)
+    await section('Shortly before').getByRole('alert').waitFor()
+    expect(await text()).not.toContain('No restart')
+  })
+
+  it("names the machine on a phone, and shows no values under another machine's name", async () => {
+    await page.setViewportSize({ width: 360, height: 900 })
+    await open(`dashboard${views.dashboard[0]}`)
+    const memory = () => page.getByRole('region', { name: 'Memory' }).first().innerText()
+    await eventually(memory).toMatch(/\d/)
+    await screenshot(page, 'machine-phone')
+    await page.getByText(`Machine: ${site.machines[0]}`).click()
+    await page.route(/v1\/query/, () => {})
+    await page.getByRole('combobox', { name: 'Machine' }).selectOption(site.machines[1])
+    await eventually(memory).toMatch(/^\D*Loading …$/)
+  })
+
+  it.each([
+    ['app', 'nodejs_active_handles_total', 1, 1_000],
+    ['sites', 'probe_dns_lookup_time_seconds', 0, 3],
+    ['gateway', 'process_start_time_seconds', 1, 7_200],
+    ['node', 'node_memory_Active_bytes', 1, 1e13],
+  ])('plots the job %s by its types: %s', async (job, metric, least, most) => {
+    const { data } = await (await fetch(`${site.server.url}/api/promhive/dashboard?uid=job:${job}`)).json()
+    const { queries } = data.panels.flatMap((one) => [one, ...(one.panels ?? [])]).find(({ title }) => title === metric)
+    const query = queries.map(({ expr }) => expr.replace('$instance', '.*').replace('$__rate_interval', '1m')).join(' or ')
+    const value = Number((await site.server.api('query', { query })).result[0].value[1])
+    expect(value).toBeGreaterThanOrEqual(least)
+    expect(value).toBeLessThan(most)
+    if (!isLong) return
+    await open(`dashboard?uid=job:${job}&from=now-5m`)
+    await page.setViewportSize({ width: 1440, height: 2000 })
+    await panelsSettled(page)
+    await loaded()
+    expect(await page.getByRole('alert').allInnerTexts()).toEqual([])
+    await screenshot(page, `job-${job}`)
+  })
+
+  it.each(
+    variants(
+      [
+        ['silences?new=1', 'form'],
+        ['draft?expr=up==0&last=5m', '#draft'],
+        ['draft?expr=up==0&last=5m', 'section form'],
+        ['am/silences?new=1', 'form'],
+        [alertPath, 'dialog', 'Silence'],
+        ['rule-group', 'form'],
+        ['routes', '.form'],
+        ['tsdb-status', 'form'],
+        ['notifications?view=route', '.bar'],
+        ['query?g0.expr=up', 'form'],
+        ['query?g0.expr=up', 'dialog form', 'Saved'],
+        ['query?g0.expr=up', 'dialog', 'Add to dashboard'],
+        ['dashboards', 'dialog', 'New dashboard'],
+        ['dashboards', 'dialog', 'Import'],
+        ['dashboard?uid=promhive-machine', 'dialog', 'Save a copy'],
+        ['dashboard?uid=promhive-machine', 'form', 'Add a filter'],
+        ['dashboard?uid=own&edit=1', '.sheet', 'Settings'],
+      ].map(([path, form, button = '']) => [path, form, button]),
+      2,
+    ),
+  )('keeps all fields over a reload: %s %s %s', async (path, form, button) => {
+    const fields = page.locator(`main ${form}`).locator(':is(input:not([type=file]), textarea, select, [contenteditable]):visible')
+    const values = () => fields.evaluateAll((all) => all.map((one) => one.value ?? one.innerText))
+    const show = async () => {
+      if (button !== '') await click(button)
+      await fields.first().waitFor()
+      if (/^(query|draft)/.test(path)) await page.locator('[contenteditable]').waitFor()
+      await loaded()
+    }
+    await open(path)
+    await show()
+    for (let i = 0; i < (await fields.count()); i++) {
+      const field = fields.nth(i)
+      await ((await field.evaluate((one) => one.tagName)) === 'SELECT' ? field.selectOption({ index: 1 }) : field.fill(`${30 + i}m`))
+    }
+    const typed = await values()
+    expect(typed.join()).toMatch(/3\dm/)
+    // The editor of dashboards keeps what the server has applied, after a pause in typing
+    if (form === '.sheet')
+      await page
+        .getByRole('heading', { name: typed[0] })
+        .waitFor()
+        .then(() => sleep(1_000))
+        .then(settled)
+    await page.reload()
+    await show()
+    await eventually(values).toEqual(typed)
+  })
+
+  it('names the alert and the machine in the summary of a draft', async () => {
+    await open('draft?expr=up==0&last=1h')
+    await page.getByLabel('Name', { exact: true }).fill('Gone')
+    await page.getByRole('textbox', { name: 'for', exact: true }).fill('')
+    await page.keyboard.press('Enter')
+    await eventually(text).toContain(`Gone on ${site.machines[1]}: the value is 0`)
+  })
+
+  /** A request for something that this server or user does not have would show as a failure. */
+  async function expectNoFailures(url, ...hidden) {
+    await page.goto(`${url}/targets`)
+    await loaded()
+    await click('More')
+    const links = await page.locator('nav a:not(.count)').evaluateAll((all) => all.map((one) => one.getAttribute('href')))
+    for (const link of [...links, ...hidden]) {
+      await page.goto(`${url}/${link}`)
+      await loaded()
+      expect.soft(await page.locator('[role=alert], .outage, .count.off').allInnerTexts(), link).toEqual([])
+    }
+    await click('Go to')
+    await settled()
+    expect(await page.getByRole('alert').allInnerTexts()).toEqual([])
+  }
+
+  it.runIf(isLong)('shows no failure without optional parts, and names the flags for editing', async () => {
+    const home = new ServerHome({ config: '{}', flags: ['--storage.workers=1'] })
+    const server = await home.start()
+    onTestFinished(() => server.stop().then(() => home.remove()))
+    await expectNoFailures(server.url, 'alert?alertname=A')
+    for (const path of ['dashboards', 'dashboard?uid=promhive-machine', 'rules', 'rule-group', 'draft?expr=up==0']) {
+      await page.goto(`${server.url}/${path}`)
+      await page.getByText(path.startsWith('dashboard') ? '--web.enable-dashboard-editing' : '--web.enable-config-api').waitFor()
+      await pictures(`off-${path.split('?')[0]}`)
+    }
+  })
+
+  it.runIf(isLong)('shows no failure on an agent', async () => {
+    const home = new ServerHome({ config: '{}' })
+    const agent = home.spawnBare('--agent', `--config.file=${home.path}/prometheus.yml`, `--storage.agent.path=${home.dataDirectory}`)
+    onTestFinished(() => agent.stop().then(() => home.remove()))
+    const ready = /Server is ready.*? address=(\S+)/
+    await eventually(() => agent.log).toMatch(ready)
+    await expectNoFailures(`http://${ready.exec(agent.log)[1]}`)
+  })
+
+  it.runIf(isLong).each([
+    ['a tenant', { scope: ['shop'] }],
+    ['a reader', {}],
+  ])('shows no failure to %s', async (_, scope) => {
+    const access = { scope_label: 'team', tokens: [tokenLine('user')], grants: [{ tokens: ['user'], may: ['read'], ...scope }] }
+    const guarded = await startGuarded({ access })
+    onTestFinished(() => guarded.stop())
+    await page.setExtraHTTPHeaders(bearer('user'))
+    await expectNoFailures(guarded.nodes[0].server, 'alert?alertname=A', 'dashboard?uid=promhive-machine', 'draft?expr=up==0')
+  })
+})
