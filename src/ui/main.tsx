@@ -8,7 +8,6 @@ import { useClockOffset } from './server/clock.ts'
 import { editsRoutes, hasAlertmanager, hasHistory, isHive, showsAlertmanager, type Flags, FlagsContext } from './server/flags.ts'
 import { useKeyboard } from './navigation/keyboard.ts'
 import { loadPage, pages } from './pages.ts'
-import { Account } from './parts/account.tsx'
 import { useAway } from './parts/away.ts'
 import { Counts, useCounts } from './parts/counts.tsx'
 import { Notices } from './parts/notices.tsx'
@@ -16,7 +15,7 @@ import { applyTheme } from './browser/theme.ts'
 import { durationText, zoneText } from './text.ts'
 import { Button } from './parts/elements.tsx'
 import { ownAlertmanager } from './server/where-alertmanagers-are.ts'
-import { useApiState } from './server/load.ts'
+import { useApiState, useLoadState } from './server/load.ts'
 import { LoadBoundary } from './parts/load-boundary.tsx'
 
 /** The address of the console templates' index, if there is one. The server writes it into the page. */
@@ -50,6 +49,8 @@ function App() {
   }, [name])
   const loadedFlags = useApiState<Flags>(serves === 'prometheus' ? 'api/v1/status/flags' : '')
   const flags = loadedFlags.answer?.data ?? null
+  const account = useLoadState(caller && 'account', () => import('./parts/account.tsx'))
+  const Account = account.answer?.Account ?? null
   useEffect(showWhereWeAre, [name, flags])
   const openHelp = (): void => void import('./parts/preferences.tsx').then(({ Preferences: Body }) => setDialog({ Body }), fail)
   const openPalette = (): void =>
@@ -93,7 +94,7 @@ function App() {
           <Button onClick={openHelp} title="Preferences and keys" aria-label={`Preferences and keys; times are in ${zoneText()}`}>
             {zoneText()}
           </Button>
-          <Account />
+          {Account !== null && <Account />}
         </span>
       </header>
       <Notices path={serves === 'alertmanager' ? 'api/promhive/notices' : 'api/v1/notifications'} />
@@ -109,7 +110,7 @@ function App() {
             <a href={`${ownAlertmanager(flags!)}/${name}${location.search}`}>Open {pages[name]!.title} there</a>.
           </p>
         ) : shown?.name === name ? (
-          <LoadBoundary key={name} of={[loadedFlags]}>
+          <LoadBoundary key={name} of={[loadedFlags, account]}>
             <shown.Body />
           </LoadBoundary>
         ) : (
@@ -182,25 +183,6 @@ function More({ links, name }: { links: readonly Link[]; name: string }) {
   )
 }
 
-function NoAccess() {
-  const [details, setDetails] = useState<Readonly<{ Body: ComponentType }> | null>(null)
-  useEffect(() => void loadPage('account').then((Body) => setDetails({ Body })), [])
-  return (
-    <>
-      <header>
-        <strong>Promhive</strong>
-        <span class="tools">
-          <Account />
-        </span>
-      </header>
-      <main>
-        <p class="empty">You are signed in as {caller?.name}, but may not read here. Ask an administrator for a grant.</p>
-        {details !== null && <details.Body />}
-      </main>
-    </>
-  )
-}
-
 const minuteMs = 60_000
 
 function WrongClock() {
@@ -216,4 +198,5 @@ function WrongClock() {
 applyTheme()
 followOldLink()
 addEventListener('hashchange', followOldLink)
-render(may('read') ? <App /> : <NoAccess />, document.body)
+if (may('read')) render(<App />, document.body)
+else void import('./parts/no-access.tsx').then(({ NoAccess }) => render(<NoAccess />, document.body))

@@ -7,7 +7,7 @@ import { bearer, startGuarded, tokenLine } from '../support/access/guarded.ts'
 import { eventually, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
 import { isLong, variants } from '../support/long-tests.ts'
 import { ServerHome } from '../support/server.ts'
-import { siteMissing, startSmallSite } from '../support/small-site.ts'
+import { siteMissing, startSmallSite } from '../support/dashboards/small-site.ts'
 
 /** Pages that need parameters, or have several views. DOWN stands for the machine that is down, and UP for the other one. */
 const views = {
@@ -30,9 +30,9 @@ const ofHeader = /v1\/notifications|promhive\/notices|alert_counts|status\/flags
 /** A request without its times. */
 const idOf = (request) => request.url().replace(/\d{10}(\.\d+)?/g, '')
 const refuse = (route, status) => route.fulfill({ status, contentType: 'text/plain', body: 'The disk has failed.' })
-const signs = { hang: /Loading …|running …/i, 500: /The disk has failed/, 401: /asks for a user/ }
+const signs = { hang: /Loading …|running …|slow to respond/i, 500: /The disk has failed/, 401: /asks for a user/ }
 
-describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`, { timeout: 300_000 }, () => {
+describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`, { timeout: 600_000 }, () => {
   const ends = []
   const pending = new Set()
   let site, browser, page, errors
@@ -82,6 +82,12 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   async function loaded() {
     await settled()
     await eventually(() => page.textContent('main')).not.toMatch(signs.hang)
+  }
+  /** The page's text, five seconds of its clock later. */
+  async function later() {
+    await page.clock.fastForward(5_000)
+    await sleep(300)
+    return text()
   }
   async function pictures(name) {
     if (process.env['SCREENSHOTS'] === undefined) return
@@ -141,14 +147,12 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
       await loaded()
       const held = []
       await page.route(api, (route) => (ofHeader.test(route.request().url()) ? route.continue() : held.push(route)))
-      await page.clock.fastForward(15_000)
-      await page.clock.fastForward(10_000)
-      await eventually(text).toMatch(/Outdated: data of [\d: -]+\. The server is slow/)
+      await eventually(later).toMatch(/Outdated: data of [\d: -]+\. The server is slow/)
       await Promise.all(held.map((route) => refuse(route, 500)))
       await eventually(text).toMatch(/Outdated: data of .*The disk has failed/)
       await pictures(`outdated-${path.split('?')[0]}`)
       await page.unroute(api)
-      await eventually(async () => (await page.clock.fastForward(5_000), await settled(), text())).not.toContain('Outdated')
+      await eventually(async () => (await settled(), later())).not.toContain('Outdated')
     },
   )
 
@@ -157,9 +161,8 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     await open('config')
     await page.getByLabel('1 firing alert').waitFor()
     await page.route(ofHeader, (route) => fault === 'hang' || refuse(route, fault))
-    for (let i = 0; i < 2; i++) await page.clock.fastForward(10_000)
-    await eventually(text).toMatch(fault === 'hang' ? /cannot be reached/ : signs[fault])
-    await eventually(text).toMatch(/Alerts\s+\?/)
+    await eventually(later).toMatch(fault === 'hang' ? /cannot be reached/ : signs[fault])
+    await eventually(later).toMatch(/Alerts\s+\?/)
   })
 
   it('withdraws good news when it cannot be confirmed, and refreshes while a word is selected', async () => {

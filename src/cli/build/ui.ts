@@ -41,7 +41,9 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   })
   await built.close()
   const plotStyle = createRequire(import.meta.url).resolve('uplot/dist/uPlot.min.css')
-  const style = Buffer.concat([readFileSync(plotStyle), Buffer.from(shortened(readFileSync(join(sources, 'ui/style.css'), 'utf8')))])
+  // Graphs have their own titles and legends
+  const plotRules = readFileSync(plotStyle, 'utf8').replace(/\.u-(title|legend|inline|series)[^}]*\}/g, '')
+  const style = shortened(plotRules + readFileSync(join(sources, 'ui/style.css'), 'utf8'))
   const styleName = `style-${createHash('sha256').update(style).digest('hex').slice(0, 8)}.css`
   writeFileSync(join(assets, styleName), style)
   // Compresses as strongly as possible, which would take too long while a user waits

@@ -121,7 +121,6 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
               />
             ))}
             <MarksControl name="Alerts and restarts" isOn={hasMarks} set={(isOn) => set({ marks: isOn ? null : 'false' })} />
-            {mode === '' && <SwitchedOff feature="Editing dashboards" />}
             <span class="links push">
               {state !== null && <Links dashboard={dashboard} scope={state.scope} time={time} />}
               <CopyLink link={link} />
@@ -154,6 +153,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
           set={set}
         />
       )}
+      {mode === '' && <SwitchedOff feature="Editing dashboards" />}
     </>
   )
 }

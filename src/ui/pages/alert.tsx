@@ -19,7 +19,7 @@ import { silenceLink, useAlertmanagers } from '../server/where-alertmanagers-are
 import { Before } from './parts/alert-before.tsx'
 import { useUnit } from '../graphs/use-unit.ts'
 import { valueText } from '../graphs/values.ts'
-import { SilenceDialog } from './parts/silence-dialog.tsx'
+import { useLater } from '../navigation/later.ts'
 import { AlertNotifications } from './parts/alert-notifications.tsx'
 import { ScrapeError, Where } from './parts/alert-where.tsx'
 import { useBegins, useLastActive, useStoredLabels } from './parts/alert-since.ts'
@@ -101,10 +101,11 @@ function Actions({ labels, rule, runbook }: { labels: LabelSet; rule: AlertingRu
   const alertmanagers = useAlertmanagers() ?? []
   const isOwn = setsSilences(useFlags())
   const [isOpen, setOpen] = useState(false)
+  const SilenceDialog = useLater(isOpen, async () => (await import('./parts/silence-dialog.tsx')).SilenceDialog)
   return (
     <span class="links push">
       {isOwn && <Button onClick={() => setOpen(true)}>Silence</Button>}
-      {isOpen && <SilenceDialog labels={labels} close={() => setOpen(false)} />}
+      {isOpen && SilenceDialog !== null && <SilenceDialog labels={labels} close={() => setOpen(false)} />}
       {!isOwn && may('silence') && alertmanagers[0] !== undefined && (
         <a class="button" href={silenceLink(alertmanagers[0], labels)} rel="noopener noreferrer">
           Silence

@@ -30,7 +30,7 @@ export default function DashboardsPage() {
       <div class="bar">
         <h1>Dashboards</h1>
         <Filter value={search} set={setSearch} what="dashboards by title, folder or tag" />
-        <span class="hint">{answer !== null && `${countText(shown.length)} dashboards`}</span>
+        <span class="hint">{answer !== null && `${countText(shown.length)} ${shown.length === 1 ? 'dashboard' : 'dashboards'}`}</span>
         {mayEdit && <Create />}
         <SwitchedOff feature="Editing dashboards" />
       </div>

@@ -14,11 +14,9 @@ import { Button, Problem } from '../parts/elements.tsx'
 import { Plot, type Shade } from '../parts/plot.tsx'
 import { clockText, countText, durationText, readDuration, seriesText } from '../text.ts'
 import { useUnit } from '../graphs/use-unit.ts'
-import { DraftFiles } from './parts/draft-files.tsx'
+import { useLater } from '../navigation/later.ts'
 import { DraftForm } from './parts/draft-form.tsx'
-import { Firings, firingsOf, Notifications } from './parts/draft-results.tsx'
 import { draftParameters, readDraft, ruleFile, type DraftRule } from './parts/draft-rule.ts'
-import { DraftSave, savedParameters } from './rules/draft-save.tsx'
 import { savesRules } from './rules/requests.ts'
 import { useFlags } from '../server/flags.ts'
 import { firstTenant, TenantChoice } from '../parts/tenant-choice.tsx'
@@ -28,6 +26,8 @@ const ranges = ['1h', '6h', '1d', '7d', '30d']
 const dayMs = 86_400_000
 const graphSteps = 500
 const linesMax = 100
+/** The parameters that locate a saved rule, besides `group`. */
+const savedParameters = ['tenant', 'namespace', 'index', 'version']
 
 type Range = Readonly<{ startMs: number; endMs: number }>
 
@@ -63,6 +63,7 @@ export default function DraftPage() {
   const [isEdited, setEdited] = useState(false)
   const flags = useFlags()
   const tenant = parameters.get('tenant') ?? (savesRules(flags) ? firstTenant('configure') : '')
+  const DraftSave = useLater(savesRules(flags), async () => (await import('./rules/draft-save.tsx')).DraftSave)
   const chooseTenant = (chosen: string): void =>
     show(new URLSearchParams({ ...Object.fromEntries(parameters), tenant: chosen }), { last, end })
   const chosenTime = useRef<Time | null>(null)
@@ -91,7 +92,7 @@ export default function DraftPage() {
         key={form.current.generation}
         rule={rule}
         tenant={tenant}
-        save={savesRules(flags, tenant) && <DraftSave rule={rule} tenant={tenant} parameters={parameters} />}
+        save={savesRules(flags, tenant) && DraftSave !== null && <DraftSave rule={rule} tenant={tenant} parameters={parameters} />}
         isSubmitted={parameters.has('for')}
         range={range}
         submit={(next) => show(draftParameters(next), chosenTime.current ?? { last, end })}
@@ -138,7 +139,11 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
   const result = backtest.answer?.data
   const found = result?.rules[0]
   const failures = found?.failures ?? null
-  const firings = useMemo(() => (found === undefined ? [] : firingsOf(found)), [found])
+  const views = useLater(isCondition, async () => ({
+    ...(await import('./parts/draft-results.tsx')),
+    ...(await import('./parts/draft-files.tsx')),
+  }))
+  const firings = useMemo(() => (found === undefined ? [] : (views?.firingsOf(found) ?? [])), [found, views])
   const query = comparison?.text ?? rule.expr
   const unit = useUnit(isParsed ? [query] : [])
   // The form divides the expression only when it appears
@@ -177,18 +182,18 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
           {text}
         </p>
       ))}
-      {result !== undefined && found !== undefined && (
+      {result !== undefined && found !== undefined && views !== null && (
         <>
           {isTenant && tenant === '' && (
             <p class="notice">This backtest reads only your series. A rule in a file of the server reads those of all tenants.</p>
           )}
           <div class="columns two">
-            <Firings rule={found} firings={firings} endMs={result.endMs} unit={unit} />
-            <Notifications notifications={result.notifications} />
+            <views.Firings rule={found} firings={firings} endMs={result.endMs} unit={unit} />
+            <views.Notifications notifications={result.notifications} />
           </div>
           {!isEdited && save}
           <SwitchedOff feature="Saving rules" />
-          {!isEdited && <DraftFiles rule={rule} firing={firings.at(-1)} />}
+          {!isEdited && <views.DraftFiles rule={rule} firing={firings.at(-1)} />}
         </>
       )}
     </>

@@ -64,7 +64,11 @@ function MetricList({ metrics, isKnown }: { metrics: readonly Metric[]; isKnown:
         <label class="push">
           Job <Choice value={job} choose={setJob} options={[['', 'all'], ...jobs]} />
         </label>
-        {isKnown && <span class="hint">{countText(shown.length)} metrics</span>}
+        {isKnown && (
+          <span class="hint">
+            {countText(shown.length)} {shown.length === 1 ? 'metric' : 'metrics'}
+          </span>
+        )}
       </div>
       {prefixes.length > 1 && (
         <div class="bar">

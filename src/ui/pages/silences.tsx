@@ -1,7 +1,8 @@
 // /silences of an Alertmanager: silences with their author, reason and duration, and the number of alerts that they currently affect.
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { go, useAddress, useChoices, useParameter } from '../navigation/address.ts'
-import { sendChange, messageOf } from '../server/api.ts'
+import { messageOf } from '../server/api.ts'
+import { sendChange } from '../server/changes.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { may } from '../server/caller.ts'
 import { nowMs } from '../server/clock.ts'

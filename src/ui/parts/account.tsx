@@ -1,6 +1,6 @@
 // The part of the header that shows who is signed in.
 import { useState } from 'preact/hooks'
-import { sendChange } from '../server/api.ts'
+import { sendChange } from '../server/changes.ts'
 import { caller } from '../server/caller.ts'
 import { discardDrafts } from '../browser/drafts.ts'
 import { Button } from './elements.tsx'

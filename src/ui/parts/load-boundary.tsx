@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import { useCallback, useState } from 'preact/hooks'
 import { smallest } from '../graphs/extremes.ts'
-import { isReliable, LoadReports, type Loaded } from '../server/load.ts'
+import { LoadReports, type Loaded } from '../server/load.ts'
 import { useOutage } from '../server/outage.ts'
 import { Button } from './elements.tsx'
 import { clockText, sentence } from '../text.ts'
@@ -62,14 +62,6 @@ export const Section = ({ title, ...props }: Props & Readonly<{ title: string }>
     <LoadBoundary {...props} />
   </section>
 )
-
-/** Stands for a section that is left out when it is empty, as long as that is not certain. */
-export const WithoutRows = ({ title, loaded }: { title: string; loaded: Loaded<unknown> }) =>
-  !isReliable(loaded) && (
-    <div class="late">
-      <Section title={title} of={[loaded]} />
-    </div>
-  )
 
 /** Marks what follows as belonging to the user's previous input. */
 export const Previous = ({ what }: { what: string }) => <p class="notice late outdated">Still showing the previous {what}.</p>

@@ -1,6 +1,7 @@
 // Buttons for orders to an actor: to do its work now, e.g. scrape a target, or to pause.
 import { useState } from 'preact/hooks'
-import { sendChange, messageOf } from '../server/api.ts'
+import { messageOf } from '../server/api.ts'
+import { sendChange } from '../server/changes.ts'
 import { clockText } from '../text.ts'
 import { Button } from './elements.tsx'
 

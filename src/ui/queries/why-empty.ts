@@ -1,5 +1,5 @@
 // Explains why an expression has no result: finds the first selector without series, and the matcher that excludes everything.
-import { callApi } from '../server/api.ts'
+import { ApiFailure, callApi, messageOf } from '../server/api.ts'
 import type { QueryPart, QueryParts } from '../../../protocols/http/query-parts.ts'
 import { clockText, quoted, shortNumber } from '../text.ts'
 
@@ -30,8 +30,10 @@ export async function whyEmpty(expr: string, timeMs: number, signal: AbortSignal
     if (selectors.length === 0) return ''
     const { data: parts } = await callApi<QueryParts>('api/promhive/query_parts', { query: expr }, signal)
     return await whoLeavesNothing(parts.whole, String(timeMs / 1000), signal)
-  } catch {
-    return ''
+  } catch (thrown) {
+    // Without one of its matchers, a selector may be invalid
+    if (thrown instanceof ApiFailure && thrown.kind === 'bad_data') return ''
+    return `The cause is unknown. ${messageOf(thrown)}`
   }
 }
 

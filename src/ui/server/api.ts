@@ -1,5 +1,4 @@
 // Requests to the server of this page. Addresses are relative, so they work behind any prefix or proxy.
-import { ownPageHeader } from '../../../protocols/http/own-page.ts'
 import { caller } from './caller.ts'
 import { syncClock } from './clock.ts'
 
@@ -24,7 +23,7 @@ export const gapsIn = (warnings: readonly string[]): readonly string[] => warnin
 
 export type ApiResponse<T> = Readonly<{ data: T; warnings: readonly string[]; infos: readonly string[]; tookMs: number }>
 
-type Envelope<T> = { status: string; data: T; errorType?: string; error?: string; warnings?: string[]; infos?: string[] }
+export type Envelope<T> = { status: string; data: T; errorType?: string; error?: string; warnings?: string[]; infos?: string[] }
 
 /** A list becomes a parameter that is repeated. */
 export type Parameters = Readonly<Record<string, string | readonly string[]>>
@@ -63,37 +62,8 @@ export async function callApi<T>(path: string, parameters: Parameters = {}, sign
   return { data: parsed.data, warnings: parsed.warnings ?? [], infos: parsed.infos ?? [], tookMs }
 }
 
-/** Asks the server to change something. The result is '' if the response is empty. */
-export async function sendChange<T>(method: 'POST' | 'DELETE', path: string, body?: unknown): Promise<T> {
-  const headers = { [ownPageHeader]: '1', ...(body !== undefined && { 'Content-Type': 'application/json' }) }
-  const response = await fetch(path, { method, headers, body: body === undefined ? null : JSON.stringify(body) }).catch(() => {
-    throw new ApiFailure('unreachable', 'The server cannot be reached: the change may not have been made.')
-  })
-  // The response to ending a silence is empty, too
-  const parsed = response.status === 204 || (response.ok && method === 'DELETE') ? ('' as T) : await read<T>(response)
-  if (!response.ok) throw new ApiFailure('error', errorMessageOf(parsed))
-  return parsed
-}
-
-/**
- * For requests that need their own headers or body. Returns the response's text, with a byte order mark if it has one. Throws ApiFailure.
- */
-export async function exchange(
-  method: string,
-  url: string,
-  body: string | null = null,
-  headers: Readonly<Record<string, string>> = {},
-): Promise<string> {
-  const response = await fetch(url, { method, body, headers: { [ownPageHeader]: '1', ...headers } }).catch(() => {
-    throw new ApiFailure('unreachable', 'The server cannot be reached. Try again.')
-  })
-  if (response.ok) return new TextDecoder('utf-8', { ignoreBOM: true }).decode(await response.arrayBuffer())
-  const failure = await read<Envelope<unknown>>(response)
-  throw new ApiFailure(failure.errorType ?? 'error', errorMessageOf(failure))
-}
-
 /** The message in an error: Alertmanager's are a text or an object with a text, those of Prometheus' API have another name for the text. */
-function errorMessageOf(parsed: unknown): string {
+export function errorMessageOf(parsed: unknown): string {
   if (typeof parsed === 'string') return parsed
   const { message, error } = parsed as { message?: unknown; error?: unknown }
   if (typeof error === 'string') return error
@@ -109,7 +79,7 @@ function signInAgain(): void {
 const reloadAfterMs = 10_000
 
 /** The JSON of a response. Throws ApiFailure if it is not JSON. */
-async function read<T>(response: Response, signal?: AbortSignal): Promise<T> {
+export async function read<T>(response: Response, signal?: AbortSignal): Promise<T> {
   const isText = !response.ok && response.headers.get('content-type')?.startsWith('text/plain') === true
   let said = ''
   try {

@@ -1,6 +1,7 @@
 // Forms for deleting samples, and for freeing the space that deleted samples take. Only for servers with --web.enable-admin-api.
 import { useState } from 'preact/hooks'
-import { callApi, formOf, sendChange, messageOf } from '../../server/api.ts'
+import { callApi, formOf, messageOf } from '../../server/api.ts'
+import { sendChange } from '../../server/changes.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import { Sure } from '../../parts/sure.tsx'
 import { countText } from '../../text.ts'

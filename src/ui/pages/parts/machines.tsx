@@ -5,7 +5,7 @@ import { formOf } from '../../server/api.ts'
 import { printFilter } from '../../dashboard/variables/filters.ts'
 import { useApiState } from '../../server/load.ts'
 import { Button, Chips, Choice, Filter, Labels, matches, State, stateChips } from '../../parts/elements.tsx'
-import { WithoutRows, LoadBoundary } from '../../parts/load-boundary.tsx'
+import { LoadBoundary } from '../../parts/load-boundary.tsx'
 import { alertLink, countText } from '../../text.ts'
 import type { Row } from './alert-rows.ts'
 import {
@@ -18,6 +18,7 @@ import {
   type MachineSample,
   type Resource,
 } from './machine-rows.ts'
+import { WithoutRows } from './without-rows.tsx'
 
 const [firstRows, moreRows] = [10, 500]
 const alertsMax = 2

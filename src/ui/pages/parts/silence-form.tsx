@@ -1,6 +1,7 @@
 // The form for creating or changing a silence. It shows the affected alerts during typing.
 import { useEffect, useState } from 'preact/hooks'
-import { sendChange, messageOf } from '../../server/api.ts'
+import { messageOf } from '../../server/api.ts'
+import { sendChange } from '../../server/changes.ts'
 import type { DecisionResponse, DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
 import type { SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
 import { caller } from '../../server/caller.ts'

@@ -2,9 +2,10 @@
 import { useMemo, useState } from 'preact/hooks'
 import { formOf } from '../../server/api.ts'
 import { Button, State } from '../../parts/elements.tsx'
-import { WithoutRows, Section } from '../../parts/load-boundary.tsx'
+import { Section } from '../../parts/load-boundary.tsx'
 import { countText, durationText, queryLink, seriesText } from '../../text.ts'
 import type { MachineSample } from './machine-rows.ts'
+import { WithoutRows } from './without-rows.tsx'
 import { useApiState } from '../../server/load.ts'
 
 /** The second part finds sites that are no longer probed, for example because the exporter is down. */

@@ -6,9 +6,6 @@ import { defaultNamespace, groupLink, saveRule } from './requests.ts'
 import { useChange } from './use-change.ts'
 import { useForm } from '../../browser/drafts.ts'
 
-/** The parameters of /draft that locate a saved rule, besides `group`. */
-export const savedParameters = ['tenant', 'namespace', 'index', 'version']
-
 export function DraftSave({ rule, tenant, parameters }: Readonly<{ rule: DraftRule; tenant: string; parameters: URLSearchParams }>) {
   const { isBusy, problem, run } = useChange()
   const version = parameters.get('version')

@@ -8,6 +8,7 @@ import { usePanelAnswer } from '../../../../src/ui/dashboard/panels/data.ts'
 function open(expr: string) {
   const sent = []
   const [root, state] = [{}, { current: null }]
+  const clock = vi.spyOn(Date, 'now')
   vi.stubGlobal('document', {})
   vi.stubGlobal('window', { setTimeout: () => 0 })
   vi.stubGlobal('fetch', (url, { signal }) => {
@@ -21,10 +22,12 @@ function open(expr: string) {
     await act(() => render(null, root))
     await new Promise(setImmediate)
     vi.unstubAllGlobals()
+    clock.mockRestore()
   })
   const queries = [{ expr, legend: '', interval: '', factor: 1, isInstant: true }]
   const panel = { queries, timeFrom: '', timeShift: '', interval: '', transformations: [], field: {}, overrides: [] }
   function Probe({ seconds, time = 'from=now-1h', job = 'a' }) {
+    clock.mockReturnValue(seconds * 1000)
     const shown = { startMs: (seconds - 3600) * 1000, endMs: seconds * 1000, isRelative: true }
     state.current = usePanelAnswer({ panel, shown, time, widthPx: 100, scrapeMs: 15_000, scope: { job, __to: String(shown.endMs) } }, true)
     return null
@@ -57,6 +60,22 @@ it('stops loading when the user returns to what is shown', async () => {
   await show({ seconds: 5000 })
   sent[0].respond()
   await expect.poll(() => state.current.answer).not.toBeNull()
-  for (const job of ['b', 'a']) await show({ seconds: 5000, job })
-  expect(state.current.isLoading).toBe(false)
+  await show({ seconds: 5000, job: 'b' })
+  expect(state.current).toMatchObject({ state: 'loading', answer: null })
+  await show({ seconds: 5000, job: 'a' })
+  await expect.poll(() => state.current.state).toBe('current')
+  expect(sent).toHaveLength(2)
+})
+
+it.each([
+  ['refresh', { seconds: 5060 }, 'current'],
+  ['pause', { seconds: 5070 }, 'outdated'],
+  ['zoom', { seconds: 5005, time: 'from=now-2h' }, 'outdated'],
+])('keeps its answer during the query after a %s (%j), as %s', async (name, next, expected) => {
+  const { sent, state, show } = open(name)
+  await show({ seconds: 5000 })
+  sent[0].respond()
+  await expect.poll(() => state.current.state).toBe('current')
+  await show(next)
+  expect([sent.length, state.current.state, state.current.atMs]).toEqual([2, expected, 5_000_000])
 })

@@ -1,10 +1,10 @@
 // A server with every page, which monitors real exporters: two machines, two sites, a Pushgateway and a program that uses prom-client.
 import { join } from 'node:path'
 import { collectDefaultMetrics, Registry } from 'prom-client'
-import { Exporter } from './exporter.ts'
-import { natsMissing, startNats } from './nats/server.ts'
-import { freePort, missingPrograms, Process, until } from './processes.ts'
-import { ServerHome } from './server.ts'
+import { Exporter } from '../exporter.ts'
+import { natsMissing, startNats } from '../nats/server.ts'
+import { freePort, missingPrograms, Process, until } from '../processes.ts'
+import { ServerHome } from '../server.ts'
 
 export const siteMissing =
   natsMissing + missingPrograms('chromium', 'prometheus-node-exporter', 'prometheus-blackbox-exporter', 'prometheus-pushgateway')
