@@ -109,19 +109,19 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
   return {
     *query(request, context) {
       const vectors: VectorResponse[] = []
-      for (const one of requestsOf(request)) {
-        const view = head.views.open(recent.capsOf(request.isolation))
-        try {
+      const view = head.views.open(recent.capsOf(request.isolation))
+      try {
+        for (const one of requestsOf(request)) {
           const query = begin(one, context, view)
           const response = yield* serve([query], wholeSteps(query, view))
           if (request.batch === undefined) return response
           vectors.push(response.body as VectorResponse)
           if (query.budget.takePause()) yield
-        } finally {
-          view.close()
         }
+        return { body: { vectors } }
+      } finally {
+        view.close()
       }
-      return { body: { vectors } }
     },
     queryStart(request, context) {
       const queries = requestsOf(request).map((one) => begin(one, context, null))
@@ -233,7 +233,7 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     demandAll()
     yield* leavesSteps(planned, evaluation, source, budget)
     demandAll()
-    view.close()
+    if (request.batch === undefined) view.close()
     return yield* responseSteps(query)
   }
 }

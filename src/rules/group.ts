@@ -400,10 +400,13 @@ export class GroupState {
     }
   }
 
-  /** The costs of the last queries of all rules, for each second; 0 until all have been evaluated. */
+  /**
+   * The load on the group's node; 0 until all rules have been evaluated. It grows more slowly than the cost of a query, because other nodes
+   * read a part of the series.
+   */
   get cost(): number {
     if (this.#rules.some(({ cost, isBroken }) => cost === 0 && !isBroken)) return 0
-    return (1000 * this.#rules.reduce((sum, { cost }) => sum + cost, 0)) / this.intervalMs
+    return (1000 * this.#rules.reduce((sum, { cost }) => sum + Math.sqrt(cost), 0)) / this.intervalMs
   }
 
   /** Whether a rule lacked samples within the last two intervals. */

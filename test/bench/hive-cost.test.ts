@@ -3,7 +3,7 @@
 //
 //   SERIES   about how many are scraped (76,000)        WARM_UP, MEASURED  in seconds (120 each)
 //   SYSTEMS  comma-separated (1@release,1,3,3+sync). A number of nodes; `@release` runs the last release, and `+sync` three NATS servers
-//            with `sync_interval: always`. `peer` is the first program in BENCH_PEERS
+//            with `sync_interval: always`. `/4` sets the number of shards. `peer` is the first program in BENCH_PEERS
 //   RULES=both  runs each system a second time without rules, and prints what the rules alone cost
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -66,9 +66,10 @@ async function startSystem(name, hasRules) {
   const nats = count > 1 ? await startNats(name.includes('+sync') ? { servers: 3, syncsAlways: true } : {}) : null
   onTestFinished(() => nats?.close())
   const program = programOf(name)
+  const shards = `--cluster.shards=${name.split('/')[1] ?? 16}`
   const servers = []
   for (let i = 0; i < count; i++) {
-    const hive = nats === null ? [] : [`--cluster.nats=nats://${nats.addresses[i % nats.addresses.length]}`, `--cluster.name=n${i}`]
+    const hive = nats === null ? [] : [`--cluster.nats=nats://${nats.addresses[i % nats.addresses.length]}`, `--cluster.name=n${i}`, shards]
     servers.push(await stoppedAtEnd(startCompared(program, {}, { flags: ['--web.enable-lifecycle', ...hive] })))
   }
   const isSettled = async () => JSON.parse(String((await servers[0].send('/api/v1/cluster')).body)).data.settled
@@ -101,6 +102,7 @@ it.skipIf(BENCH !== '1')('the cost of a hive (skipped unless BENCH=1: it takes m
     for (const { configFile } of servers) writeFileSync(configFile, JSON.stringify(config))
     for (const { status } of await Promise.all(servers.map(({ send }) => send('/-/reload', new Uint8Array())))) expect(status).toBe(200)
   }
+  console.log(`all systems run after ${Math.round(process.uptime())} s`)
   await sleep(WARM_UP * 1_000)
   const before = await Promise.all(systems.map(countersOf))
   await sleep(MEASURED * 1_000)
@@ -122,8 +124,9 @@ it.skipIf(BENCH !== '1')('the cost of a hive (skipped unless BENCH=1: it takes m
   console.table(rows)
   const series = await Promise.all(systems.map(({ servers }) => servers[0].value('sum(scrape_samples_scraped)')))
   console.log(`${series[0]} series`)
-  for (const [i, { name }] of systems.entries()) {
+  for (const [i, { name, servers }] of systems.entries()) {
+    const failures = servers.flatMap(({ log }) => log().match(/Evaluating rule failed.*/g) ?? []).slice(-5)
     expect.soft(series[i] / series[0], name).toBeCloseTo(1, 1)
-    expect.soft(Math.max(0, ...used(i, 'problems')), `${name}: failed and missed evaluations`).toBe(0)
+    expect.soft(Math.max(0, ...used(i, 'problems')), `${name}: failed and missed evaluations\n${failures.join('\n')}`).toBe(0)
   }
 })

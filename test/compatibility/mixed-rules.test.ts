@@ -21,9 +21,8 @@ it.skipIf(natsMissing)('rules give the same results during an upgrade', { timeou
   skip(launcher === '', 'this checkout lacks the release')
   const rng = seededRng(Number(process.env['SEED'] ?? 1))
   const groups = Array.from({ length: 9 }, (_, i) => ({ name: `g${i}`, rules: generatedRules(rng, { prefix: `r${i}_` }) }))
-  writeFileSync(join(path, 'rules.yml'), JSON.stringify({ groups }))
   // Groups are evaluated only on request
-  const config = { global: { evaluation_interval: '10y' }, rule_files: [join(path, 'rules.yml')] }
+  const config = { global: { evaluation_interval: '10y' }, rule_files: [join(path, '*.yml')] }
   const nats = await startNats()
   onTestFinished(() => nats.close())
   const start = async (program, name?) => {
@@ -33,8 +32,12 @@ it.skipIf(natsMissing)('rules give the same results during an upgrade', { timeou
     return server
   }
   const [older, newer] = [{ name: 'release', command: [node, launcher, 'serve'] }, comparedServers[0]]
-  const [lone, , member] = [await start(older), await start(older, 'a'), await start(newer, 'b'), await start(newer, 'c')]
+  const servers = [await start(older), await start(older, 'a'), await start(newer, 'b'), await start(newer, 'c')]
+  const [lone, , member] = servers
   await until('the hive has settled', async () => (await dataOf(member, 'cluster')).settled, 240_000, 500)
+  // By a reload, because after a start a lone node writes no ALERTS until it has restored them
+  writeFileSync(join(path, 'rules.yml'), JSON.stringify({ groups }))
+  await Promise.all(servers.map(({ send }) => send('/-/reload', new Uint8Array())))
   // Groups that have just moved do not report refused samples
   await sleep(25_000)
 

@@ -152,7 +152,7 @@ export class LogFeeder {
       },
       (why) => {
         if (owner.worker !== worker || this.#isStopping()) return
-        outbox.sendDeferred(shard)
+        outbox.sendDeferred([shard])
         outbox.flush()
         const { logger, logDirectory, others } = this.#options
         if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: last }, why)) {

@@ -66,10 +66,10 @@ export class WorkerOutbox {
     return this.#waiting.get(shard)?.at(-1)?.offset
   }
 
-  /** Sends the deferred records of a shard now. */
-  sendDeferred(shard: number): void {
-    if (!this.#waiting.has(shard)) return
-    this.#queueWaiting(shard)
+  /** Sends the deferred records of some shards now, in one message. */
+  sendDeferred(shards: readonly number[]): void {
+    if (!shards.some((shard) => this.#waiting.has(shard))) return
+    for (const shard of shards) this.#queueWaiting(shard)
     this.flush()
   }
 

@@ -246,7 +246,7 @@ export class StorageWorkers {
 
   /** Sends the deferred records of these shards to their workers now. */
   sendDeferred(shards: readonly number[]): void {
-    for (const shard of shards) this.#workerOf(shard).outbox.sendDeferred(shard)
+    for (const { outbox } of this.#running) outbox.sendDeferred(shards)
   }
 
   #send(running: Running, message: ToWorker, transfer: readonly ArrayBuffer[] = []): void {
