@@ -1,6 +1,6 @@
 // What teams save through the API of a real server: rule groups and dashboards; and their limits. With LONG=1, also in a hive.
 import { execFileSync } from 'node:child_process'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
 import { bearer, shapes, startGuarded, tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { until } from '../support/processes.ts'
@@ -270,4 +270,33 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     )
     expect((await data('admin', '/api/promhive/saved_rules')).at(-1).problem).toContain('scope_label')
   })
+})
+
+it.runIf(shapes.length > 1)("a removed tenant's alerts end on all nodes, also on one that was down", { timeout: 400_000 }, async () => {
+  const config = 'global: { evaluation_interval: 2s }'
+  const hive = await startGuarded({ access, nodes: 3, config, flags: ['--web.enable-config-api', '--rules.alert.resend-delay=5s'] })
+  onTestFinished(hive.stop)
+  const path = '/api/promhive/saved_documents'
+  const send = (token, url, options) => fetch(url, { ...options, headers: bearer(token) })
+  const get = async (url) => (await send('admin', url)).json()
+  const tenantsOn = async ({ server, alertmanager }) =>
+    [
+      (await get(server + path)).data.map(({ tenant }) => tenant),
+      (await get(`${server}/api/v1/alerts`)).data.alerts.map(({ labels }) => labels.tenant_id),
+      (await get(`${alertmanager}/api/v2/alerts`)).map(({ labels }) => labels.tenant_id),
+    ].map((tenants) => [...new Set(tenants)].sort().join())
+  const expectEverywhere = (tenants) =>
+    expect
+      .poll(async () => (await Promise.all(hive.nodes.map(tenantsOn))).flat(), { timeout: 180_000, interval: 2_000 })
+      .toEqual(Array(9).fill(tenants))
+  for (const tenant of ['shop', 'bank'])
+    for (const name of ['A', 'B', 'C']) {
+      const body = JSON.stringify({ name, rules: [{ alert: name, expr: 'vector(1)' }] })
+      expect((await send(tenant, `${hive.nodes[0].server}/config/v1/rules/n`, { method: 'POST', body })).status).toBe(202)
+    }
+  await expectEverywhere('bank,shop')
+  await hive.nodes[2].process.stop('SIGKILL')
+  expect((await send('admin', `${hive.nodes[1].server}${path}?tenant=bank`, { method: 'DELETE' })).status).toBe(200)
+  await hive.restart(2)
+  await expectEverywhere('shop')
 })
