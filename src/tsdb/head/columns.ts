@@ -11,7 +11,8 @@ export function nextCapacity(capacity: number, need: number): number {
  */
 export class ByteArena {
   readonly pages: Uint8Array[] = []
-  readonly #free: number[][] = Array.from({ length: classes }, () => [])
+  /** For each size: the address + 1 of the range that was freed last, or 0. Its first word names the one before it in the same way. */
+  readonly #free = new Uint32Array(classes)
   /** For each size: the next address in its newest page that was never used, and how many ranges follow it. */
   readonly #fresh = new Uint32Array(classes)
   readonly #left = new Uint32Array(classes)
@@ -23,9 +24,10 @@ export class ByteArena {
 
   /** Gives out a range of this size class, filled with zeroes. */
   allocate(sizeClass: number): number {
-    const reused = this.#free[sizeClass]!.pop()
-    if (reused !== undefined) {
-      const offset = (reused % pageUnits) * unit
+    const reused = this.#free[sizeClass]! - 1
+    if (reused >= 0) {
+      const offset = this.offset(reused)
+      this.#free[sizeClass] = this.words(reused)[offset >> 2]!
       this.pages[Math.floor(reused / pageUnits)]!.fill(0, offset, offset + classBytes(sizeClass))
       return reused
     }
@@ -45,7 +47,10 @@ export class ByteArena {
   }
   release(address: number, sizeClass: number): void {
     if (this.#holders > 0) this.#held.push(sizeClass, address)
-    else this.#free[sizeClass]!.push(address)
+    else {
+      this.words(address)[this.offset(address) >> 2] = this.#free[sizeClass]!
+      this.#free[sizeClass] = address + 1
+    }
   }
   /** Ranges that are released from now on keep their bytes until the returned function is called. */
   hold(): () => void {

@@ -33,7 +33,8 @@ export abstract class HeadIndex {
   hashes = new Uint32Array(firstCapacity)
   readonly labelLists = new LabelLists()
   readonly knownLabels = new KnownLabels(this)
-  readonly #freeSeries: number[] = []
+  /** The number + 1 of the series that was removed last, or 0. Its entry in `hashes` names the one before it in the same way. */
+  #freeSeries = 0
   protected readonly table = new SeriesTable()
   #isIndexed = false
   readonly #pairScratch: number[] = []
@@ -145,7 +146,8 @@ export abstract class HeadIndex {
     for (const series of removed) {
       this.labelLists.release(series)
       this.alive[series] = 0
-      this.#freeSeries.push(series)
+      this.hashes[series] = this.#freeSeries
+      this.#freeSeries = series + 1
     }
     this.live -= removed.size
     this.seriesRemoved += removed.size
@@ -154,8 +156,9 @@ export abstract class HeadIndex {
   }
 
   #create(hash: number, pairs: readonly number[], shard: number, createdUs: number): number {
-    let series = this.#freeSeries.pop()
-    if (series === undefined) {
+    let series = this.#freeSeries - 1
+    if (series >= 0) this.#freeSeries = this.hashes[series]!
+    else {
       series = this.count++
       if (series >= this.alive.length) this.#grow(series + 1)
     }

@@ -18,8 +18,8 @@ export class LabelLists {
   #at = new Uint32Array(firstCapacity)
   readonly #pages: Uint32Array[] = []
   #used = labelPageEntries
-  /** Free places of removed series, by the number of pairs that they can hold. */
-  readonly #free: number[][] = []
+  /** By number of pairs: the place + 1 of the list that was freed last, or 0. Its last entry names the one before it in the same way. */
+  readonly #free: number[] = []
 
   /** Number of labels of all series together. */
   total = 0
@@ -65,7 +65,8 @@ export class LabelLists {
     const at = this.#at[series]!
     const count = this.#pages[at >>> pageBits]![at & inPage]!
     this.total -= count
-    ;(this.#free[count] ??= []).push(at)
+    this.#pages[at >>> pageBits]![(at & inPage) + count] = this.#free[count] ?? 0
+    this.#free[count] = at + 1
   }
 
   /**
@@ -94,8 +95,11 @@ export class LabelLists {
 
   /** Finds room for a count and this many pairs. */
   #place(count: number): number {
-    const free = this.#free[count]?.pop()
-    if (free !== undefined) return free
+    const free = (this.#free[count] ?? 0) - 1
+    if (free >= 0) {
+      this.#free[count] = this.#pages[free >>> pageBits]![(free & inPage) + count]!
+      return free
+    }
     if (this.#used + count + 1 > labelPageEntries) {
       assert(count < labelPageEntries, `a series has ${count} labels`)
       this.#pages.push(new Uint32Array(labelPageEntries))

@@ -40,16 +40,15 @@ export class LabelPairs {
   /** `bytes`: the size of the name with its length. */
   readonly #names: { name: string; bytes: number; pairs: number[] }[] = []
   readonly #nameIndex = new Map<string, number>()
-  readonly #freePairs: number[] = []
+  /** The id + 1 of the pair that was removed last, or 0. Its entry in `#hashes` names the one before it in the same way. */
+  #freePair = 0
   readonly #freeNames: number[] = []
   readonly #key = new ByteWriter(256)
   /** By the length and the ends of a name: the id + 1 of a pair with such a name, whose name is then compared without making a string. */
   readonly #recent = new Uint32Array(256)
 
   /** Number of pairs. */
-  get size(): number {
-    return this.count - this.#freePairs.length
-  }
+  size = 0
 
   /** Memory of this table in bytes, without strings. */
   get byteLength(): number {
@@ -247,7 +246,10 @@ export class LabelPairs {
   #add(hash: number, bytes: Uint8Array, from: number, to: number): number {
     const length = to - from
     if (this.#used + length > this.#arena.length) this.#compact(length)
-    const pair = this.#freePairs.pop() ?? this.count++
+    let pair = this.#freePair - 1
+    if (pair >= 0) this.#freePair = this.#hashes[pair]!
+    else pair = this.count++
+    this.size++
     if (pair >= this.#hashes.length) {
       this.#starts = lengthen(this.#starts, pair * 2)
       this.#lengths = lengthen(this.#lengths, pair * 2)
@@ -303,7 +305,9 @@ export class LabelPairs {
       this.#dead += this.#lengths[pair]!
       this.#lengths[pair] = 0
       if (this.#values[pair] !== undefined) this.#values[pair] = undefined
-      this.#freePairs.push(pair)
+      this.#hashes[pair] = this.#freePair
+      this.#freePair = pair + 1
+      this.size--
       touched.add(this.#nameIds[pair]!)
     }
     for (const id of touched) {
