@@ -6,7 +6,7 @@ import { nodeRandom } from '../ports/node/random.ts'
 import { inNextTurn } from '../ports/node/turn.ts'
 import { startWorker } from '../../actors/storage-shard/worker.ts'
 import type { WorkerSetup } from '../storage/shared/worker-protocol.ts'
-import { collectGarbage } from '../ports/node/collect-garbage.ts'
+import { bufferBytes, collectGarbage } from '../ports/node/collect-garbage.ts'
 import { cacheBytes, memoryBudget } from '../base/memory/memory-budget.ts'
 import { limitThreadCaches } from '../base/memory/thread-caches.ts'
 import { labelTexts } from '../model/label-texts.ts'
@@ -22,6 +22,7 @@ export function worker(port: WorkerPort, setup: unknown): void {
     random: nodeRandom(),
     nextTurn: inNextTurn,
     collectGarbage,
+    bufferBytes,
   })
 }
 

@@ -4,6 +4,7 @@
 //   page  SharedArrayBuffer   ┌ state <i32>: 0 free, 1 in use │ … │ data from byte 64 ┐
 //
 // The owner takes and fills pages. Any thread that has finished reading a page sets its state to free.
+import { threadCaches } from './thread-caches.ts'
 
 const headerBytes = 64
 export const sharedPageBytes = 256 << 10
@@ -20,7 +21,7 @@ export class SharedPages {
   readonly #onTake: () => void
 
   /**
-   * @param pagesMax number of pages that are kept. While all are in use, `take` returns ordinary memory.
+   * @param pagesMax number of pages that are kept, if the budget allows. While all are in use, `take` returns ordinary memory.
    * @param onTake called for every page that is taken.
    */
   constructor(pagesMax: number, onTake = (): void => {}) {
@@ -45,7 +46,7 @@ export class SharedPages {
       return page.data
     }
     this.#peak = pages.length
-    if (pages.length >= this.#pagesMax) return new Uint8Array(sharedPageBytes)
+    if (pages.length >= Math.min(this.#pagesMax, threadCaches.spareBytesMax / sharedPageBytes)) return new Uint8Array(sharedPageBytes)
     const memory = new SharedArrayBuffer(headerBytes + sharedPageBytes)
     const page = { state: new Int32Array(memory, 0, 1), data: new Uint8Array(memory, headerBytes) }
     page.state[0] = 1

@@ -17,10 +17,14 @@ export const youngGarbageBytes = 2 << 20
 export class ThreadMemory {
   readonly pool: MemoryPool
   readonly #collect: (() => void) | undefined
+  readonly #bufferBytes: () => number
   #garbageBytes = 0
+  /** The lowest result of `#bufferBytes` since the last collection. */
+  #leastBufferBytes = Infinity
 
-  /** @param collect runs a full garbage collection in this thread. */
-  constructor(pool: MemoryPool, collect?: () => void) {
+  /** @param collect runs a full garbage collection in this thread. @param bufferBytes measures its buffers, also the dead ones. */
+  constructor(pool: MemoryPool, collect?: () => void, bufferBytes = (): number => 0) {
+    this.#bufferBytes = bufferBytes
     this.pool = pool
     this.#collect = collect
   }
@@ -36,15 +40,34 @@ export class ThreadMemory {
 
   /** Collects the garbage if it exceeds this thread's share. To be called where nothing refers to it any more. */
   limitGarbage(): void {
-    if (this.#garbageBytes < garbageBytesMin) return
-    if (this.#garbageBytes > (this.pool.clientBytes * garbageShare) / (this.pool.setup.workers + 1)) this.trim()
+    if (this.#exceedsShare(this.#garbageBytes)) this.#collectNow()
+    else this.limitBuffers()
+  }
+
+  /**
+   * Reads also leave buffers that no query accounts for, such as the pages that a large selection pushes out of the cache. V8 lets them
+   * reach tens of megabytes, so their growth is measured while memory is short.
+   */
+  limitBuffers(): void {
+    if (!this.pool.isShort) return
+    const bytes = this.#bufferBytes()
+    this.#leastBufferBytes = Math.min(this.#leastBufferBytes, bytes)
+    if (this.#exceedsShare(bytes - this.#leastBufferBytes)) this.#collectNow()
   }
 
   /** Collects the garbage unless there is very little. To be called now and then, so that an idle server returns its memory. */
   trim(): void {
-    if (this.#garbageBytes < garbageBytesMin) return
+    if (this.#garbageBytes >= garbageBytesMin) this.#collectNow()
+  }
+
+  #exceedsShare(bytes: number): boolean {
+    return bytes >= garbageBytesMin && bytes > (this.pool.clientBytes * garbageShare) / (this.pool.setup.workers + 1)
+  }
+
+  #collectNow(): void {
     this.#garbageBytes = 0
     this.#collect?.()
+    this.#leastBufferBytes = this.#bufferBytes()
   }
 }
 
@@ -87,6 +110,7 @@ export class MemoryAccount {
     const more = Math.ceil(missing / chargeBytes) * chargeBytes
     if (!this.#thread.pool.charge(this.#slot, more)) return false
     this.#charged += more
+    this.#thread.limitBuffers()
     return true
   }
 

@@ -58,6 +58,12 @@ export class MemoryPool {
     return room === 0 ? this.limitBytes : Math.min(this.limitBytes, Math.max(room, this.setup.queryBytes / 2))
   }
 
+  /** Whether the process, as measured, has no room for the queries' whole share. */
+  get isShort(): boolean {
+    const room = this.#bytesAt(roomCell)
+    return room > 0 && room < Math.min(this.setup.queryBytes, kibMax * 1024)
+  }
+
   /** Records how much memory the process has for queries, as measured, including what they have reserved. */
   setRoom(bytes: number): void {
     Atomics.store(this.#cells, roomCell, Math.max(1, kibOf(bytes)))

@@ -1,7 +1,10 @@
-import { setFlagsFromString } from 'node:v8'
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
 let collect: (() => void) | undefined
+
+/** The memory of this thread's buffers, including the dead ones that V8 has yet to free. */
+export const bufferBytes = (): number => getHeapStatistics().external_memory
 
 /** Runs a full garbage collection in this thread. It takes some milliseconds for each ten megabytes of living objects. */
 export function collectGarbage(): void {

@@ -30,6 +30,7 @@ export type WorkerPorts = Readonly<{
   random: Random
   nextTurn?: (task: () => void) => void
   collectGarbage?: () => void
+  bufferBytes?: () => number
 }>
 
 /** Everything that a request handler may use. */

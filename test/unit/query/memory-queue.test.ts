@@ -164,3 +164,17 @@ it.each([
   thread.trim()
   expect(collections).toBe(expected)
 })
+
+it.each([
+  [99, 3],
+  [100, 0],
+])('with room for %i of 100 MiB, a query that drops 40 MiB of buffers causes %i collections', (roomMib, expected) => {
+  const { pool } = rig()
+  let [collections, deadBytes] = [0, 0]
+  const collect = () => (collections++, (deadBytes = 0))
+  const account = new ThreadMemory(pool, collect, () => 200 * MiB + deadBytes).open(1)
+  pool.open(1, priorities.client, 0)
+  pool.setRoom(roomMib * MiB)
+  for (let i = 0; i < 40; i++, deadBytes += MiB) account.reserve(MiB / 4)
+  expect(collections).toBe(expected)
+})
