@@ -173,7 +173,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     )
     await open('overview')
     await page.getByText('Nothing is firing').waitFor()
-    await page.getByRole('heading', { name: 'Machines' }).selectText()
+    await page.getByRole('heading', { name: 'Targets' }).selectText()
     isFailing = true
     await page.clock.fastForward(10_000)
     await page.getByText('Nothing is firing').waitFor({ state: 'detached' })
@@ -185,6 +185,18 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   it('does not call a hive complete that has fewer nodes than replicas', async () => {
     await open('cluster')
     await eventually(text).toMatch(/Replicas are missing[^]*Warning: A FILESYSTEM bucket/)
+  })
+
+  it.each([
+    ['none', 1],
+    ['warning', 0],
+  ])('has good news only beside informational alerts: severity %s', async (severity, count) => {
+    await page.route(/v1\/rules/, async (route) =>
+      route.fulfill({ body: (await (await route.fetch()).text()).replaceAll('critical', severity) }),
+    )
+    await open('overview')
+    await section('Alerts').getByText('TargetDown').waitFor()
+    expect(await section('Alerts').locator('.state.good').count()).toBe(count)
   })
 
   it('lists sites, and does not count a dead one as up', async () => {
@@ -315,7 +327,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     expect(await page.getByRole('alert').allInnerTexts()).toEqual([])
   }
 
-  it.runIf(isLong)('shows no failure without optional parts, and names the flags for editing', async () => {
+  it.runIf(isLong)('shows no failure without optional parts, and names the flags for editing (LONG=1)', async () => {
     const home = new ServerHome({ config: '{}', flags: ['--storage.workers=1'] })
     const server = await home.start()
     onTestFinished(() => server.stop().then(() => home.remove()))
@@ -327,7 +339,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     }
   })
 
-  it.runIf(isLong)('shows no failure on an agent', async () => {
+  it.runIf(isLong)('shows no failure on an agent (LONG=1)', async () => {
     const home = new ServerHome({ config: '{}' })
     const agent = home.spawnBare('--agent', `--config.file=${home.path}/prometheus.yml`, `--storage.agent.path=${home.dataDirectory}`)
     onTestFinished(() => agent.stop().then(() => home.remove()))
@@ -339,7 +351,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   it.runIf(isLong).each([
     ['a tenant', { scope: ['shop'] }],
     ['a reader', {}],
-  ])('shows no failure to %s', async (_, scope) => {
+  ])('shows no failure to %s (LONG=1)', async (_, scope) => {
     const access = { scope_label: 'team', tokens: [tokenLine('user')], grants: [{ tokens: ['user'], may: ['read'], ...scope }] }
     const guarded = await startGuarded({ access })
     onTestFinished(() => guarded.stop())

@@ -57,6 +57,9 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     const urls: string[] = []
     page.on('request', (request) => urls.push(request.url()))
     await page.clock.install()
+    // The Date header of any response would set the page's clock back to the server's, which does not jump
+    await page.addInitScript(`{ const { get } = Headers.prototype
+      Headers.prototype.get = function (name) { return name === 'date' ? null : get.call(this, name) } }`)
     await page.goto(`${server.url}/alert?alertname=Always`)
     await page.getByText('It fired once').waitFor()
     await page.getByText('Goes to').waitFor()

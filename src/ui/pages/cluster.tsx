@@ -51,7 +51,7 @@ export default function ClusterPage() {
         {short === 0 && `${status.shards.length} shards, replication factor ${status.copies}.`}
       </p>
       {!status.settled && (
-        <ul>
+        <ul class="name">
           {status.underWay.map((text) => (
             <li key={text}>{text}</li>
           ))}

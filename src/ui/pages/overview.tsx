@@ -4,6 +4,7 @@ import type { ListedDashboard } from '../../../protocols/http/dashboards.ts'
 import type { RulesData, TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
 import { alertsOf, deliveries, lostMessages, type SentGroup } from '../alerts/alerts-of-alertmanager.ts'
 import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
+import { levelOf } from '../alerts/severity.ts'
 import { isTenant } from '../server/caller.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { isReliable, useApi, type LoadedApi, useApiState } from '../server/load.ts'
@@ -71,6 +72,8 @@ function Firing({ isCertain, rules, sent, all, firing }: { isCertain: boolean } 
   const silences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000).answer?.data ?? []
   const lost = useMemo(() => lostMessages(history?.data), [history])
   const shown = useMemo(() => linesOf(firing, true).slice(0, linesMax).flat(), [firing])
+  // A heartbeat such as `Watchdog` fires while everything works
+  const isCalm = firing.every(({ alert }) => levelOf(alert.labels) === 'off')
   const failing = rules.filter(({ health }) => health === 'err').length
   return (
     <>
@@ -78,10 +81,12 @@ function Firing({ isCertain, rules, sent, all, firing }: { isCertain: boolean } 
       {shown.length > 0 && <AlertLines rows={shown} lost={lost} known={{ silences, alerts: sent }} isGrouped />}
       {(isCertain || rules.length > 0) && (
         <p class="links">
-          {firing.length === 0 &&
+          {isCalm &&
             isCertain &&
             (rules.length > 0 ? (
-              <State of={rules.every(({ health }) => health === 'ok') ? 'good' : 'off'}>Nothing is firing.</State>
+              <State of={rules.every(({ health }) => health === 'ok') ? 'good' : 'off'}>
+                {firing.length === 0 ? 'Nothing is firing.' : 'Only informational alerts are firing.'}
+              </State>
             ) : (
               <State of="off">There are no alerting rules.</State>
             ))}
