@@ -1,5 +1,6 @@
 // Random lives of a server and of a hive with a bucket, against a Map of their samples. Each response is exact, or says what it lacks.
 // In the end, the bucket alone has every sample. RUNS=50 runs more seeds, and SEED=7 begins with another one.
+import { isDeepStrictEqual } from 'node:util'
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { Cancel } from '../../src/base/cancel.ts'
@@ -153,7 +154,8 @@ class Life {
       this.isUnsettled = true
       await (system instanceof BucketServer && rng.chance(0.3) ? system.crash() : reloadLabels(system, store.labels))
       // The tool refuses labels without blocks
-      if (from !== store.labels && rng.chance(0.7)) await confirmRename(system, from).catch(({ code }) => expect(code).toBe('NOT_FOUND'))
+      if (!isDeepStrictEqual(from, store.labels) && rng.chance(0.7))
+        await confirmRename(system, from).catch(({ code }) => expect(code).toBe('NOT_FOUND'))
     },
     neighbour: async () => {
       const ulid = ulidFrom(this.nowMs, 'neighbour')

@@ -74,6 +74,8 @@ it.each(['a', 'b', 'c'])('it spares a later block of %s, although b applies it o
 /** NATS loses its storage, `lost` goes down, and the logs continue from `behind`, which was down during `meanwhile`. */
 async function loseLogs(hive, [lost, behind], meanwhile) {
   const { world } = hive
+  // Until the replicas have the samples on their disks
+  await hive.wait(20)
   world.crash(behind)
   await hive.wait(10)
   await meanwhile()
@@ -123,10 +125,12 @@ it.each([false, true])('it reaches samples that are being handed over (their nod
 
 it('a shard gets it from another one if its log is lost with the only replica that had it, and gets it once', async () => {
   const hive = await hiveOf('abcd', { shards: 2 })
+  await hive.wait(10)
   const { rows, nodes } = hive.world.node('a').membership.table
   const names = rows[0].ready.map((node) => nodes.find(({ number }) => number === node).name)
+  expect(names).toHaveLength(2)
   await loseLogs(hive, names, async () => {
-    for (const id of '012345') await hive.delete(id, 0, Infinity)
+    for (const id of '012345') await hive.delete(id, 0, Infinity, hive.world.node(names[0]))
   })
   expect(await hive.read()).toMatchObject(equal[0])
   await hive.write(1)

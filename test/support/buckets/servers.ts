@@ -76,8 +76,9 @@ export async function confirmRename({ store: { bucket, labels: to }, world: { cl
   await renameServer({ bucket, catalog, ports: { clock } }, { from, to }, () => {})
 }
 
-function unlessFull(thrown) {
-  if (thrown.code !== 'STORAGE_FULL') throw thrown
+/** The regular maintenance may meet one that a test has started. */
+function unlessFullOrBusy(thrown) {
+  if (thrown.code !== 'STORAGE_FULL' && !thrown.message.includes('already running')) throw thrown
 }
 
 export class BucketServer {
@@ -109,7 +110,7 @@ export class BucketServer {
       log: { isOn: false }, active: { insert: () => 0, remove: () => {} }, timeoutMs: 60_000, concurrencyMax: 1,
       samplesMax: 5e7, lookbackMs: 300_000, evaluationIntervalMs: () => 60_000, costLimits: () => null,
     }) // prettier-ignore
-    const maintain = () => clock.after(storage.chunkRangeMs / 4, () => void storage.maintain().catch(unlessFull).then(maintain))
+    const maintain = () => clock.after(storage.chunkRangeMs / 4, () => void storage.maintain().catch(unlessFullOrBusy).then(maintain))
     maintain()
     this.nodes = [{ disk, storage, history, queries }]
   }
