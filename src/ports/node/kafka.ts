@@ -1,4 +1,5 @@
 // Writes to Kafka. A library implements the protocol and the compressions. It is loaded with the first batch.
+// It has no option for a socket or a lookup function, so it resolves and dials by Node's defaults, and not through net/dial.ts.
 import type { Broker, Producer } from '@platformatic/kafka'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { parseAddress } from '../../model/net/address.ts'
