@@ -84,9 +84,12 @@ function changesType(c: Context): boolean {
 
 const switchesFormat = ({ steps }: Context, step: number): boolean => step > 1 && steps[step].format !== steps[step - 1].format
 const isReloaded = (c: Context, step: number): boolean => step === reloadStep && changedOptions(c).some((name) => name !== 'sample_limit')
+/** Prometheus 2.42 caches a protobuf series by its labels in the order of the response. */
+const reordersProtobuf = (c: Context, step: number): boolean =>
+  !isVersion3 && c.steps[step].format === 'protobuf' && metricsAt(c, step).some(({ labels }) => Object.keys(labels)[0] !== 'id')
 /** Whether only one of the servers may remember the line of a series after this step. */
 const cachesDiffer = (c: Context, step: number): boolean =>
-  failsMidway(c, step) || isUntimely(c, step) || switchesFormat(c, step) || isReloaded(c, step) || c.hasMoved
+  c.hasMoved || [failsMidway, isUntimely, switchesFormat, isReloaded, reordersProtobuf].some((holds) => holds(c, step))
 
 /** Whether the caches have come to differ since the last scrape that has renewed them. */
 function cachesStillDiffer(c: Context): boolean {
@@ -141,6 +144,7 @@ function refusedAfterMarker(c: Context): number {
 const isOfStep = (c: Context, step: number): boolean =>
   c.at === `#${step}` ||
   [c.baseMs + (step - 100) * tickMs, ...metricsAt(c, step).map(({ timeMs }) => timeMs)].some((ms) => Math.abs(ms - timeOf(c)) <= 1)
+const hasUntimedExemplar = ({ exemplar }): boolean => exemplar !== undefined && !exemplar.timeMs
 const hasSurplusExemplar = (c: Context): boolean => c.series(c.view).some((fact) => c.theirs(fact) !== fact.value)
 
 /** Whether Promhive's values of a counter are exposed ones, less an earlier one. Other types are not checked. */
@@ -272,9 +276,7 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     isExemplar(c) &&
     c.actual === '' &&
     hasOption(c, 'convert_classic_histograms_to_nhcb') &&
-    soFar(c, (_, step) =>
-      metricsAt(c, step).some(({ histogram }) => histogram?.buckets.some(({ exemplar }) => exemplar && !exemplar.timeMs)),
-    ),
+    soFar(c, (_, step) => metricsAt(c, step).some(({ histogram }) => histogram?.buckets.some(hasUntimedExemplar))),
   'Prometheus does not forward all that it has stored': (c) => c.isReference && !c.settings.isAgent && c.view.startsWith('forwarded'),
   'of two late samples with the same time, either may be returned': (c) =>
     c.settings.windowMinutes > 0 && c.at.startsWith('@') && c.expected !== '' && c.actual !== '' && uses(c) > 1,
@@ -302,7 +304,13 @@ export const excuses: Record<string, (c: Context) => boolean> = {
   'Prometheus 2.42 reads no unit from protobuf': (c) =>
     !isVersion3 && c.view === 'metadata' && c.subject.endsWith('unit') && c.steps[stepOf(c)].format === 'protobuf',
   'Prometheus 2.42 keeps exemplars of native histograms that have no time': (c) =>
-    !isVersion3 && isExemplar(c) && c.at.startsWith('#') && c.actual === '' && /^m\d(_seconds)?\{/.test(c.subject),
+    !isVersion3 &&
+    isExemplar(c) &&
+    c.actual === '' &&
+    /^m\d(_seconds)?\{/.test(c.subject) &&
+    c.steps.some((_, i) => isOfStep(c, i) && metricsAt(c, i).some(({ histogram }) => histogram?.buckets.some(hasUntimedExemplar))),
+  'Prometheus 2.42 keeps the exemplar of a repeated line': (c) =>
+    !isVersion3 && isExposed(c) && isExemplar(c) && c.actual === '' && c.steps.some((_, i) => isOfStep(c, i) && isRepeated(c, i)),
 
   // Intended in Promhive
   // Source: prometheus storage/remote/otlptranslator/prometheusremotewrite/histograms.go (a marker keeps its buckets), tsdb/agent/db.go
