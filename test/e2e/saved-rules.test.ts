@@ -284,7 +284,7 @@ it.runIf(shapes.length > 1)("a removed tenant's alerts end on all nodes, also on
       (await get(server + path)).data.map(({ tenant }) => tenant),
       (await get(`${server}/api/v1/alerts`)).data.alerts.map(({ labels }) => labels.tenant_id),
       (await get(`${alertmanager}/api/v2/alerts`)).map(({ labels }) => labels.tenant_id),
-    ].map((tenants) => [...new Set(tenants)].sort().join())
+    ].map((tenants) => [...new Set<string>(tenants)].sort().join())
   const expectEverywhere = (tenants) =>
     expect
       .poll(async () => (await Promise.all(hive.nodes.map(tenantsOn))).flat(), { timeout: 180_000, interval: 2_000 })

@@ -96,7 +96,7 @@ async function outcomeOf(system, seed, isSequential, { syncMs = 0, hasConflicts 
   const { world, storage, writer = storage, queryable = shardsQueryable(storage), hive = null, concurrentEvals = false } = system
   const { clock } = world
   const rng = seededRng(seed)
-  const seen = { log: [], sent: [], health: [], warnings: [], late: 0 }
+  const seen = { log: [] as string[], sent: [], health: [], warnings: [] as string[], late: 0 }
   const log = ({ query, startMs, error, samples, origin }) =>
     seen.log.push(JSON.stringify([query, startMs, error, samples, origin.ruleGroup]))
   const queries = new QueryService({

@@ -46,7 +46,7 @@ export async function respondToPeer(
   { membership, logger }: MemberStorageDependencies,
   secret: string,
   body: Uint8Array,
-  handle: (request: PeerRequest) => unknown,
+  handle: (request: PeerRequest) => Promise<unknown> | object | undefined,
 ): Promise<Reply> {
   try {
     const refusal = secretRefusal(secret, membership.table.secret)
