@@ -22,7 +22,7 @@ export function serviceArguments(files: Files): string[] | null {
   return Array.from(value.matchAll(/(?:"[^"]*"|'[^']*'|\S)+/g), ([word]) => word.replace(/(["'])(.*?)\1/g, '$2'))
 }
 
-/** `httpConfigFile` is '' unless the listener has users, and this user may read the password. */
+/** `httpConfigFile` is '' unless the service listens, has users, and this user may read the password. */
 export function serviceListener(part: Part, files: Files): Listener | null {
   const words = serviceArguments(files)?.flatMap((word) => word.split(/=(.*)/, 2)) ?? []
   const flag = (name: string): string | undefined => words.find((_, i) => words[i - 1] === `--${part}${name}`)
@@ -33,8 +33,19 @@ export function serviceListener(part: Part, files: Files): Listener | null {
   const address = reachable(flag('web.listen-address') ?? (part === '' ? ':9090' : ':9093'))
   const prefix = flag('web.route-prefix') ?? URL.parse(flag('web.external-url') ?? '')?.pathname ?? ''
   const clientFile = `${serviceDirectory}/client.yml`
-  const hasLogin = webConfig !== '' && [clientFile, `${serviceDirectory}/promhive.password`].every((path) => readText(path, files, []))
+  const isReadable = [clientFile, `${serviceDirectory}/promhive.password`].every((path) => readText(path, files, []))
+  const hasLogin = webConfig !== '' && isReadable && hasPort(Number(address.split(':').at(-1)), files)
   return { url: [`${scheme}://${address}`, ...prefix.split('/').filter(Boolean)].join('/'), httpConfigFile: hasLogin ? clientFile : '' }
+}
+
+/** Whether the service's user listens on this port. While the service is stopped, another program may do so. */
+function hasPort(port: number, files: Files): boolean {
+  const uid = /^promhive:[^:]*:(\d+)/m.exec(readText('/etc/passwd', files, []) ?? '')?.[1]
+  const sockets = ['tcp', 'tcp6'].flatMap((name) => (readText(`/proc/net/${name}`, files, []) ?? '').split('\n'))
+  const listening = '0A'
+  return sockets
+    .map((line) => line.trim().split(/ +/))
+    .some(([, local = '', , state, , , , owner]) => state === listening && owner === uid && parseInt(local.slice(-4), 16) === port)
 }
 
 /** The default of `--url`. */
@@ -46,7 +57,9 @@ export function withServiceLogin(url: string, files: Files): Listener {
   const exact = url.replace(/(?<=^https?:\/\/)localhost:/, '127.0.0.1:')
   for (const part of ['', 'alertmanager.'] as const) {
     const listener = serviceListener(part, files)
-    if (listener !== null && `${exact}/`.startsWith(`${listener.url}/`)) return { ...listener, url: exact }
+    const own = listener && [url, exact].find((one) => `${one}/`.startsWith(`${listener.url}/`))
+    // With TLS, the certificate identifies the server, and must be checked against the given name
+    if (own) return { ...listener, url: url.startsWith('https:') ? url : own }
   }
   return { url, httpConfigFile: '' }
 }

@@ -2,7 +2,10 @@ import { expect, it } from 'vitest'
 import { defaultUrl, serviceArguments } from '../../../src/cli/init/local-service.ts'
 import { completed } from '../../../src/cli/tool/api-client.ts'
 
-const login = { 'web.yml': 'basic_auth_users: {}', 'client.yml': 'basic_auth: {}', 'promhive.password': 'secret' }
+const socket = (uid, state = '0A') =>
+  `   0: 0100007F:038D 00000000:0000 ${state} 00000000:00000000 00:00000000 00000000   ${uid}        0 4711 1\n`
+const running = { '/etc/passwd': 'root:x:0:0::/:\npromhive:x:990:991::/:\n', '/proc/net/tcp': socket(990) }
+const login = { ...running, 'web.yml': 'basic_auth_users: {}', 'client.yml': 'basic_auth: {}', 'promhive.password': 'secret' }
 const machine = (files) => ({ readFile: (path) => Buffer.from(files[path.replace('/etc/promhive/', '')]) })
 const service = (flags, files = login) =>
   machine({ ...files, 'promhive.env': `ARGS="--config.file=a \\\n  --web.config.file=/etc/promhive/web.yml ${flags}"\n` })
@@ -30,4 +33,13 @@ it('gives the password only to the service, and only if no other login is given'
   expect(fileFor('localhost:909', { httpConfigFile: 'own.yml' })).toBe('own.yml')
   expect(fileFor('localhost:909', { headers: { Authorization: 'Bearer a' } })).toBe('')
   expect(fileFor('localhost:909', {}, { 'client.yml': login['client.yml'] })).toBe('')
+  // The service is stopped, and another user has its port
+  expect(fileFor('localhost:909', {}, { ...login, '/proc/net/tcp': socket(1000) + socket(990, '05') })).toBe('')
 })
+
+it.each([
+  ['http://localhost:909', service('--web.listen-address=localhost:909')],
+  ['https://localhost:909', service('--web.listen-address=:909', { ...login, 'web.yml': 'tls_server_config: {}' })],
+])('signs in at %s under that name', (url, files) =>
+  expect(completed({ url, httpConfigFile: '' }, files)).toEqual({ url, httpConfigFile: '/etc/promhive/client.yml' }),
+)
