@@ -44,6 +44,7 @@ describe.skipIf(missing)(`mistakes ${missing}`, { timeout: 180_000 }, () => {
     await change({ 'rules/b.yml': rule('Typo', 'up =='), 'a.tmpl': '{{' }, 'reload', ['Second', 'second', '0', '0'])
     await change({}, 'restart', ['Second', 'second', '0', '0'])
     await change({ 'prometheus.yml': 'typo:', 'alertmanager.yml': 'typo:' }, 'restart', ['Second', 'second', '0', '0'])
+    await change({ 'prometheus.yml': 'global: {query_log_file: typo/log}' }, 'restart', ['Second', 'second', '0', '0'])
     await change({ ...files, 'prometheus.yml': 'rule_files: [rules/a.yml]' }, 'reload', ['First', 'first', '1', '1'])
     expect(statSync(`${home.path}/copy/alertmanager.json`).mode & 0o077).toBe(0)
 
@@ -60,8 +61,13 @@ describe.skipIf(missing)(`mistakes ${missing}`, { timeout: 180_000 }, () => {
     [{ 'rules/b.yml': rule('Typo', 'up ==') }, /^1 [^]*b.yml:1/],
     [{ 'a.tmpl': '{{' }, /^1 [^]*a.tmpl/],
     [{ 'web.yml': 'typo:' }, /^1 [^]*web.yml FAILED/],
+    [{ 'prometheus.yml': 'global: {query_log_file: data/log, scrape_failure_log_file: log}' }, /^0 /],
+    [{ 'prometheus.yml': 'scrape_configs: [{job_name: a, scrape_failure_log_file: typo/log}]' }, /^1 [^]*typo.log/],
+    [{ 'bucket.yml': 'typo: 1' }, /^1 [^]*bucket.yml/],
+    [{ 'bucket.yml': '{type: FILESYSTEM, config: {directory: bucket}}' }, /^1 [^]*without external labels/],
   ])('check service reports %j', (more, expected) => {
     const flags = ['--alertmanager.config.file=alertmanager.yml', '--web.config.file=web.yml']
+    if ('bucket.yml' in more) flags.push('--objstore.config-file=bucket.yml')
     const options = { cwd: newHome({ 'web.yml': '', ...more }).path, encoding: 'utf8' }
     const { status, stderr } = spawnSync(node, [program, 'tool', 'check', 'service', '--', ...flags], options)
     expect(`${status} ${stderr}`).toMatch(expected)

@@ -29,7 +29,7 @@ const heartbeatRoute = `routes:
     - matchers: [alertname=Watchdog] # keep this route first
       receiver: heartbeat
       group_interval: 10s
-      repeat_interval: 1m`
+      repeat_interval: 55s # rounded up to a multiple of group_interval`
 
 const heartbeatReceiver = (url: string): string => `  - name: heartbeat
     webhook_configs:

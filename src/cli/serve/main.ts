@@ -69,7 +69,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   compute.prepare(storageWorker, parsed.flags.agent ? 1 : Math.min(workers, parsed.flags['storage.shards']))
   // First loads the code for the configuration, then that of the storage.
   // The code that serves and scrapes is loaded while the storage recovers
-  const { loadConfiguration } = await import('../../server/prometheus/configuration.ts')
+  const { loadConfiguration, loadUsable } = await import('../../server/prometheus/configuration.ts')
   const { fallbackFiles } = await import('../../server/fallback-files.ts')
   const configFiles = fallbackFiles(parsed.flags['config.fallback-path'], 'prometheus', logger)
   // A SIGHUP between reading the files and starting the server must not be lost
@@ -86,11 +86,12 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     checkPartsRun(settings)
     checkIsAlone(settings)
     logger.info({ version: buildInfo.version, node: process.version, config: settings.configFile }, 'Starting Promhive')
-    loaded = configFiles.loadFirst(() => loadConfiguration(settings, configFiles))
+    const hasFallback = settings.flags['config.fallback-path'] !== ''
+    loaded = hasFallback ? configFiles.loadFirst(() => loadUsable(settings, configFiles)) : loadConfiguration(settings)
     access = await serverAccess(settings, () => member?.hive.membership.table.secret ?? null, logger)
     if (settings.hasHistory) {
       const { checkHistory } = await import('../../server/history/open.ts')
-      checkHistory(settings, loaded.config.global.externalLabels, nodeDisk())
+      checkHistory(settings, nodeDisk())
     }
     if (settings.flags['alertmanager.config.file'] !== '') {
       const { embeddedAlertmanager } = await import('../../server/alertmanager/embedded.ts')

@@ -84,7 +84,7 @@ const listEveryMsUsual = 5 * 60_000
 const startListMs = 2_000
 
 /** Checks the settings without a request to the bucket. @throws PromhiveError CONFIG_INVALID */
-export function checkHistory(settings: Settings, externalLabels: Labels, disk: Pick<Disk, 'read'>): void {
+export function checkHistory(settings: Settings, disk: Pick<Disk, 'read'>): void {
   const { flags } = settings
   const file = flags['objstore.config-file']
   if (file !== '' && flags['objstore.config'] !== '')
@@ -107,11 +107,6 @@ export function checkHistory(settings: Settings, externalLabels: Labels, disk: P
     throw new PromhiveError(
       'CONFIG_INVALID',
       'cannot keep points of 5 minutes for less than 10d (--retention.resolution-5m): they are downsampled after two weeks',
-    )
-  if (externalLabels.length === 0)
-    throw new PromhiveError(
-      'CONFIG_INVALID',
-      'cannot use a bucket without external labels: they identify the blocks of this server. Set global.external_labels in the configuration, such as cluster: one',
     )
 }
 

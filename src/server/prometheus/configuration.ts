@@ -1,9 +1,10 @@
 // Loads everything that a configuration consists of: prometheus.yml, scrape config files, rule files.
 // If any part is invalid, nothing is applied.
+import { accessSync, constants, existsSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { crc32c } from '../../base/crc32c.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { noSeriesLimits, type SeriesLimits } from '../../model/series-limits.ts'
 import { loadSeriesLimits } from '../../config/series-limits-config.ts'
@@ -39,6 +40,8 @@ export type LoadSettings = Readonly<{
   example?: Readonly<{ address: string; metricsPath: string }> | undefined
   /** Whether sections that agents do not use are refused. */
   isAgent?: boolean
+  /** Whether the server has a bucket. */
+  hasHistory?: boolean
   features: ReadonlySet<FeatureName>
   promql: PromqlFeatures
   retentionDefault: Readonly<{ timeMs: number; sizeBytes: number }>
@@ -50,6 +53,22 @@ export function loadConfiguration(settings: LoadSettings, source: ConfigFiles = 
   const files = readingOnce(source)
   const config = readConfig(settings, files)
   return withRules(settings, config, files, new Map())
+}
+
+/** Like `loadConfiguration`, but also refuses log files that cannot be written. A start opens these too late to fall back. */
+export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: string }>, source: ConfigFiles): Loaded {
+  const loaded = loadConfiguration(settings, source)
+  const { global, scrapeJobs } = loaded.config
+  for (const path of new Set([global.queryLogFile, ...scrapeJobs.map(({ options }) => options.scrapeFailureLogFile)])) {
+    const written = existsSync(path) ? path : dirname(path)
+    try {
+      // A first start has yet to create the data directory
+      if (path !== '' && resolve(written) !== resolve(settings.dataDirectory)) accessSync(written, constants.W_OK)
+    } catch (thrown) {
+      throw invalid(settings.configFile, [`cannot write the log file ${path}: ${messageOf(thrown)}`])
+    }
+  }
+  return loaded
 }
 
 /**
@@ -105,6 +124,10 @@ function readConfig(settings: LoadSettings, given: ConfigFiles): PrometheusConfi
   if (settings.features.has('st-storage') && config.storage.floatChunkEncoding === 'xor')
     throw invalid(settings.configFile, [
       'storage.tsdb.chunk_encoding.floats: float chunk encoding "xor" is incompatible with start-timestamp storage; XOR chunks do not store start timestamps, use "xor2"',
+    ])
+  if (settings.hasHistory === true && config.global.externalLabels.length === 0)
+    throw invalid(settings.configFile, [
+      'cannot use a bucket without external labels: they identify the blocks of this server. Set global.external_labels in the configuration, such as cluster: one',
     ])
   return config
 }

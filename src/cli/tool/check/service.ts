@@ -3,7 +3,8 @@ import { statSync } from 'node:fs'
 import { PromhiveError } from '../../../base/errors.ts'
 import { parseServeFlags, unsupportedFlags } from '../../../config/serve-flags.ts'
 import { checkAlertmanagerFiles } from '../../../server/alertmanager/config-file.ts'
-import { loadConfiguration } from '../../../server/prometheus/configuration.ts'
+import { checkHistory } from '../../../server/history/open.ts'
+import { loadUsable } from '../../../server/prometheus/configuration.ts'
 import { actedOnFlags, checkIsAlone, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
 import { serviceArguments } from '../../init/local-service.ts'
 import { dataDirectory, flagsFile } from '../../init/setup.ts'
@@ -21,12 +22,13 @@ export function checkService(given: readonly string[], io: CheckIo): ExitCode {
   const { flags } = settings
   checkPartsRun(settings)
   checkIsAlone(settings)
+  if (settings.hasHistory) checkHistory(settings, { read: io.readFile })
   const report = (file: string, { warnings }: Readonly<{ warnings: readonly string[] }>): void => {
     for (const warning of warnings) io.printError(`WARNING: ${warning}`)
     io.printError(`${file} SUCCESS`)
   }
   const named = (...paths: string[]): string[] => [...new Set(paths)].filter((path) => path !== '')
-  report(settings.configFile, loadConfiguration(settings, io))
+  report(settings.configFile, loadUsable(settings, io))
   for (const file of named(flags['alertmanager.config.file'])) report(file, checkAlertmanagerFiles(file, io))
   const webFiles = named(flags['web.config.file'], flags['alertmanager.web.config.file'], flags['pushgateway.web.config.file'])
   return checkWebConfig(webFiles, io) || checkAccess(named(flags['web.access.file']), io)
