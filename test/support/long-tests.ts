@@ -52,5 +52,7 @@ export const faultTests = [
   'test/fuzz/*.test.ts',
   'test/twin/{twin,ingestion,pair}.test.ts',
   'test/sim/{hive-foreign-blocks,promql-scripts}.test.ts',
-  'test/e2e/{build,reload,tool-dump}.test.ts',
+  'test/e2e/{backup,build,cross-site,dashboards,reload,tool-dump,tracing}.test.ts',
+  'test/sim/{embedded-alertmanager,hive-reloads,long-replay}.test.ts',
+  'test/peers/{minio,nats-tls}.test.ts',
 ]
