@@ -355,12 +355,14 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     return isAddedCount(c) && surplus > 0 && surplus <= refusedAfterMarker(c)
   },
   // Source: the same (trackStaleness needs sampleAdded)
-  'nor does it end that series again': (c) =>
+  'nor does it end a series again after it has refused the sample that followed a marker': (c) =>
     isExposed(c) &&
     c.expected === '' &&
     c.actual === 'stale' &&
-    isEndedEarly(c) &&
-    metricsAt(c, stepOf(c) - 1).some(({ timeMs }) => timeMs !== undefined),
+    soFar(c, (_, step) => c.theirs({ at: `#${step}` }).includes('stale')) &&
+    metricsAt(c, stepOf(c) - 1).some(
+      ({ timeMs }) => timeMs !== undefined && (isEndedEarly(c) || c.theirs({ at: `@${timeMs - c.baseMs}` }) === ''),
+    ),
   // Source: the same (addRef needs sampleAdded)
   'Prometheus takes the repetition of a new line whose timestamp it has refused': (c) => {
     if (!isExposed(c) || !c.at.startsWith('#') || c.actual !== '') return false
