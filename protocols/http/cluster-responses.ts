@@ -28,6 +28,8 @@ export type ReplicaStatus = Readonly<{
   /** Progress while the replica's files are fetched from another node; 0 of 0 when they are complete. */
   bytesFetched: number
   bytesAll: number
+  /** Whether it needs a repair. Missing before release 0.4. */
+  isDamaged?: boolean
 }>
 /**
  * Lost samples between two times (RFC 3339): the number of shards, and the least number of records, 0 if unknown.

@@ -87,7 +87,8 @@ export class ShardReplicas {
       if (![...ready, ...learning, ...partial].includes(membership.number)) return []
       const { fetched: bytesFetched, all: bytesAll } = fetcher.progress.get(shard) ?? { fetched: 0, all: 0 }
       const behind = workers.holds(shard) ? Math.max(0, log.end(shard) - workers.receivedTo(shard)) : 0
-      return [{ node: membership.number, shard, behind, bytesFetched, bytesAll }]
+      const isDamaged = workers.losses.uncovered.some((loss) => loss.shard === shard && loss.isImport !== true)
+      return [{ node: membership.number, shard, behind, bytesFetched, bytesAll, isDamaged }]
     })
   }
 

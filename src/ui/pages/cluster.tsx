@@ -153,13 +153,16 @@ function Shards({ status, copies: replicas }: { status: ClusterStatus; copies: r
         <tr key={shard}>
           <th class="number">{shard}</th>
           {nodes.map(({ name, number, alive }) => {
-            const behind = replicas.find((copy) => copy.shard === shard && copy.node === number)?.behind ?? 0
+            const replica = replicas.find((copy) => copy.shard === shard && copy.node === number)
+            const behind = replica?.behind ?? 0
             return (
               <td key={name}>
                 {ready.includes(name) && !alive ? (
                   <State of="bad">unresponsive</State>
+                ) : replica?.isDamaged === true ? (
+                  <State of="bad">needs a repair</State>
                 ) : ready.includes(name) ? (
-                  <State of={behind < behindMin ? 'good' : 'waiting'}>
+                  <State of={replica === undefined ? 'off' : behind < behindMin ? 'good' : 'waiting'}>
                     replica
                     {behind >= behindMin && `, ${behind} behind`}
                   </State>
