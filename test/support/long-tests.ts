@@ -42,7 +42,7 @@ export const faultTests = [
   'test/sim/{bucket-full-disk,bucket-losses,bucket-model,bucket-shared,isolation}.test.ts',
   'test/sim/{hive-traffic,rule-batches}.test.ts',
   'test/e2e/many-senders.test.ts',
-  'test/e2e/page-faults.test.ts',
+  'test/e2e/page-{faults,gaps}.test.ts',
   'test/e2e/hive-pushgateway.test.ts',
   'test/{sim,e2e}/secrets.test.ts',
   'test/e2e/{saved-rules,mimirtool-requests}.test.ts',

@@ -38,11 +38,13 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       forTenants: true,
       api: true,
       handler: async () => {
-        const targetsDown = (await targets.counts({})).reduce((sum, { health, count }) => sum + (health === 'down' ? count : 0), 0)
+        const warnings = new Set<string>()
+        const targetCounts = await targets.counts({}, warnings)
+        const targetsDown = targetCounts.reduce((sum, { health, count }) => sum + (health === 'down' ? count : 0), 0)
         const nodesSilent = cluster?.status().nodes.filter(({ state, alive }) => state !== 'left' && !alive).length ?? 0
         const counts = { firing: 0, pending: 0 }
         const severities = new Map<string, number>()
-        for (const group of options.agent ? [] : await rules.groups()) {
+        for (const group of options.agent ? [] : await rules.groups(warnings)) {
           for (const rule of group.rules) {
             if (rule.kind !== 'alerting') continue
             for (const { state, labels } of rule.alerts) {
@@ -55,7 +57,9 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
             }
           }
         }
-        return success({ ...counts, severities: Object.fromEntries(severities), targetsDown, nodesSilent } satisfies AlertCounts)
+        return success({ ...counts, severities: Object.fromEntries(severities), targetsDown, nodesSilent } satisfies AlertCounts, [
+          ...warnings,
+        ])
       },
     },
     {

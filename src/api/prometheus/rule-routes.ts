@@ -25,8 +25,8 @@ import { type TargetsBackend, urlForm } from './target-routes.ts'
 import { timeText } from './time-text.ts'
 
 export interface RulesBackend {
-  /** Sorted by file and group. */
-  groups(): Promise<readonly RuleGroupStatus[]>
+  /** Sorted by file and group. Adds to `warnings` if some are missing. */
+  groups(warnings?: Set<string>): Promise<readonly RuleGroupStatus[]>
   /** Evaluates groups now, on the nodes that are responsible for them, and returns the results. */
   evaluateNow(address: RuleGroupAddress): Promise<readonly RuleGroupStatus[]>
   /** Pauses a group, or ends its pause if `forMs` is 0. Returns its new status. */
@@ -85,7 +85,8 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         const groups: RulesData['groups'][number][] = []
         let nextToken = ''
         let found = token === ''
-        for (const group of await rules.groups()) {
+        const warnings = new Set<string>()
+        for (const group of await rules.groups(warnings)) {
           if (!found) {
             if (token !== groupToken(group.file, group.name)) continue
             found = true
@@ -103,7 +104,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         if (!found) throw invalidParameter('group_next_token', `invalid group_next_token '${token}'. were rule groups changed?`)
         const data: RulesData = nextToken === '' ? { groups } : { groups, groupNextToken: nextToken }
         const alerts = groups.flatMap((group) => group.rules.flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : [])))
-        return successInPieces(data, bytesOf(alerts))
+        return successInPieces(data, bytesOf(alerts), [...warnings])
       },
     },
     {
@@ -120,10 +121,11 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
       serverOnly: true,
       handler: async () => {
         const alerts: AlertData[] = []
-        for (const group of await rules.groups()) {
+        const warnings = new Set<string>()
+        for (const group of await rules.groups(warnings)) {
           for (const rule of group.rules) if (rule.kind === 'alerting') appendAll(alerts, rule.alerts.map(alertData))
         }
-        return successInPieces({ alerts }, bytesOf(alerts))
+        return successInPieces({ alerts }, bytesOf(alerts), [...warnings])
       },
     },
     {

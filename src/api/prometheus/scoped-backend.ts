@@ -105,7 +105,7 @@ function scopedSeries(series: SeriesBackend, { matchers: scope }: Scope): Series
 }
 
 function scopedTargets(targets: TargetsBackend, scope: Scope, metricNames: () => Promise<readonly string[]>): TargetsBackend {
-  const counts: TargetsBackend['counts'] = (filter) => targets.counts({ ...filter, scope: scope.matchers })
+  const counts: TargetsBackend['counts'] = (filter, warnings) => targets.counts({ ...filter, scope: scope.matchers }, warnings)
   const metadata = async (metric: string) => {
     const [all, pushTimes] = await Promise.all([targets.metadata(metric), targets.metadata('push_time_seconds')])
     // Any tenant may have written the types and help texts of a shared Pushgateway.
@@ -114,10 +114,10 @@ function scopedTargets(targets: TargetsBackend, scope: Scope, metricNames: () =>
     return scopedMetadata(trusted, scope, metricNames)
   }
   return {
-    async active(selection) {
+    async active(selection, warnings) {
       // The series that a shared limit has refused may be those of other tenants
       const labels = scope.matchers.map(({ name }) => name)
-      const found = await targets.active({ ...selection, scope: scope.matchers })
+      const found = await targets.active({ ...selection, scope: scope.matchers }, warnings)
       return found.map((target) => ({ ...target, lastError: withoutSharedSource(target.lastError, labels) }))
     },
     counts,
@@ -163,7 +163,8 @@ async function scopedMetadata(
 
 function scopedRules(rules: RulesBackend, scope: Scope): RulesBackend {
   return {
-    groups: async () => (await rules.groups()).map((group) => scopedGroup(group, scope)).filter((group) => group.rules.length > 0),
+    groups: async (warnings) =>
+      (await rules.groups(warnings)).map((group) => scopedGroup(group, scope)).filter((group) => group.rules.length > 0),
     evaluateNow: closed,
     pause: closed,
   }

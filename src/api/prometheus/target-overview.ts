@@ -10,18 +10,23 @@ const targetsMax = 1_000
 const ofPoolMax = 200
 const reasonsMax = 10
 
+/** Both methods add to `warnings` if targets are missing. */
 export interface TargetSource {
   /** Sorted by pool and URL, unless the selection has limits. */
-  active(selection?: TargetSelection): Promise<readonly ActiveTarget[]>
+  active(selection?: TargetSelection, warnings?: Set<string>): Promise<readonly ActiveTarget[]>
   /** Several entries may be of the same pool, health and reason. */
-  counts(filter: TargetFilter): Promise<readonly TargetCount[]>
+  counts(filter: TargetFilter, warnings?: Set<string>): Promise<readonly TargetCount[]>
 }
 
-export async function targetsOverview(source: TargetSource, { health = [], ...filter }: TargetSelection): Promise<TargetsOverview> {
+export async function targetsOverview(
+  source: TargetSource,
+  { health = [], ...filter }: TargetSelection,
+  warnings?: Set<string>,
+): Promise<TargetsOverview> {
   const counts = { up: 0, down: 0, unknown: 0 }
   const reasons = new Map<string, number>()
   const byPool = new Map<string, typeof counts>()
-  for (const { scrapePool, health: state, reason, count } of await source.counts(filter)) {
+  for (const { scrapePool, health: state, reason, count } of await source.counts(filter, warnings)) {
     counts[state] += count
     if (health.length > 0 && !health.includes(state)) continue
     if (state === 'down') reasons.set(reason, (reasons.get(reason) ?? 0) + count)
@@ -36,7 +41,7 @@ export async function targetsOverview(source: TargetSource, { health = [], ...fi
     if (limit > 0) limits.push([name, limit])
     left -= limit
   }
-  const shown = Map.groupBy(await source.active({ ...filter, health, limits }), ({ scrapePool }) => scrapePool)
+  const shown = Map.groupBy(await source.active({ ...filter, health, limits }, warnings), ({ scrapePool }) => scrapePool)
   return {
     counts,
     reasons: [...reasons]

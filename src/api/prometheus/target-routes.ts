@@ -150,7 +150,8 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
         const pool = form.first('scrapePool')
         const state = form.first('state').toLowerCase()
         const any = state === '' || state === 'any'
-        const active = any || state === 'active' ? await targets.active({ pool }) : []
+        const warnings = new Set<string>()
+        const active = any || state === 'active' ? await targets.active({ pool }, warnings) : []
         const dropped = any || state === 'dropped' ? await targets.dropped(pool) : []
         const byPool = (a: { scrapePool: string }, b: { scrapePool: string }): number => compareText(a.scrapePool, b.scrapePool)
         const data: TargetsData = {
@@ -160,7 +161,7 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
             .map((target) => ({ discoveredLabels: labelsToObject(target.discoveredLabels), scrapePool: target.scrapePool })),
           droppedTargetCounts: any || state === 'dropped' ? await targets.droppedCounts() : null,
         }
-        return success(data)
+        return success(data, [...warnings])
       },
     },
     {
@@ -179,14 +180,11 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
         ],
         response: json('TargetsOverviewOutputBody', ref('TargetsOverview')),
       },
-      handler: async ({ form }) =>
-        success(
-          await targetsOverview(targets, {
-            pool: form.first('scrapePool'),
-            health: form.all('health'),
-            search: form.first('search'),
-          }),
-        ),
+      handler: async ({ form }) => {
+        const warnings = new Set<string>()
+        const selection = { pool: form.first('scrapePool'), health: form.all('health'), search: form.first('search') }
+        return success(await targetsOverview(targets, selection, warnings), [...warnings])
+      },
     },
     {
       methods: ['GET'],

@@ -70,7 +70,7 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
   }
 }
 
-function subjectsOf(deps: SubjectDependencies): Readonly<Record<string, Subject>> {
+function subjectsOf(deps: ControlDependencies & Pick<SubjectDependencies, 'options'>): Readonly<Record<string, Subject>> {
   const { options, request } = deps
   const backend = { targets: targetsBackend(deps), rules: rulesBackend(deps) }
   const orders = actorOrders(backend, options)

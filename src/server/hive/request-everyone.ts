@@ -14,7 +14,8 @@ import type { NodeMembership } from '../../../actors/membership/node-membership.
 /** Asks only this node. */
 export type RequestOwn = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 /** Asks all nodes. `onMissing` gets the name of each member whose part the response lacks. */
-export type RequestAll = <Q, A>(channel: Channel<Q, A>, request: Q, onMissing?: (node: string) => void) => Promise<A>
+export type RequestAll = <Q, A>(channel: Channel<Q, A>, request: Q, onMissing?: OnMissing) => Promise<A>
+type OnMissing = (node: string, isAlive: boolean) => void
 export type EveryoneDependencies = Readonly<{ bus: Bus; membership: NodeMembership; request: RequestOwn; logger: Logger }>
 
 /** Well below the default `max_payload` of NATS, 1 MiB. The metadata of one target can take tens of kilobytes. */
@@ -153,15 +154,18 @@ export function requestEveryone({
     return items
   }
   return {
-    async request<Q, A>(channel: Channel<Q, A>, payload: Q, onMissing?: (node: string) => void): Promise<A> {
+    async request<Q, A>(channel: Channel<Q, A>, payload: Q, onMissing?: OnMissing): Promise<A> {
       const combine = together[channel.name]
       if (combine === undefined) return request(channel, payload)
       const members = membership.table.nodes.filter(({ number, state }) => number !== membership.number && state !== 'left')
       const others = members.filter(({ number }) => membership.isAlive(number))
-      for (const member of members) if (!others.includes(member)) onMissing?.(member.name)
+      for (const member of members) if (!others.includes(member)) onMissing?.(member.name, false)
       const own = request(channel, payload) as Promise<readonly unknown[]>
       return combine(
-        await Promise.all([own, ...others.map(({ number, name }) => requestOther(number, channel, payload, () => onMissing?.(name)))]),
+        await Promise.all([
+          own,
+          ...others.map(({ number, name }) => requestOther(number, channel, payload, () => onMissing?.(name, true))),
+        ]),
       ) as A
     },
     close() {

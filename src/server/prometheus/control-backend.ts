@@ -18,8 +18,8 @@ export type ControlDependencies = Readonly<{
   isMetadataShared: () => boolean
   /** Whether all nodes can send counts of their targets, and metadata by job. */
   allCountTargets: () => boolean
-  /** Asks this node's control plane. */
-  request: <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
+  /** Asks the control plane; in a hive, that of all nodes. Adds to `warnings` if the response is incomplete. */
+  request: <Q, A>(channel: Channel<Q, A>, request: Q, warnings?: Set<string>) => Promise<A>
 }>
 
 export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
@@ -28,7 +28,8 @@ export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
   const fileOf = ({ name, file }: RuleGroupAddress): string =>
     deps.loaded().groups.find((group) => group.name === name && shownFile(group) === file)?.file ?? file
   return {
-    groups: async () => (await deps.request(channels.ruleGroups, null)).map((group) => ({ ...group, file: shownFile(group) })),
+    groups: async (warnings) =>
+      (await deps.request(channels.ruleGroups, null, warnings)).map((group) => ({ ...group, file: shownFile(group) })),
     evaluateNow: (address) => deps.request(channels.evaluateNow, { ...address, file: fileOf(address) }),
     pause: (address, forMs) =>
       deps.request(channels.pauseGroup, orderAt(deps.clock, { kind: 'group', of: address.name, one: fileOf(address) }, forMs)),
@@ -50,11 +51,11 @@ export function targetsBackend({
 }: ControlDependencies): TargetsBackend {
   return {
     // Limits must hold for the targets of all nodes together, and older nodes send all of theirs
-    active: async (selection = {}) => selectTargets(await request(channels.activeTargets, selection), selection),
-    counts: async (filter) =>
+    active: async (selection = {}, warnings) => selectTargets(await request(channels.activeTargets, selection, warnings), selection),
+    counts: async (filter, warnings) =>
       allCountTargets()
-        ? countTargetsOnce((counting) => request(channels.targetCounts, counting), filter)
-        : countTargets(await request(channels.activeTargets, null), filter),
+        ? countTargetsOnce((counting) => request(channels.targetCounts, counting, warnings), filter)
+        : countTargets(await request(channels.activeTargets, null, warnings), filter),
     dropped: (pool = '') => request(channels.droppedTargets, pool),
     droppedCounts: () => request(channels.droppedCounts, null),
     scrapePools: () => request(channels.scrapePools, null),

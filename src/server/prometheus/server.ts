@@ -487,9 +487,12 @@ export class Server {
   #backendDependencies(): BackendDependencies {
     const { member, profiler, opening, onQuit } = this.#deps
     const configuration = this.#configuration
-    const request: BackendDependencies['request'] = async (channel, request) => {
+    const request: BackendDependencies['request'] = async (channel, request, warnings) => {
       const { everyone, roles } = opened(this.#opened)
-      return (everyone ?? roles.control).request(channel, request)
+      if (everyone === null) return roles.control.request(channel, request)
+      // Once a node counts as dead, the others do its work
+      const warning = 'partial response: a node of the hive has not responded, so its targets and alerts are missing'
+      return everyone.request(channel, request, (_, isAlive) => isAlive && warnings?.add(warning))
     }
     return {
       settings: this.#settings,

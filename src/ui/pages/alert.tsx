@@ -76,7 +76,7 @@ export default function AlertPage() {
       </p>
       {['summary', 'description'].map((text) => alert?.annotations[text] !== undefined && <p key={text}>{alert.annotations[text]}</p>)}
       {alert !== undefined && rule !== undefined && /\bup\b/.test(rule.query) && <ScrapeError labels={alert.labels} />}
-      {rules.answer !== null && rule === undefined && <p class="empty">No rule has this name any more.</p>}
+      {isReliable(rules) && rule === undefined && <p class="empty">No rule has this name any more.</p>}
       {rule !== undefined && <Course unit={unit} rule={rule} labels={stored} sinceMs={since} now={now} />}
       {rule !== undefined && <AlertDashboards expr={rule.query} labels={alert?.labels ?? labels} sinceMs={since} />}
       {alert !== undefined && <Where labels={alert.labels} siblings={all.flatMap(({ alerts }) => alerts ?? [])} />}

@@ -105,7 +105,8 @@ function Firing({ isCertain, rules, sent, all, firing }: { isCertain: boolean } 
   )
 }
 
-function DownTargets({ targets: { answer }, sites }: { targets: LoadedApi<TargetsOverview>; sites: ReturnType<typeof useSites> }) {
+function DownTargets({ targets: loaded, sites }: { targets: LoadedApi<TargetsOverview>; sites: ReturnType<typeof useSites> }) {
+  const { answer } = loaded
   // The scrape of a dead site succeeds, because the blackbox exporter responds
   const sitesDown = sites.all.filter(({ state }) => state === 'down').length
   const isScrapedUp = isReliable(sites.loaded) && sitesDown === 0
@@ -135,7 +136,7 @@ function DownTargets({ targets: { answer }, sites }: { targets: LoadedApi<Target
         <p class="links">
           {down > shown.length && <a href="targets?health=down">{countText(down - shown.length)} more are down</a>}
           <a href="targets">
-            <State of={up > 0 && down === 0 && isScrapedUp ? 'good' : 'off'}>
+            <State of={up > 0 && down === 0 && isScrapedUp && isReliable(loaded) ? 'good' : 'off'}>
               {up + down + unknown === 0
                 ? 'No targets'
                 : `${countText(up)} of ${countText(up + down + unknown)} ${isScrapedUp ? 'up' : 'scraped'}`}

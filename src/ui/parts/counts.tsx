@@ -33,7 +33,7 @@ type Props = Readonly<{ /** A page. */ of: string; counts: LoadedApi<AlertCounts
 
 export function Counts({ of, counts: loaded, follow }: Props) {
   // A header without numbers would say that all is well
-  if (loaded.state !== 'current')
+  if (loaded.state !== 'current' || loaded.gaps.length > 0)
     return (
       marks.some(({ page }) => page === of) && (
         <span

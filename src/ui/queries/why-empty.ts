@@ -1,11 +1,15 @@
 // Explains why an expression has no result: finds the first selector without series, and the matcher that excludes everything.
-import { ApiFailure, callApi, messageOf } from '../server/api.ts'
+import { ApiFailure, callApi, messageOf, type Parameters } from '../server/api.ts'
 import type { QueryPart, QueryParts } from '../../../protocols/http/query-parts.ts'
 import { clockText, quoted, shortNumber } from '../text.ts'
 
 type Matcher = Readonly<{ name: string; type: string; value: string }>
 type Vector = Readonly<{ result: readonly Readonly<{ value: readonly [number, string] }>[] }>
 type Node = Readonly<{ type?: string; name?: string; matchers?: readonly Matcher[] }> & { readonly [child: string]: unknown }
+
+/** A partial response would suggest that a series does not exist. */
+const complete = <T>(path: string, parameters: Parameters, signal: AbortSignal) =>
+  callApi<T>(path, { ...parameters, partial_response: 'false' }, signal)
 
 /** @param timeMs end of the time range of the query. */
 export async function whyEmpty(expr: string, timeMs: number, signal: AbortSignal): Promise<string> {
@@ -42,7 +46,7 @@ const comparisons = /^(==|!=|>=|<=|>|<) /
 /** For the case that all selectors have samples: finds the innermost part of the expression without a result. */
 async function whoLeavesNothing(part: QueryPart, time: string, signal: AbortSignal): Promise<string> {
   const numberOf = async (query: string): Promise<number | null> => {
-    const { data } = await callApi<Vector>('api/v1/query', { query, time }, signal)
+    const { data } = await complete<Vector>('api/v1/query', { query, time }, signal)
     return data.result[0] === undefined ? null : Number(data.result[0].value[1])
   }
   const inputs = part.parts.filter(({ type }) => type === 'vector' || type === 'matrix')
@@ -70,7 +74,7 @@ const lookbackMs = 5 * 60_000
 /** Time of the last sample within the day before; null if there is none. */
 async function lastSampleOf(matchers: readonly Matcher[], timeMs: number, signal: AbortSignal): Promise<number | null> {
   const query = `max(max_over_time(timestamp(${textOf(matchers)})[1d:4m]))`
-  const { data } = await callApi<Vector>('api/v1/query', { query, time: String(timeMs / 1000) }, signal)
+  const { data } = await complete<Vector>('api/v1/query', { query, time: String(timeMs / 1000) }, signal)
   const found = data.result[0]
   return found === undefined ? null : Number(found.value[1]) * 1000
 }
@@ -104,7 +108,7 @@ function shown(matchers: readonly Matcher[]): string {
 async function similarNames(matchers: readonly Matcher[], signal: AbortSignal): Promise<string> {
   const name = matchers.find((one) => one.name === '__name__' && one.type === '=')?.value
   if (name === undefined) return ''
-  const { data } = await callApi<readonly string[]>('api/v1/label/__name__/values', {}, signal)
+  const { data } = await complete<readonly string[]>('api/v1/label/__name__/values', {}, signal)
   const most = Math.ceil(name.length / 6)
   const near = data
     .filter((one) => one !== name && Math.abs(one.length - name.length) <= most)
@@ -138,13 +142,13 @@ function fitsEmpty({ type, value }: Matcher): boolean {
 async function countOf(matchers: readonly Matcher[], signal: AbortSignal): Promise<number> {
   // The server refuses selectors that match everything
   if (matchers.every(fitsEmpty)) return 0
-  const { data } = await callApi<readonly unknown[]>('api/v1/series', { 'match[]': textOf(matchers), limit: '1' }, signal)
+  const { data } = await complete<readonly unknown[]>('api/v1/series', { 'match[]': textOf(matchers), limit: '1' }, signal)
   return data.length
 }
 
 async function valuesOf(name: string, matchers: readonly Matcher[], signal: AbortSignal): Promise<string> {
   if (!/^[a-zA-Z_]\w*$/.test(name)) return ''
-  const { data } = await callApi<readonly string[]>(`api/v1/label/${name}/values`, { 'match[]': textOf(matchers), limit: '6' }, signal)
+  const { data } = await complete<readonly string[]>(`api/v1/label/${name}/values`, { 'match[]': textOf(matchers), limit: '6' }, signal)
   if (data.length === 0) return `They have no label ${name}.`
   return `They have ${name} ${data.slice(0, 5).map((value) => JSON.stringify(value)).join(', ')}${data.length > 5 ? ' and others' : ''}.` // prettier-ignore
 }

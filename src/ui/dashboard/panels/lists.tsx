@@ -2,7 +2,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { AlertsData } from '../../../../protocols/http/prometheus-responses.ts'
 import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
-import { useApi } from '../../server/load.ts'
+import { isReliable, useApi } from '../../server/load.ts'
 import { State } from '../../parts/elements.tsx'
 import { agoText, alertLink, seriesText } from '../../text.ts'
 import { settlePatterns } from '../patterns/patterns.ts'
@@ -13,15 +13,15 @@ import { inExpression } from '../variables/variables.ts'
 const entriesMax = 100
 
 export function AlertsPanel({ panel, scope }: PanelProps) {
-  const { answer, state } = useApi<AlertsData>('api/v1/alerts', {}, 30_000)
+  const loaded = useApi<AlertsData>('api/v1/alerts', {}, 30_000)
   const filter = inExpression(panel.options.search ?? '', scope)
-  const alerts = (answer?.data.alerts ?? []).filter(({ labels }) => matchesAlertFilter(labels, filter))
+  const alerts = (loaded.answer?.data.alerts ?? []).filter(({ labels }) => matchesAlertFilter(labels, filter))
   const [, setSettled] = useState(0)
   // A pattern that runs in the worker has its result at the next rendering
   useLayoutEffect(() => void settlePatterns().then((hasRun) => hasRun && setSettled((count) => count + 1)))
   return (
     <div class="listed" tabIndex={0} role="group" aria-label="Alerts">
-      {state === 'current' && alerts.length === 0 && <p class="nothing">No alert is active.</p>}
+      {isReliable(loaded) && alerts.length === 0 && <p class="nothing">No alert is active.</p>}
       <ul>
         {alerts.slice(0, entriesMax).map(({ labels, state, activeAt }) => {
           const { alertname = '', ...rest } = labels

@@ -1,6 +1,6 @@
 // Forms for deleting samples, and for freeing the space that deleted samples take. Only for servers with --web.enable-admin-api.
 import { useState } from 'preact/hooks'
-import { callApi, formOf, messageOf } from '../../server/api.ts'
+import { callApi, formOf, gapsIn, messageOf } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
 import { Button, Problem } from '../../parts/elements.tsx'
 import { Sure } from '../../parts/sure.tsx'
@@ -37,11 +37,13 @@ export function DeleteSamples() {
   const prepare = async (): Promise<void> => {
     const chosen = deletionOf(selector, from, until)
     if (typeof chosen === 'string') return setProblem(chosen)
-    const { data } = await callApi<readonly unknown[]>('api/v1/series', { ...chosen.parameters, limit: String(countedMax) })
-    if (data.length === 0) return setRemark('No series fits this selector in this time.')
+    const { data, warnings } = await callApi<readonly unknown[]>('api/v1/series', { ...chosen.parameters, limit: String(countedMax) })
+    const [gap] = gapsIn(warnings)
+    if (data.length === 0 && gap === undefined) return setRemark('No series fits this selector in this time.')
     const count = `${data.length === countedMax ? 'At least ' : ''}${countText(data.length)} series`
+    setProblem(gap ?? '')
     setOrder({
-      question: `${count} of ${selector.trim()}: ${chosen.what} will be deleted, and cannot be brought back.`,
+      question: `${gap === undefined ? count : 'An unknown number of series'} of ${selector.trim()}: ${chosen.what} will be deleted, and cannot be brought back.`,
       action: 'Delete the samples',
       path: `api/v1/admin/tsdb/delete_series?${formOf(chosen.parameters).toString()}`,
       done: 'The samples are deleted. Blocks on the disk become smaller when they are compacted, or with the button below.',

@@ -35,7 +35,11 @@ function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
   const load = async (signal: AbortSignal): Promise<Found> => {
     const vector = type === 'matrix' ? `last_over_time(${text})` : text
     const time: Readonly<Record<string, string>> = timeMs === null ? {} : { time: String(timeMs / 1000) }
-    const count = callApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${vector})`, ...time }, signal)
+    const count = callApi<{ result: readonly WireSeries[] }>(
+      'api/v1/query',
+      { query: `count(${vector})`, partial_response: 'false', ...time },
+      signal,
+    )
     const some = callApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: vector, limit: String(sampledMax), ...time }, signal)
     const [counted, { data }] = await Promise.all([count, some])
     return { count: Number(counted.data.result[0]?.value?.[1] ?? 0), tookMs: counted.tookMs, labels: labelsOf(data.result) }

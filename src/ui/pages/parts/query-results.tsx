@@ -10,6 +10,7 @@ import { useUnit } from '../../graphs/use-unit.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import type { Answered } from './query-answers.ts'
 import { ResultTable } from './query-table.tsx'
+import { gapsIn } from '../../server/api.ts'
 import { useApi, useLoad } from '../../server/load.ts'
 
 type Zoom = (startMs: number, endMs: number) => void
@@ -61,7 +62,9 @@ function Remarks({ answer: { expr, series, scalar, warnings, infos, isCut, endMs
   const showsRemarks = isOn('warnings')
   return (
     <>
-      {showsRemarks && warnings.map((text) => <Problem key={text} text={`Warning: ${text}`} />)}
+      {(showsRemarks ? warnings : gapsIn(warnings)).map((text) => (
+        <Problem key={text} text={`Warning: ${text}`} />
+      ))}
       {showsRemarks &&
         infos.map((text) => (
           <p key={text} class="hint">
