@@ -19,12 +19,12 @@ import { Uploader } from './uploader.ts'
 import { prepareUpload, type CollectedWindow } from './window.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
-import { kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
+import { asReplica, kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
 import { OwnLabels } from './own-labels.ts'
 import { rangeOf, touches } from './ranges.ts'
-import { renamed } from './renamed-catalog.ts'
+import { renamed, separatedByRename } from './renamed-catalog.ts'
 import { duplicateWarning, putRename, renameKey, renameQuestion, type Rename } from './renames.ts'
-import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
+import { interned, storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch, withPatches } from './blocks/patches.ts'
 import { markForDeletion } from './blocks/marks.ts'
 import type { Comparison } from './coverage.ts'
@@ -119,7 +119,7 @@ export class History {
   /** What the operator has to say about renames. */
   #questions: readonly string[] = []
   /** These are guesses, so they raise no alert. */
-  #duplicates: readonly SourceExtent[] = []
+  #duplicates: readonly (SourceExtent & Readonly<{ problem: string }>)[] = []
   #listedMs: number | null = null
   #servers: KnownServers | null
   #savedServers = ''
@@ -286,17 +286,32 @@ export class History {
     this.#catalog = renamed(all, own, (labels) => !isOther(labels))
     this.#reader.use(this.#catalog.blocks, this.#catalog.damaged)
     this.hide(this.#deletions)
+    this.#noteQuestions(all, isOther)
+  }
+
+  /** Finds the labels about which the operator has to decide, and logs the new ones. */
+  #noteQuestions(all: Catalog, isOther: (labels: Labels) => boolean): void {
+    const own = this.#identity.externalLabels
+    const logged = new Set(this.#labelProblems())
+    const unconfirmed = new Set([
+      ...this.#confirmed.blocks.filter((_, i) => this.#isOwn(this.#catalog.blocks[i]!)).map(({ labels }) => labels),
+      ...this.#confirmed.deletions.filter((_, i) => labelsEqual(this.#catalog.deletions[i]!.owner, own)).map(({ owner }) => interned(owner)),
+    ])
     // A replica label may change with each start, and the old blocks then count as those of a partner
-    const read = new Set(this.#confirmed.blocks.filter((_, i) => this.#isOwn(this.#catalog.blocks[i]!)).map(({ labels }) => labels))
-    const questions = [...read].filter(isOther).map((from) => renameQuestion(from, own))
-    for (const problem of questions)
-      if (!this.#questions.includes(problem)) this.#deps.logger.warn({ problem }, 'the external labels have changed')
-    this.#questions = questions
-    const duplicates = this.#labels.possibleDuplicates(this.#reader.extents(), all.renames).filter(({ labels }) => isOther(labels))
-    for (const { labels } of duplicates)
-      if (!this.#duplicates.some((one) => labelsEqual(one.labels, labels)))
-        this.#deps.logger.warn({ problem: duplicateWarning(labels, own) }, 'the history may appear twice')
-    this.#duplicates = duplicates
+    this.#questions = [...unconfirmed].filter(isOther).map((from) => renameQuestion(from, own))
+    const servers = this.#reader.extents()
+    const former = this.#labels.possibleDuplicates(servers, all.renames)
+    const isSeparated = separatedByRename(all, this.#identity, this.#options.node !== undefined)
+    this.#duplicates = servers.flatMap((server) => {
+      const to = isSeparated(server.labels) ? asReplica(server.labels, this.#identity) : former.includes(server) ? own : null
+      return to !== null && isOther(server.labels) ? [{ ...server, problem: duplicateWarning(server.labels, to) }] : []
+    })
+    for (const problem of this.#labelProblems())
+      if (!logged.has(problem)) this.#deps.logger.warn({ problem }, 'a change of external labels needs a decision')
+  }
+
+  #labelProblems(): string[] {
+    return [...this.#questions, ...this.#duplicates.map(({ problem }) => problem)]
   }
 
   #isOwn({ labels }: HistoryBlock): boolean {
@@ -391,8 +406,7 @@ export class History {
       partialBlocks: partial.length,
       problems: [
         ...failures,
-        ...this.#questions,
-        ...this.#duplicates.map(({ labels }) => duplicateWarning(labels, this.#identity.externalLabels)),
+        ...this.#labelProblems(),
         ...problems,
         ...this.#maintenance.problems(this.#confirmed, this.#identity.externalLabels),
         ...overlaps(blocks),

@@ -1,10 +1,13 @@
 // Release 0.3 recorded its external labels only as text, in the target of its coverage, and its backups do not name their server.
 import { utf8Text } from '../base/bytes.ts'
-import { labelsEqual, printLabels, type Labels } from '../model/labels.ts'
+import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../model/labels.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { SourceExtent } from './sources.ts'
 import { readServers } from './catalog-file.ts'
 import { touches } from './ranges.ts'
+
+/** How far the uploads of a running server may be behind those of this one. */
+const uploadLagMs = 4 * 3_600_000
 
 export function olderLabels(disk: Disk, directory: string): Labels | undefined {
   const servers = readServers(disk, `${directory}/servers.json`)?.extents ?? []
@@ -19,5 +22,9 @@ export function olderLabels(disk: Disk, directory: string): Labels | undefined {
  */
 export function possibleOrigins(servers: readonly SourceExtent[], labels: Labels, unnamedMs: number): SourceExtent[] {
   const own = servers.filter((server) => labelsEqual(server.labels, labels))
-  return servers.filter((server) => server.endMs < unnamedMs && touches(own, server))
+  // A server with another value of a label is usually a neighbour, so it gets time for its next upload
+  const isNeighbour = (server: SourceExtent): boolean =>
+    own.every(({ endMs }) => endMs < unnamedMs + uploadLagMs) &&
+    [...labelPairs(labels)].some(([name, value]) => !['', value].includes(labelValue(server.labels, name)))
+  return servers.filter((server) => server.endMs < unnamedMs && touches(own, server) && !isNeighbour(server))
 }

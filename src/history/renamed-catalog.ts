@@ -1,10 +1,11 @@
 // Applies changes of external labels (renames.ts) to a list of the bucket.
 import { largest } from '../base/extremes.ts'
-import { labelsEqual, type Labels } from '../model/labels.ts'
+import { labelsEqual, withoutLabels, type Labels } from '../model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { interned, type HistoryBlock } from './blocks/description.ts'
 import type { Catalog } from './catalog.ts'
 import type { Rename } from './renames.ts'
+import { asReplica, type HistoryIdentity } from './sources.ts'
 
 /**
  * Gives the blocks and deletions of a list the present labels of their servers.
@@ -38,6 +39,27 @@ export function renamed(catalog: Catalog, own: Labels = [], trusts: (labels: Lab
     damaged: catalog.damaged.map((entry) => ({ ...entry, block: shown.get(entry.block)! })),
     deletions: catalog.deletions.map((deletion) => ({ ...deletion, owner: presentOf(deletion.owner) })),
   }
+}
+
+/**
+ * Returns a test for the labels of a partner, or of another node of this hive, where only one of the two has made a change of labels.
+ * Queries then read the same samples as those of two servers.
+ */
+export function separatedByRename({ renames, entries }: Catalog, identity: HistoryIdentity, isInHive: boolean): (labels: Labels) => boolean {
+  const groupOf = (labels: Labels): Labels => interned(withoutLabels(labels, new Set(identity.replicaLabels)))
+  const links = renames.map((rename) => ({ ...rename, groups: [groupOf(rename.from), groupOf(rename.to)] }))
+  const areApart = (groups: readonly Labels[]): boolean =>
+    links.some((link) => link.kind === 'copy' && groups.every((group) => link.groups.includes(group)))
+  // A new server may have started with the labels of another pair by mistake
+  const wasUsed = (labels: Labels): boolean =>
+    entries.some(({ block }) => labelsEqual(block.labels, labels)) || renames.some(({ to }) => labelsEqual(to, labels))
+  const valid = links.filter(({ kind, from, groups }) => kind !== 'occupied' && wasUsed(from) && !areApart(groups))
+  const own = groupOf(identity.externalLabels)
+  const linked = new Set([own])
+  for (const group of linked) for (const { groups } of valid) if (groups.includes(group)) for (const other of groups) linked.add(other)
+  // A single server has one set of labels at a time, so whoever uses the other set is its copy or its original
+  const isCopy = (labels: Labels): boolean => !isInHive && labelsEqual(asReplica(labels, identity), identity.externalLabels)
+  return (labels) => linked.has(groupOf(labels)) && !areApart([own, groupOf(labels)]) && !isCopy(labels)
 }
 
 /** The renames of these labels since a server last took them, oldest first, without those after which they were still used. */

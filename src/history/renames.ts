@@ -47,5 +47,5 @@ export function renameQuestion(from: Labels, to: Labels): string {
 }
 
 export function duplicateWarning(from: Labels, to: Labels): string {
-  return `if this server had the labels ${printLabels(from)}, or was restored from a backup of that server, queries count samples twice. If those blocks are its own, run "${renameCommand(from, to)}"; if they are another server's, add --copy`
+  return `queries count samples twice if ${printLabels(from)} and ${printLabels(to)} are one server, or one was restored from the other. Finish a change of labels on all nodes and replicas. If this message stays, run "${renameCommand(from, to)}"; if they are two servers, add --copy`
 }

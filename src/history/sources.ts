@@ -56,6 +56,12 @@ export function kindOf(labels: Labels, { externalLabels, replicaLabels }: Histor
   return labelsKey(withoutLabels(labels, replicas)) === labelsKey(withoutLabels(externalLabels, replicas)) ? 'partner' : 'other'
 }
 
+/** The labels that a server would have as this one, or as its partner. */
+export function asReplica(labels: Labels, { externalLabels, replicaLabels }: HistoryIdentity): Labels {
+  const replica = [...labelPairs(labels)].filter(([name]) => replicaLabels.includes(name))
+  return withAdded(withoutLabels(externalLabels, new Set(replicaLabels)), labelsFrom(replica))
+}
+
 /** In the order in which replicas are preferred: this server, then the others by their labels. */
 export function sourcesOf(all: readonly SourceBlocks[], identity: HistoryIdentity): Source[] {
   const replicas = new Set(identity.replicaLabels)

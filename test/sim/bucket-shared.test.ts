@@ -68,8 +68,10 @@ describe('new external labels', () => {
   async function runTool(server, tool, flags) {
     const { bucket, disk } = server.store
     const ports = { disk, clock: server.system.world.clock, temporary: '/tmp' }
-    expect(await server.run(tool({ bucket, catalog: await server.catalog(), ports }, flags, () => {}))).toBe(0)
+    const lines = []
+    expect(await server.run(tool({ bucket, catalog: await server.catalog(), ports }, flags, (line) => lines.push(line)))).toBe(0)
     await server.scrape(0.5)
+    return lines.join('\n')
   }
   const rawBlocks = async (server) => (await server.catalog()).blocks.filter(({ resolutionMs }) => resolutionMs === 0)
 
@@ -102,10 +104,10 @@ describe('new external labels', () => {
       await restart(server, to)
       await server.delete('b')
       expect([await server.count(), await server.count('b'), await server.problems()]).toEqual([[24], [0], [question]])
-      await runTool(server, purgeBucket, {})
+      expect(await runTool(server, purgeBucket, {})).toContain('bucket rename')
       expect((await rawBlocks(server))[0]).toMatchObject({ series: 2 })
       await runTool(server, renameServer, { from, to })
-      await runTool(server, purgeBucket, {})
+      expect(await runTool(server, purgeBucket, {})).not.toContain('bucket rename')
       expect((await rawBlocks(server))[0]).toMatchObject({ series: 1, labels: ['cluster', 'eu'] })
       expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
     },
@@ -227,6 +229,62 @@ describe('new external labels', () => {
       await server.scrape(1)
     }
     expect(await pair[1].count()).toEqual([28])
+  })
+
+  it.each(['follows', 'is retired', 'stays apart'])('of one server of a pair are reported until the other one %s', async (outcome) => {
+    const [store, flags, pair] = [newStore(), ['--query.replica-label=replica'], []]
+    for (const replica of ['a', 'b']) pair.push(await aged(store.sharedWith({ ...from, replica }, flags)))
+    const [a, b] = pair
+    await reloadLabels(a.system, { ...to, replica: 'a' })
+    for (const server of pair) {
+      await server.scrape(1)
+      expect(await server.count()).toEqual([expect.any(Number), doubled])
+    }
+    expect((await a.problems()).join()).toContain('--from=replica=b --to=cluster=eu --to=env=prod --to=replica=b')
+    const copy = outcome === 'stays apart'
+    if (outcome === 'follows') await reloadLabels(b.system, { ...to, replica: 'b' }).then(() => b.scrape(0.5))
+    else await runTool(b, renameServer, { from: b.store.labels, to: { ...to, replica: 'b' }, copy })
+    await a.scrape(0.5)
+    for (const server of outcome === 'is retired' ? [a] : pair) expect(await server.count()).toEqual([copy ? expect.any(Number) : 30])
+  })
+
+  it.each([0, 1])('of node %d alone give exact results or a warning, until the hive follows', async (first) => {
+    const hive = await Scraped.hive()
+    await hive.scrape(3)
+    const { nodes, store, world } = hive.system
+    await reloadLabels({ store, world, nodes: [nodes[first]] }, to)
+    await hive.delete('b')
+    await hive.scrape(3)
+    for (const node of nodes) {
+      const [count, ...warnings] = await hive.count('a', node)
+      expect(warnings, `${count} of ${hive.written}`).toEqual(count === hive.written ? [] : [doubled])
+    }
+    await reloadLabels(hive.system, to)
+    await hive.scrape(1)
+    for (const node of nodes) expect([await hive.count('a', node), await hive.count('b', node)]).toEqual([[hive.written], [16]])
+  })
+
+  it('that are taken back before any upload need a confirmation if a deletion has them', async () => {
+    const server = await aged()
+    await reloadLabels(server.system, to)
+    await server.delete('b')
+    await reloadLabels(server.system, from)
+    await server.scrape(0.5)
+    expect(await server.problems()).toEqual([expect.stringContaining('--from=cluster=eu --from=env=prod --to=cluster=eu"')])
+    await runTool(server, renameServer, { from: to, to: from })
+    await runTool(server, purgeBucket, {})
+    expect([(await rawBlocks(server))[0].series, await server.problems()]).toEqual([1, []])
+  })
+
+  it.each([true, false])('of a server that brings old blocks are reported only if its neighbour has stopped: %s', async (hasStopped) => {
+    const us = await aged(Object.assign(newStore(), { labels: { cluster: 'us' } }))
+    const eu = await Scraped.server(us.store.sharedWith(from), {}, us.nowMs)
+    await eu.system.restore((await us.system.snapshot()).filter(([path]) => !path.includes('origin')))
+    for (let window = 0; window < 5; window++) {
+      await eu.scrape(1)
+      if (!hasStopped) await us.scrape(1).then(async () => expect(await eu.problems()).toEqual([]))
+    }
+    expect((await eu.count()).slice(1)).toEqual(hasStopped ? [doubled] : [])
   })
 
   it.each(['server', 'hive'])('of a restored %s keep one history', async (kind) => {

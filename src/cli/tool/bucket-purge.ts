@@ -2,6 +2,7 @@
 import { Cancel } from '../../base/cancel.ts'
 import { messageOf } from '../../base/errors.ts'
 import { RemoteBlock } from '../../history/blocks/reader.ts'
+import type { Catalog } from '../../history/catalog.ts'
 import { deletedIn } from '../../history/deletions.ts'
 import { FetchedFiles } from '../../history/fetched-files.ts'
 import { Fetcher } from '../../history/fetcher.ts'
@@ -50,6 +51,13 @@ export async function purgeBucket(
   for (const problem of problems) print(problem)
   if (catalog.deletions.some(({ ofAllServers }) => ofAllServers) && !flags['history.deleteOtherServers'])
     print('some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers')
+  if (reachOf(renamed(listed, [], () => true)) > reachOf(catalog))
+    print('some deletions also apply to blocks with former external labels, which are purged only after "bucket rename": see the page History')
   print(`${count} ${count === 1 ? 'block' : 'blocks'} ${flags.dryRun ? 'would be purged' : 'purged and marked for deletion'}`)
   return problems.length === 0 ? exitCodes.success : exitCodes.failure
+}
+
+/** The number of pairs of a deletion and a block to which it applies. */
+function reachOf({ blocks, deletions }: Catalog): number {
+  return deletions.reduce((sum, deletion) => sum + blocks.filter((block) => deletedIn(block, [deletion]) !== null).length, 0)
 }

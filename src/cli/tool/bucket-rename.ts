@@ -17,7 +17,8 @@ export async function renameServer(
   const [from, to] = [externalLabels(flags.from, 'rename', 'from'), externalLabels(flags.to, 'rename', 'to')]
   const ends = catalog.entries.flatMap(({ block }) => (labelsEqual(block.labels, from) ? [block.maxTime] : []))
   if (labelsEqual(from, to)) throw new PromhiveError('CONFIG_INVALID', 'cannot rename: --from and --to are the same labels')
-  if (ends.length === 0 && !catalog.renames.some((rename) => labelsEqual(rename.to, from)))
+  const recorded = [...catalog.renames.map((rename) => rename.to), ...catalog.deletions.map(({ owner }) => owner)]
+  if (ends.length === 0 && !recorded.some((labels) => labelsEqual(labels, from)))
     throw new PromhiveError('NOT_FOUND', `cannot rename ${printLabels(from)}: no block has exactly these labels`)
   // It must be the newest, whatever the clocks of the servers say
   const atMs = largest([Math.ceil(ports.clock.nowMs()), ...catalog.renames.map((rename) => rename.atMs + 1)])
