@@ -31,6 +31,8 @@ export type UploadedBlock = Readonly<{
   /** The parts of its time for which the bucket had blocks, and whether there are other parts. */
   ranges: readonly TimeRange[]
   hasGaps: boolean
+  /** The sources of all raw blocks that the bucket has had of its time. Release 0.3 did not record them. */
+  sources?: readonly number[]
   /** Null if it has tombstones. */
   samples: number | null
   /** How many deletions the storage had applied. */

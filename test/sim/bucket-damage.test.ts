@@ -160,6 +160,26 @@ describe('a single server', () => {
     await world.clock.advance(hour)
     expect((await local()).losses).toHaveLength(1)
   })
+
+  it.each([true, false])('after a deletion, keeps the loss only if a merged block hides a removed window: %s', async (isRemoved) => {
+    const { store, world, node, write, blockAt, flip, scrub, local } = await uploadedServer({
+      blocks: { ...smallWorld.blocks, maxBlockMs: 18 * hour },
+    })
+    const metas = () => blockNames(store.disk, '/bucket').map((name) => readMeta(store.disk, `/bucket/${name}`))
+    await write(14)
+    // The bucket merges this window's neighbours before the storage does
+    const { ulid, minTime, maxTime } = metas().find((meta) => meta.minTime % (72 * hour) === 58 * hour)
+    if (isRemoved) await markForDeletion(store.bucket, ulid, 'wrong data', world.clock.nowMs())
+    await write(1)
+    if (isRemoved) store.disk.remove(`/bucket/${ulid}`)
+    await write(36)
+    expect(metas().some((meta) => meta.minTime < minTime && meta.maxTime > maxTime)).toBe(true)
+    await deleteSeries(world, node(), [{ name: 'job', kind: '=', value: 'none' }], 0, Infinity)
+    flip(`/data/${blockAt(minTime, 1)}/chunks/000001`)
+    await scrub()
+    await world.clock.advance(hour)
+    expect((await local()).losses).toHaveLength(isRemoved ? 1 : 0)
+  })
 })
 
 it.each(['damaged', 'missing'])('a hive repairs a block that is %s on all replicas, without deleted samples', async (fault) => {

@@ -5,8 +5,10 @@ import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { Serial } from '../../../src/base/serial.ts'
+import type { TimeRange } from '../../../src/history/cover.ts'
 import type { LocalBlock } from '../../../src/history/coverage.ts'
 import type { HistoryStatus } from '../../../src/history/history.ts'
+import { expectedOf } from '../../../src/history/lost-blocks.ts'
 import { difference, intersection, rangeOf, touches, union } from '../../../src/history/ranges.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
@@ -92,8 +94,10 @@ export class BucketRepair {
     const deletions = state.deletions.length
     const metas = (await workers.requestAll(operations.blocks, null)).flat() as WrittenMeta[]
     const needed = new Set([...metas.map(({ ulid }) => ulid), ...workers.losses.all.map(({ id }) => id)])
-    const kept = state.uploaded.filter(({ ulid }) => needed.has(ulid))
-    const known = new Set(kept.map(({ ulid }) => ulid))
+    const known = new Set(state.uploaded.map(({ ulid }) => ulid))
+    // The record of a compacted block stays until the new block has inherited its sources
+    const unrecorded = metas.filter(({ ulid }) => !known.has(ulid)).map(rangeOf)
+    const kept = state.uploaded.filter(({ ulid, ranges }) => needed.has(ulid) || ranges.some((range) => touches(unrecorded, range)))
     const inBucket = union(status().ownBlocks.map(rangeOf))
     const added = uploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
       .filter(({ ulid }) => !known.has(ulid))
@@ -106,10 +110,18 @@ export class BucketRepair {
         shard: meta.shard && { shard: meta.shard.shard, generation: meta.shard.generation },
         ranges: intersection([rangeOf(meta)], inBucket),
         hasGaps: difference([rangeOf(meta)], inBucket).length > 0,
+        sources: this.#sourcesEver(rangeOf(meta)),
         samples: (meta.stats.numTombstones ?? 0) > 0 ? null : (meta.stats.numSamples ?? null),
         deletions,
       }))
     if (added.length > 0 || kept.length < state.uploaded.length) state.noteUploaded([...kept, ...added])
+  }
+
+  #sourcesEver(range: TimeRange): number[] {
+    const { state, status } = this.#deps
+    const present = expectedOf(status().ownBlocks).filter((block) => touches([block], range))
+    const earlier = state.uploaded.filter(({ ranges }) => touches(ranges, range))
+    return [...new Set([...present, ...earlier].flatMap(({ sources = [] }) => sources))]
   }
 
   async #repair(block: UploadedBlock): Promise<'done' | 'incomplete'> {
@@ -140,13 +152,15 @@ export class BucketRepair {
 
   /**
    * A block that is marked and removed is not uploaded again, and its gap looks like a time without samples. The number of samples
-   * tells them apart, unless a deletion or a split has lowered it.
+   * tells them apart, unless a deletion or a split has lowered it. Then the sources do, which compactions and purges preserve.
    */
-  #isComplete({ shard, ranges, hasGaps, samples, deletions }: UploadedBlock, copied: number): boolean {
-    const { state, workers, firstShards } = this.#deps
+  #isComplete({ shard, ranges, hasGaps, sources = [], samples, deletions }: UploadedBlock, copied: number): boolean {
+    const { state, status, workers, firstShards } = this.#deps
     const hasSplit = shard !== null && workers.modulusOf(shard.shard) !== Math.max(firstShards, shard.generation)
     const hasDeleted = state.deletions.slice(deletions).some((deletion) => touches(ranges, deletion))
-    return (samples !== null && copied >= samples) || (!hasGaps && (samples === null || hasSplit || hasDeleted))
+    const present = new Set(expectedOf(status().ownBlocks).flatMap((block) => block.sources))
+    const hasAllBlocks = !hasGaps && sources.every((source) => present.has(source))
+    return (samples !== null && copied >= samples) || (hasAllBlocks && (samples === null || hasSplit || hasDeleted))
   }
 
   /** Returns the number of samples that it has copied. */
