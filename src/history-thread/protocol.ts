@@ -83,7 +83,7 @@ export type HistoryCalls = Readonly<{
   compact: [null, boolean]
   emptyCache: [null, null]
   status: [null, HistoryStatus]
-  overview: [null, HistoryOverview]
+  overview: [null, Omit<HistoryOverview, 'waiting'>]
   close: [null, null]
 }>
 export type HistoryCall = keyof HistoryCalls

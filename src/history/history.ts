@@ -82,7 +82,7 @@ export type HistoryStatus = Readonly<{
   sources: readonly SourceExtent[]
   identity: HistoryIdentity
   cachedBytes: number
-  uploads: Readonly<{ waiting: number; done: number; failed: number }>
+  uploads: Readonly<{ done: number; failed: number }>
   compactions: Readonly<{ done: number; failed: number; halted: HaltedBlocks }>
   traffic: Traffic
 }>
@@ -295,7 +295,9 @@ export class History {
     const logged = new Set(this.#labelProblems())
     const unconfirmed = new Set([
       ...this.#confirmed.blocks.filter((_, i) => this.#isOwn(this.#catalog.blocks[i]!)).map(({ labels }) => labels),
-      ...this.#confirmed.deletions.filter((_, i) => labelsEqual(this.#catalog.deletions[i]!.owner, own)).map(({ owner }) => interned(owner)),
+      ...this.#confirmed.deletions
+        .filter((_, i) => labelsEqual(this.#catalog.deletions[i]!.owner, own))
+        .map(({ owner }) => interned(owner)),
     ])
     // A replica label may change with each start, and the old blocks then count as those of a partner
     this.#questions = [...unconfirmed].filter(isOther).map((from) => renameQuestion(from, own))
@@ -381,7 +383,7 @@ export class History {
       sources: this.#reader.extents(),
       identity: this.#identity,
       cachedBytes: this.#files.bytes,
-      uploads: { waiting: this.#uploader.waiting, done: this.#uploader.uploaded, failed: this.#uploader.failed },
+      uploads: { done: this.#uploader.uploaded, failed: this.#uploader.failed },
       compactions: {
         done: this.#maintenance.done,
         failed: this.#maintenance.failed,
@@ -391,8 +393,8 @@ export class History {
     }
   }
 
-  /** For the status page: the contents of the bucket, waiting blocks, and problems. */
-  overview(): HistoryOverview {
+  /** For the status page: the contents of the bucket, and problems. */
+  overview(): Omit<HistoryOverview, 'waiting'> {
     const { entries, blocks, partial, problems } = this.#catalog
     const { trouble, name: bucket } = this.#bucket
     const uploadedUntilMs = this.#uploadedUntilMs()
@@ -402,7 +404,6 @@ export class History {
       listedMs: this.#listedMs,
       uploadedUntilMs: uploadedUntilMs === -Infinity ? null : uploadedUntilMs,
       groups: groupsOf({ entries, blocks }, this.#identity.externalLabels),
-      waiting: this.#uploader.windows(),
       partialBlocks: partial.length,
       problems: [
         ...failures,

@@ -45,7 +45,11 @@ export function renamed(catalog: Catalog, own: Labels = [], trusts: (labels: Lab
  * Returns a test for the labels of a partner, or of another node of this hive, where only one of the two has made a change of labels.
  * Queries then read the same samples as those of two servers.
  */
-export function separatedByRename({ renames, entries }: Catalog, identity: HistoryIdentity, isInHive: boolean): (labels: Labels) => boolean {
+export function separatedByRename(
+  { renames, entries }: Catalog,
+  identity: HistoryIdentity,
+  isInHive: boolean,
+): (labels: Labels) => boolean {
   const groupOf = (labels: Labels): Labels => interned(withoutLabels(labels, new Set(identity.replicaLabels)))
   const links = renames.map((rename) => ({ ...rename, groups: [groupOf(rename.from), groupOf(rename.to)] }))
   const areApart = (groups: readonly Labels[]): boolean =>

@@ -37,20 +37,6 @@ export class Uploader {
     this.#deps = deps
   }
 
-  get waiting(): number {
-    const { disk, directory } = this.#deps
-    return blockNames(disk, directory).length
-  }
-
-  /** The time of each block that waits, oldest first. */
-  windows(): { startMs: number; endMs: number }[] {
-    const { disk, directory } = this.#deps
-    return blockNames(disk, directory).map((ulid) => {
-      const { minTime: startMs, maxTime: endMs } = readMeta(disk, `${directory}/${ulid}`)
-      return { startMs, endMs }
-    })
-  }
-
   /**
    * Uploads all waiting blocks, unless an upload is already running.
    * Throws as the bucket does; the remaining blocks wait for the next call.

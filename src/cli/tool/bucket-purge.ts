@@ -52,7 +52,9 @@ export async function purgeBucket(
   if (catalog.deletions.some(({ ofAllServers }) => ofAllServers) && !flags['history.deleteOtherServers'])
     print('some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers')
   if (reachOf(renamed(listed, [], () => true)) > reachOf(catalog))
-    print('some deletions also apply to blocks with former external labels, which are purged only after "bucket rename": see the page History')
+    print(
+      'some deletions also apply to blocks with former external labels, which are purged only after "bucket rename": see the page History',
+    )
   print(`${count} ${count === 1 ? 'block' : 'blocks'} ${flags.dryRun ? 'would be purged' : 'purged and marked for deletion'}`)
   return problems.length === 0 ? exitCodes.success : exitCodes.failure
 }

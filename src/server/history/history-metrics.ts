@@ -2,7 +2,7 @@ import type { MetricFamily } from '../../base/metrics.ts'
 import { operationNames } from '../../history/buckets/guarded.ts'
 import type { HistoryStatus } from '../../history/history.ts'
 
-export function historyMetrics(status: HistoryStatus): MetricFamily[] {
+export function historyMetrics(status: HistoryStatus, waitingWindows: number): MetricFamily[] {
   const { traffic } = status
   const single = (name: string, kind: 'counter' | 'gauge', help: string, value: number): MetricFamily => ({
     name: `promhive_history_${name}`,
@@ -30,12 +30,7 @@ export function historyMetrics(status: HistoryStatus): MetricFamily[] {
       'This server has uploaded its samples up to here; 0: none.',
       Math.max(0, status.uploadedUntilMs / 1000),
     ),
-    single(
-      'uploads_waiting',
-      'gauge',
-      'Windows that wait for their upload, or for their comparison with the bucket.',
-      status.uploads.waiting,
-    ),
+    single('uploads_waiting', 'gauge', 'Windows that wait for their upload, or for their comparison with the bucket.', waitingWindows),
     single('uploads_total', 'counter', 'Blocks uploaded.', status.uploads.done),
     single('upload_failures_total', 'counter', 'Uploads of blocks that failed; they are tried again.', status.uploads.failed),
     single('compactions_total', 'counter', 'How often blocks in the bucket were merged or downsampled.', status.compactions.done),

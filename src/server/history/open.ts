@@ -214,10 +214,7 @@ export async function openHistory(
   })
   const uploads = startUploadLoop({ ...ports, client, shipping, deleting, repair, hive })
   const withTrouble = (problems: readonly string[]): string[] => [...new Set([uploads.trouble(), ...problems])].filter((one) => one !== '')
-  ports.metrics.collect(async () => {
-    const now = await client.call('status', null).catch(status)
-    return historyMetrics({ ...now, uploads: { ...now.uploads, waiting: shipping.waiting().length } })
-  })
+  ports.metrics.collect(async () => historyMetrics(await client.call('status', null).catch(status), shipping.waiting().length))
   return {
     deleting,
     async repair() {
@@ -281,7 +278,7 @@ function localDeletions(
 }
 
 /** Adds what the nodes of a hive report to this node's overview. */
-function withWorks(found: HistoryOverview, works: readonly HistoryWork[]): HistoryOverview {
+function withWorks(found: Omit<HistoryOverview, 'waiting'>, works: readonly HistoryWork[]): HistoryOverview {
   // the node that has listed the bucket last knows of most uploads
   const waiting = works.map((work) => work.waiting).reduce((least, one) => (one.length < least.length ? one : least))
   const known = new Set(found.problems)

@@ -4,7 +4,8 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
-import { History } from '../../../src/history/history.ts'
+import { blockNames } from '../../../src/tsdb/block/directory.ts'
+import { History, waitingDirectory } from '../../../src/history/history.ts'
 import { makeDurableDirectory } from '../../../src/ports/disk.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
@@ -160,7 +161,7 @@ it('another node goes on when one dies at any step', { timeout: 60_000 }, async 
     await hive.finish(again.history.drop())
     const { partial, problems, entries } = await hive.catalog()
     expect({ partial, problems, blocks: entries.length }).toEqual({ partial: [], problems: [], blocks: windows.length })
-    expect(again.history.status().uploads.waiting).toBe(0)
+    expect(blockNames(first.disk, waitingDirectory('/history'))).toEqual([])
   }
 })
 

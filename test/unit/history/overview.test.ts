@@ -2,16 +2,15 @@ import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
-import { History, waitingDirectory } from '../../../src/history/history.ts'
+import { History } from '../../../src/history/history.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { HistoryWorld, hour } from '../../support/buckets/history.ts'
-import { writeBlock } from '../../support/tsdb/blocks.ts'
 
 const rows = (time: number) => [{ labels: { __name__: 'up' }, samples: [[time, 1]] as [number, number][] }]
 
-it('tells what the bucket has, what waits, and what is wrong', async () => {
+it('tells what the bucket has, and what is wrong', async () => {
   const disk = simulatedDisk(seededRng(1))
   const world = new HistoryWorld(disk)
   const put = (cluster: string, from: number, to: number, resolutionMs = 0) => {
@@ -26,8 +25,6 @@ it('tells what the bucket has, what waits, and what is wrong', async () => {
   const twice = [await put('us', 2, 4), await put('us', 3, 5)]
   disk.makeDirectory('/bucket/01ARZ3NDEKTSV4RRFFQ69G5FAV')
   disk.write('/bucket/01ARZ3NDEKTSV4RRFFQ69G5FAV/index', Uint8Array.of(1))
-  disk.makeDirectory(waitingDirectory('/history'))
-  writeBlock(disk, waitingDirectory('/history'), rows(6 * hour), { minTime: 6 * hour, maxTime: 8 * hour })
 
   const identity = { externalLabels: ['cluster', 'eu'], replicaLabels: [] }
   const options = { directory: '/history', cacheBytes: 1e9, listEveryMs: 1e12, identity }
@@ -39,7 +36,6 @@ it('tells what the bucket has, what waits, and what is wrong', async () => {
     bucket: '/bucket',
     listedMs: 8 * hour,
     uploadedUntilMs: 6 * hour,
-    waiting: [{ startMs: 6 * hour, endMs: 8 * hour }],
     partialBlocks: 1,
     problems: [`${twice[1]!.ulid} and ${twice[0]!.ulid} have samples of the same time`],
   })

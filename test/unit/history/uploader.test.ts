@@ -53,10 +53,11 @@ it('uploads the oldest first, and keeps what is not in the bucket', async () => 
   await expect(history.upload()).rejects.toThrow('the bucket is full')
   expect(written).toEqual(['chunks/000001', 'index', 'meta.json'])
   expect(disk.list(waitingDirectory('/history'))).toEqual([second!.ulid])
-  expect(history.status()).toMatchObject({ uploadedUntilMs: first!.maxTime, uploads: { waiting: 1, done: 1, failed: 1 } })
+  expect(history.status()).toMatchObject({ uploadedUntilMs: first!.maxTime, uploads: { done: 1, failed: 1 } })
   bucket.put = put
   await history.upload()
-  expect(history.status()).toMatchObject({ uploadedUntilMs: second!.maxTime, uploads: { waiting: 0, done: 2 }, blocks: 2 })
+  expect(history.status()).toMatchObject({ uploadedUntilMs: second!.maxTime, uploads: { done: 2 }, blocks: 2 })
+  expect(disk.list(waitingDirectory('/history'))).toEqual([])
   await history.close()
 })
 
@@ -85,6 +86,7 @@ it('a crash at any step of an upload loses no block', async () => {
     for (const name of names) expect(there.includes(name) || disk.list(waitingDirectory('/history')).includes(name)).toBe(true)
     const again = open(disk, first.bucketDisk)
     await again.history.upload()
-    expect(again.history.status()).toMatchObject({ blocks: 2, partialBlocks: 0, problems: [], uploads: { waiting: 0 } })
+    expect(again.history.status()).toMatchObject({ blocks: 2, partialBlocks: 0, problems: [] })
+    expect(disk.list(waitingDirectory('/history'))).toEqual([])
   }
 })
