@@ -73,7 +73,9 @@ describe.skipIf(natsMissing)('the bucket of a hive', () => {
       'the window is uploaded',
       async () => {
         const { entries } = await new CatalogReader(new DirectoryBucket(disk, bucket), nodeClock()).read()
-        return entries.length > 1 ? entries.map(({ block: { minTime, maxTime, samples } }) => [minTime, maxTime, samples]) : null
+        // On every second day, the old block ends a range of two days, and is downsampled
+        const raw = entries.filter(({ block }) => block.resolutionMs === 0)
+        return raw.length > 1 ? raw.map(({ block: { minTime, maxTime, samples } }) => [minTime, maxTime, samples]) : null
       },
       100_000,
     )
