@@ -2,6 +2,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { expect, it } from 'vitest'
+import { bundledLicences } from '../../src/cli/build/licences.ts'
 import { root, sourceFiles } from './source.ts'
 
 const pages = globSync(['*.md', '{docs,src,test}/**/*.md'], { cwd: root })
@@ -16,7 +17,9 @@ function anchors(path: string): string[] {
   )
 }
 
-it('links lead somewhere', () => {
+it('links lead somewhere, also in the packages', () => {
+  const { files } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { files: string[] }
+  const isPackaged = (path: string): boolean => files.some((file) => `${path}/`.startsWith(`${file}/`))
   expect(pages.length).toBeGreaterThan(4)
   const broken: string[] = []
   for (const page of pages) {
@@ -26,6 +29,7 @@ it('links lead somewhere', () => {
       const [path, anchor] = target!.split('#')
       const to = path === '' ? from : join(dirname(from), path!)
       if (!existsSync(to)) broken.push(`${page}: ${target}`)
+      else if (!isPackaged(relative(root, to))) broken.push(`${page}: ${target} is not among the files in package.json`)
       else if (anchor !== undefined && !anchors(to).includes(anchor)) broken.push(`${page}: no heading ${relative(root, to)}#${anchor}`)
     }
   }
@@ -58,4 +62,10 @@ it('the dependencies in package.json are the packages that the program imports, 
   expect(manifest.devDependencies).toMatchObject(dependencies)
   // Any other kind makes a global install from git fail at random: see src/cli/build/global-install.js
   expect(Object.keys(manifest).filter((key) => /dependencies$/i.test(key))).toEqual(['devDependencies'])
+})
+
+it('every bundled library has the text of its licence', () => {
+  const entries = bundledLicences(root).split(/^==> /m).slice(1)
+  expect(entries.length).toBeGreaterThan(30)
+  expect(entries.filter((entry) => !/copyright|public domain/i.test(entry))).toEqual([])
 })

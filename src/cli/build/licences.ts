@@ -35,5 +35,9 @@ function bundledPackages(root: string): string[] {
 export function licenceOf(directory: string): string {
   const { name, version, license = 'see below' } = manifestOf(directory)
   const files = readdirSync(directory, { withFileTypes: true }).filter((one) => one.isFile() && /^(licen[cs]e|notice)/i.test(one.name))
-  return [`==> ${name} ${version}: ${license}\n`, ...files.map((file) => readFileSync(join(directory, file.name), 'utf8'))].join('\n')
+  const paths = files.map((file) => join(directory, file.name))
+  // Some libraries publish no licence file. notices/ has the terms from their sources, under the library's scope or name
+  const notice = join(import.meta.dirname, 'notices', `${name.split('/')[0]}.txt`)
+  if (existsSync(notice)) paths.push(notice)
+  return [`==> ${name} ${version}: ${license}\n`, ...paths.map((path) => readFileSync(path, 'utf8'))].join('\n')
 }

@@ -17,8 +17,7 @@ exec "$home/node" "$home/src/cli/promhive.js" "$@"
 /** @param node the path of bin/node in a distribution of Node. */
 export function writeProgramTree(root: string, node: string, tree: string): void {
   const manifest = manifestOf(root)
-  for (const path of globSync([...manifest.files!, 'LICENSE', 'README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs'], { cwd: root }))
-    cpSync(join(root, path), join(tree, path), { recursive: true })
+  for (const path of globSync(manifest.files!, { cwd: root })) cpSync(join(root, path), join(tree, path), { recursive: true })
   writeFileSync(join(tree, 'package.json'), JSON.stringify({ ...manifest, promhive: releaseInfo(root) }, null, 2))
   cpSync(node, join(tree, 'node'))
   writeFileSync(join(tree, 'promhive'), launcher, { mode: 0o755 })
