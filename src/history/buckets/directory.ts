@@ -105,7 +105,10 @@ export class DirectoryBucket implements Bucket {
   /** A disk that is not mounted must not look like an empty bucket. */
   #checkMounted(verb: string): void {
     if (!this.#disk.exists(this.#directory))
-      throw new PromhiveError('UNAVAILABLE', `cannot ${verb} ${this.name}: there is no directory ${this.#directory}`)
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot ${verb} ${this.name}: there is no directory ${this.#directory}. Mount its disk, or create it for a new bucket`,
+      )
   }
 
   #path(key: string): string {
