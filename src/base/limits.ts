@@ -43,7 +43,6 @@ export const limits = {
   queryHeightMax: 1_000,
   /** Number of steps in a range query. */
   queryPointsMax: 11_000,
-  queryTimeoutMs: 120_000,
   querySamplesMax: 50_000_000,
   /** Memory of the sides of joins that one request sends to the shards. The coordinator evaluates further joins itself. */
   joinSidesBytesMax: 16 << 20,

@@ -53,14 +53,14 @@ export function spansAlike(a: readonly Span[], b: readonly Span[]): boolean {
 /** Whether two lists of spans describe the same indexes. Empty spans, and spans that touch, make no difference. */
 export function spansMatch(a: readonly Span[], b: readonly Span[]): boolean {
   if (spansAlike(a, b)) return true
-  const x = bucketIndexes(a, spanLength(a))
-  const y = bucketIndexes(b, spanLength(b))
+  const x = bucketIndexes(a, bucketCount(a))
+  const y = bucketIndexes(b, bucketCount(b))
   if (x.length !== y.length) return false
   for (let i = 0; i < x.length; i++) if (x[i] !== y[i]) return false
   return true
 }
 
-function spanLength(spans: readonly Span[]): number {
+export function bucketCount(spans: readonly Span[]): number {
   let sum = 0
   for (const span of spans) sum += span.length
   return sum

@@ -1,8 +1,8 @@
 // Reads the records of all log shards in the order of the times at which they were written. An endpoint with a backlog of hours must not
 // send one shard after the other, because receivers reject samples that are much older than their newest one.
 import type { Logger } from '../base/logger.ts'
-import { PromhiveError } from '../base/errors.ts'
-import type { Log, LogReadFailure, LogRecord } from '../../cluster/ports.ts'
+import type { Log, LogRecord } from '../../cluster/ports.ts'
+import { readFailureOf } from '../../cluster/read-failure.ts'
 import { appendedMsOf } from '../../protocols/bus/write-batch.ts'
 import { DecisionReader, type Decisions, type ReadDecisions } from './decision-reader.ts'
 
@@ -118,8 +118,8 @@ export class LogMerge {
       source.next = value.offset + 1
     } catch (thrown) {
       source.records = null
-      const failure = thrown instanceof PromhiveError ? (thrown.detail['failure'] as LogReadFailure | undefined) : undefined
-      if (failure === undefined) throw thrown
+      const failure = readFailureOf(thrown)
+      if (failure === null) throw thrown
       const next = failure.kind === 'truncated' ? failure.first : failure.kind === 'corrupt' ? failure.offset + 1 : failure.last + 1
       this.#logger.error(
         { shard: this.#log.shardShown ?? shard, from: source.next, next, ...failure },

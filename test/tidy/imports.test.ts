@@ -7,7 +7,7 @@ import { root, sourceFiles } from './source.ts'
 /** What the parts that store, read and send samples are built from. */
 const belowStorage = [
   'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/relabel', 'src/rules', 'src/schema', 'src/cloud',
-  'src/config', 'src/pairs', 'protocols', 'cluster/ports.ts', 'cluster/placement',
+  'src/config', 'src/pairs', 'protocols', 'cluster/ports.ts', 'cluster/read-failure.ts', 'cluster/placement',
 ] // prettier-ignore
 const services = ['src/storage', 'src/query', 'src/remote-write', 'src/write-receiver', 'src/history', 'src/history-thread']
 

@@ -3,8 +3,8 @@
 //
 // If NATS loses the log, a new one replaces it at much higher offsets. Unsent records of the lost log then come from the cache if it has
 // them all, and are otherwise rebuilt from the samples that the replica has stored (stored-records.ts).
-import { PromhiveError } from '../../../src/base/errors.ts'
-import type { LogReadFailure, LogRecord, SharedLog } from '../../ports.ts'
+import type { LogRecord, SharedLog } from '../../ports.ts'
+import { readFailureOf } from '../../read-failure.ts'
 import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
 import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { SendableRecord } from '../../../src/remote-write/log-merge.ts'
@@ -33,7 +33,7 @@ export type SentLogDependencies = Readonly<{
 }>
 
 function isLogLost(thrown: unknown, next: Offset): boolean {
-  const failure = thrown instanceof PromhiveError ? (thrown.detail['failure'] as LogReadFailure | undefined) : undefined
+  const failure = readFailureOf(thrown)
   return failure?.kind === 'regressed' || (failure?.kind === 'truncated' && isLaterLog(failure.first, next))
 }
 

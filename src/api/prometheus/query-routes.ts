@@ -3,6 +3,7 @@ import type { QueryPlan } from '../../../protocols/http/query-plan.ts'
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import { limits } from '../../base/limits.ts'
 import { printGoDuration } from '../../model/go-duration.ts'
 import { type Labels, labelsToObject, quote } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
@@ -167,9 +168,6 @@ const rangeParameters: readonly Parameter[] = [
 
 const estimating = 'Nothing is evaluated. Needs --enable-feature=query-cost.'
 export const truncated = 'results truncated due to limit'
-
-/** The maximum number of steps between the start and end of a range query. */
-const stepsMax = 11_000
 
 type Edge = EdgeOf<Readonly<{ language: QueryLanguage; queries: QueryBackend }>>
 
@@ -407,7 +405,7 @@ function rangeOf(form: Form): { startMs: number; endMs: number; stepMs: number }
   if (stepMs <= 0) {
     throw invalidParameter('step', 'zero or negative query resolution step widths are not accepted. Try a positive integer')
   }
-  if (Math.floor((endMs - startMs) / stepMs) > stepsMax) {
+  if (Math.floor((endMs - startMs) / stepMs) > limits.queryPointsMax) {
     throw badRequest('exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)')
   }
   return { startMs, endMs, stepMs }

@@ -93,7 +93,6 @@ export class PlanGraph {
       isInstant,
       type,
       features: this.features,
-      nodeCount: this.#nodes.size,
     }
   }
 

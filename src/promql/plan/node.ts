@@ -75,7 +75,6 @@ export type Plan = Readonly<{
   isInstant: boolean
   type: ValueType
   features: PromqlFeatures
-  nodeCount: number
 }>
 
 /** A leaf, and the nodes that give scalar arguments which are not known yet. */

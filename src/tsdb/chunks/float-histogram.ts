@@ -3,11 +3,12 @@
 // Source: prometheus tsdb/docs/format/chunks.md, chunkenc/float_histogram.go, float_histogram_st.go.
 import type { ReusedBuckets } from '../../model/bucket-pool.ts'
 import type { Histogram } from '../../model/histogram.ts'
+import { bucketCount } from '../../model/histogram-buckets.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { isStaleAt } from '../../model/staleness.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
-import { bucketCount, emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
+import { emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
 import { atBuckets, atCount, atSum, atZeroCount, histogramHeader, histogramHeaderBytes, resetHint, staleHistogram } from './histogram.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'

@@ -5,6 +5,7 @@
 //   spans   ┌ count <varbit uint> │ (length <varbit uint> │ offset <varbit int>) … ┐
 import { PromhiveError } from '../../base/errors.ts'
 import { customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
+import { bucketCount } from '../../model/histogram-buckets.ts'
 import type { BitReader, BitWriter } from './bits.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { putVarbitInt, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
@@ -28,12 +29,6 @@ export function layoutOf(histogram: Histogram): HistogramLayout {
   const { schema, zeroThreshold, positiveSpans, negativeSpans } = histogram
   const customBounds = schema === customBucketsSchema ? (histogram.customBounds ?? new Float64Array(0)) : null
   return { schema, zeroThreshold, positiveSpans, negativeSpans, customBounds }
-}
-
-export function bucketCount(spans: readonly Span[]): number {
-  let count = 0
-  for (const span of spans) count += span.length
-  return count
 }
 
 /** The indexes of all buckets that the spans cover, ascending. */

@@ -8,13 +8,13 @@
 //
 // Buckets are stored as differences between neighbours; Histogram holds absolute counts. Counts are exact up to 2^53.
 import type { ReusedBuckets } from '../../model/bucket-pool.ts'
-import { noBuckets } from '../../model/histogram-buckets.ts'
+import { bucketCount, noBuckets } from '../../model/histogram-buckets.ts'
 import { counterReset, type CounterReset, type Histogram } from '../../model/histogram.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { isStaleAt } from '../../model/staleness.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
-import { bucketCount, emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
+import { emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
 import { runBytes, widthOfBits, type PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'
 import { addVarbitInts, putVarbitInt, putVarbitInts, putVarbitUint, readVarbitInt, readVarbitUint } from './varbit.ts'
