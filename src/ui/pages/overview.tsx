@@ -31,7 +31,7 @@ export default function OverviewPage() {
   return (
     <>
       <h1 class="unseen">Overview</h1>
-      {!isTenant && rules.answer !== null && counts !== undefined && (
+      {!isTenant && rules.gaps.length + targets.gaps.length === 0 && rules.answer !== null && counts !== undefined && (
         <NextStep
           targets={counts.up + counts.down + counts.unknown}
           hasRules={rules.answer.data.groups.some((group) => group.rules.length > 0)}

@@ -10,6 +10,7 @@ import { Button, Chips, Filter, Labels, State } from '../parts/elements.tsx'
 import { OrderButton, PauseButton } from '../parts/order-button.tsx'
 import { agoText, countText, durationText } from '../text.ts'
 import { AddTarget } from './parts/add-target.tsx'
+import { Sites, useSites, type Site } from './parts/sites.tsx'
 import { targetHint } from './parts/target-hint.ts'
 
 type Pool = TargetsOverview['pools'][number]
@@ -18,9 +19,14 @@ export default function TargetsPage() {
   const [pool, setPool] = useParameter('pool')
   const [health, chooseHealth] = useChoices('health')
   const [search, setSearch] = useParameter('search')
-  const takes = takesOrders(useFlags())
+  const flags = useFlags()
+  const takes = takesOrders(flags)
+  // The scrape of a dead site succeeds, because the blackbox exporter responds
+  const sites = useSites(flags?.['agent'] === 'false')
+  const deadSites = sites.all.filter(({ state }) => state === 'down')
   const { answer, again } = useApi<TargetsOverview>('api/v1/targets/overview', { scrapePool: pool, health, search }, 10_000)
   const { counts, reasons, pools } = answer?.data ?? { counts: { up: 0, down: 0, unknown: 0 }, reasons: [], pools: [] }
+  const listedSites = pool === '' && search === '' && (health.length === 0 || health.includes('down')) ? deadSites : []
   const isFiltered = pool !== '' || search !== '' || health.length > 0
   return (
     <>
@@ -30,7 +36,7 @@ export default function TargetsPage() {
         <Chips
           chips={[
             { value: 'down', name: 'Down', count: counts.down },
-            { value: 'up', name: 'Up', count: counts.up },
+            { value: 'up', name: deadSites.length > 0 ? 'Scraped' : 'Up', count: counts.up },
             { value: 'unknown', name: 'Not scraped yet', count: counts.unknown },
           ]}
           chosen={health}
@@ -43,6 +49,8 @@ export default function TargetsPage() {
           </Button>
         )}
       </div>
+      <Sites loaded={sites.loaded} all={listedSites} />
+      {listedSites.length > 0 && <h2>Scrapes</h2>}
       {answer !== null && pools.length === 0 && <p class="empty">{isFiltered ? 'No target fits the filter.' : 'No targets were found.'}</p>}
       {reasons.length > 0 && (
         <ul class="reasons">
@@ -60,6 +68,7 @@ export default function TargetsPage() {
         <PoolBox
           key={one.name}
           pool={one}
+          deadSites={deadSites}
           isOpen={pools.length <= 6 || (one.down > 0 && i < 4)}
           showAlone={() => setPool(one.name)}
           scraped={takes ? again : null}
@@ -73,16 +82,24 @@ export default function TargetsPage() {
 
 type PoolBoxProps = Readonly<{
   pool: Pool
+  deadSites: readonly Site[]
   isOpen: boolean
   showAlone: () => void
   /** Called after a scrape that the user requested; null if the user may not request one. */
   scraped: (() => void) | null
 }>
 
-function PoolBox({ pool, isOpen, showAlone, scraped }: PoolBoxProps) {
+function PoolBox({ pool, deadSites, isOpen, showAlone, scraped }: PoolBoxProps) {
   const { name, up, down, unknown, targets } = pool
   const all = up + down + unknown
   const [open, setOpen] = useState(isOpen)
+  const jobs = new Set(targets.map(({ labels }) => labels['job']))
+  const dead = Map.groupBy(
+    deadSites.filter(({ labels }) => jobs.has(labels['job'])),
+    (site) => site.name,
+  )
+  const isDead = ({ labels }: Pool['targets'][number]): boolean =>
+    dead.get(labels['instance'] ?? '')?.some((site) => Object.keys(labels).every((key) => labels[key] === site.labels[key])) === true
   return (
     <details class="box" open={open} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
@@ -90,14 +107,16 @@ function PoolBox({ pool, isOpen, showAlone, scraped }: PoolBoxProps) {
         {down > 0 && <State of="bad">{countText(down)} down</State>}
         {unknown > 0 && <State of="off">{countText(unknown)} not scraped yet</State>}
         {(up > 0 || all === 0) && (
-          <State of="good">
-            {countText(up)} of {countText(all)} up
+          <State of={dead.size > 0 ? 'off' : 'good'}>
+            {countText(up)} of {countText(all)} {dead.size > 0 ? 'scraped' : 'up'}
           </State>
         )}
       </summary>
       {(open ? targets : []).map((target) => (
         <div key={target.scrapeUrl + JSON.stringify(target.labels)} class="rule">
-          <State of={target.health === 'up' ? 'good' : target.health === 'down' ? 'bad' : 'off'}>{target.health}</State>
+          <State of={target.health === 'down' || isDead(target) ? 'bad' : target.health === 'up' ? 'good' : 'off'}>
+            {isDead(target) ? 'site down' : target.health}
+          </State>
           <code class="name">{target.scrapeUrl}</code>
           <Labels labels={target.labels} without={['job']} />
           <span class="push quiet">

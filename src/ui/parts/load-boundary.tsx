@@ -32,10 +32,12 @@ function Marks({ all }: { all: readonly Loaded<unknown>[] }) {
   const failed = all.filter(({ problem }) => problem !== '')
   const times = all.flatMap((one) => (one.state === 'outdated' ? [one.atMs] : []))
   const outdated = times.length > 0 ? 'outdated' : ''
+  // Requests report the same gap with slightly different times
+  const warnings = new Map(all.flatMap(({ gaps }) => gaps.map((text) => [text.replace(/\S+\dZ/g, ''), text])))
   const title = outdated ? `Outdated: data of ${clockText(smallest(times))}.` : 'Data is missing.'
   return (
     <>
-      {[...new Set(all.flatMap(({ gaps }) => gaps))].map((text) => (
+      {[...warnings.values()].map((text) => (
         <p key={text} class="notice name">
           Warning: {text}
         </p>

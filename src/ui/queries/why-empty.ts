@@ -37,7 +37,7 @@ export async function whyEmpty(expr: string, timeMs: number, signal: AbortSignal
   } catch (thrown) {
     // Without one of its matchers, a selector may be invalid
     if (thrown instanceof ApiFailure && thrown.kind === 'bad_data') return ''
-    return `The cause is unknown. ${messageOf(thrown)}`
+    return `The cause is unknown. ${messageOf(thrown).replace(/^partial response.*/, 'Some samples cannot be read now.')}`
   }
 }
 

@@ -1,9 +1,9 @@
-// The sites of the overview, from the probes of the blackbox exporter. A server without probes shows nothing.
+// Sites, from the probes of the blackbox exporter. A server without probes shows nothing.
 import { useMemo, useState } from 'preact/hooks'
 import { formOf } from '../../server/api.ts'
 import { Button, State } from '../../parts/elements.tsx'
 import { Section } from '../../parts/load-boundary.tsx'
-import { countText, durationText, queryLink, seriesText } from '../../text.ts'
+import { countText, durationText, queryLink, seriesText, type LabelSet } from '../../text.ts'
 import type { MachineSample } from './machine-rows.ts'
 import { WithoutRows } from './without-rows.tsx'
 import { useApiState } from '../../server/load.ts'
@@ -15,7 +15,7 @@ const query =
 const levels = { down: 'bad', 'no data': 'off', up: 'good' } as const
 const [firstRows, moreRows] = [12, 500]
 
-type Site = Readonly<{ selector: string; name: string; state: keyof typeof levels; detail: string; link: string }>
+export type Site = Readonly<{ labels: LabelSet; selector: string; name: string; state: keyof typeof levels; detail: string; link: string }>
 
 function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]): Site {
   const [success, status, seconds] = ['success', 'http_status_code', 'duration_seconds'].map(
@@ -27,14 +27,14 @@ function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]
     status === undefined
       ? queryLink(`probe_success${selector}`)
       : `dashboard?${formOf({ uid: 'promhive-sites', 'var-instance': name }).toString()}`
-  const site = { selector, name, link }
+  const site = { labels: samples[0]!.metric, selector, name, link }
   if (success === undefined) return { ...site, state: 'no data', detail: '' }
   if (success === '0') return { ...site, state: 'down', detail: Number(status) > 0 ? `HTTP ${status}` : '' }
   return { ...site, state: 'up', detail: seconds === undefined ? '' : durationText(Number(seconds) * 1000) }
 }
 
-export function useSites() {
-  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>('api/v1/query', { query }, 15_000)
+export function useSites(isWanted = true) {
+  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>(isWanted ? 'api/v1/query' : '', { query }, 15_000)
   const all = useMemo(() => {
     const probes = Map.groupBy(loaded.answer?.data.result ?? [], ({ metric: { __name__: _, ...labels } }) => seriesText(labels))
     const rank = ({ state }: Site): number => Object.keys(levels).indexOf(state)

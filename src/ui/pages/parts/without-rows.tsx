@@ -3,6 +3,7 @@ import { isReliable, type Loaded } from '../../server/load.ts'
 import { Section } from '../../parts/load-boundary.tsx'
 
 export const WithoutRows = ({ title, loaded }: { title: string; loaded: Loaded<unknown> }) =>
+  loaded.isWanted &&
   !isReliable(loaded) && (
     <div class="late">
       <Section title={title} of={[loaded]} />
