@@ -60,6 +60,8 @@ export class ScrapePool {
   readonly #active = new Map<string, Member>()
   /** Targets that discovery no longer reports, and whose series have not been marked stale yet. */
   readonly #leaving = new Map<string, Member>()
+  /** Targets of other nodes that this one has yet to scrape for the last time. */
+  readonly #handedOver = new Set<Member>()
   /** New targets that a later step starts. */
   readonly #unstarted = new Map<string, Target>()
   #groups: readonly TargetGroup[] = []
@@ -177,6 +179,7 @@ export class ScrapePool {
     this.sync(this.#groups)
     // The previous HTTP client and failure log are being closed, so targets cannot wait for the end of the sync to get the new ones.
     if (this.#syncing !== null) for (const { scrape } of this.#active.values()) scrape.reconfigure(job, scrape.target)
+    for (const { scrape } of this.#handedOver) scrape.reconfigure(job, scrape.target)
     metrics.reloadLength.labels(labelOfInterval(job.options.intervalMs)).observe((clock.monotonicMs() - startMs) / 1000)
   }
 
@@ -189,7 +192,7 @@ export class ScrapePool {
 
   /** Stops scraping at once. Writes no staleness markers, because the series continue after a restart, or on another node. */
   stop(): void {
-    for (const member of [...this.#active.values(), ...this.#leaving.values()]) this.#release(member)
+    for (const member of [...this.#active.values(), ...this.#leaving.values(), ...this.#handedOver]) this.#release(member)
     this.#active.clear()
     this.#leaving.clear()
     this.#cancelSync()
@@ -277,13 +280,18 @@ export class ScrapePool {
     return this.#relabelled.reduce((sum, { droppedCount }) => sum + droppedCount, 0)
   }
 
-  /** Stops scraping a target that another node has taken over. The series continue there, so they are not marked stale. */
+  /**
+   * Gives up a target that another node has taken over. That node does not know the series of the previous scrape, so this one scrapes
+   * once more, to end those that have vanished. They would otherwise stay in queries for the whole lookback.
+   */
   #handOver(target: Target): void {
     for (const members of [this.#active, this.#leaving]) {
       const member = members.get(target.key)
       if (member === undefined) continue
       members.delete(target.key)
-      this.#release(member)
+      member.scrape.isHandedOver = true
+      if (members === this.#active && member.scrape.health === 'up') this.#handedOver.add(member)
+      else this.#release(member)
     }
   }
 
@@ -346,10 +354,7 @@ export class ScrapePool {
     scrape.forceError(this.#limitError)
     const member: Omit<Member, 'actor'> & Partial<Member> = { scrape, ended: new Cancel(), present: true, item: null }
     const work = {
-      scrape: (slotMs: number) =>
-        this.#slotting.pausedUntilMs(this.#job.options.jobName, member.scrape.target.url) > 0
-          ? member.scrape.pause(slotMs)
-          : member.scrape.scrape(slotMs, member.ended),
+      scrape: (slotMs: number) => this.#scrape(member as Member, slotMs),
       end: (timeMs: number) => member.scrape.end(timeMs),
     }
     const { timers, share } = this.#slotting
@@ -375,6 +380,13 @@ export class ScrapePool {
     return Object.assign(member, { actor })
   }
 
+  #scrape(member: Member, slotMs: number): Promise<unknown> {
+    const { scrape } = member
+    const isPaused = this.#slotting.pausedUntilMs(this.#job.options.jobName, scrape.target.url) > 0
+    const done = isPaused ? scrape.pause(slotMs) : scrape.scrape(slotMs, member.ended)
+    return scrape.isHandedOver ? done.finally(() => this.#release(member)) : done
+  }
+
   /** Replaces the scrape state of a target whose machine has failed, because its cached series layout may have caused the failure. */
   #renew(member: Member, thrown: unknown): void {
     const { target } = member.scrape
@@ -386,6 +398,7 @@ export class ScrapePool {
     scrape.lastError = `BUG: ${messageOf(thrown).replace(/^BUG: /, '')}; scraping starts again`
     const before = member.scrape
     scrape.isMoving = before.isMoving
+    scrape.isHandedOver = before.isHandedOver
     member.scrape = scrape
     // If the target was leaving, it must not be scraped again
     if (this.#leaving.get(target.key) === member) void member.actor.stop(0)
@@ -401,6 +414,7 @@ export class ScrapePool {
   }
 
   #release(member: Member): void {
+    this.#handedOver.delete(member)
     member.ended.cancel()
     void member.actor.stop(0)
   }

@@ -90,12 +90,12 @@ export class BatchBuilder {
     if (this.times !== null) this.times[i] = this.timeMs
   }
 
-  /** Removes the staleness markers of some handles. */
-  dropMarkers(isDropped: (handle: SeriesHandle) => boolean): void {
+  /** Removes some samples or staleness markers. */
+  drop(isDropped: (isMarker: boolean, handle: SeriesHandle) => boolean): void {
     const { handles, bits, times } = this
     let n = 0
     for (let i = 0; i < this.length; i++) {
-      if (isStaleAt(bits, i) && isDropped(handles[i]!)) continue
+      if (isDropped(isStaleAt(bits, i), handles[i]!)) continue
       handles[n] = handles[i]!
       bits[n * 2] = bits[i * 2]!
       bits[n * 2 + 1] = bits[i * 2 + 1]!
@@ -105,7 +105,7 @@ export class BatchBuilder {
     }
     this.#startTimes?.fill(0, n, this.length)
     this.length = n
-    this.histograms = this.histograms.filter(({ handle, histogram }) => !(isStale(histogram.sum) && isDropped(handle)))
+    this.histograms = this.histograms.filter(({ handle, histogram }) => !isDropped(isStale(histogram.sum), handle))
   }
 
   /** Views of the columns, valid until the next `begin`. */

@@ -79,7 +79,7 @@ export class SeriesIdentities {
         else if (tracksTimestamps || (sample?.timeMs ?? times?.[i] ?? batch.timeMs) === batch.timeMs) isContinued[slot] = 1
       }
     }
-    batch.dropMarkers((handle) => isContinued[this.#slotOf(ended, handle)] === 1)
+    batch.drop((isStaleMarker, handle) => isStaleMarker && isContinued[this.#slotOf(ended, handle)] === 1)
   }
 
   /** In a hash table of handles plus one: the slot of this series, or the empty one where it belongs. */

@@ -70,6 +70,8 @@ export class TargetScrape {
    * Samples that the other node has stored earlier are then refused here, which is not logged.
    */
   isMoving: () => boolean = () => false
+  /** Whether another node stores the samples now. A scrape then writes only the staleness markers of series that have vanished. */
+  isHandedOver = false
   health: TargetHealth = 'unknown'
   lastError = ''
   /** 0: never. */
@@ -307,6 +309,11 @@ export class TargetScrape {
       const error = yield* this.#ingest(fetched, buffers)
       for (const cache of this.#retiring) cache.markStale(batch)
       yield* this.#identities.dropContinued(batch, this.#job.options.trackTimestampsStaleness)
+      if (this.isHandedOver) {
+        // A failure may be this node's alone, and must not end series that the new owner continues
+        if (error === '') yield* this.#appendMarkers(buffers)
+        return error
+      }
       const durationMs = this.#supplies.clock.monotonicMs() - startMs
       this.health = error === '' ? 'up' : 'down'
       this.lastError = error || this.#limits.refusal
@@ -358,6 +365,15 @@ export class TargetScrape {
       this.#cache.markStale(batch)
       return error
     }
+  }
+
+  *#appendMarkers(buffers: ScrapeBuffers): Steps {
+    const { batch, starts } = buffers
+    if (!batch.hasEnded) return
+    batch.drop((isMarker) => !isMarker)
+    batch.exemplars = []
+    starts.truncate()
+    yield* this.#append(buffers, 0)
   }
 
   *#append({ batch, starts }: ScrapeBuffers, watchedBytes: number): Steps {

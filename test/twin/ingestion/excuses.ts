@@ -376,7 +376,7 @@ export const excuses: Record<string, (c: Context) => boolean> = {
   'that exemplar is not forwarded without its sample': (c) =>
     c.steps !== undefined &&
     c.view === 'forwarded exemplars' &&
-    c.actual === '' &&
+    c.expected.startsWith(c.actual) &&
     c.steps.some((_, i) => isOfStep(c, i) && (isRepeated(c, i) || isUntimely(c, i))),
   'of a series that is exposed twice, either start time may count': (c) =>
     isExposed(c) && c.at.startsWith('@') && /^(0$|\{0;0;)/.test(c.expected + c.actual) && soFar(c, isRepeated),

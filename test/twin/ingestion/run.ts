@@ -182,12 +182,24 @@ class Run {
   async #noteHoldings(): Promise<void> {
     const { nodes, receiver } = this.#deployment
     const servers: Record<string, Server> = { ...(!this.#draws.settings.isAgent && { stored: nodes.at(-1) }), forwarded: receiver }
+    const durations = new Map<string, string>()
     for (const [view, server] of Object.entries(servers)) {
       const samples = await samplesOf(server)
       if (this.#scrapes.size === 0) this.#findScrapes(samples)
+      if (nodes.length > 1 && this.#draws.settings.windowMinutes > 0) this.#findRepeatedScrapes(samples, durations)
       for (const series of samples) this.#noteSeries(view, series)
       for (const series of await exemplarsOf(server)) this.#noteSeries(`${view} exemplars`, series)
     }
+  }
+
+  /** With an out-of-order window, a slot that a new owner scrapes again late is stored twice, and a query may return either sample. */
+  #findRepeatedScrapes(samples: readonly Held[], durations: Map<string, string>): void {
+    for (const { labels, points } of samples.filter((one) => one.labels.__name__ === 'scrape_duration_seconds'))
+      for (const [timeMs, value] of points) {
+        const key = `${labels.job} ${timeMs}`
+        if ((durations.get(key) ?? value) !== value && this.#owners.get(labels.job)?.size > 1) this.#delayed.add(labels.job)
+        durations.set(key, value)
+      }
   }
 
   /** The n-th sample of `up` belongs to the n-th request, unless a scrape has timed out. */
@@ -206,7 +218,10 @@ class Run {
       let next = served.findIndex(({ step }) => step === 0)
       for (const [timeMs] of ups.slice(first).filter(([, value]) => value !== 'stale')) {
         // If the reload replaces a target, both may scrape at once, and only one of them is stored
-        while (served[next]?.step === reloadStep && served[next].timeMs < timeMs - earlyMsMax) next++
+        while (served[next]?.step === reloadStep && served[next].timeMs < timeMs - earlyMsMax) {
+          // Either owner of a moving target may have got the step before
+          if (served[next++ - 1].step !== reloadStep && this.#deployment.nodes.length > 1) this.#delayed.add(job)
+        }
         if (next >= served.length || scrapes.at(-2)?.step === lastStep) break
         // Two nodes of a hive were still scraping it when the next step began
         if (served[next].timeMs < timeMs - earlyMsMax && this.#deployment.nodes.length > 1) this.#delayed.add(job)

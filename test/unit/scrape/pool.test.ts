@@ -399,9 +399,9 @@ it('targets that other nodes scrape are handed over and taken over without an en
   rig.own = 'http://h:2/metrics'
   rig.shared()
   await rig.clock.advance(2 * intervalMs)
-  expect(rig.requests.slice(2).map(({ url }) => url)).toEqual(['http://h:2/metrics', 'http://h:2/metrics'])
+  expect(rig.requests.slice(2).map(({ url }) => new URL(url).host)).toEqual(['h:2', 'h:1', 'h:2'])
   await rig.clock.advance(5 * intervalMs)
-  expect(rig.appends(true).filter((line) => line.endsWith('NaN'))).toEqual([])
+  expect(rig.appends(true).filter((line) => line.endsWith('stale'))).toEqual([])
   expect(rig.manager.activeTargets()).toHaveLength(1)
 })
 
@@ -496,4 +496,22 @@ it.each([
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(70_000)
   expect(rig.appends()).toContain('a 1')
+})
+
+it.each([
+  ['ends the series that have vanished', { text: 'a 2\nc 1\n' }, ['b stale']],
+  ['ends nothing if the target is unchanged', { text: 'a 2\nb 2\n' }, []],
+  ['ends nothing if its last scrape fails', { status: 500 }, []],
+])('the former owner of a target %s', async (_, page, expected) => {
+  const rig = new Rig()
+  rig.page = () => ({ text: 'a 1\nb 1\n' })
+  rig.manager.applyConfig([rig.job()])
+  rig.manager.updateTargets('j', [group('h:1')])
+  await rig.clock.advance(2 * intervalMs)
+  rig.appends()
+  rig.page = () => page
+  rig.own = 'http://other/metrics'
+  rig.shared()
+  await rig.clock.advance(5 * intervalMs)
+  expect([rig.appends(true), rig.requests.length, rig.actorFailures]).toEqual([expected, 3, []])
 })
