@@ -215,6 +215,13 @@ export class History {
   /** Applies the storage's deletions to all further reads. */
   hide(deletions: readonly Deletion[]): void {
     this.#deletions = deletions
+    if (this.#duplicates.length === 0) return this.#hideDeleted()
+    // One of them may have counted as another server's use of the old labels
+    this.#use(this.#listed)
+    this.#deps.listed?.(this.status())
+  }
+
+  #hideDeleted(): void {
     this.#reader.deletions = [...this.#catalog.deletions, ...this.#owned(this.#unlistedDeletions())]
   }
 
@@ -283,9 +290,9 @@ export class History {
     this.#listed = listed
     const all = { ...listed, renames: [...listed.renames, ...this.#unlistedRenames()] }
     this.#confirmed = renamed(all, own)
-    this.#catalog = renamed(all, own, (labels) => !isOther(labels))
+    this.#catalog = renamed(all, own, (labels) => !isOther(labels), new Set(this.#deletions.map(({ id }) => id)))
     this.#reader.use(this.#catalog.blocks, this.#catalog.damaged)
-    this.hide(this.#deletions)
+    this.#hideDeleted()
     this.#noteQuestions(all, isOther)
   }
 

@@ -10,15 +10,22 @@ import { asReplica, type HistoryIdentity } from './sources.ts'
 /**
  * Gives the blocks and deletions of a list the present labels of their servers.
  * @param own labels that are known to be in use. @param trusts whether the unconfirmed renames of a server count.
+ * @param applied the ids of the storage's deletions. These do not end a rename: a node of its hive may still have had the old labels.
  */
-export function renamed(catalog: Catalog, own: Labels = [], trusts: (labels: Labels) => boolean = () => false): Catalog {
+export function renamed(
+  catalog: Catalog,
+  own: Labels = [],
+  trusts: (labels: Labels) => boolean = () => false,
+  applied: ReadonlySet<string> = new Set(),
+): Catalog {
   if (catalog.renames.length === 0) return catalog
+  const uses = { ...catalog, deletions: catalog.deletions.filter(({ id }) => !applied.has(id)) }
   const present = new Map([[interned(own), interned(own)]])
   const presentOf = (given: Labels): Labels => {
     const labels = interned(given)
     if (!present.has(labels)) {
       present.set(labels, labels)
-      const renames = renamesOf(labels, catalog)
+      const renames = renamesOf(labels, uses)
       const isDenied = ({ kind, to, atMs }: Rename): boolean =>
         renames.some((one) => one.kind === 'copy' && presentOf(one.to) === presentOf(to) && (kind !== 'same' || one.atMs >= atMs))
       const valid = renames.filter((rename) => rename.kind !== 'occupied' && !isDenied(rename))

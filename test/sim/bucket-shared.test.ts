@@ -4,9 +4,10 @@ import { seededRng } from '../../src/base/rng.ts'
 import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
 import { renameServer } from '../../src/cli/tool/bucket-rename.ts'
 import { isPatch } from '../../src/history/blocks/patches.ts'
+import { equals } from '../../src/model/matcher.ts'
 import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
-import { reloadLabels } from '../support/buckets/servers.ts'
+import { deleteSeries, reloadLabels } from '../support/buckets/servers.ts'
 
 describe('rules', () => {
   /** The server `eu` with 16 samples, and the number of those that `us` has uploaded. */
@@ -262,6 +263,23 @@ describe('new external labels', () => {
     await reloadLabels(hive.system, to)
     await hive.scrape(1)
     for (const node of nodes) expect([await hive.count('a', node), await hive.count('b', node)]).toEqual([[hive.written], [16]])
+  })
+
+  it('of one node keep their history if a node with the old ones gets a deletion', async () => {
+    const hive = await Scraped.hive()
+    await hive.scrape(3)
+    await hive.system.world.clock.advance(180_000)
+    // Only the bucket has the samples now
+    await hive.system.restore([])
+    const { nodes, store, world } = hive.system
+    await reloadLabels({ store, world, nodes: [nodes[0]] }, to)
+    await world.clock.advance(1_000)
+    await deleteSeries(world, nodes[1], [equals('__name__', 'b')], 0, hive.nowMs)
+    await world.clock.advance(40_000)
+    expect([await hive.ruleCount(), await hive.count(), await hive.count('b')]).toEqual([[12], [12], [0]])
+    await world.run(world.restartNode('a', () => {}))
+    await world.clock.advance(10_000)
+    for (const node of hive.system.nodes) expect(await hive.count('a{cluster=""}', node)).toEqual([12])
   })
 
   it('that are taken back before any upload need a confirmation if a deletion has them', async () => {
