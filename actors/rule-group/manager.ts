@@ -29,7 +29,7 @@ import type { ActorHandle } from '../runtime/supervised.ts'
 import type { FiringAlerts } from './firing-alerts.ts'
 import { ruleGroup } from './machine.ts'
 import { outgoing } from './outgoing-alert.ts'
-import { retryingReads } from './retrying-query.ts'
+import { onIncomplete, onUnavailable, withRetries } from '../../src/rules/retries.ts'
 import type { ItemCost } from '../../cluster/placement/slot-costs.ts'
 
 export type RuleManagerDependencies = Readonly<{
@@ -106,7 +106,9 @@ export class RuleManager {
     this.#environment = {
       query,
       ...(batches && { batch: batches.query, batchCostMax: batches.costMax }),
-      ...(share === undefined ? { after: (delayMs, task) => clock.after(delayMs, task) } : retryingReads(query, batches?.query, clock)),
+      ...(share === undefined
+        ? { after: (delayMs, task) => clock.after(delayMs, task) }
+        : { query: withRetries(query, onUnavailable, clock), wholeQuery: withRetries(query, onIncomplete, clock) }),
       selectLast,
       appender,
       logger,

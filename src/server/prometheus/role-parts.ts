@@ -52,7 +52,7 @@ import { withBucket } from '../../history-thread/queryable.ts'
 import { shardsQueryable } from '../../query/shards-queryable.ts'
 import { withRemoteRead } from '../../query/remote-read/queryable.ts'
 import { isolationSource } from '../../../cluster/replication/reading/isolation-source.ts'
-import { withDuplicateRetries } from '../../rules/duplicate-retries.ts'
+import { onDuplicates, withRetries } from '../../rules/retries.ts'
 import type { QueryFunction } from '../../rules/querying.ts'
 import { tenantsOf } from '../../model/scope.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
@@ -201,7 +201,7 @@ export function createRules(
         longestScrapeIntervalMs: () => loaded().config.scrapeJobs.reduce((ms, { options }) => Math.max(ms, options.intervalMs), 0),
       },
     }),
-    query: flags['web.enable-remote-write-receiver'] ? withDuplicateRetries(query, clock) : query,
+    query: flags['web.enable-remote-write-receiver'] ? withRetries(query, onDuplicates, clock) : query,
     batches: { query: (...request) => queries.ruleBatch(...request), costMax: batchCostMax(memory.queryBytes) },
     selectLast: (...request) => queries.selectLast(...request),
     appender: storage.appender,

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
 import { duplicateText } from '../../../src/promql/vector.ts'
-import { withDuplicateRetries } from '../../../src/rules/duplicate-retries.ts'
+import { onDuplicates, withRetries } from '../../../src/rules/retries.ts'
 
 it('waits for duplicates to end, unless that has not helped the last time', async () => {
   let [nowMs, failsForMs, message] = [0, 0, '']
   let timeMs = 0
   const inner = async () => (nowMs < failsForMs ? Promise.reject(new Error(message)) : 'ok')
-  const query = withDuplicateRetries(inner, { sleep: async (ms) => void (nowMs += ms) })
+  const query = withRetries(inner, onDuplicates, { monotonicMs: () => nowMs, sleep: async (ms) => void (nowMs += ms) })
   const check = async (forMs: number, text = duplicateText) => {
     ;[nowMs, failsForMs, message] = [0, forMs, text]
     return `${await query('a * b', (timeMs += 15_000), new AbortController().signal).catch(() => 'fails')} after ${nowMs}`
@@ -21,7 +21,10 @@ it('waits for duplicates to end, unless that has not helped the last time', asyn
 
 it('waits only once for all rules of an evaluation', async () => {
   let waitedMs = 0
-  const query = withDuplicateRetries(() => Promise.reject(new Error(duplicateText)), { sleep: async (ms) => void (waitedMs += ms) })
+  const query = withRetries(() => Promise.reject(new Error(duplicateText)), onDuplicates, {
+    monotonicMs: () => waitedMs,
+    sleep: async (ms) => void (waitedMs += ms),
+  })
   for (const timeMs of [0, 15_000])
     for (const expr of 'abcde') await expect(query(expr, timeMs, new AbortController().signal)).rejects.toThrow(duplicateText)
   expect(waitedMs).toBe(6_500)

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { retryingQuery } from '../../../actors/rule-group/retrying-query.ts'
+import { onIncomplete, onUnavailable, withRetries } from '../../../src/rules/retries.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
@@ -7,10 +7,11 @@ it('rules of a hive wait for whoever has the samples, all of them together for 2
   const clock = simulatedClock(0)
   let code = 'UNAVAILABLE'
   let awayUntilMs = 10_000
-  const query = retryingQuery(async (_, timeMs) => {
+  const inner = async (_, timeMs) => {
     if (clock.monotonicMs() < awayUntilMs) throw new PromhiveError(code, 'nobody is there')
     return { labels: [], values: Float64Array.of(timeMs), warnings: [] }
-  }, clock)
+  }
+  const query = withRetries(inner, onUnavailable, clock)
   /** The virtual seconds a query took, and how it ended. */
   const asked = async () => {
     const startMs = clock.monotonicMs()
@@ -30,4 +31,21 @@ it('rules of a hive wait for whoever has the samples, all of them together for 2
   awayUntilMs = Infinity
   code = 'PROMQL_PARSE'
   expect(await asked()).toEqual([0, 'nobody is there'])
+})
+
+it('rules that lack samples for long delay their group once, while other rules succeed', async () => {
+  const clock = simulatedClock(0)
+  const query = withRetries(async (expr) => (expr === 'up' ? {} : { lacks: ['the bucket is down'] }), onIncomplete, clock)
+  const { signal } = new AbortController()
+  const tookMs: number[] = []
+  const evaluate = async () => {
+    const slotMs = clock.monotonicMs()
+    for (const expr of ['rate(a[30d])', 'up', 'rate(b[30d])']) await query(expr, slotMs, signal)
+    tookMs.push(clock.monotonicMs() - slotMs)
+  }
+  for (let seconds = 0; seconds < 90; seconds += 5) {
+    void (seconds % 30 === 0 ? evaluate() : query('up', seconds * 1000, signal))
+    await clock.advance(5_000)
+  }
+  expect(tookMs).toEqual([20_500, 0, 0])
 })

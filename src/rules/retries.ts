@@ -1,0 +1,64 @@
+// Repeats the query of a rule whose problem usually ends within seconds. The rule is then evaluated late, but at its original timestamp.
+// A problem that lasts delays its group only once, so that the later alerts of the group keep working.
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { QueryFunction } from './querying.ts'
+
+type RetryPolicy = Readonly<{
+  isTransient: (thrown: unknown) => boolean
+  retriesPartial: boolean
+  /** The pause before the next attempt; undefined to give up. */
+  pauseMs: (attempt: number, waitedMs: number) => number | undefined
+}>
+
+/**
+ * For a server that receives remote write. A sender divides a scrape among requests, so a series with a changed label may arrive seconds
+ * before the staleness marker of its predecessor. `rule_query_offset` avoids this too, but delays all alerts all the time.
+ */
+export const onDuplicates: RetryPolicy = {
+  isTransient: (thrown) => /found duplicate series|multiple matches for labels|metrics with the same labelset/.test(messageOf(thrown)),
+  retriesPartial: false,
+  // Together a little longer than senders hold samples back by default (`batch_send_deadline`)
+  pauseMs: (attempt) => [250, 750, 1_000, 2_000, 2_500][attempt],
+}
+
+/** For a failover in a hive. It waits longer than nodes take to notice that another one is down. */
+export const onUnavailable: RetryPolicy = {
+  isTransient: (thrown) => thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE',
+  retriesPartial: false,
+  pauseMs: (_, waitedMs) => (waitedMs > 20_000 ? undefined : 500),
+}
+
+/** The same for recording rules, which cannot use a partial result. */
+export const onIncomplete: RetryPolicy = { ...onUnavailable, retriesPartial: true }
+
+const failingMax = 10_000
+
+export function withRetries(query: QueryFunction, policy: RetryPolicy, clock: Pick<Clock, 'sleep' | 'monotonicMs'>): QueryFunction {
+  /** Expressions for which waiting has not helped. Until they succeed, they fail at once. */
+  const failing = new Set<string>()
+  /** Evaluation times that have had the whole wait. The other rules of the group do not wait again. */
+  const awaitedTimes = new Set<number>()
+  return async (...request) => {
+    const [expr, timeMs, signal, , scope] = request
+    // The same expression may fail for one tenant, and succeed for another
+    const key = scope === undefined ? expr : JSON.stringify([expr, scope])
+    let failedMs: number | undefined
+    for (let attempt = 0; ; attempt++) {
+      const result = query(...request)
+      const hasProblem = await result.then(({ lacks }) => policy.retriesPartial && lacks !== undefined, policy.isTransient)
+      if (!hasProblem) failing.delete(key)
+      if (!hasProblem || failing.has(key) || signal.aborted) return result
+      failedMs ??= clock.monotonicMs()
+      const pauseMs = policy.pauseMs(attempt, clock.monotonicMs() - failedMs)
+      if (pauseMs === undefined || awaitedTimes.has(timeMs)) {
+        if (failing.size === failingMax) failing.clear()
+        if (awaitedTimes.size === failingMax) awaitedTimes.clear()
+        failing.add(key)
+        awaitedTimes.add(timeMs)
+        return result
+      }
+      await clock.sleep(pauseMs)
+    }
+  }
+}
