@@ -7,6 +7,8 @@ import type { Queryable } from './queryable.ts'
 
 export function withUnsynced(inner: Queryable, unsynced: readonly TimedSamples[]): Queryable {
   if (unsynced.length === 0) return inner
+  // Of two samples with the same time, the storage keeps the first, and a merge keeps the last
+  const reversed = unsynced.toReversed()
   return {
     ...inner,
     direct: () => null,
@@ -14,7 +16,7 @@ export function withUnsynced(inner: Queryable, unsynced: readonly TimedSamples[]
       const remote = stage.leaves.map(({ matchers, features, startMs, endMs }) => {
         const native = features.nativeAsClassic === true ? nativeMatchers(matchers) : null
         const selectors = [matchers, native].flatMap((selector) => (selector === null ? [] : new Scope(selector)))
-        return unsynced.filter(({ timeMs }) => timeMs >= startMs && timeMs <= endMs).flatMap((samples) => selected(samples, selectors))
+        return reversed.filter(({ timeMs }) => timeMs >= startMs && timeMs <= endMs).flatMap((samples) => selected(samples, selectors))
       })
       return inner.leaves({ ...stage, remote }, query, read)
     },

@@ -120,7 +120,7 @@ async function outcomeOf(system, seed, isSequential, { syncMs = 0, hasConflicts 
     settings: ruleSettings([], 0),
     places: new EvaluationPlaces(2),
   }
-  const rules = generatedRules(rng, { more: system.more, hasConflicts }).map(({ record, alert, expr, annotations = {} }) => ({
+  const rules = (system.rules ?? generatedRules(rng, { more: system.more, hasConflicts })).map(({ record, alert, expr, annotations = {} }) => ({
     kind: record ? 'record' : 'alert', name: record ?? alert, expr, labels: [], annotations: labelsFromObject(annotations), forMs: 0, keepFiringForMs: 0,
   })) // prettier-ignore
   const options = {
@@ -180,4 +180,18 @@ it('keeps its schedule and its results while each sync takes four seconds', { ti
     const [found] = await outcomeOf(await lone(options), seed, false, { hasConflicts: false, syncMs: 4_000 })
     expect(found, `seed ${seed}`).toMatchObject({ samples, sent, late: 0 })
   }
+})
+
+it('a series that passes to an earlier rule of the same name stays visible during slow syncs', async () => {
+  const isEarly = 'vector(time()) < 1.7e9 + 21'
+  const rules = [
+    { record: 'r', expr: `vector(1) unless ${isEarly}` },
+    { record: 'r', expr: `vector(2) and ${isEarly}` },
+    { alert: 'Gone', expr: 'absent(r)' },
+  ]
+  const [found] = await outcomeOf(Object.assign(await lone({ walSegmentBytes: 16 << 20 }), { rules }), 1, false, {
+    hasConflicts: false,
+    syncMs: 4_000,
+  })
+  expect(found).toMatchObject({ sent: [], warnings: [], late: 0 })
 })
