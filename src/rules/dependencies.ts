@@ -8,26 +8,37 @@ import { nodesOf, selectorsOf } from './expression.ts'
 
 export type DependentRule = Readonly<{ kind: 'record' | 'alert'; name: string; expr: Expr }>
 
+const alertMetrics = new Map(['ALERTS', 'ALERTS_FOR_STATE'].map((name, i) => [name, i]))
+
 /** For each rule, the index of the last earlier rule whose series it may read; −1 if there is none. */
 export function lastDependencies(rules: readonly DependentRule[]): number[] {
-  return rules.map(({ expr }, i) => {
+  /** By name, the index of the last rule so far. */
+  const earlier = { record: new Map<string, number>(), alert: new Map<string, number>() }
+  const lastWriter = (selector: readonly Matcher[]): number => {
+    const alert = lastMatch(alertMetrics, selector, metricNameLabel) < 0 ? -1 : lastMatch(earlier.alert, selector, 'alertname')
+    return Math.max(alert, lastMatch(earlier.record, selector, metricNameLabel))
+  }
+  return rules.map((rule, i) => {
     // info() reads series that no selector names
-    if (nodesOf(expr).some((node) => node.kind === 'call' && node.func === 'info')) return i - 1
-    const tests = selectorsOf(expr).flatMap(({ name, matchers }) => {
+    let last = nodesOf(rule.expr).some((node) => node.kind === 'call' && node.func === 'info') ? i - 1 : -1
+    for (const { name, matchers } of selectorsOf(rule.expr)) {
       const own = name === '' ? matchers : [equals(metricNameLabel, name), ...matchers.filter((one) => one.name !== metricNameLabel)]
       // A selector of classic histograms may also find native ones, which have another name
-      return [own, nativeMatchers(own)].filter((selector) => selector !== null).map(readsFrom)
-    })
-    return rules.findLastIndex((other, j) => j < i && tests.some((reads) => reads(other)))
+      for (const selector of [own, nativeMatchers(own)]) if (selector !== null) last = Math.max(last, lastWriter(selector))
+    }
+    earlier[rule.kind].set(rule.name, i)
+    return last
   })
 }
 
-function readsFrom(selector: readonly Matcher[]): (rule: DependentRule) => boolean {
-  const testOf = (label: string): ((value: string) => boolean) => {
-    const matchers = compileMatchers(selector.filter(({ name }) => name === label))
-    return (value) => matchers.every((matcher) => matcher.matches(value))
-  }
-  const [isMetric, isAlert] = [testOf(metricNameLabel), testOf('alertname')]
-  const readsAlerts = isMetric('ALERTS') || isMetric('ALERTS_FOR_STATE')
-  return ({ kind, name }) => (kind === 'record' ? isMetric(name) : readsAlerts && isAlert(name))
+/** The highest index of the names that the selector accepts as a value of `label`; −1 if there is none. */
+function lastMatch(indexes: ReadonlyMap<string, number>, selector: readonly Matcher[], label: string): number {
+  const own = selector.filter(({ name }) => name === label)
+  // Generated groups have thousands of rules, so an exact name is looked up
+  const exact = own.find(({ kind }) => kind === '=')
+  if (exact !== undefined) return indexes.get(exact.value) ?? -1
+  const matchers = compileMatchers(own)
+  let last = -1
+  for (const [name, index] of indexes) if (index > last && matchers.every((matcher) => matcher.matches(name))) last = index
+  return last
 }

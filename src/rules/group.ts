@@ -313,7 +313,7 @@ export class GroupState {
 
   #origin(span: Span | null = null): QueryOrigin {
     const { file, name } = this.options
-    const unsynced = this.#rules.flatMap(({ written }) => (written.unsynced.size === 0 ? [] : [...written.unsynced].flat()))
+    const unsynced = this.#rules.filter(({ written }) => written.unsynced.size > 0).flatMap(({ written }) => [...written.unsynced].flat())
     return { ruleGroup: { file, name }, ...(span !== null && { span }), ...(unsynced.length > 0 && { unsynced }) }
   }
 
