@@ -8,7 +8,7 @@ import type { PromqlFeatures } from '../promql/ast.ts'
 import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
 import type { AlertMemory } from './alert-memory.ts'
-import type { Alert, AlertEvaluation, AlertingRule, SentAlert } from './alerting-rule.ts'
+import { resolvedRetentionMs, type Alert, type AlertEvaluation, type AlertingRule, type SentAlert } from './alerting-rule.ts'
 import type { Expression } from './expression.ts'
 import { endLeftSeries } from './left-series.ts'
 import type { RuleFlags, RuleGroup } from './options.ts'
@@ -131,6 +131,7 @@ export class GroupState {
     this.#environment = restrictedTo(options.owner, environment)
     this.#logger = environment.logger.child({ file: options.file, group: options.name })
     this.#rules = openRules(options, shouldRestore, environment, expressions)
+    for (const rule of this.#rules) rule.hasLeftSeries = shouldRestore && rule.alerting === null && environment.isMoving !== undefined
     this.#writes = new GroupWrites(environment.monotonicMs, environment.after)
     environment.metrics.addGroup(this.key, options.rules.length, intervalMs)
   }
@@ -148,7 +149,8 @@ export class GroupState {
       metrics.groupSamples.labels(this.key).set(samples)
       await this.#writeStale(slotMs)
       for (const rule of this.#rules) if (rule.lacksAlerts) await this.#restoreEnded(rule, nowMs()).catch(() => {})
-      for (const rule of this.#rules) if (rule.hasLeftSeries) await this.#endLeftSeries(rule, slotMs).catch(() => {})
+      for (const rule of this.#rules)
+        if (rule.hasLeftSeries && rule.alerting !== null) await this.#endLeftSeries(rule, slotMs).catch(() => {})
     }
     this.#evaluationMs = monotonicMs() - started
     this.canCatchUp ||= this.#evaluationMs < this.intervalMs / 2
@@ -266,11 +268,20 @@ export class GroupState {
     })
     const evaluation: Evaluation = { slotMs, sampleMs, queries, spans: new Map(), samples: 0 }
     this.#writes.patienceMs = this.intervalMs / 2
+    // Recorded series of the previous owner end as soon as all rules with their name have run, so that later rules do not read them
+    const endedAfter = Map.groupBy(
+      this.#rules.filter(({ hasLeftSeries, alerting }) => hasLeftSeries && alerting === null),
+      ({ options }) => this.#rules.findLast((one) => one.options.name === options.name),
+    )
     let done = 0
     for (const rule of this.#rules) {
       const batchedMs = this.#stopped ? 0 : await queries.prepare(rule)
       if (this.#stopped) break
       await this.#evaluateRule(rule, evaluation, batchedMs)
+      for (const one of endedAfter.get(rule) ?? []) {
+        await this.#writes.settle()
+        await this.#endLeftSeries(one, slotMs).catch(() => {})
+      }
       done++
     }
     await Promise.all([this.#writes.settle(), queries.close()])
@@ -469,7 +480,10 @@ export class GroupState {
     if (this.#stopped || alike.some((one) => one.health !== 'ok' || one.lacksAlerts || this.#lackedLately(one, slotMs))) return
     const { selectLast: select, appender, isMoving } = this.#environment
     const isWritten = (key: string): boolean => alike.some(({ written }) => written.has(key))
-    const evaluation = { sampleMs: slotMs - this.#queryOffsetMs(), intervalMs, isWritten, select, appender, signal: this.#abort.signal }
+    // After a downtime, the first results may lack series only because their targets have yet to be scraped
+    const reachMs = this.shouldRestore ? intervalMs : resolvedRetentionMs
+    const sampleMs = slotMs - this.#queryOffsetMs()
+    const evaluation = { sampleMs, intervalMs, reachMs, isWritten, select, appender, signal: this.#abort.signal }
     const selections =
       alerting === null
         ? [recordedMatchers(options.name, labels)]

@@ -14,6 +14,8 @@ export type CompleteEvaluation = Readonly<{
   /** The time of the samples that it wrote. */
   sampleMs: number
   intervalMs: number
+  /** Series whose last sample is older than this are left alone. */
+  reachMs: number
   /** Whether the group writes the series with this labelsKey now. */
   isWritten: (key: string) => boolean
   select: SelectLastFunction
@@ -28,9 +30,9 @@ export type CompleteEvaluation = Readonly<{
  *   Rejects as the selection and the appender do.
  */
 export async function endLeftSeries(matchers: readonly Matcher[], evaluation: CompleteEvaluation): Promise<boolean> {
-  const { sampleMs, intervalMs, isWritten, select, appender, signal } = evaluation
+  const { sampleMs, intervalMs, reachMs, isWritten, select, appender, signal } = evaluation
   // while this node makes up for missed slots, the other node's last sample may be in a later one
-  const { labels, times, values, lacks } = await select(matchers, sampleMs - resolvedRetentionMs, sampleMs + resolvedRetentionMs, signal)
+  const { labels, times, values, lacks } = await select(matchers, sampleMs - reachMs, sampleMs + resolvedRetentionMs, signal)
   if (lacks !== undefined) return false
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
   // other groups and other servers may write series of the same name, but each group has slots of its own

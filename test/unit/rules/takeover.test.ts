@@ -35,9 +35,9 @@ function hive(rules, holds, resumption) {
       ...(!away.samples && holds(timeMs / intervalMs, expr) ? vectorOf([{ job: expr }, 0]) : vectorOf()),
       ...lacksIf(away.samples),
     }),
-    async selectLast(matchers) {
+    async selectLast(matchers, startMs) {
       const matches = ({ labels }) => matchers.every(({ name, value }) => labelsToObject(labels)[name] === value)
-      const found = away.alerts ? [] : [...stored.values()].filter(matches)
+      const found = away.alerts ? [] : [...stored.values()].filter((one) => matches(one) && one.timeMs >= startMs)
       const column = (name) => Float64Array.from(found, (one) => (Number.isNaN(one[name]) ? staleNaN : one[name]))
       return { labels: found.map(({ labels }) => labels), times: column('timeMs'), values: column('value'), ...lacksIf(away.alerts) }
     },
@@ -147,4 +147,18 @@ it('with an embedded Alertmanager, a rule does not send the alert of a rule with
   const { takeOver, store } = hive([alert('a')], () => false, { firing: () => [], lacksAlerts: false, ruleKey: (_, rule) => rule })
   store(labelsFromObject({ __name__: 'ALERTS', alertname: 'Down', alertstate: 'firing', job: 'other' }), 11_234, 1)
   expect(await takeOver(4)).toEqual([])
+})
+
+it.each([
+  ['at once after a move', 0, ['40000 r{job="a"} stale']],
+  ['not before the restore after a downtime', 3, []],
+])('for later rules, recorded series end %s', async (_, skipped, wanted) => {
+  let seen
+  const { takeOver, markers } = hive([{ kind: 'record', name: 'r', expr: 'a', labels: [] }, alert('r')], (slot, expr) => {
+    if (expr === 'r') seen = markers()
+    return expr === 'a' && slot < 4
+  })
+  await takeOver(4)
+  await takeOver(1, -skipped)
+  expect(seen).toEqual(wanted)
 })
