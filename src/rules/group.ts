@@ -84,6 +84,8 @@ export function groupKey(group: Readonly<{ file: string; name: string }>): strin
 const clockSetMs = 10_000
 /** How late samples of an older slot may be written after those of newer slots, when one node takes over from another. */
 const lateMsMax = 600_000
+/** A longer gap in ALERTS_FOR_STATE is a downtime. A new owner leaves one of two slots, and a restart moves a group twice. */
+const moveSlotsMax = 5
 
 /** One evaluation of a group. `samples` counts those of its rules. */
 type Evaluation = Readonly<{ slotMs: number; sampleMs: number; queries: GroupQueries; spans: Map<Rule, Span | null> }> & { samples: number }
@@ -447,12 +449,16 @@ export class GroupState {
     const { flags, selectLast, nowMs, monotonicMs, metrics, isMoving } = this.#environment
     const started = monotonicMs()
     const startMs = nowMs()
+    const recentMs = this.#slotMs - this.#queryOffsetMs() - moveSlotsMax * this.intervalMs
+    // An alert that began in the last slot was absent in the one before
+    const hasMoved = ({ activeAtMs }: Alert, lastMs: number): boolean =>
+      isMoving !== undefined && lastMs >= recentMs && activeAtMs < this.#slotMs
     for (const rule of this.#rules) {
       const { alerting } = rule
       rule.hasLeftSeries = isMoving !== undefined
       if (alerting === null) continue
       try {
-        await restoreRule(alerting, startMs, flags, selectLast, this.#abort.signal)
+        await restoreRule(alerting, startMs, { ...flags, hasMoved }, selectLast, this.#abort.signal)
         if (isMoving !== undefined) await this.#restoreEnded(rule, startMs)
       } catch (thrown) {
         this.#logger.error({ alertname: alerting.options.name, err: messageOf(thrown) }, "Failed to restore 'for' state")

@@ -4,7 +4,7 @@ import { metadataLabels } from '../model/metadata.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { equals } from '../model/matcher.ts'
 import { isStaleAt } from '../model/staleness.ts'
-import { resolvedRetentionMs, type AlertEvaluation, type AlertingRule } from './alerting-rule.ts'
+import { resolvedRetentionMs, type Alert, type AlertEvaluation, type AlertingRule } from './alerting-rule.ts'
 import type { RulePairs } from './options.ts'
 import type { LastSamples, SelectLastFunction } from './querying.ts'
 
@@ -51,6 +51,9 @@ export function recordedMatchers(name: string, labels: RulePairs): Matcher[] {
   return matchers
 }
 
+/** Whether an alert has only moved between nodes, so that its `for` goes on. @param lastMs the time of its last stored state. */
+type HasMoved = (alert: Alert, lastMs: number) => boolean
+
 /**
  * Restores one rule. Afterwards `rule.restored` is true in any case: there is no second try.
  * Rejects as the selection does.
@@ -58,19 +61,19 @@ export function recordedMatchers(name: string, labels: RulePairs): Matcher[] {
 export async function restoreRule(
   rule: AlertingRule,
   nowMs: number,
-  options: Readonly<{ outageToleranceMs: number; forGracePeriodMs: number }>,
+  options: Readonly<{ outageToleranceMs: number; forGracePeriodMs: number; hasMoved?: HasMoved }>,
   select: SelectLastFunction,
   signal: AbortSignal,
 ): Promise<void> {
   try {
     const series = await select(forStateMatchers(rule), nowMs - options.outageToleranceMs, nowMs, signal)
-    applyForState(rule, series, nowMs, options.forGracePeriodMs)
+    applyForState(rule, series, nowMs, options.forGracePeriodMs, options.hasMoved)
   } finally {
     rule.restored = true
   }
 }
 
-export function applyForState(rule: AlertingRule, series: LastSamples, nowMs: number, gracePeriodMs: number): void {
+export function applyForState(rule: AlertingRule, series: LastSamples, nowMs: number, gracePeriodMs: number, hasMoved?: HasMoved): void {
   const bits = new Uint32Array(series.values.buffer, series.values.byteOffset, series.values.length * 2)
   /** The newest series of each alert: older versions wrote `__type__` and `__unit__` too, so that there may be two. */
   const newest = new Map<string, number>()
@@ -86,7 +89,8 @@ export function applyForState(rule: AlertingRule, series: LastSamples, nowMs: nu
     if (alert === undefined || alert.isInherited === true || isStaleAt(bits, i)) return
     const downAtMs = Math.trunc(series.times[i]! / 1000) * 1000
     const activeAtMs = Math.trunc(series.values[i]!) * 1000
-    alert.activeAtMs = restoredActiveAt(activeAtMs, downAtMs, nowMs, rule.options.forMs, gracePeriodMs) ?? alert.activeAtMs
+    if (hasMoved?.(alert, series.times[i]!) === true) alert.activeAtMs = Math.min(alert.activeAtMs, activeAtMs)
+    else alert.activeAtMs = restoredActiveAt(activeAtMs, downAtMs, nowMs, rule.options.forMs, gracePeriodMs) ?? alert.activeAtMs
   })
 }
 

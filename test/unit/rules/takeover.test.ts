@@ -162,3 +162,15 @@ it.each([
   await takeOver(1, -skipped)
   expect(seen).toEqual(wanted)
 })
+
+it.each([
+  ['goes on after a move', 0, -1, 30],
+  ['goes on after two quick moves', 3, -1, 30],
+  ['begins again after a downtime', 4, -1, 54],
+  ['begins again if the alert ended during the move', 0, 20, 51],
+])('the `for` of a pending alert %s', async (_, skipped, healthySlot, firingSlot) => {
+  const { takeOver, goOn } = hive([alert('a', 30 * intervalMs)], (slot) => slot !== healthySlot)
+  await takeOver(20)
+  expect(await takeOver(firingSlot - 20 - skipped, -skipped)).toEqual([])
+  expect(await goOn(1)).toEqual(['firing'])
+})
