@@ -172,9 +172,11 @@ export class AlertingRule {
       this.active.clear()
       throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${count} alerts`, { alert: this.options.name })
     }
-    if (this.restored) return this.#samples(live)
+    if (evaluation.isShared !== true) return this.restored ? this.#samples(live) : noSamples
+    // A new owner may repeat slots from before a resumed alert fired
+    const begun = live.filter(({ heldUntilMs, firedAtMs }) => heldUntilMs === undefined || timeMs >= (firedAtMs ?? 0))
     // if the rule moves again before it is restored, the next node must know which alerts were sent, to send their ends
-    return evaluation.isShared === true ? firingSamples(live) : noSamples
+    return this.restored ? this.#samples(begun) : firingSamples(begun)
   }
 
   /** Keeps pending and firing alerts as they are, in place of an evaluation. Returns the series that show them. */

@@ -72,7 +72,7 @@ function hive(rules, holds, resumption) {
     return goOn(slots)
   }
   const markers = () => appender.take().filter((line) => line.endsWith(' stale')).sort() // prettier-ignore
-  return { takeOver, goOn, markers, away, move, store }
+  return { takeOver, goOn, markers, away, move, store, appender }
 }
 
 it('an alert that ended during a move does not fire again on a later node that lacks samples', async () => {
@@ -173,4 +173,12 @@ it.each([
   await takeOver(20)
   expect(await takeOver(firingSlot - 20 - skipped, -skipped)).toEqual([])
   expect(await goOn(1)).toEqual(['firing'])
+})
+
+it('a repeated slot does not store a resumed alert as firing before it fired', async () => {
+  const resumed = { labels: ['alertname', 'Down', 'job', 'a'], annotations: [], activeAtMs: 30_000, firedAtMs: 30_000, seenAtMs: 30_000 }
+  const resumption = { firing: () => [resumed], ruleKey: (_, rule) => rule, startedMs: () => 0, longestScrapeIntervalMs: () => 0 }
+  const { takeOver, appender } = hive([alert('a')], (slot) => slot >= 3, resumption)
+  await takeOver(4)
+  expect(appender.take().map((line) => line.split('{')[0])).toEqual(['30000 ALERTS', '30000 ALERTS_FOR_STATE'])
 })
