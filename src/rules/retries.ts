@@ -1,9 +1,9 @@
 // Repeats the query of a rule whose problem usually ends within seconds. The rule is then evaluated late, but at its original timestamp.
 // A problem that lasts delays its group only once, so that the later alerts of the group keep working.
 import { messageOf, PromhiveError } from '../base/errors.ts'
-import type { Clock } from '../ports/clock.ts'
 import type { QueryFunction } from './querying.ts'
 
+type Clock = Readonly<{ sleep(delayMs: number): Promise<void>; monotonicMs(): number }>
 type RetryPolicy = Readonly<{
   isTransient: (thrown: unknown) => boolean
   retriesPartial: boolean
@@ -34,7 +34,7 @@ export const onIncomplete: RetryPolicy = { ...onUnavailable, retriesPartial: tru
 
 const failingMax = 10_000
 
-export function withRetries(query: QueryFunction, policy: RetryPolicy, clock: Pick<Clock, 'sleep' | 'monotonicMs'>): QueryFunction {
+export function withRetries(query: QueryFunction, policy: RetryPolicy, clock: Clock): QueryFunction {
   /** Expressions for which waiting has not helped. Until they succeed, they fail at once. */
   const failing = new Set<string>()
   /** Evaluation times that have had the whole wait. The other rules of the group do not wait again. */
