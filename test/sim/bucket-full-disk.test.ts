@@ -14,7 +14,9 @@ const systems = {
 it.each(variants(['server', 'hive']))('a %s recovers by itself', { timeout: 600_000 }, async (kind) => {
   const server = await systems[kind]()
   // Long names make blocks of 200 kB per window
-  server.names = ['a', ...Array.from({ length: 25 }, (_, i) => `s${i}`.padEnd(4_000, 'x'))]
+  server.names = ['a', ...Array.from({ length: 400 }, (_, i) => `s${i}`.padEnd(250, 'x'))]
+  // New samples take any space that the server frees, unless it keeps room for uploads
+  server.burst = 5
   server.store.isAway = true
   for (const [i, { disk }] of server.system.nodes.entries()) {
     const [totalBytes, space] = [2.5e6 + i * 2e5, disk.space.bind(disk)]

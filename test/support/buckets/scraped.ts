@@ -15,6 +15,8 @@ export const newStore = (flags = []) => new HiveBucket(flags, hour / 3)
 
 export class Scraped {
   names = ['a', 'b']
+  /** Samples of each series in a scrape, a millisecond apart. */
+  burst = 1
   /** Acknowledged samples of each series. */
   written = 0
   #handles = new WeakMap()
@@ -57,13 +59,17 @@ export class Scraped {
     this.written++
   }
 
+  async #appendBurst() {
+    for (let i = 0; i < this.burst; i++) await this.append(this.nowMs + i)
+  }
+
   delete(name) {
     return deleteSeries(this.system.world, this.node, [equals('__name__', name)], 0, this.nowMs - 1)
   }
 
   async scrape(windows, onRefusal) {
     for (let i = 0; i < windows * 4; i++) {
-      await this.append().catch(onRefusal)
+      await this.#appendBurst().catch(onRefusal)
       await this.system.world.clock.advance(this.node.storage.chunkRangeMs / 4)
     }
   }
