@@ -1,4 +1,4 @@
-// The interface through which all samples are read. Each further source of samples wraps the previous ones, so that no reader has to know
+// The interface through which all series are read. Each further source of samples wraps the previous ones, so that no reader has to know
 // which sources exist. src/server/prometheus/role-parts.ts composes them:
 //
 //   API, rules, backtests ─▶ tenant's scope ─▶ remote read ─▶ bucket ─▶ shards of this node, or of the hive
@@ -12,10 +12,14 @@ import type { Labels } from '../model/labels.ts'
 import type { ListRequest, ListResponse, Operations, RequestOf, ResponseOf, SelectRequest } from '../storage/shared/operations.ts'
 import type { BucketOptions, FinalResponse, LeavesRequest, ProvideRequest, QueryRequest } from '../storage/shared/query-protocol.ts'
 import type { ReadIndex } from '../storage/shared/isolation.ts'
+import type { CardinalityRequest, CardinalityScope, HeadCardinality } from '../tsdb/head/cardinality.ts'
 
 /** `skipsBucket`: the caller needs only the present series, and must not wait for blocks of many years. */
 export type ListSelection = SelectRequest & Readonly<{ bucket?: BucketOptions; skipsBucket?: boolean }>
 export type LeafResults = Required<Omit<ProvideRequest, 'id'>>
+
+/** Sums over all heads, so a label pair counts once for each head that has it. The times are infinite if the heads are empty. */
+type HeadTotals = Readonly<Record<'series' | 'labelPairs' | 'chunks' | 'minTimeMs' | 'maxTimeMs', number>>
 
 /** Reads that only the shards serve, like federation and remote read in Prometheus. Each series is in one of the responses. */
 type RawReads = {
@@ -47,6 +51,10 @@ export interface Queryable extends RawReads {
   series(selection: ListSelection, read: Read): Promise<readonly Labels[]>
   /** Label names if `name` is null, or else the values of this label, in any order and possibly repeated. */
   labelTexts(name: string | null, selection: ListSelection, read: Read): Promise<readonly string[]>
+  /** Counts series in each head. Throws UNAVAILABLE if a shard cannot be read. */
+  cardinality(request: CardinalityRequest & Readonly<{ scope: CardinalityScope }>, read: Read): Promise<HeadCardinality[]>
+  /** The time of the shards' oldest sample, and the totals of their heads. These are null if only some series may be read. */
+  statistics(): Promise<Readonly<{ oldestMs: number; totals: HeadTotals | null }>>
 }
 
 /** One request's passage through the sources. It collects what they have to say about the result. */

@@ -9,7 +9,10 @@ import type { Queryable } from './queryable.ts'
 export function withScope(inner: Queryable, scope: readonly Matcher[] | undefined): Queryable {
   if (scope === undefined) return inner
   const one = <T extends RangeRequest>(request: T): T => ({ ...request, matchers: narrowedSelector(request.matchers, scope) })
-  const each = <T extends SelectRequest>(request: T): T => ({ ...request, matchers: narrowedSelectors(request.matchers, scope) })
+  const each = <T extends Pick<SelectRequest, 'matchers'>>(request: T): T => ({
+    ...request,
+    matchers: narrowedSelectors(request.matchers, scope),
+  })
   return {
     isLocal: () => inner.isLocal(),
     direct() {
@@ -32,5 +35,7 @@ export function withScope(inner: Queryable, scope: readonly Matcher[] | undefine
     lastFloats: (request, read) => inner.lastFloats(one(request), read),
     samples: (request, read) => inner.samples(one(request), read),
     chunks: (request, read) => inner.chunks(one(request), read),
+    cardinality: (request, read) => inner.cardinality({ ...request, scope: each(request.scope) }, read),
+    statistics: async () => ({ oldestMs: (await inner.statistics()).oldestMs, totals: null }),
   }
 }

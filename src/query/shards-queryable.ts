@@ -1,5 +1,5 @@
 // Reads the shards: those of this node's storage workers, or those of a whole hive.
-import { smallest } from '../base/extremes.ts'
+import { largest, smallest } from '../base/extremes.ts'
 import { copiedBytes } from '../base/query-memory/estimate.ts'
 import { reservationOf } from '../base/query-memory/reservation.ts'
 import { unpackLabels } from '../model/packed-labels.ts'
@@ -48,6 +48,22 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
       const responses =
         name === null ? stored(operations.labelNames, selection, read) : stored(operations.labelValues, { ...selection, name }, read)
       return (await responses).flat()
+    },
+    cardinality({ scope, ...request }, { signal }) {
+      // Nodes of older versions would ignore a scope, so a request with one has an operation that they refuse
+      return scope.matchers.length === 0 && scope.focusLabel === '' && scope.createdFromMs === undefined
+        ? holders.requestAll(operations.cardinality, request, signal)
+        : holders.requestAll(operations.scopedCardinality, { ...request, scope }, signal)
+    },
+    async statistics() {
+      const statuses = await holders.requestAll(operations.status, null)
+      const total = (of: 'series' | 'labelPairs' | 'chunks'): number => statuses.reduce((sum, status) => sum + status[of], 0)
+      const minTimeMs = smallest(statuses.map(({ minTime }) => minTime))
+      const maxTimeMs = largest(statuses.map(({ maxTime }) => maxTime))
+      return {
+        oldestMs: smallest(statuses.flatMap(({ minTime, blocksFromMs }) => [minTime, blocksFromMs])),
+        totals: { series: total('series'), labelPairs: total('labelPairs'), chunks: total('chunks'), minTimeMs, maxTimeMs },
+      }
     },
   }
 }

@@ -11,6 +11,8 @@ import { parsed, queryLanguage } from '../../src/server/prometheus/language.ts'
 import { compileRegex } from '../../src/model/regex.ts'
 import { dropRule } from '../../src/ui/queries/relabel-rule.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
+import { Cancel } from '../../src/base/cancel.ts'
+import { shardsQueryable } from '../../src/query/shards-queryable.ts'
 import { parse } from 'yaml'
 
 const startMs = 1_699_999_920_000
@@ -36,7 +38,10 @@ it.each([1, 2])('%i workers', async (workers) => {
   storage = await world.open()
 
   const all = { limit: 10, matchers: [], focusLabel: 'job' }
-  const growth = (fromMs) => world.run(seriesGrowth(storage.holders, all, { fromMs, settlingMs: 20_000 }))
+  const source = shardsQueryable(storage)
+  const growth = (fromMs, scope) => world.run(seriesGrowth(source, { ...all, scope }, { fromMs, settlingMs: 20_000 }, new Cancel()))
+  const status = (selector, scope) =>
+    world.run(tsdbStatus(source, { limit: 1, matchers: [language.selector(selector)], focusLabel: 'code', scope }, new Cancel()))
   expect(await growth(startMs - 3_600_000)).toMatchObject({
     sinceMs: startMs + 20_000,
     addedSeries: 305,
@@ -45,14 +50,17 @@ it.each([1, 2])('%i workers', async (workers) => {
     cause: { metric: 'requests', job: 'shop', label: 'user_id', labelValues: 295 },
   }) // prettier-ignore
   expect(await growth(world.clock.nowMs() + 1)).toMatchObject({ addedSeries: 0, seriesByMetricName: [], cause: null })
-  expect(
-    await world.run(tsdbStatus(storage.holders, { limit: 1, matchers: [language.selector('requests')], focusLabel: 'code' })),
-  ).toMatchObject({
+  expect(await status('requests')).toMatchObject({
     numSeries: 810,
     numLabelPairs: 508,
     totalSeries: 300,
     seriesCountByFocusLabelValue: [{ value: 100 }],
   })
+
+  const tenant = language.selector('{job="node"}')
+  expect(await growth(0, tenant)).toMatchObject({ sinceMs: 0, addedSeries: 10, cause: { metric: 'small' } })
+  expect(await status('small', tenant)).toMatchObject({ numSeries: 510, totalSeries: 10, numLabelPairs: 0, chunkCount: 0, minTimeMs: 0 })
+  expect(await status('requests', tenant)).toMatchObject({ totalSeries: 0, seriesCountByMetricName: [] })
 
   const rules = [
     { kind: 'alerting', name: 'Slow', query: 'rate({__name__=~"req.*"}[5m]) > 1' },

@@ -7,16 +7,17 @@ import { badRequest, type Form } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
 import { durationOr, integerOf } from './parameters.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
-import type { QueryLanguage } from './query-routes.ts'
+import type { QueryLanguage, Scoped } from './query-routes.ts'
 
-export type CardinalityQuery = Readonly<{
-  /** The maximum length of each list. */
-  limit: number
-  /** Counts only the series that match one of these selectors; all if there are none. */
-  matchers: readonly (readonly Matcher[])[]
-  /** The label whose values are listed; '' for none. */
-  focusLabel: string
-}>
+export type CardinalityQuery = Scoped &
+  Readonly<{
+    /** The maximum length of each list. */
+    limit: number
+    /** Counts only the series that match one of these selectors; all if there are none. */
+    matchers: readonly (readonly Matcher[])[]
+    /** The label whose values are listed; '' for none. */
+    focusLabel: string
+  }>
 
 export interface CardinalityBackend {
   /** Counts the series that were created within the last `windowMs`. */

@@ -6,7 +6,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import { emptyLabels, labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers } from '../../model/matching.ts'
-import { narrowedSelectors, type Scope } from '../../model/scope.ts'
+import type { Scope } from '../../model/scope.ts'
 import type { ApiBackend } from './backend.ts'
 import type { BacktestBackend } from './backtest-routes.ts'
 import { maxTimeMs, minTimeMs, type BucketParameters } from './parameters.ts'
@@ -14,7 +14,6 @@ import type { QueryBackend } from './query-routes.ts'
 import type { RulesBackend } from './rule-routes.ts'
 import type { SeriesBackend, SeriesQuery } from './series-routes.ts'
 import type { TargetsBackend } from './target-routes.ts'
-import type { CardinalityQuery } from './cardinality-routes.ts'
 import { mergePairs } from '../../model/label-changes.ts'
 import { withoutSharedSource } from '../../model/series-limits.ts'
 
@@ -44,20 +43,10 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
   }
 }
 
-function scopedCardinality({ status, cardinality }: ApiBackend, scope: Scope): Pick<ApiBackend, 'status' | 'cardinality'> {
-  const narrowed = (query: CardinalityQuery): CardinalityQuery => ({
-    ...query,
-    matchers: narrowedSelectors(query.matchers, scope.matchers),
-  })
-  const tsdb: ApiBackend['status']['tsdb'] = async (query, signal) => {
-    const found = await status.tsdb(narrowed(query), signal)
-    const all = query.matchers.length === 0 ? found : await status.tsdb(narrowed({ limit: 1, matchers: [], focusLabel: '' }), signal)
-    // The other statistics are known only for whole heads
-    return { ...found, numSeries: all.totalSeries, numLabelPairs: 0, chunkCount: 0, minTimeMs: 0, maxTimeMs: 0 }
-  }
+function scopedCardinality({ status, cardinality }: ApiBackend, { matchers: scope }: Scope): Pick<ApiBackend, 'status' | 'cardinality'> {
   return {
-    status: { ...status, tsdb, limits: closed },
-    cardinality: { growth: (query, windowMs, signal) => cardinality.growth(narrowed(query), windowMs, signal), use: closed },
+    status: { ...status, tsdb: (query, signal) => status.tsdb({ ...query, scope }, signal), limits: closed },
+    cardinality: { growth: (query, windowMs, signal) => cardinality.growth({ ...query, scope }, windowMs, signal), use: closed },
   }
 }
 

@@ -128,7 +128,7 @@ function cardinalityBackend(deps: BackendDependencies, dashboards: MetricUseDepe
       const { global, scrapeJobs } = deps.loaded().config
       const intervalMs = scrapeJobs.length === 0 ? global.scrapeIntervalMs : largest(scrapeJobs.map(({ options }) => options.intervalMs))
       const times = { fromMs: deps.clock.nowMs() - windowMs, settlingMs: Math.min(intervalMs, settlingMsMax) + discoveryMs }
-      return counting(deps, signal, (reservation) => seriesGrowth(deps.storage().holders, query, times, reservation))
+      return counting(deps, signal, (reservation) => seriesGrowth(deps.queries().queryable, query, times, reservation))
     },
     use: (metrics, signal) => metricUse({ holders: deps.storage().holders, language, ruleGroups, dashboards }, metrics, signal),
   }

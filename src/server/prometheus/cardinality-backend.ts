@@ -7,7 +7,7 @@ import { maxTimeMs, minTimeMs } from '../../api/prometheus/parameters.ts'
 import type { QueryLanguage } from '../../api/prometheus/query-routes.ts'
 import type { TsdbStatus } from '../../api/prometheus/status-routes.ts'
 import type { Cancellation } from '../../base/cancel.ts'
-import { largest, smallest } from '../../base/extremes.ts'
+import { largest } from '../../base/extremes.ts'
 import { metricNameLabel } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatcher } from '../../model/matching.ts'
@@ -20,32 +20,30 @@ import {
 } from '../../tsdb/head/cardinality.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
 import { namesMetrics } from '../../storage/worker/queried-metrics.ts'
+import { Read, type Queryable } from '../../query/queryable.ts'
+import { withScope } from '../../query/scoped-queryable.ts'
 
 export async function tsdbStatus(
-  holders: SeriesHolders,
-  { limit, ...scope }: CardinalityQuery,
-  signal?: Cancellation,
+  all: Queryable,
+  { limit, scope, ...selection }: CardinalityQuery,
+  signal: Cancellation,
 ): Promise<TsdbStatus> {
-  const [statuses, { labelPairs, series, ...lists }] = await Promise.all([
-    holders.requestAll(operations.status, null),
-    cardinalityOfAll(counter(holders, scope, signal), limit),
-  ])
-  const total = (of: 'series' | 'labelPairs' | 'chunks'): number => statuses.reduce((sum, status) => sum + status[of], 0)
-  const minTime = smallest(statuses.map((status) => status.minTime))
-  const maxTime = largest(statuses.map((status) => status.maxTime))
-  const isWhole = scope.matchers.length === 0
-  // Several heads share pairs, which must count once. The statistics are those of all series, whatever the selectors are
-  const needsAll = !isWhole && labelPairs !== null
-  const allPairs = needsAll
-    ? (await cardinalityOfAll(counter(holders, { matchers: [], focusLabel: '' }, signal), 1)).labelPairs
-    : labelPairs
+  const source = withScope(all, scope)
+  const [{ totals }, selected] = await Promise.all([source.statistics(), cardinalityOfAll(counter(source, selection, signal), limit)])
+  const { labelPairs, series, ...lists } = selected
+  const isWhole = selection.matchers.length === 0
+  // The statistics are those of all series, whatever the selectors are
+  const whole = async () => (isWhole ? selected : cardinalityOfAll(counter(source, { matchers: [], focusLabel: '' }, signal), 1))
+  if (totals === null)
+    return { numSeries: (await whole()).series, numLabelPairs: 0, chunkCount: 0, minTimeMs: 0, maxTimeMs: 0, totalSeries: series, ...lists }
   return {
-    numSeries: total('series'),
-    numLabelPairs: allPairs ?? total('labelPairs'),
-    chunkCount: total('chunks'),
-    minTimeMs: Number.isFinite(minTime) ? minTime : maxTimeMs,
-    maxTimeMs: Number.isFinite(maxTime) ? maxTime : minTimeMs,
-    totalSeries: isWhole ? total('series') : series,
+    numSeries: totals.series,
+    // Several heads share pairs, which must count once
+    numLabelPairs: (labelPairs === null ? null : (await whole()).labelPairs) ?? totals.labelPairs,
+    chunkCount: totals.chunks,
+    minTimeMs: Number.isFinite(totals.minTimeMs) ? totals.minTimeMs : maxTimeMs,
+    maxTimeMs: Number.isFinite(totals.maxTimeMs) ? totals.maxTimeMs : minTimeMs,
+    totalSeries: isWhole ? totals.series : series,
     ...lists,
   }
 }
@@ -55,17 +53,17 @@ export async function tsdbStatus(
  * @param settlingMs how long a new server needs to scrape every target once. What it finds in this time was there before, and is not new.
  */
 export async function seriesGrowth(
-  holders: SeriesHolders,
-  { limit, ...scope }: CardinalityQuery,
+  all: Queryable,
+  { limit, scope, ...selection }: CardinalityQuery,
   { fromMs, settlingMs }: Readonly<{ fromMs: number; settlingMs: number }>,
-  signal?: Cancellation,
+  signal: Cancellation,
 ): Promise<GrowthData> {
-  const statuses = await holders.requestAll(operations.status, null)
-  const oldestMs = smallest(statuses.flatMap(({ minTime, blocksFromMs }) => [minTime, blocksFromMs]))
+  const source = withScope(all, scope)
+  const { oldestMs } = await source.statistics()
   const sinceMs = Number.isFinite(oldestMs) ? Math.max(fromMs, oldestMs + settlingMs) : fromMs
   const addedIn = (within: CardinalityScope, most: number): ReturnType<typeof cardinalityOfAll> =>
-    cardinalityOfAll(counter(holders, { ...within, createdFromMs: sinceMs }, signal), most)
-  const added = await addedIn(scope, limit)
+    cardinalityOfAll(counter(source, { ...within, createdFromMs: sinceMs }, signal), most)
+  const added = await addedIn(selection, limit)
   const names = (list: keyof Cardinality): string[] => added[list].map(({ name }) => name)
   const of = {
     seriesCountByMetricName: names('seriesCountByMetricName'),
@@ -74,7 +72,7 @@ export async function seriesGrowth(
     memoryInBytesByLabelName: [],
     seriesCountByLabelValuePair: [],
   }
-  const totals = await counter(holders, scope, signal)({ limit, of })
+  const totals = await counter(source, selection, signal)({ limit, of })
   const grown = (list: keyof Cardinality): Grown[] => {
     const present = new Map<string, number>()
     for (const { name, value } of totals.flatMap((one) => one[list])) present.set(name, (present.get(name) ?? 0) + value)
@@ -85,13 +83,14 @@ export async function seriesGrowth(
   let cause: GrowthData['cause'] = null
   if (metric !== undefined) {
     const named: Matcher = { name: metricNameLabel, kind: '=', value: metric }
-    const matchers = (scope.matchers.length === 0 ? [[]] : scope.matchers).map((selector) => [...selector, named])
+    const matchers = (selection.matchers.length === 0 ? [[]] : selection.matchers).map((selector) => [...selector, named])
     const ofMetric = await addedIn({ matchers, focusLabel: 'job' }, 2)
     const label = ofMetric.labelValueCountByLabelName.find(({ name }) => name !== metricNameLabel)
     cause = { metric, job: ofMetric.seriesCountByFocusLabelValue[0]?.name ?? '', label: label?.name ?? '', labelValues: label?.value ?? 0 }
   }
   return {
-    sinceMs,
+    // The oldest sample may be another tenant's
+    sinceMs: scope === undefined ? sinceMs : fromMs,
     addedSeries: added.series,
     seriesByMetricName: grown('seriesCountByMetricName'),
     seriesByFocusLabelValue: grown('seriesCountByFocusLabelValue'),
@@ -100,16 +99,9 @@ export async function seriesGrowth(
   }
 }
 
-/**
- * Returns the function that sends a request to all heads. Nodes of older versions would ignore a scope, so a request with one has an
- * operation that they refuse.
- */
-function counter(holders: SeriesHolders, scope: CardinalityScope, signal?: Cancellation): Parameters<typeof cardinalityOfAll>[0] {
-  const isWhole = scope.matchers.length === 0 && scope.focusLabel === '' && scope.createdFromMs === undefined
-  const count = (request: CardinalityRequest): Promise<HeadCardinality[]> =>
-    isWhole
-      ? holders.requestAll(operations.cardinality, request, signal)
-      : holders.requestAll(operations.scopedCardinality, { ...request, scope }, signal)
+/** Returns the function that sends a request to all heads. */
+function counter(source: Queryable, scope: CardinalityScope, signal: Cancellation): Parameters<typeof cardinalityOfAll>[0] {
+  const count = (request: CardinalityRequest): Promise<HeadCardinality[]> => source.cardinality({ ...request, scope }, new Read(signal))
   // Each round needs the memory only until the next one begins
   return (request) => reservationOf(signal)?.handOver(() => count(request)) ?? count(request)
 }

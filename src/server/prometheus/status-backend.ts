@@ -19,12 +19,13 @@ import { limitStatus, limitStatusOf } from '../storage/limit-status.ts'
 import type { Storage } from '../storage/storage.ts'
 import { tsdbStatus } from './cardinality-backend.ts'
 import { targetsBackend, type ControlDependencies } from './control-backend.ts'
-import { counting } from './read-backend.ts'
+import { counting, type ReadDependencies } from './read-backend.ts'
 import { countRules } from '../rules/rule-limits.ts'
 import { groupsOf, type RulerDependencies } from '../rules/ruler.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
 
 export type StatusDependencies = ControlDependencies &
+  Pick<ReadDependencies, 'queries'> &
   Pick<RulerDependencies, 'savedGroups' | 'scopeLabel'> &
   Readonly<{
     settings: Settings
@@ -95,7 +96,7 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
       godebug: '',
       storageRetention: retentionText(deps.loaded().config.storage),
     }),
-    tsdb: (query, signal) => counting(deps, signal, (reservation) => tsdbStatus(deps.storage().holders, query, reservation)),
+    tsdb: (query, signal) => counting(deps, signal, (reservation) => tsdbStatus(deps.queries().queryable, query, reservation)),
     async blocks() {
       return (await deps.storage().holders.requestAll(operations.blocks, null))
         .flat()
