@@ -189,6 +189,7 @@ export class RouteActor implements RouteWork {
 
   #flushed(entry: Entry): void {
     const { group } = entry
+    assert(this.entryOf(group) === entry, 'a group was replaced during its flush')
     entry.flushing = null
     if (group.size === 0) {
       this.#groups.delete(labelsKey(group.labels))

@@ -1,6 +1,7 @@
 // Finds the silences that may match an alert by its labels. Most silences require an exact value (`alertname=Down`).
 // They are indexed by it, and tested only for alerts with this label. All other silences are tested for every alert.
 import { labelValue, type Labels } from '../model/labels.ts'
+import { assert } from '../base/assert.ts'
 import { pushTo } from '../base/multi-map.ts'
 import type { CompiledMatcher } from '../model/matching.ts'
 import { compileAlertMatcher } from './matching/compile.ts'
@@ -40,8 +41,10 @@ export class SilenceIndex {
     for (const entry of this.#entries.get(id) ?? []) {
       for (const [lists, key] of entry.lists) {
         const list = lists.get(key)!
+        const at = list.indexOf(entry)
+        assert(at >= 0, 'a silence is missing from its index, so another one would be removed')
         if (list.length === 1 && lists !== this.#others) lists.delete(key)
-        else list.splice(list.indexOf(entry), 1)
+        else list.splice(at, 1)
       }
     }
     this.#entries.delete(id)

@@ -1,3 +1,4 @@
+import { assert } from '../base/assert.ts'
 import { labelValue } from '../model/labels.ts'
 import type { OutgoingAlert } from './alert.ts'
 
@@ -46,6 +47,7 @@ export class AlertQueue {
     }
     keep([...all.keys()], this.#capacity, [this.#tenantLabel(), 'alertname'])
     this.#alerts = all.filter((_, i) => !dropped.has(i))
+    assert(this.length >= this.#capacity, 'alerts were dropped although the queue has room')
     return dropped.size
   }
 

@@ -143,6 +143,7 @@ export class AlertStore {
   }
 
   #forget(key: string, alert: Alert): void {
+    assert(this.#alerts.get(key) === alert, 'an alert is removed that has been updated')
     this.#alerts.delete(key)
     this.#charge(alert, -bytesOf(alert))
     removeFrom(this.#byName, this.#nameOf(alert), key)

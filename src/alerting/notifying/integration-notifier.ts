@@ -4,6 +4,7 @@
 //   changed? ─▶ gate of the receiver ─▶ send ─▶ notification log
 //     ▲                                  │ temporary failure
 //     └─── wait, longer each time ───────┘
+import { assert } from '../../base/assert.ts'
 import { Cancel } from '../../base/cancel.ts'
 import type { Labels } from '../../model/labels.ts'
 import { isResolved, type Alert } from '../alerts/alert.ts'
@@ -144,6 +145,7 @@ export class IntegrationNotifier {
   async #attempt(round: Round, reason: NotificationReason, data: ReceiverData): Promise<SendResult> {
     const { clock, metrics } = this.#deps
     const { group, receiver, name, gate, snapshot, endMs } = round
+    assert(snapshot.notifiable.length > 0, 'a notification has no alerts')
     const startedMs = clock.monotonicMs()
     const result = await this.#send(receiver, this.#notification(group, receiver, snapshot, reason, data), endMs)
     round.attempts++
