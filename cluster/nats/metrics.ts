@@ -1,5 +1,5 @@
 // Metrics of a node's NATS connection: its state, how often it was lost, unreadable streams, and the outcomes of appends.
-import type { MetricFamily } from '../../src/base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../src/base/metrics.ts'
 import type { AppendOutcome } from '../ports.ts'
 import type { NatsLink } from './link.ts'
 
@@ -20,24 +20,14 @@ export class NatsCounts {
 
   families(): MetricFamily[] {
     return [
-      {
-        name: 'promhive_cluster_nats_connected',
-        help: 'Whether this node has a connection to NATS.',
-        kind: 'gauge',
-        samples: [{ suffix: '', labels: [], value: this.#link.connected ? 1 : 0 }],
-      },
-      {
-        name: 'promhive_cluster_nats_connections_lost_total',
-        help: 'How often the connection to NATS was lost.',
-        kind: 'counter',
-        samples: [{ suffix: '', labels: [], value: this.#losses }],
-      },
-      {
-        name: 'promhive_cluster_streams_unread',
-        help: 'Streams that the NATS servers do not let this node read, because of limits of its account or for another reason that the log names.',
-        kind: 'gauge',
-        samples: [{ suffix: '', labels: [], value: this.#link.unread.size }],
-      },
+      singleMetric('gauge', 'promhive_cluster_nats_connected', 'Whether this node has a connection to NATS.', this.#link.connected ? 1 : 0),
+      singleMetric('counter', 'promhive_cluster_nats_connections_lost_total', 'How often the connection to NATS was lost.', this.#losses),
+      singleMetric(
+        'gauge',
+        'promhive_cluster_streams_unread',
+        'Streams that the NATS servers do not let this node read, because of limits of its account or for another reason that the log names.',
+        this.#link.unread.size,
+      ),
       {
         name: 'promhive_cluster_log_appends_total',
         help: 'Attempts to write a record to the hive’s log, by outcome; all except ok and tooBig are repeated.',

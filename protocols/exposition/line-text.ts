@@ -7,19 +7,6 @@ const LF = 10
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const lenientUtf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
-export function isUtf8(bytes: Uint8Array, start: number, end: number): boolean {
-  for (let i = start; i < end; i++) {
-    if (bytes[i]! < 128) continue
-    try {
-      strictUtf8.decode(bytes.subarray(start, end))
-      return true
-    } catch {
-      return false
-    }
-  }
-  return true
-}
-
 /** Converts each byte to one character. */
 export function latin1Text(bytes: Uint8Array, start: number, end: number): string {
   let text = ''

@@ -1,5 +1,6 @@
 // Numbers of the text formats: decimal, inf, infinity and nan in any case; no hexadecimal, no underscores.
 import { formatFloatG } from '../../src/model/number-text.ts'
+import { latin1Text } from './line-text.ts'
 
 /** The powers of ten that a double represents exactly. */
 const exactPowers = Float64Array.from({ length: 23 }, (_, i) => Number(`1e${i}`))
@@ -99,9 +100,7 @@ const numberBytesMax = 1_024
 /** Like parseNumber, for bytes[start, end). */
 export function parseNumberBytes(bytes: Uint8Array, start: number, end: number): number | null {
   if (end - start > numberBytesMax) return null
-  let text = ''
-  for (let i = start; i < end; i++) text += String.fromCharCode(bytes[i]!)
-  return parseNumber(text)
+  return parseNumber(latin1Text(bytes, start, end))
 }
 
 /** Formats the value of an `le` or `quantile` label as OpenMetrics requires: `1.0`, `0.005`, `1e-05`, `1e+06`, `+Inf`. */

@@ -25,10 +25,6 @@ export class DeltaStreams {
     this.#streamsMax = max
   }
 
-  get size(): number {
-    return this.#streams.size
-  }
-
   /** Removes idle streams. */
   begin(nowMs: number): void {
     for (const map of [this.#streams, this.#senders])

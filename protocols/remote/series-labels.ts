@@ -1,5 +1,6 @@
 // The labels of a series as ranges in a message, and their conversion to canonical label bytes (src/model/label-bytes.ts): sorted, checked,
 // without empty values. No strings are created, because this runs for every series of a first request, which may have a million of them.
+import { compareBytes, isUtf8 } from '../../src/base/byte-ranges.ts'
 import type { ByteWriter } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
 
@@ -47,7 +48,7 @@ export class LabelRanges {
       let at = i
       while (
         at > 0 &&
-        compareRanges(bytes, this.nameStart[order[at - 1]!]!, this.nameEnd[order[at - 1]!]!, this.nameStart[i]!, this.nameEnd[i]!) > 0
+        compareBytes(bytes, this.nameStart[order[at - 1]!]!, this.nameEnd[order[at - 1]!]!, bytes, this.nameStart[i]!, this.nameEnd[i]!) > 0
       ) {
         order[at] = order[at - 1]!
         at--
@@ -66,7 +67,7 @@ export class LabelRanges {
       if (!isUtf8(bytes, valueStart, valueEnd)) return `a value of label ${textOf(bytes, nameStart, nameEnd)} that is not UTF-8`
       if (k > 0) {
         const before = order[k - 1]!
-        if (compareRanges(bytes, this.nameStart[before]!, this.nameEnd[before]!, nameStart, nameEnd) === 0) {
+        if (compareBytes(bytes, this.nameStart[before]!, this.nameEnd[before]!, bytes, nameStart, nameEnd) === 0) {
           return `duplicated label ${textOf(bytes, nameStart, nameEnd)}`
         }
       }
@@ -121,7 +122,7 @@ export function usualLabels(bytes: Uint8Array, start: number, end: number, into:
     // tag and length of the label, tag and length of its name, name, tag and length of its value, value
     const isUsual = bytes[at + 1] === next - at - 2 && bytes[at + 2] === 0x0a && bytes[value - 2] === 0x12
     if (!isUsual || next > end || nameLength === 0 || valueLength === 0) return false
-    if (compareRanges(bytes, lastName, lastName + lastLength, name, name + nameLength) >= 0) return false
+    if (compareBytes(bytes, lastName, lastName + lastLength, bytes, name, name + nameLength) >= 0) return false
     isNamed ||= isMetricName(bytes, name, name + nameLength)
     for (let from = name - 1; from < value - 2; from++) all |= out[to++] = bytes[from]!
     for (let from = value - 1; from < next; from++) all |= out[to++] = bytes[from]!
@@ -142,44 +143,8 @@ function isMetricName(bytes: Uint8Array, start: number, end: number): boolean {
 }
 const metricName = Uint8Array.from('__name__', (char) => char.charCodeAt(0))
 
-function compareRanges(bytes: Uint8Array, aStart: number, aEnd: number, bStart: number, bEnd: number): number {
-  const n = Math.min(aEnd - aStart, bEnd - bStart)
-  for (let i = 0; i < n; i++) {
-    const order = bytes[aStart + i]! - bytes[bStart + i]!
-    if (order !== 0) return order
-  }
-  return aEnd - aStart - (bEnd - bStart)
-}
-
 const lenient = new TextDecoder('utf-8', { ignoreBOM: true })
 /** Decodes text for messages: at most 200 bytes, with invalid sequences as U+FFFD. */
 export function textOf(bytes: Uint8Array, start: number, end: number): string {
   return lenient.decode(bytes.subarray(start, Math.min(end, start + 200)))
-}
-
-/** Whether bytes[start, end) are valid UTF-8: no overlong forms, no surrogates, nothing above U+10FFFF. */
-export function isUtf8(bytes: Uint8Array, start: number, end: number): boolean {
-  let i = start
-  while (i < end) {
-    const lead = bytes[i++]!
-    if (lead < 0x80) continue
-    let more: number
-    let low = 0x80
-    let high = 0xbf
-    if (lead >= 0xc2 && lead <= 0xdf) more = 1
-    else if (lead >= 0xe0 && lead <= 0xef) {
-      more = 2
-      if (lead === 0xe0) low = 0xa0
-      if (lead === 0xed) high = 0x9f
-    } else if (lead >= 0xf0 && lead <= 0xf4) {
-      more = 3
-      if (lead === 0xf0) low = 0x90
-      if (lead === 0xf4) high = 0x8f
-    } else return false
-    if (i + more > end) return false
-    if (bytes[i]! < low || bytes[i]! > high) return false
-    for (let k = 1; k < more; k++) if ((bytes[i + k]! & 0xc0) !== 0x80) return false
-    i += more
-  }
-  return true
 }

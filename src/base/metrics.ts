@@ -13,6 +13,16 @@ interface Family {
   samples(): MetricSample[]
 }
 
+/** A family with one sample, for collectors. */
+export function singleMetric(kind: MetricKind, name: string, help: string, value: number, labels: readonly string[] = []): MetricFamily {
+  return { name, help, kind, samples: [{ suffix: '', labels, value }] }
+}
+
+/** The current state of a metric. */
+export function familyOf(metric: Family): MetricFamily {
+  return { name: metric.name, help: metric.help, kind: metric.kind, samples: metric.samples() }
+}
+
 const keyOf = (values: readonly string[]): string => (values.length <= 1 ? (values[0] ?? '') : JSON.stringify(values))
 
 /** The metrics of a family by their label values. They are created when they are first used. */
@@ -215,7 +225,7 @@ export class MetricsRegistry {
   }
   /** All registered families in the order of registration, without those of collectors. */
   families(): MetricFamily[] {
-    return Array.from(this.#families.values(), (f): MetricFamily => ({ name: f.name, help: f.help, kind: f.kind, samples: f.samples() }))
+    return Array.from(this.#families.values(), familyOf)
   }
   /** All families. Those with the same name are joined. */
   async gather(): Promise<MetricFamily[]> {

@@ -1,5 +1,6 @@
 // Decodes text files of users. Editors on Windows and old spreadsheets may save other encodings than UTF-8.
 // An encoding that is named by a byte-order mark is decoded. Without a mark, the text must be UTF-8, because guessing could change it.
+import { invalidUtf8 } from './byte-ranges.ts'
 import { PromhiveError } from './errors.ts'
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
@@ -14,7 +15,7 @@ export function decodeText(bytes: Uint8Array): string {
   try {
     return utf8.decode(bytes)
   } catch {
-    const at = invalidUtf8(bytes, 0)
+    const at = invalidUtf8(bytes, 0, bytes.length)
     const before = bytes.subarray(0, at)
     const lineStart = Math.max(before.lastIndexOf(0x0a), before.lastIndexOf(0x0d)) + 1
     const line = utf8.decode(before).split(/\r\n?|\n/).length
@@ -34,7 +35,7 @@ export function decodeJsonText(bytes: Uint8Array): string {
   }
   const parts: string[] = []
   for (let from = 0; from < bytes.length;) {
-    const bad = invalidUtf8(bytes, from)
+    const bad = invalidUtf8(bytes, from, bytes.length)
     parts.push(utf8.decode(bytes.subarray(from, bad)))
     if (bad < bytes.length) parts.push('\ufffd')
     from = bad + 1
@@ -68,26 +69,4 @@ function decodeUtf16(bytes: Uint8Array): string | null {
       thrown,
     )
   }
-}
-
-/** Start of the first invalid UTF-8 sequence; the length if there is none. */
-function invalidUtf8(bytes: Uint8Array, from: number): number {
-  const follows = (at: number, low = 0x80, high = 0xbf): boolean => bytes[at]! >= low && bytes[at]! <= high
-  for (let at = from; at < bytes.length;) {
-    const first = bytes[at]!
-    if (first < 0x80) at++
-    else if (first >= 0xc2 && first <= 0xdf && follows(at + 1)) at += 2
-    // The second byte shows whether a sequence is too long, a surrogate, or beyond U+10FFFF
-    else if (first >> 4 === 0xe && follows(at + 1, first === 0xe0 ? 0xa0 : 0x80, first === 0xed ? 0x9f : 0xbf) && follows(at + 2)) at += 3
-    else if (
-      first >= 0xf0 &&
-      first <= 0xf4 &&
-      follows(at + 1, first === 0xf0 ? 0x90 : 0x80, first === 0xf4 ? 0x8f : 0xbf) &&
-      follows(at + 2) &&
-      follows(at + 3)
-    )
-      at += 4
-    else return at
-  }
-  return bytes.length
 }

@@ -133,3 +133,19 @@ export function xxhash64(bytes: Uint8Array): bigint {
   exclusiveOr(0, high)
   return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0)
 }
+
+/**
+ * Prometheus' labels.Hash(): XXH64 over its encoding of labels, in which each name and value has its length in front: one byte, or 255 and
+ * three bytes (little-endian) from 255 on.
+ */
+export function labelsHash(labels: readonly string[]): bigint {
+  const parts: number[] = []
+  const encoder = new TextEncoder()
+  for (const text of labels) {
+    const bytes = encoder.encode(text)
+    if (bytes.length < 255) parts.push(bytes.length)
+    else parts.push(255, bytes.length & 255, (bytes.length >> 8) & 255, (bytes.length >> 16) & 255)
+    for (const byte of bytes) parts.push(byte)
+  }
+  return xxhash64(Uint8Array.from(parts))
+}

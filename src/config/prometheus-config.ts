@@ -33,7 +33,6 @@ export type PrometheusConfig = Readonly<{
   file: string
   global: Readonly<{
     scrapeIntervalMs: number
-    scrapeTimeoutMs: number
     evaluationIntervalMs: number
     ruleQueryOffsetMs: number
     externalLabels: Labels
@@ -152,7 +151,6 @@ export function parseConfig(source: string, path: string, options: LoadOptions):
     file: path,
     global: Object.freeze({
       scrapeIntervalMs: global.value.scrape_interval,
-      scrapeTimeoutMs: global.value.scrape_timeout,
       evaluationIntervalMs: global.value.evaluation_interval,
       ruleQueryOffsetMs: global.value.rule_query_offset,
       externalLabels: global.externalLabels,

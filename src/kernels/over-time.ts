@@ -2,6 +2,7 @@
 // Results are carried from window to window where possible: minima and maxima with a monotone queue, sums of whole numbers with prefix sums
 // (which are exact), and quantiles with a sorted window. Sums of fractions are computed anew for each window, unless windows overlap so
 // much that sums of blocks are faster.
+import { firstAtOrBeyond } from './counter.ts'
 import { selectNth, smallestFirst } from './select.ts'
 import type { WindowFrame } from './window.ts'
 
@@ -408,7 +409,7 @@ function sortRange(numbers: Float64Array, size: number): void {
 }
 
 function insertSorted(sorted: Float64Array, size: number, value: number): number {
-  const at = lowerBound(sorted, size, value)
+  const at = firstAtOrBeyond(sorted, 0, size, value)
   if (size - at > 64) sorted.copyWithin(at + 1, at, size)
   else for (let i = size; i > at; i--) sorted[i] = sorted[i - 1]!
   sorted[at] = value
@@ -416,19 +417,8 @@ function insertSorted(sorted: Float64Array, size: number, value: number): number
 }
 
 function removeSorted(sorted: Float64Array, size: number, value: number): number {
-  const at = lowerBound(sorted, size, value)
+  const at = firstAtOrBeyond(sorted, 0, size, value)
   if (size - at > 64) sorted.copyWithin(at, at + 1, size)
   else for (let i = at + 1; i < size; i++) sorted[i - 1] = sorted[i]!
   return size - 1
-}
-
-function lowerBound(sorted: Float64Array, size: number, value: number): number {
-  let from = 0
-  let to = size
-  while (from < to) {
-    const middle = (from + to) >>> 1
-    if (sorted[middle]! >= value) to = middle
-    else from = middle + 1
-  }
-  return from
 }

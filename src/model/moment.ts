@@ -1,6 +1,6 @@
 // A time with its time zone and all digits. Alerts keep their times in this form, so that notifications repeat them as they were received.
 // For comparisons, `ms` is enough.
-import { calendarDay, daysOf } from '../base/calendar.ts'
+import { calendarDay, daysInMonth, daysOf } from '../base/calendar.ts'
 
 export type Moment = Readonly<{
   /** Whole milliseconds since the epoch. */
@@ -31,13 +31,11 @@ export function parseMoment(text: string): Moment | null {
   if (match === null) return null
   const [year, month, day, hour, minute, second] = match.slice(1, 7).map(Number) as [number, number, number, number, number, number]
   const [zoneHours, zoneMinutes] = [Number(match[10] ?? 0), Number(match[11] ?? 0)]
-  const days = month >= 1 && month <= 12 ? daysOf(year, month, day) : NaN
-  const back = Number.isNaN(days) ? null : calendarDay(days)
-  if (back === null || back.day !== day || back.month !== month || day === 0) return null
+  if (month < 1 || month > 12 || day < 1 || day > daysInMonth(year, month)) return null
   if (hour > 23 || minute > 59 || second > 59 || zoneHours > 23 || zoneMinutes > 59) return null
   const fraction = Number((match[7] ?? '').slice(0, 9).padEnd(9, '0'))
   const offsetMinutes = (match[9] === '-' ? -1 : 1) * (zoneHours * 60 + zoneMinutes)
-  const seconds = days * 86_400 + hour * 3600 + minute * 60 + second - offsetMinutes * 60
+  const seconds = daysOf(year, month, day) * 86_400 + hour * 3600 + minute * 60 + second - offsetMinutes * 60
   const moment = {
     ms: seconds * 1000 + Math.floor(fraction / 1e6),
     nanos: fraction % 1e6,

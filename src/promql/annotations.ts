@@ -1,9 +1,9 @@
 // Warnings and infos of a query. Equal texts are reported once, with the position of the last one.
 // Details and the position `(line:column)` are added when the texts are printed. Texts: prometheus util/annotations/annotations.go.
 import { quote } from '../model/labels.ts'
+import { momentOf, printMoment } from '../model/moment.ts'
 import { formatFloatE, formatFloatG } from '../model/number-text.ts'
 import type { Span } from './ast.ts'
-import { calendarOf } from './functions/calendar.ts'
 import { printPosition } from './parse/parse.ts'
 
 type Level = 'warning' | 'info'
@@ -25,9 +25,6 @@ export class Annotations {
     this.entries = []
     this.#byText = new Map()
     for (const entry of entries) this.add(entry)
-  }
-  get size(): number {
-    return this.entries.length
   }
   add(annotation: Annotation): void {
     const known = this.#byText.get(annotation.text)
@@ -187,7 +184,5 @@ function twoDigits(value: number): string {
 
 /** Formats a time as in RFC 3339, in UTC and seconds. */
 function printSecond(timeMs: number): string {
-  const { year, month, day, hour, minute, second } = calendarOf(Math.trunc(timeMs / 1000))
-  const two = (value: number): string => String(value).padStart(2, '0')
-  return `${String(year).padStart(4, '0')}-${two(month)}-${two(day)}T${two(hour)}:${two(minute)}:${two(second)}Z`
+  return printMoment(momentOf(Math.trunc(timeMs / 1000) * 1000))
 }

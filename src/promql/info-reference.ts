@@ -3,6 +3,7 @@
 // Source: prometheus promql/info.go infoSelectTimestampAndOffset.
 import type { AtModifier, DurationExpr, Expr, Subquery } from './ast.ts'
 import { valueType } from './check.ts'
+import { childrenOf } from './walk.ts'
 
 /** `fixed`: always looks at the time `ms` (`@`). Otherwise looks `ms` before the evaluation time (`offset`). */
 export type Reference = Readonly<{ fixed: boolean; ms: number }>
@@ -47,21 +48,7 @@ function referenceOf(selector: Expr & { kind: 'selector' }, around: readonly Sub
   return at === null ? { fixed: false, ms: offsetMs } : { fixed: true, ms: times.atMs(at) - offsetMs }
 }
 
+/** The second argument of `info` selects labels, not series. */
 function partsOf(expr: Expr): readonly Expr[] {
-  switch (expr.kind) {
-    case 'matrix':
-      return [expr.selector]
-    case 'subquery':
-    case 'unary':
-    case 'paren':
-      return [expr.expr]
-    case 'call':
-      return expr.func === 'info' ? expr.args.slice(0, 1) : expr.args // info's second argument selects labels, not series
-    case 'aggregate':
-      return expr.param === null ? [expr.expr] : [expr.expr, expr.param]
-    case 'binary':
-      return [expr.left, expr.right]
-    default:
-      return []
-  }
+  return expr.kind === 'call' && expr.func === 'info' ? expr.args.slice(0, 1) : childrenOf(expr)
 }

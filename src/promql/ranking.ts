@@ -6,7 +6,7 @@ import { quantileOfAny } from '../kernels/over-time.ts'
 import { labelsKey, onlyLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
 import { printHistogram } from '../model/histogram-text.ts'
 import { formatFloatF } from '../model/number-text.ts'
-import { xxhash64 } from '../base/xxhash64.ts'
+import { labelsHash } from '../base/xxhash64.ts'
 import { Grouping, groupsByMetadata } from './aggregation.ts'
 import type { Annotations } from './annotations.ts'
 import type { Span } from './ast.ts'
@@ -232,22 +232,6 @@ export function keepRatio(input: Vector, ratios: Float64Array, budget: Budget): 
     }
   }
   return masked(input, kept, null, budget)
-}
-
-/**
- * Prometheus' labels.Hash(): XXH64 over its encoding of labels, in which each name and value has its length in front: one byte, or 255 and
- * three bytes (little-endian) from 255 on.
- */
-function labelsHash(labels: Labels): bigint {
-  const parts: number[] = []
-  const encoder = new TextEncoder()
-  for (const text of labels) {
-    const bytes = encoder.encode(text)
-    if (bytes.length < 255) parts.push(bytes.length)
-    else parts.push(255, bytes.length & 255, (bytes.length >> 8) & 255, (bytes.length >> 16) & 255)
-    for (const byte of bytes) parts.push(byte)
-  }
-  return xxhash64(Uint8Array.from(parts))
 }
 
 /** Count of numbers that are handled together, so that they stay in the processor's cache. */

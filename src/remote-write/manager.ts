@@ -15,7 +15,7 @@ import type { Logger } from '../base/logger.ts'
 import type { MetricsRegistry } from '../base/metrics.ts'
 import type { RemoteWriteOptions } from '../config/remote-config.ts'
 import { redactUrl } from '../model/net/url.ts'
-import type { Labels } from '../model/labels.ts'
+import { mergeLabels, type Labels } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { Http, HttpClient } from '../ports/http.ts'
@@ -31,7 +31,6 @@ import { SeriesMetadata } from './series-metadata.ts'
 import { EndpointMetrics, RemoteWriteMetrics } from './metrics.ts'
 import type { EndpointPositions } from './positions.ts'
 import { PositionsFile, type PositionStore } from './positions-file.ts'
-import { withExternalLabels } from './external-labels.ts'
 import { sendingClient } from './signed-client.ts'
 
 /** A log that keeps all records that its readers need. */
@@ -254,7 +253,7 @@ export class RemoteWrite {
     const name = options.name || crc32c(utf8Bytes(key)).toString(16).padStart(8, '0').slice(0, 6)
     const metrics = new EndpointMetrics(this.#metrics, name, url, options.protobufMessage !== 'prometheus.WriteRequest')
     const rules = compileRelabel(options.writeRelabelRules)
-    const relabel = (labels: Labels): Labels | null => rules.apply(withExternalLabels(labels, externalLabels))
+    const relabel = (labels: Labels): Labels | null => rules.apply(mergeLabels(externalLabels, labels))
     const child = logger.child({ remote_name: name, url })
     let running: Running | null = null
     const onSend = (): void | Promise<boolean> => (running === null ? undefined : this.#file.note(key, running.endpoint.positions()))

@@ -42,11 +42,6 @@ export class SentSeries {
     this.#isShared = isShared
   }
 
-  /** The number of series. */
-  get size(): number {
-    return this.#count - this.#free.length
-  }
-
   /**
    * @param form the encoded labels; null if the series must not be sent.
    * @param hasReplica the series is from an HA pair, so that it is announced for each server, also outside a hive.

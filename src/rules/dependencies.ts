@@ -4,7 +4,8 @@ import { equals, type Matcher } from '../model/matcher.ts'
 import { compileMatchers } from '../model/matching.ts'
 import type { Expr } from '../promql/ast.ts'
 import { nativeMatchers } from '../promql/native-as-classic.ts'
-import { nodesOf, selectorsOf } from './expression.ts'
+import { nodesOf } from '../promql/walk.ts'
+import { selectorsOf } from './expression.ts'
 
 export type DependentRule = Readonly<{ kind: 'record' | 'alert'; name: string; expr: Expr }>
 

@@ -2,6 +2,7 @@ import { PromhiveError } from '../base/errors.ts'
 import type { DurationExpr, Expr, PromqlFeatures, VectorSelector } from '../promql/ast.ts'
 import { parseExpr, printProblem } from '../promql/parse/parse.ts'
 import { printExpr } from '../promql/print.ts'
+import { childrenOf, nodesOf } from '../promql/walk.ts'
 
 /** A rule's expression: its syntax tree, and the text that is sent as a query and shown to users. */
 export type Expression = Readonly<{ expr: Expr; text: string }>
@@ -23,37 +24,9 @@ export function selectorsOf(expr: Expr): VectorSelector[] {
   return nodesOf(expr).filter((node) => node.kind === 'selector')
 }
 
-/** A node and all nodes below it, in the order of the text. */
-export function nodesOf(expr: Expr, found: Expr[] = []): Expr[] {
-  found.push(expr)
-  for (const child of childrenOf(expr)) nodesOf(child, found)
-  return found
-}
-
 /** How far the ranges and offsets of an expression look back. Durations that are calculated count as unlimited. */
 export function reachMsOf(expr: Expr): number {
   const msOf = (duration: DurationExpr | null): number => (duration === null ? 0 : duration.kind === 'constant' ? duration.ms : Infinity)
   const ownMs = ('range' in expr ? msOf(expr.range) : 0) + ('offset' in expr ? msOf(expr.offset) : 0)
   return ownMs + childrenOf(expr).reduce((ms, child) => Math.max(ms, reachMsOf(child)), 0)
-}
-
-function childrenOf(expr: Expr): readonly Expr[] {
-  switch (expr.kind) {
-    case 'matrix':
-      return [expr.selector]
-    case 'subquery':
-    case 'unary':
-    case 'paren':
-      return [expr.expr]
-    case 'call':
-      return expr.args
-    case 'aggregate':
-      return expr.param === null ? [expr.expr] : [expr.param, expr.expr]
-    case 'binary':
-      return [expr.left, expr.right]
-    case 'selector':
-    case 'number':
-    case 'string':
-      return []
-  }
 }

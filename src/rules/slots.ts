@@ -1,5 +1,4 @@
-import { utf8Bytes } from '../base/bytes.ts'
-import { xxhash64 } from '../base/xxhash64.ts'
+import { labelsHash } from '../base/xxhash64.ts'
 
 /**
  * When a group is evaluated: at `phase + k * interval` since the epoch, the phase being a hash of file and name, so that groups are spread
@@ -8,7 +7,7 @@ import { xxhash64 } from '../base/xxhash64.ts'
 
 /** The phase of a group in ms, 0 ≤ phase < intervalMs. */
 export function groupPhaseMs(file: string, name: string, intervalMs: number): number {
-  const hash = xxhash64(stringLabels(['file', file, 'name', name]))
+  const hash = labelsHash(['file', file, 'name', name])
   return Number((hash % (BigInt(intervalMs) * 1_000_000n)) / 1_000_000n)
 }
 
@@ -28,16 +27,4 @@ export const resourceFilePrefix = 'prometheusRule/'
 /** The last slot at or before `nowMs`. */
 export function slotBefore(nowMs: number, intervalMs: number, phaseMs: number): number {
   return Math.floor((nowMs - phaseMs) / intervalMs) * intervalMs + phaseMs
-}
-
-/** Label sets as Prometheus keeps them in memory: every text with its length in front, one byte, or 255 and three. */
-function stringLabels(parts: readonly string[]): Uint8Array {
-  const bytes: number[] = []
-  for (const part of parts) {
-    const text = utf8Bytes(part)
-    if (text.length < 255) bytes.push(text.length)
-    else bytes.push(255, text.length & 255, (text.length >> 8) & 255, (text.length >> 16) & 255)
-    for (const byte of text) bytes.push(byte)
-  }
-  return Uint8Array.from(bytes)
 }

@@ -59,10 +59,6 @@ export class WrittenSeriesSet {
     return this.#series.has(key)
   }
 
-  get size(): number {
-    return this.#series.size
-  }
-
   /**
    * Writes the samples at `timeMs`, and staleness markers for series of the last time that are gone. Rejects as the appender does;
    * then it is unknown whether the samples were written, and the next write repeats the markers. Writes may overlap.

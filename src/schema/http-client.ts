@@ -185,7 +185,7 @@ export const reservedHeaders: ReadonlySet<string> = new Set([
 ])
 
 /** `x-api-key` → `X-Api-Key`. @see Go http.CanonicalHeaderKey */
-function canonicalHeader(name: string): string {
+export function canonicalHeader(name: string): string {
   return /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/.test(name)
     ? name.toLowerCase().replace(/(^|-)([a-z])/g, (_, dash: string, letter: string) => dash + letter.toUpperCase())
     : name

@@ -71,7 +71,6 @@ type Extra = {
   synthesis: StartSynthesis | null
   metadata: FamilyMetadata | undefined
 }
-const extraBytes = 100
 const noHashes: Uint32Array = new Uint32Array(0)
 
 type Family = { type: MetricType; help: string; unit: string; round: number }
@@ -248,10 +247,6 @@ export class KeyedScrape implements SeriesCache {
     let bytes = 0
     for (const { type, help, unit } of this.#families.values()) bytes += type.length + help.length + unit.length
     return { entries: this.#families.size, bytes }
-  }
-
-  get bytes(): number {
-    return this.#series.bytes + (this.#series.extras.length + this.#families.size) * extraBytes
   }
 
   /** Reads for one step. @returns whether more is to be read. */

@@ -16,10 +16,6 @@ export class KeyedSeries<Extra> {
   #table = new Uint32Array(firstCapacity * 2)
   #next = 0
 
-  get bytes(): number {
-    return this.handles.length * 13 + this.#table.byteLength
-  }
-
   /** Half of the row's fingerprint. */
   hashOf(row: number): number {
     return this.#lows[row]! >>> 0

@@ -6,7 +6,7 @@ import { limits } from '../base/limits.ts'
 import { labelBytes } from '../model/label-bytes.ts'
 import type { Labels } from '../model/labels.ts'
 import type { MetricType } from '../model/metadata.ts'
-import { viewOf } from '../base/byte-ranges.ts'
+import { compareBytes, viewOf } from '../base/byte-ranges.ts'
 import { ByteWriter, utf8Bytes } from '../base/bytes.ts'
 import { normalBound } from '../../protocols/exposition/entries.ts'
 import type { LineReader } from '../../protocols/exposition/line-reader.ts'
@@ -81,15 +81,6 @@ function isLe(bytes: Uint8Array, from: number, to: number): boolean {
 const quantile = utf8Bytes('quantile')
 function isQuantile(bytes: Uint8Array, from: number, to: number): boolean {
   return to - from === quantile.length && compareBytes(bytes, from, to, quantile, 0, quantile.length) === 0
-}
-
-function compareBytes(a: Uint8Array, aFrom: number, aTo: number, b: Uint8Array, bFrom: number, bTo: number): number {
-  const length = Math.min(aTo - aFrom, bTo - bFrom)
-  for (let i = 0; i < length; i++) {
-    const difference = a[aFrom + i]! - b[bFrom + i]!
-    if (difference !== 0) return difference
-  }
-  return aTo - aFrom - (bTo - bFrom)
 }
 
 /**

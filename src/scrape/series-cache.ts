@@ -26,8 +26,6 @@ export interface SeriesCache {
   /** Made at each call, because it is rarely needed. */
   metadata(): readonly FamilyMetadata[]
   metadataSize(): MetadataSize
-  /** Memory that is kept for the next scrape, in bytes. */
-  readonly bytes: number
 }
 export type FamilyMetadata = Metadata & Readonly<{ family: string }>
 

@@ -124,11 +124,6 @@ export class TargetScrape {
     return this.#cache.metadataSize()
   }
 
-  /** Bytes that are kept between scrapes. */
-  get cacheBytes(): number {
-    return this.#cache.bytes
-  }
-
   /**
    * One scrape. Samples get the slot's time, so a target scraped twice for a slot makes the same samples. Never rejects.
    * @param signal ends the request early: then nothing is written at all.

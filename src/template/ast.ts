@@ -50,7 +50,6 @@ export type NumberConstant = Readonly<{
   from: number
   text: string
   int?: bigint
-  uint?: bigint
   float?: number
   isComplex: boolean
 }>

@@ -49,7 +49,7 @@ type Scope = {
   readonly bodies: Map<string, TemplateBody>
   readonly called: Set<string>
 }
-type RangeScope = { readonly outer: RangeScope | null; readonly leaving: HtmlContext[] }
+type RangeScope = { readonly leaving: HtmlContext[] }
 type Escaped<T> = Readonly<{ context: HtmlContext; node: T }>
 
 type BranchStatement = Extract<Statement, { kind: 'if' | 'with' | 'range' }>
@@ -177,14 +177,14 @@ class TemplateEscaper {
   #branch(start: HtmlContext, statement: BranchStatement): Escaped<Statement> {
     const outer = this.#range
     const isRange = statement.kind === 'range'
-    if (isRange) this.#range = { outer, leaving: [] }
+    if (isRange) this.#range = { leaving: [] }
     const body = this.#list(start, statement.list)
     let context = body.context
     if (isRange) {
       context = this.#joinLeaving(context, statement)
       if (context.state !== 'error') {
         // Escapes the body again in the context of its second iteration. Only the context at its end matters
-        this.#range = { outer, leaving: [] }
+        this.#range = { leaving: [] }
         const saved = this.#scope
         this.#scope = copyScope(saved)
         const again = this.#list(context, statement.list).context

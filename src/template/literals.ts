@@ -61,37 +61,26 @@ export function readNumber(text: string, from: number, kind: 'charConstant' | 'c
     if (value === null || value === '') return 'invalid syntax'
     const code = value.codePointAt(0)!
     if (String.fromCodePoint(code) !== value) return `malformed character constant: ${text}`
-    return { kind: 'number', from, text, int: BigInt(code), uint: BigInt(code), float: code, isComplex: false }
+    return { kind: 'number', from, text, int: BigInt(code), float: code, isComplex: false }
   }
   if (kind === 'complex') return { kind: 'number', from, text, isComplex: true }
   if (text.endsWith('i')) {
     const imaginary = parseGoFloat(text.slice(0, -1))
-    if (imaginary !== null)
-      return { kind: 'number', from, text, isComplex: true, ...(imaginary === 0 ? { int: 0n, uint: 0n, float: 0 } : {}) }
+    if (imaginary !== null) return { kind: 'number', from, text, isComplex: true, ...(imaginary === 0 ? { int: 0n, float: 0 } : {}) }
   }
   const whole = parseGoInt(text)
-  const int = whole !== null && whole >= int64Min && whole <= int64Max ? whole : undefined
-  // An unsigned number must not have a sign, unless it is zero
-  const uint = whole !== null && ((whole >= 0n && whole <= uint64Max && !/^[+-]/.test(text)) || whole === 0n) ? whole : undefined
-  if (int !== undefined || uint !== undefined) {
-    const float = Number(int ?? uint)
-    return {
-      kind: 'number',
-      from,
-      text,
-      ...(int === undefined ? {} : { int }),
-      ...(uint === undefined ? {} : { uint }),
-      float,
-      isComplex: false,
-    }
+  if (whole !== null) {
+    const constant = { kind: 'number', from, text, float: Number(whole), isComplex: false } as const
+    if (whole >= int64Min && whole <= int64Max) return { ...constant, int: whole }
+    // Go also accepts unsigned 64-bit numbers, which must not have a sign
+    if (whole <= uint64Max && !/^[+-]/.test(text)) return constant
   }
   const float = parseGoFloat(text)
   if (float === null) return `illegal number syntax: "${text}"`
   if (!/[.eEpP]/.test(text)) return `integer overflow: "${text}"`
   if (!Number.isFinite(float)) return `illegal number syntax: "${text}"`
   const asInt = Number.isInteger(float) && Math.abs(float) < 2 ** 63 ? { int: BigInt(float) } : {}
-  const asUint = Number.isInteger(float) && float >= 0 && float < 2 ** 64 ? { uint: BigInt(float) } : {}
-  return { kind: 'number', from, text, ...asInt, ...asUint, float, isComplex: false }
+  return { kind: 'number', from, text, ...asInt, float, isComplex: false }
 }
 
 /** Go's strconv.ParseInt(text, 0, …) without limits: prefixes 0x 0o 0b 0, underscores between digits. Null if the text is malformed. */

@@ -1,4 +1,4 @@
-import { daysOf } from '../base/calendar.ts'
+import { daysInMonth, daysOf } from '../base/calendar.ts'
 import { utc } from '../base/time-zone.ts'
 import { quote } from '../model/labels.ts'
 import { layoutWord, months, weekdays } from './time.ts'
@@ -148,8 +148,7 @@ export function parseTime(layout: string, text: string): TimeValue {
 function nanosOf(parts: Parts, outOfRange: (what: string) => never): bigint {
   const { year, month, day, minute, second } = parts
   if (month < 1 || month > 12) outOfRange('month')
-  const daysInMonth = (month === 12 ? daysOf(year + 1, 1, 1) : daysOf(year, month + 1, 1)) - daysOf(year, month, 1)
-  if (day < 1 || day > daysInMonth) outOfRange('day')
+  if (day < 1 || day > daysInMonth(year, month)) outOfRange('day')
   if (parts.yearDay > 366) outOfRange('day-of-year')
   const hour =
     parts.afternoon === true && parts.hour < 12 ? parts.hour + 12 : parts.afternoon === false && parts.hour === 12 ? 0 : parts.hour

@@ -49,8 +49,6 @@ export type WriteReceiverOptions = Readonly<{
   pause?: () => Promise<void>
   /** The number of series that are cached for the senders' next requests, per version. */
   cacheEntriesMax?: number
-  cacheBytesMax?: number
-  cacheIdleMs?: number
   /** The memory for series, which also bounds the caches. Default: no limit. */
   headBytes?: number
 }>
@@ -90,8 +88,8 @@ export class WriteReceiver {
   constructor(options: WriteReceiverOptions) {
     this.#options = options
     const cache = {
-      ...cacheSize({ bytesMax: options.cacheBytesMax ?? 512 << 20, entriesMax: options.cacheEntriesMax ?? 4_000_000 }, options.headBytes),
-      idleMs: options.cacheIdleMs ?? receivedIdleMs,
+      ...cacheSize({ bytesMax: 512 << 20, entriesMax: options.cacheEntriesMax ?? 4_000_000 }, options.headBytes),
+      idleMs: receivedIdleMs,
       seed: options.seed,
     }
     const targetsMax = electedTargetsMax(options.headBytes ?? Infinity)

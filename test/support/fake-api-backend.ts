@@ -383,7 +383,7 @@ export type Rig = Readonly<{ api: Api; backend: FakeBackend; notifications: Noti
 /** A server on a free port of the loopback interface. */
 /** @param prepare changes the backend before routes are made of it. */
 export async function startRig(
-  options: Partial<ApiOptions> = {},
+  options: Partial<ApiOptions & { notificationSubscribersMax: number }> = {},
   prepare: (backend: FakeBackend) => void = () => {},
   tools = {},
 ): Promise<Rig> {

@@ -1,5 +1,5 @@
 // Named time intervals. A route is muted within its mute intervals, or outside of its active ones. Source: alertmanager timeinterval.
-import { calendarDay, daysOf } from '../../base/calendar.ts'
+import { calendarDay, daysInMonth } from '../../base/calendar.ts'
 import { localZone, timeZone, utc } from '../../base/time-zone.ts'
 
 /** Both ends are part of the range. */
@@ -42,10 +42,6 @@ function isDayInside({ begin, end }: InclusiveRange, day: number, days: number):
   const from = begin < 0 ? days + begin + 1 : begin
   const to = end < 0 ? days + end + 1 : end
   return from <= days && day >= from && day <= to
-}
-
-function daysInMonth(year: number, month: number): number {
-  return (month === 12 ? daysOf(year + 1, 1, 1) : daysOf(year, month + 1, 1)) - daysOf(year, month, 1)
 }
 
 /** Whether the location is known, as Go's time.LoadLocation sees it. */

@@ -1,5 +1,6 @@
 // Responses to requests that match no route, like those of Go's servers: a redirect if the intended path is clear, else 404 or 405.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { pathOf } from '../../base/url-path.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
 import { prefixOf, splitUrl, type Surface } from './routes.ts'
 
@@ -28,7 +29,7 @@ export function notFoundResponse({ server, method, url }: FastifyRequest, surfac
   const { path } = splitUrl(url)
   const moved = (to: string): ApiResponse => redirect(method === 'GET' ? 301 : 308, to + url.slice(path.length))
   if (prefix !== '' && path === '/' && method === 'GET') return redirect(302, prefix, `<a href="${prefix}">Found</a>.\n\n`)
-  if (prefix !== '' && path === prefix) return moved(`${externalPrefix(surface.externalUrl) || prefix}/`)
+  if (prefix !== '' && path === prefix) return moved(`${pathOf(surface.externalUrl) || prefix}/`)
   const isApi = path.startsWith(prefix + surface.apiPrefix)
   const allowed = server.supportedMethods.filter((other) => hasRoute(server, other, path)).sort()
   if (allowed.length > 0)
@@ -46,8 +47,4 @@ function hasRoute(app: FastifyInstance, method: string, url: string): boolean {
 
 function redirect(status: number, location: string, body = ''): ApiResponse {
   return { status, contentType: body === '' ? '' : 'text/html; charset=utf-8', body, headers: { Location: location } }
-}
-
-function externalPrefix(externalUrl: string): string {
-  return (/^[a-z][a-z0-9+.-]*:\/\/[^/?#]*([^?#]*)/i.exec(externalUrl)?.[1] ?? '').replace(/\/+$/, '')
 }

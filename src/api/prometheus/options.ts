@@ -38,7 +38,6 @@ export type ApiOptions = EdgeOptions &
     remoteReadSamplesMax: number
     remoteReadFrameBytesMax: number
     remoteReadConcurrencyMax: number
-    notificationSubscribersMax: number
     agent: boolean
     pageTitle: string
     /** The name in the bodies of /-/healthy and /-/ready: `Prometheus Server`. */
@@ -77,7 +76,6 @@ export const defaultApiOptions: Omit<ApiOptions, 'listenAddresses' | 'externalUr
   remoteReadSamplesMax: 50_000_000,
   remoteReadFrameBytesMax: 1 << 20,
   remoteReadConcurrencyMax: 10,
-  notificationSubscribersMax: 16,
   agent: false,
   pageTitle: 'Prometheus Time Series Collection and Processing Server',
   appName: 'Prometheus Server',

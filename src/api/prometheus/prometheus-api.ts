@@ -2,7 +2,7 @@
 import { refusedRetryMs } from '../../model/appender.ts'
 import { WriteReceiver } from '../../write-receiver/remote-write.ts'
 import { errorCodes, messageOf, PromhiveError } from '../../base/errors.ts'
-import type { MetricsRegistry } from '../../base/metrics.ts'
+import { singleMetric, type MetricsRegistry } from '../../base/metrics.ts'
 import { scopedRoutes } from '../edge/access/scoped-routes.ts'
 import { type ApiResponse, failure, failureOf, plain, plainError } from '../edge/envelope.ts'
 import type { Surface } from '../edge/routes.ts'
@@ -113,12 +113,12 @@ function prometheusSurface(edge: Edge): Surface {
     ['handler'],
   )
   metrics.collect(() => [
-    {
-      name: 'prometheus_ready',
-      help: 'Whether Prometheus startup was fully completed and the server is ready for normal operation.',
-      kind: 'gauge',
-      samples: [{ suffix: '', labels: [], value: backend.life.state() === 'ready' && !backend.cluster?.whyNotReady() ? 1 : 0 }],
-    },
+    singleMetric(
+      'gauge',
+      'prometheus_ready',
+      'Whether Prometheus startup was fully completed and the server is ready for normal operation.',
+      backend.life.state() === 'ready' && !backend.cluster?.whyNotReady() ? 1 : 0,
+    ),
   ])
   const routes = prometheusRoutes(edge)
   routes.push(openApiRoute(edge, routes))

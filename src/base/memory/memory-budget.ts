@@ -3,7 +3,7 @@
 //
 //   limit ┬ runtime   code, stacks and young generations of the threads
 //         └ the rest ┬ head 60 %   ┬ scrapes 10 %   ┬ queries 20 %   ┬ caches 10 %
-import type { MetricFamily } from '../metrics.ts'
+import { singleMetric, type MetricFamily } from '../metrics.ts'
 
 /** All in bytes, for the whole process. Without a limit, all but `runtimeBytes` are Infinity. */
 export type MemoryBudget = Readonly<{
@@ -66,12 +66,12 @@ export function budgetMetrics(budget: MemoryBudget): MetricFamily[] {
     caches: budget.cacheBytes,
   }
   return [
-    {
-      name: 'promhive_memory_limit_bytes',
-      help: 'Memory that the process may use, from GOMEMLIMIT or the limit of the container.',
-      kind: 'gauge',
-      samples: [{ suffix: '', labels: [], value: budget.limitBytes }],
-    },
+    singleMetric(
+      'gauge',
+      'promhive_memory_limit_bytes',
+      'Memory that the process may use, from GOMEMLIMIT or the limit of the container.',
+      budget.limitBytes,
+    ),
     {
       name: 'promhive_memory_budget_bytes',
       help: 'Shares of the memory limit.',

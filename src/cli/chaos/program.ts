@@ -89,11 +89,6 @@ export class Program {
     this.#isOver = () => {}
   }
 
-  /** The output of all its runs. */
-  said(): string {
-    return this.#children.map((child) => child.output()).join('')
-  }
-
   /** Kills the program for good. It may be paused, or unable to end in order. */
   async end(): Promise<void> {
     const child = this.#children.at(-1)

@@ -41,7 +41,6 @@ export type Result = Readonly<{
 export type Stage = Readonly<{
   installation: Installation
   timeline: Timeline
-  clients: readonly Client[]
   /** Waits for the duration of the faults. */
   wait: () => Promise<void>
   report: (problem: string) => void
@@ -81,7 +80,7 @@ export async function runScenario(
     started()
     const sinceMs = Date.now()
     asker = new Asker(nodes, clients, timeline)
-    const stage: Stage = { installation, timeline, clients, report, wait: () => sleep((options.seconds ?? scenario.seconds) * 1000) }
+    const stage: Stage = { installation, timeline, report, wait: () => sleep((options.seconds ?? scenario.seconds) * 1000) }
     hosts.down.add(downMeanwhile)
     await run(stage)
     hosts.down.delete(downMeanwhile)

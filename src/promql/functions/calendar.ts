@@ -1,40 +1,9 @@
-// Computes dates in UTC from Unix seconds, for the functions year() … minute() and for times in annotations.
+// Computes dates in UTC from Unix seconds, for the functions year() … minute().
+import { calendarDay, daysInMonth, daysOf, type CalendarDay } from '../../base/calendar.ts'
 
-export type Calendar = { year: number; month: number; day: number; hour: number; minute: number; second: number; days: number }
-
-/**
- * @param seconds whole seconds since the epoch, of any size; `days` is the count of days since the epoch.
- * Source of the day arithmetic: Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms" (civil_from_days).
- */
-export function calendarOf(seconds: number): Calendar {
-  const days = Math.floor(seconds / 86400)
-  const rest = seconds - days * 86400
-  const shifted = days + 719468 // days since 0000-03-01
-  const era = Math.floor(shifted / 146097)
-  const dayOfEra = shifted - era * 146097
-  const yearOfEra = Math.floor(
-    (dayOfEra - Math.floor(dayOfEra / 1460) + Math.floor(dayOfEra / 36524) - Math.floor(dayOfEra / 146096)) / 365,
-  )
-  const dayOfYear = dayOfEra - (365 * yearOfEra + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100)) // from March 1st
-  const shiftedMonth = Math.floor((5 * dayOfYear + 2) / 153)
-  const month = shiftedMonth < 10 ? shiftedMonth + 3 : shiftedMonth - 9
-  return {
-    year: yearOfEra + era * 400 + (month <= 2 ? 1 : 0),
-    month,
-    day: dayOfYear - Math.floor((153 * shiftedMonth + 2) / 5) + 1,
-    hour: Math.floor(rest / 3600),
-    minute: Math.floor((rest % 3600) / 60),
-    second: rest % 60,
-    days,
-  }
-}
-
-function isLeapYear(year: number): boolean {
-  return year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0)
-}
-
-const daysBefore = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334]
-const daysIn = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
+const daysAt = (seconds: number): number => Math.floor(seconds / 86400)
+const dateAt = (seconds: number): CalendarDay => calendarDay(daysAt(seconds))
+const secondOfDay = (seconds: number): number => seconds - daysAt(seconds) * 86400
 
 /**
  * Results for NaN, infinities and seconds beyond 64 bits. Go converts all of them to the smallest int64, from which its calendar wraps
@@ -53,21 +22,18 @@ export const calendarBeyond: Readonly<Record<string, number>> = {
 
 /** PromQL's calendar functions. The argument is in whole seconds. */
 export const calendarFunctions: Readonly<Record<string, (seconds: number) => number>> = {
-  year: (seconds) => calendarOf(seconds).year,
-  month: (seconds) => calendarOf(seconds).month,
-  day_of_month: (seconds) => calendarOf(seconds).day,
+  year: (seconds) => dateAt(seconds).year,
+  month: (seconds) => dateAt(seconds).month,
+  day_of_month: (seconds) => dateAt(seconds).day,
   day_of_week: (seconds) => {
-    const weekday = (calendarOf(seconds).days + 4) % 7 // the epoch was a Thursday
+    const weekday = (daysAt(seconds) + 4) % 7 // the epoch was a Thursday
     return weekday < 0 ? weekday + 7 : weekday + 0 // no −0
   },
-  day_of_year: (seconds) => {
-    const { year, month, day } = calendarOf(seconds)
-    return daysBefore[month - 1]! + day + (month > 2 && isLeapYear(year) ? 1 : 0)
-  },
+  day_of_year: (seconds) => daysAt(seconds) - daysOf(dateAt(seconds).year, 1, 1) + 1,
   days_in_month: (seconds) => {
-    const { year, month } = calendarOf(seconds)
-    return daysIn[month - 1]! + (month === 2 && isLeapYear(year) ? 1 : 0)
+    const { year, month } = dateAt(seconds)
+    return daysInMonth(year, month)
   },
-  hour: (seconds) => calendarOf(seconds).hour,
-  minute: (seconds) => calendarOf(seconds).minute,
+  hour: (seconds) => Math.floor(secondOfDay(seconds) / 3600),
+  minute: (seconds) => Math.floor((secondOfDay(seconds) % 3600) / 60),
 }

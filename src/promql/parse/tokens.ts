@@ -9,7 +9,6 @@ import { Lexer } from '../lex/lex.ts'
 export class ParseAbort extends Error {}
 
 export class TokenStream {
-  readonly text: string
   readonly problems: Problem[] = []
   /** For error messages about a duration: where it is, and what was expected. */
   durationContext: readonly [context: string, expected: string] = ['', '']
@@ -18,7 +17,6 @@ export class TokenStream {
   #depth = 0
 
   constructor(text: string) {
-    this.text = text
     this.#lexer = new Lexer(text)
   }
 

@@ -17,6 +17,7 @@ import type { RawSeries } from '../leaf/leaf.ts'
 import { almostEqual } from '../functions/quantile.ts'
 import { allFeatures, parseExpr, printProblem } from '../parse/parse.ts'
 import { vectorSamplesOf } from '../result.ts'
+import { nodesOf } from '../walk.ts'
 import { parseScript, type Command, type EvalCommand, type Expectation, type ExpectKind } from './script.ts'
 import type { SequenceValue } from './series-description.ts'
 import { MemoryStorage } from './storage.ts'
@@ -399,7 +400,7 @@ const atUnsafe: ReadonlySet<string> = new Set([
 /** The expression with `@ time` on all selectors and subqueries that have no `@`; null if its result still depends on the time. */
 function withTimes(expr: Expr, timeMs: number): Expr | null {
   const at: AtModifier = { kind: 'time', timeMs }
-  let safe = true
+  if (nodesOf(expr).some((node) => node.kind === 'call' && atUnsafe.has(node.func))) return null
   const visit = (node: Expr): Expr => {
     switch (node.kind) {
       case 'selector':
@@ -408,9 +409,8 @@ function withTimes(expr: Expr, timeMs: number): Expr | null {
         return { ...node, selector: visit(node.selector) as typeof node.selector }
       case 'subquery':
         // The expression inside is evaluated at the times of the subquery
-        return node.at === null ? { ...node, at, expr: unpinned(node.expr) } : { ...node, expr: unpinned(node.expr) }
+        return node.at === null ? { ...node, at } : node
       case 'call':
-        if (atUnsafe.has(node.func)) safe = false
         return { ...node, args: node.args.map(visit) }
       case 'aggregate':
         return { ...node, expr: visit(node.expr), param: node.param === null ? null : visit(node.param) }
@@ -423,35 +423,5 @@ function withTimes(expr: Expr, timeMs: number): Expr | null {
         return node
     }
   }
-  const unpinned = (node: Expr): Expr => {
-    forEachCall(node, (func) => {
-      if (atUnsafe.has(func)) safe = false
-    })
-    return node
-  }
-  const pinned = visit(expr)
-  return safe ? pinned : null
-}
-
-function forEachCall(node: Expr, each: (func: string) => void): void {
-  switch (node.kind) {
-    case 'call':
-      each(node.func)
-      for (const arg of node.args) forEachCall(arg, each)
-      return
-    case 'aggregate':
-      forEachCall(node.expr, each)
-      if (node.param !== null) forEachCall(node.param, each)
-      return
-    case 'binary':
-      forEachCall(node.left, each)
-      forEachCall(node.right, each)
-      return
-    case 'unary':
-    case 'paren':
-    case 'subquery':
-      forEachCall(node.expr, each)
-      return
-    default:
-  }
+  return visit(expr)
 }

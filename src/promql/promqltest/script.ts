@@ -1,4 +1,5 @@
 // Parses the promqltest language into commands with their line numbers. Grammar: prometheus promql/promqltest/README.md.
+import { pushTo } from '../../base/multi-map.ts'
 import { parseDuration } from '../../model/duration.ts'
 import { compileRegex, type Regex } from '../../model/regex.ts'
 import { parseGoFloat, parseGoInteger } from '../../model/number-text.ts'
@@ -148,15 +149,10 @@ class ScriptReader {
     if (range !== null) [startMs, endMs, stepMs] = this.#times(range[2]!, range[3]!, range[4]!, number)
     else startMs = endMs = this.#duration(instant![2] ?? '', number, 'timestamp')
     const expects = new Map<ExpectKind, Expectation[]>()
-    const expect = (kind: ExpectKind, expectation: Expectation): void => {
-      const known = expects.get(kind)
-      if (known === undefined) expects.set(kind, [expectation])
-      else known.push(expectation)
-    }
     const mode = (instant ?? range!)[1]
     const anything: Expectation = { message: null, regex: null }
-    if (mode === 'fail') expect('fail', anything)
-    if (mode === 'ordered') expect('ordered', anything)
+    if (mode === 'fail') pushTo(expects, 'fail', anything)
+    if (mode === 'ordered') pushTo(expects, 'ordered', anything)
     let expectedString: string | null = null
     let rangeVector: EvalCommand['rangeVector'] = null
     let expectedScalar: number | null = null
@@ -186,7 +182,7 @@ class ScriptReader {
         if (match === null) throw new ScriptError(at, 'invalid expect statement, must match `expect <type> <match_type>: <string>` format')
         const wanted = match[3]?.trim()
         const isRegex = match[2] === 'regex'
-        expect(match[1] as ExpectKind, {
+        pushTo(expects, match[1] as ExpectKind, {
           message: wanted === undefined || isRegex ? null : wanted,
           regex: wanted !== undefined && isRegex ? this.#regex(wanted, at) : null,
         })

@@ -15,7 +15,6 @@ type StoredSeries = {
   histograms: (Histogram | null)[]
   startTimes: number[]
   hasHistograms: boolean
-  hasStarts: boolean
   /** Histograms with the hints that a storage would return; null if samples were added since. */
   hinted: (Histogram | null)[] | null
 }
@@ -25,15 +24,12 @@ export class MemoryStorage implements SeriesSource {
   clear(): void {
     this.#series.clear()
   }
-  get seriesCount(): number {
-    return this.#series.size
-  }
   /** Samples of a series may be added in any order. Among equal times, the last one counts. */
   append(labels: Labels, timeMs: number, value: number, histogram: Histogram | null = null, startTimeMs = 0): void {
     const key = labelsKey(labels)
     let series = this.#series.get(key)
     if (series === undefined) {
-      series = { labels, times: [], values: [], histograms: [], startTimes: [], hasHistograms: false, hasStarts: false, hinted: null }
+      series = { labels, times: [], values: [], histograms: [], startTimes: [], hasHistograms: false, hinted: null }
       this.#series.set(key, series)
     }
     let at = series.times.length
@@ -45,7 +41,6 @@ export class MemoryStorage implements SeriesSource {
     series.startTimes.splice(at, replaced, startTimeMs)
     series.hinted = null
     series.hasHistograms ||= histogram !== null
-    series.hasStarts ||= startTimeMs !== 0
   }
   /** Selects series, sorted by labels. */
   select({ matchers, startMs, endMs }: SelectQuery): SeriesSet {

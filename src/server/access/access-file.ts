@@ -2,7 +2,7 @@
 import type { AccessOptions, AccessSource } from '../../api/edge/access/options.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { parseAccessConfig } from '../../config/access-config.ts'
 import { webFiles } from '../../config/node/web-files.ts'
@@ -50,7 +50,7 @@ export class AccessFile implements AccessSource {
   metrics(): MetricFamily[] {
     const name = 'promhive_access_file_last_reload_successful'
     const help = 'Whether the access file is valid. If it is not, an earlier version of it is in force.'
-    return [{ name, help, kind: 'gauge', samples: [{ suffix: '', labels: [], value: Number(this.#isValid) }] }]
+    return [singleMetric('gauge', name, help, Number(this.#isValid))]
   }
 
   current(): AccessOptions {

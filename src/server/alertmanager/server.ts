@@ -121,10 +121,6 @@ export class AlertmanagerServer {
     this.#metrics.collect(processMetrics(this.#clock.nowMs(), apiVersionInfo, 'alertmanager'))
   }
 
-  get addresses(): readonly string[] {
-    return this.#api?.addresses ?? []
-  }
-
   /** Null before the start. */
   get alertmanager(): Alertmanager | null {
     return this.#open?.alertmanager ?? null

@@ -1,15 +1,11 @@
-import type { MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import { operationNames } from '../../history/buckets/guarded.ts'
 import type { HistoryStatus } from '../../history/history.ts'
 
 export function historyMetrics(status: HistoryStatus, waitingWindows: number): MetricFamily[] {
   const { traffic } = status
-  const single = (name: string, kind: 'counter' | 'gauge', help: string, value: number): MetricFamily => ({
-    name: `promhive_history_${name}`,
-    help,
-    kind,
-    samples: [{ suffix: '', labels: [], value }],
-  })
+  const single = (name: string, kind: 'counter' | 'gauge', help: string, value: number): MetricFamily =>
+    singleMetric(kind, `promhive_history_${name}`, help, value)
   const byOperation = (name: string, help: string, values: Readonly<Record<string, number>>): MetricFamily => ({
     name: `promhive_history_${name}`,
     help,

@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { orderOthers } from '../../../cluster/replication/peers/admin-orders.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import type { MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import type { LogRecord } from '../../../cluster/ports.ts'
 import { peerPath, type AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import {
@@ -307,12 +307,12 @@ export class MemberStorage implements HivePart {
 
   metrics(): MetricFamily[] {
     return [
-      {
-        name: 'promhive_cluster_records_kept',
-        help: 'Records that wait on this node’s disk because the NATS servers do not accept them.',
-        kind: 'gauge',
-        samples: [{ suffix: '', labels: [], value: this.recordsSpooled }],
-      },
+      singleMetric(
+        'gauge',
+        'promhive_cluster_records_kept',
+        'Records that wait on this node’s disk because the NATS servers do not accept them.',
+        this.recordsSpooled,
+      ),
     ]
   }
 

@@ -35,7 +35,6 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memory }
     remoteReadSamplesMax: flags['storage.remote.read-sample-limit'] || Infinity,
     remoteReadFrameBytesMax: flags['storage.remote.read-max-bytes-in-frame'],
     remoteReadConcurrencyMax: flags['storage.remote.read-concurrent-limit'],
-    notificationSubscribersMax: flags['web.max-notifications-subscribers'],
     agent: flags.agent,
     pageTitle: flags['web.page-title'],
     appName: flags.agent ? 'Prometheus Agent' : 'Prometheus Server',

@@ -1,7 +1,7 @@
 // Metrics of the process, with the names that Prometheus' dashboards use, and of the Node runtime.
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import v8 from 'node:v8'
-import type { MetricFamily, MetricKind } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
 import { networkBytes, openFiles, openFilesMax, virtualBytes, virtualBytesMax } from '../../ports/node/process-facts.ts'
 
 export type BuildNames = Readonly<{ version: string; revision: string; branch: string }>
@@ -64,7 +64,7 @@ export function processMetrics(
       ['gauge', 'nodejs_eventloop_lag_max_seconds', 'Longest delay of the main event loop since the last scrape.', loop.max],
     ]
     return [
-      ...rows.map(([kind, name, help, value]): MetricFamily => ({ name, help, kind, samples: [{ suffix: '', labels: [], value }] })),
+      ...rows.map(([kind, name, help, value]): MetricFamily => singleMetric(kind, name, help, value)),
       constant(`${program}_build_info`, `A metric with a constant '1' value labeled by version, revision, branch, goversion from which ${program} was built, and the goos and goarch for the build.`, [
         'branch', build.branch, 'goarch', process.arch, 'goos', process.platform, 'goversion', process.version, 'revision', build.revision, 'tags', 'promhive', 'version', build.version,
       ]), // prettier-ignore
@@ -75,5 +75,5 @@ export function processMetrics(
 }
 
 function constant(name: string, help: string, labels: readonly string[]): MetricFamily {
-  return { name, help, kind: 'gauge', samples: [{ suffix: '', labels, value: 1 }] }
+  return singleMetric('gauge', name, help, 1, labels)
 }

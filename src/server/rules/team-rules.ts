@@ -2,7 +2,7 @@
 import type { MonitorsStatus, MonitorStatus } from '../../../protocols/http/monitor-responses.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import { mergePairs } from '../../model/label-changes.ts'
 import { labelValue } from '../../model/labels.ts'
 import type { RuleGroup } from '../../rules/options.ts'
@@ -77,19 +77,15 @@ export class TeamRules {
   }
 
   metrics(): MetricFamily[] {
-    const gauge = (name: string, help: string, value: number): MetricFamily => ({
-      name,
-      help,
-      kind: 'gauge',
-      samples: [{ suffix: '', labels: [], value }],
-    })
     return [
-      gauge(
+      singleMetric(
+        'gauge',
         'promhive_saved_rule_groups_invalid',
         'Saved rule groups that are not evaluated, because they have become invalid.',
         this.#invalid,
       ),
-      gauge(
+      singleMetric(
+        'gauge',
         'promhive_rule_resources_over_limit',
         'PrometheusRules that are not evaluated, because they exceed a limit of their tenant.',
         this.#overLimits.size,

@@ -1,6 +1,6 @@
 // Metrics of an agent's storage. In Prometheus, they have other names than those of a server, and mostly the same values.
 // Source: prometheus tsdb/agent/db.go.
-import type { MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 
 /** Names without `prometheus_agent_` and `prometheus_tsdb_`. */
 const sameNumbers: readonly (readonly [agent: string, storage: string])[] = [
@@ -28,12 +28,8 @@ export function agentMetrics(storage: readonly MetricFamily[], exemplarsAppended
     return family === undefined ? [] : [{ ...family, name: `prometheus_agent_${agent}` }]
   })
   // The log has no checkpoints, and series are removed as soon as they have ended, so these are always 0
-  const plain = (kind: 'gauge' | 'counter', name: string, help: string, value: number): MetricFamily => ({
-    name: `prometheus_agent_${name}`,
-    help,
-    kind,
-    samples: [{ suffix: '', labels: [], value }],
-  })
+  const plain = (kind: 'gauge' | 'counter', name: string, help: string, value: number): MetricFamily =>
+    singleMetric(kind, `prometheus_agent_${name}`, help, value)
   return [
     ...renamed,
     plain('counter', 'exemplars_appended_total', 'Total number of exemplars appended to the storage', exemplarsAppended),

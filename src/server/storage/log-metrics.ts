@@ -1,5 +1,5 @@
 // Metrics of the log, with the names of Prometheus' write-ahead log. Metrics of things that this storage does not have are always 0.
-import { HistogramMetric, SummaryMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
+import { familyOf, HistogramMetric, singleMetric, SummaryMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
 import type { LogFiles } from '../../../cluster/embedded/log.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
@@ -30,12 +30,8 @@ export class LogMetrics {
   }
 
   families(appender: LogAppender, { savedBytes }: Pick<LogFiles, 'savedBytes'>): MetricFamily[] {
-    const row = (kind: MetricKind, name: string, help: string, value: number, labels: readonly string[] = []): MetricFamily => ({
-      name: `prometheus_tsdb_${name}`,
-      help,
-      kind,
-      samples: [{ suffix: '', labels, value }],
-    })
+    const row = (kind: MetricKind, name: string, help: string, value: number, labels: readonly string[] = []): MetricFamily =>
+      singleMetric(kind, `prometheus_tsdb_${name}`, help, value, labels)
     const counter = (name: string, help: string, value: number): MetricFamily => row('counter', name, help, value)
     const { recordsAppended, bytesAppended, recordsWaiting } = appender
     const noCompactions = new HistogramMetric(
@@ -98,8 +94,4 @@ export class LogMetrics {
       ),
     ]
   }
-}
-
-function familyOf(metric: SummaryMetric | HistogramMetric): MetricFamily {
-  return { name: metric.name, help: metric.help, kind: metric.kind, samples: metric.samples() }
 }

@@ -10,7 +10,7 @@
 // such a part waits, the first in the queue therefore restarts queries that arrived after it (wound-wait): the oldest always proceeds.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import type { MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import type { ThreadMemory } from '../../base/query-memory/account.ts'
 import { priorities, slotsMax, type MemoryPool, type Priority } from '../../base/query-memory/pool.ts'
 import { Reservation, type Rank } from '../../base/query-memory/reservation.ts'
@@ -237,12 +237,8 @@ function compareRanks(a: Rank, b: Rank): number {
 }
 
 export function queryMemoryMetrics({ limitBytes, reservedBytes, waiting, waits, refusals }: QueryMemoryStatus): MetricFamily[] {
-  const family = (kind: 'gauge' | 'counter', name: string, help: string, value: number): MetricFamily => ({
-    name: `promhive_query_memory_${name}`,
-    help,
-    kind,
-    samples: [{ suffix: '', labels: [], value }],
-  })
+  const family = (kind: 'gauge' | 'counter', name: string, help: string, value: number): MetricFamily =>
+    singleMetric(kind, `promhive_query_memory_${name}`, help, value)
   return [
     family('gauge', 'limit_bytes', 'Memory that all queries may reserve, including what they may borrow from the head.', limitBytes),
     family('gauge', 'reserved_bytes', 'Memory that running queries and their responses have reserved.', reservedBytes),

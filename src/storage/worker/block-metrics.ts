@@ -1,5 +1,5 @@
 // A storage worker's metrics about blocks, cuts and compactions, under Prometheus' names.
-import { HistogramMetric, SummaryMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
+import { familyOf, HistogramMetric, singleMetric, SummaryMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
 import { sampleCount } from '../../tsdb/chunks/decode.ts'
 import type { ChunkData } from '../../tsdb/chunks/encode.ts'
 
@@ -73,12 +73,8 @@ export class BlockMetrics {
   }
 
   families(blocks: number, blockBytes: number): MetricFamily[] {
-    const row = (kind: MetricKind, name: string, help: string, value: number): MetricFamily => ({
-      name: `prometheus_tsdb_${name}`,
-      help,
-      kind,
-      samples: [{ suffix: '', labels: [], value }],
-    })
+    const row = (kind: MetricKind, name: string, help: string, value: number): MetricFamily =>
+      singleMetric(kind, `prometheus_tsdb_${name}`, help, value)
     const counter = (name: string, help: string, value: number): MetricFamily => row('counter', name, help, value)
     const all = this.compactions + this.cuts
     return [
@@ -114,8 +110,4 @@ export class BlockMetrics {
       ),
     ]
   }
-}
-
-function familyOf(metric: HistogramMetric | SummaryMetric): MetricFamily {
-  return { name: metric.name, help: metric.help, kind: metric.kind, samples: metric.samples() }
 }

@@ -1,15 +1,10 @@
 // Metrics of the files that a storage worker keeps for its head.
-import type { MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import type { ChunkStore } from '../../tsdb/head/chunk-store.ts'
 import type { WorkerSnapshots } from './snapshots.ts'
 
 export function headFamilies(chunks: ChunkStore, snapshotsDamaged: number, { written, failed }: WorkerSnapshots): MetricFamily[] {
-  const counter = (name: string, help: string, value: number): MetricFamily => ({
-    name,
-    help,
-    kind: 'counter',
-    samples: [{ suffix: '', labels: [], value }],
-  })
+  const counter = (name: string, help: string, value: number): MetricFamily => singleMetric('counter', name, help, value)
   // head snapshots count as Prometheus' checkpoints: the log before them is not needed, and a new one replaces the one before the last
   const checkpoints = (name: string, help: string, value: number): MetricFamily =>
     counter(`prometheus_tsdb_checkpoint_${name}_total`, help, value)

@@ -1,7 +1,7 @@
 // Mail. Source: alertmanager notify/email.
 import { PromhiveError } from '../../../base/errors.ts'
 import { parseAddress } from '../../../model/net/address.ts'
-import { tlsConfig, toTlsOptions } from '../../../schema/http-client.ts'
+import { canonicalHeader, tlsConfig, toTlsOptions } from '../../../schema/http-client.ts'
 import { always, bool, field, map, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { quote } from '../../../model/labels.ts'
 import type { MailServer } from '../../../ports/mail.ts'
@@ -42,7 +42,7 @@ const section = struct(
       atMostOne(value, report, 'auth_secret', 'auth_secret_file')
       const headers = new Map<string, string>()
       for (const [written, content] of Object.entries(value.headers)) {
-        const name = canonicalMailHeader(written)
+        const name = canonicalHeader(written)
         // such a name would end the headers, or start another one
         if (!/^[\x21-\x39\x3b-\x7e]+$/.test(name)) report(['headers', written], `${quote(written)} is not a valid header name`)
         if (headers.has(name)) report(['headers', written], `duplicate header ${quote(name)} in email config`)
@@ -61,12 +61,6 @@ const section = struct(
   },
 )
 type EmailOptions = ValueOf<typeof section>
-
-/** `reply-to` → `Reply-To`. @see Go textproto.CanonicalMIMEHeaderKey */
-function canonicalMailHeader(name: string): string {
-  if (!/^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/.test(name)) return name
-  return name.toLowerCase().replace(/(^|-)([a-z])/g, (_, dash: string, letter: string) => dash + letter.toUpperCase())
-}
 
 export const email: Integration<EmailOptions> = { section, inherit, open }
 
