@@ -17,7 +17,7 @@
 //   exemplars, deletions: msgpack arrays, because they are rare. Limits and origins follow the exemplars (batch-parts.ts)
 //   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records that have them
 //
-// Batches of the first version ("PWB1") have plain columns; they can be read, but are no longer written (write-batch-plain.ts).
+// Batches of the first version ("PWB1") have plain columns; they can be read, but are no longer written (older-batches.ts).
 import { commonPrefix, commonSuffix, viewOf } from '../../src/base/byte-ranges.ts'
 import type { WriteBatch } from './batch-parts.ts'
 import { assert } from '../../src/base/assert.ts'
@@ -32,7 +32,7 @@ import { HistogramListWriter, unpackedHistograms } from './batch-histograms.ts'
 import { packStarts, unpackStarts } from './batch-starts.ts'
 import { packed, packedExemplars, unpacked, unpackedExemplars } from './batch-parts.ts'
 import type { Announcements, BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits, OriginRun } from './batch-parts.ts'
-import { decodePlainBatch, isPlainBatch } from './write-batch-plain.ts'
+import { decodePlainBatch, isPlainBatch } from './older-batches.ts'
 
 const magic = 0x32425750
 const headerBytes = 64
