@@ -149,16 +149,18 @@ function readSeries(reader: RecordReader, sink: RecordSink): void {
   }
 }
 
-function readFloats(reader: RecordReader, sink: RecordSink): void {
+function readRelative(reader: RecordReader, each: (ref: number, time: number) => void): void {
   const baseRef = reader.u64be()
   const baseTime = reader.i64be()
-  while (reader.remaining() > 0) {
-    const ref = baseRef + reader.varint()
-    const time = baseTime + reader.varint()
+  while (reader.remaining() > 0) each(baseRef + reader.varint(), baseTime + reader.varint())
+}
+
+function readFloats(reader: RecordReader, sink: RecordSink): void {
+  readRelative(reader, (ref, time) => {
     const high = reader.u32be()
     const low = reader.u32be()
     sink.sample?.(ref, time, high, low, 0)
-  }
+  })
 }
 
 function readNewer(reader: RecordReader, each: (ref: number, time: number, startTime: number) => void): void {
@@ -182,13 +184,7 @@ function readNewer(reader: RecordReader, each: (ref: number, time: number, start
 }
 
 function readHistograms(reader: RecordReader, sink: RecordSink, isFloat: boolean): void {
-  const baseRef = reader.u64be()
-  const baseTime = reader.i64be()
-  while (reader.remaining() > 0) {
-    const ref = baseRef + reader.varint()
-    const time = baseTime + reader.varint()
-    giveHistogram(sink, ref, time, reader.histogram(isFloat), 0)
-  }
+  readRelative(reader, (ref, time) => giveHistogram(sink, ref, time, reader.histogram(isFloat), 0))
 }
 
 /** Passes a histogram on. Histograms with unknown schemas are skipped, as in Prometheus. */
@@ -220,15 +216,11 @@ function readTime(reader: RecordReader): number {
 }
 
 function readExemplars(reader: RecordReader, sink: RecordSink): void {
-  const baseRef = reader.u64be()
-  const baseTime = reader.i64be()
-  while (reader.remaining() > 0) {
-    const ref = baseRef + reader.varint()
-    const time = baseTime + reader.varint()
+  readRelative(reader, (ref, time) => {
     const value = reader.f64be()
     const labels = reader.labels()
     sink.exemplar?.(ref, time, value, labels)
-  }
+  })
 }
 
 function readMetadata(reader: RecordReader, sink: RecordSink): void {
