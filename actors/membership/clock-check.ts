@@ -22,8 +22,8 @@ const doubtMs = 24 * 3_600_000
 export type ClockReading = Readonly<{
   number: NodeId
   wallMs: number
-  /** For how long the sender's clock has neither jumped nor been in doubt. Older versions omit the field. */
-  trustedMs?: number
+  /** For how long the sender's clock has neither jumped nor been in doubt. */
+  trustedMs: number
   /** Set if the sender knows that its clock is wrong. */
   isClockWrong?: true
 }>
@@ -101,7 +101,7 @@ export class ClockCheck {
   /** Says how this node's clock is wrong; null unless it is known to be. */
   get problem(): string | null {
     const { agreeing = [], others = [] } = Object.groupBy(this.#witnesses, (one) => (this.#agrees(one) ? 'agreeing' : 'others'))
-    const trustOf = (group: readonly Heard[]): number => largest(group.map(({ reading }) => reading.trustedMs ?? 0))
+    const trustOf = (group: readonly Heard[]): number => largest(group.map(({ reading }) => reading.trustedMs))
     for (const { leadMs } of others) {
       const group = others.filter((one) => Math.abs(one.leadMs - leadMs) < toleranceMs)
       const skewMs = Math.abs(leadMs - this.#leadMs)

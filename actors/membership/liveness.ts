@@ -10,23 +10,21 @@ import type { WorkCosts } from '../../cluster/placement/slot-costs.ts'
 /** The message that a node sends to the others once per second. */
 export type Heartbeat = ClockReading &
   Readonly<{
-    /** Checksum of the configuration in use; '' if the node takes no work. Older versions omit the field. */
-    checksum?: string
-    /** The checksum for release 0.1, which shares work only with nodes that send the same. Newer nodes send that of a 0.1 node, if any. */
-    configuration: string
+    /** Checksum of the configuration in use; '' if the node takes no work. */
+    checksum: string
     /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
     unseen?: readonly string[]
     /** In some heartbeats: the costs of this node's work, by slot. */
     costs?: WorkCosts
-    /** The shards that this node believes it leads. Older versions omit the field. */
-    firsts?: readonly ShardId[]
-    /** The epoch of the sender's incarnation. Older versions omit the field, and so does a process that is still starting. */
+    /** The shards that this node believes it leads. */
+    firsts: readonly ShardId[]
+    /** The epoch of the sender's incarnation. Missing while the process is starting. */
     epoch?: number
-    /** Revision of this node's table. Older versions omit the field. */
-    revision?: number
+    /** Revision of this node's table. */
+    revision: number
     /** Set during shutdown: the time since the node stopped scraping and evaluating rules. */
     idleMs?: number
-    /** Older versions omit the field, and so does a process that is still starting. */
+    /** Missing while the process is starting. */
     disk?: DiskReport
   }>
 /** A node's latest heartbeat. `sinceMs` is the start of its current run of heartbeats without a gap. */
@@ -62,7 +60,7 @@ export class Liveness {
     const before = this.#heard.get(heartbeat.number)
     const sinceMs = before !== undefined && nowMs - before.atMs <= partitionedMs ? before.sinceMs : nowMs
     this.#heard.set(heartbeat.number, { heartbeat, atMs: nowMs, sinceMs })
-    if (heartbeat.number !== this.#own) for (const shard of heartbeat.firsts ?? []) this.#claimedMs[shard] = nowMs
+    if (heartbeat.number !== this.#own) for (const shard of heartbeat.firsts) this.#claimedMs[shard] = nowMs
   }
 
   get isPartitioned(): boolean {
@@ -90,33 +88,14 @@ export class Liveness {
     return this.#clock.monotonicMs() - (this.#claimedMs[shard] ?? -Infinity)
   }
 
-  configurationOf(node: NodeId): string | undefined {
-    const heartbeat = this.#heard.get(node)?.heartbeat
-    return heartbeat?.checksum ?? heartbeat?.configuration
-  }
-
-  /** Whether a node runs a version that shares work only among nodes with the same configuration. */
-  sharesByChecksum(node: NodeId): boolean {
-    return this.#heard.has(node) && this.#heard.get(node)!.heartbeat.checksum === undefined
-  }
-
-  /** The revision of a node's table at its last heartbeat; 0 if unknown. */
-  revisionOf(node: NodeId): number {
-    return this.#heard.get(node)?.heartbeat.revision ?? 0
-  }
-
-  diskOf(node: NodeId): DiskReport | undefined {
-    return this.#heard.get(node)?.heartbeat.disk
-  }
-
-  failingJobsOf(node: NodeId): readonly string[] {
-    return this.#heard.get(node)?.heartbeat.unseen ?? []
+  latestOf(node: NodeId): Heartbeat | undefined {
+    return this.#heard.get(node)?.heartbeat
   }
 
   /** The shards that a node last claimed to lead; undefined if no heartbeat of it has arrived since this node started or reconnected. */
   ledShardsOf(node: NodeId): readonly number[] | undefined {
     const heard = this.#heard.get(node)
-    return heard === undefined || heard.atMs < this.#listeningMs ? undefined : (heard.heartbeat.firsts ?? [])
+    return heard === undefined || heard.atMs < this.#listeningMs ? undefined : heard.heartbeat.firsts
   }
 
   /** Wall time, by this node's clock, at which a node was last known to work; its heartbeat may have arrived much later. */

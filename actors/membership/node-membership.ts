@@ -11,13 +11,13 @@ import type { Bus } from '../../cluster/ports.ts'
 import {
   isOlder,
   nodeOf,
-  recordFormats,
   scopeOf,
   type ClusterNode,
   type ClusterTable,
   type Incarnation,
   type TableRow,
 } from '../../protocols/bus/cluster-table.ts'
+import { recordFormats } from '../../protocols/bus/older-members.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
@@ -44,6 +44,7 @@ import { WorkAssigner } from './work-assigner.ts'
 import type { OwnWork } from './work-share.ts'
 import { busyPollMs, heartbeatEveryMs, lostMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
 
 const heartbeatSubject = 'hive.beat'
 const changeDeadlineMs = 30_000
@@ -126,7 +127,7 @@ export class NodeMembership implements Membership {
       isNeeded: (node) => this.#isNeeded(node),
     })
     this.#endings = [
-      this.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(body as Heartbeat)),
+      this.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(currentHeartbeat(body))),
       deps.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
       localTable.onChange(() => this.#changed()),
       () => this.#assigner.stop(),
@@ -323,7 +324,7 @@ export class NodeMembership implements Membership {
   }
 
   revisionOf(node: NodeId): number {
-    return node === this.number ? this.table.revision : this.#liveness.revisionOf(node)
+    return node === this.number ? this.table.revision : (this.#liveness.latestOf(node)?.revision ?? 0)
   }
 
   holdDrainsBy(isNeeded: (node: NodeId) => boolean): void {
@@ -335,7 +336,7 @@ export class NodeMembership implements Membership {
   }
 
   diskOf(node: NodeId): DiskReport | undefined {
-    return node === this.number ? this.#diskReport() : this.#liveness.diskOf(node)
+    return node === this.number ? this.#diskReport() : this.#liveness.latestOf(node)?.disk
   }
 
   async refresh(): Promise<void> {
@@ -429,12 +430,12 @@ export class NodeMembership implements Membership {
   #hear(heartbeat: Heartbeat): void {
     // NATS servers without the table may not be the ones that the hive uses, so their heartbeats must not count for liveness.
     if (this.#localTable.isMissing) return this.#lost.hear(heartbeat.number)
-    const { number, epoch, revision = Infinity } = heartbeat
+    const { number, epoch } = heartbeat
     if (number === this.number) this.noteEpoch(epoch ?? 0)
     // A superseded process that has not noticed yet says nothing about its node.
     if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
     this.#assigner.hear(heartbeat)
-    if (this.#life.state === 'joining' && revision >= this.#joinedRevision && isEstablished(this.table, number))
+    if (this.#life.state === 'joining' && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))
       this.#life.send({ type: 'admitted' })
     this.#unreached.hear(heartbeat.number)
     const skewMs = this.clocks.skewMs(heartbeat.number)

@@ -8,10 +8,29 @@ import type { Heartbeat, Liveness } from './liveness.ts'
 import { viewDeadlineMs } from './timers.ts'
 import type { OwnWork } from './work-share.ts'
 
-/** The `configuration` of this node's heartbeats: the checksum of an older node, if one takes work. */
-export function checksumForOlder(own: string, candidates: readonly NodeId[], liveness: Liveness): string {
-  const older = candidates.find((node) => liveness.sharesByChecksum(node))
-  return older === undefined || own === '' ? own : liveness.configurationOf(older)!
+/** Release 0.1 has its checksum in `configuration`, and knows no `checksum`. */
+type OlderFields = Readonly<{ configuration: string }>
+
+/** Adds the fields that an older release omits. `epoch` and `disk` stay missing, as for a process that is starting. */
+export function currentHeartbeat(body: unknown): Heartbeat {
+  const sent = body as Pick<Heartbeat, 'number' | 'wallMs'> & Partial<Heartbeat> & OlderFields
+  const defaults = { checksum: sent.configuration, trustedMs: 0, firsts: [], revision: 0 }
+  return { ...defaults, ...sent, ...(sent.checksum === undefined && { sharesByChecksum: true }) }
+}
+
+/** Whether the sender knows of a node that joined at this revision. Early builds of 0.1 do not say, and must not keep it waiting. */
+export function knowsOfJoin({ revision }: Heartbeat, joinedRevision: number): boolean {
+  return revision === 0 || revision >= joinedRevision
+}
+
+export function sharesByChecksum(heartbeat: Heartbeat | undefined): boolean {
+  return heartbeat !== undefined && 'sharesByChecksum' in heartbeat
+}
+
+/** For this node's heartbeats: the checksum of an older node, if one takes work. */
+export function checksumForOlder(own: string, candidates: readonly NodeId[], liveness: Liveness): OlderFields {
+  const older = candidates.map((node) => liveness.latestOf(node)).find(sharesByChecksum)
+  return { configuration: older === undefined || own === '' ? own : older.checksum }
 }
 
 /**
@@ -19,14 +38,9 @@ export function checksumForOlder(own: string, candidates: readonly NodeId[], liv
  * caller then takes its own work back, which pauses its rule groups for one handover, so that they do not run on both nodes.
  * @param before the node's checksum before this heartbeat.
  */
-export function yieldsToOlder(
-  { number, checksum, configuration }: Heartbeat,
-  before: string | undefined,
-  work: OwnWork,
-  slots: readonly NodeId[],
-): boolean {
-  if (checksum !== undefined || [before, ''].includes(configuration)) return false
-  work.update({ slots, candidates: [{ number, inventory: null, failingJobs: [] }] })
+export function yieldsToOlder(heartbeat: Heartbeat, before: string | undefined, work: OwnWork, slots: readonly NodeId[]): boolean {
+  if (!sharesByChecksum(heartbeat) || [before, ''].includes(heartbeat.checksum)) return false
+  work.update({ slots, candidates: [{ number: heartbeat.number, inventory: null, failingJobs: [] }] })
   return true
 }
 

@@ -11,7 +11,7 @@ import type { KnownWork, Membership } from './membership.ts'
 import { heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
 import type { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork, type Restart } from './work-share.ts'
-import { checksumForOlder, yieldsToOlder } from './older-nodes.ts'
+import { checksumForOlder, sharesByChecksum, yieldsToOlder } from './older-nodes.ts'
 
 type LocalNode = Pick<Membership, 'number' | 'table' | 'fence' | 'isPartitioned'>
 
@@ -76,7 +76,7 @@ export class WorkAssigner {
 
   /** The checksum of a node's configuration; '' if it takes no work, undefined before its first heartbeat. */
   configurationOf(node: NodeId): string | undefined {
-    return node === this.#node.number ? this.checksum : this.#liveness.configurationOf(node)
+    return node === this.#node.number ? this.checksum : this.#liveness.latestOf(node)?.checksum
   }
 
   /** The checksum of this node's configuration; '' if it takes no work, because it is starting, is fenced or has a wrong clock. */
@@ -99,7 +99,7 @@ export class WorkAssigner {
   }
 
   /** Makes the part of the next heartbeat that concerns work. */
-  report(): Pick<Heartbeat, 'checksum' | 'configuration' | 'unseen' | 'costs'> {
+  report(): Pick<Heartbeat, 'checksum' | 'unseen' | 'costs'> {
     const { checksum, known } = this
     const unseen = known.failingJobs()
     const nowMs = this.#deps.clock.monotonicMs()
@@ -108,7 +108,7 @@ export class WorkAssigner {
     const slots = this.#node.table.work.length
     return {
       checksum,
-      configuration: checksumForOlder(checksum, this.#candidates, this.#liveness),
+      ...checksumForOlder(checksum, this.#candidates, this.#liveness),
       ...(unseen.length > 0 && { unseen }),
       ...(own && { costs: { groups: costsBySlot(own.groups, slots), targets: costsBySlot(own.targets, slots) } }),
     }
@@ -130,7 +130,7 @@ export class WorkAssigner {
   poll(): void {
     const heard = this.#candidates.filter((node) => this.configurationOf(node) !== undefined)
     const differ = new Set(heard.map((node) => this.configurationOf(node))).size > 1
-    this.#inventories.poll(differ ? heard : [], (node) => this.#liveness.sharesByChecksum(node))
+    this.#inventories.poll(differ ? heard : [], (node) => sharesByChecksum(this.#liveness.latestOf(node)))
     this.assign()
   }
 
@@ -138,7 +138,7 @@ export class WorkAssigner {
     const candidates = this.#candidates.map((number) => ({
       number,
       inventory: this.#inventories.of(number),
-      failingJobs: number === this.#node.number ? this.known.failingJobs() : this.#liveness.failingJobsOf(number),
+      failingJobs: number === this.#node.number ? this.known.failingJobs() : (this.#liveness.latestOf(number)?.unseen ?? []),
     }))
     this.work.update({ slots: this.#node.table.work, candidates }, (node) => this.#stoppedMs(node), restart)
   }

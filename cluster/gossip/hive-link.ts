@@ -7,8 +7,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 
 export type LinkDependencies = Readonly<{
   clock: Clock
-  /** Resolves to undefined if the node runs a release that shares nothing. */
-  request: (parts: readonly StatePart[], pull: GossipPull) => Promise<GossipResponse | undefined>
+  request: (parts: readonly StatePart[], pull: GossipPull) => Promise<GossipResponse>
   ownState: (pull: GossipPull) => readonly StatePart[]
   merge: (parts: readonly StatePart[]) => void
 }>

@@ -137,8 +137,7 @@ export class HivePeer {
       const link = new HiveLink({
         clock: this.#clock,
         request: async (parts, pull) =>
-          ((await request(node, { kind: 'gossip', from, name: this.name, parts, pull }, requestTimeoutMs)) ?? undefined) as
-            GossipResponse | undefined,
+          (await request(node, { kind: 'gossip', from, name: this.name, parts, pull }, requestTimeoutMs)) as GossipResponse,
         // A node that was removed while it was down has alerts whose resolution the others have forgotten
         ownState: (pull) => (this.isMember ? this.#ownState(pull) : []),
         merge: (parts) => this.#merge(parts),

@@ -2,10 +2,11 @@
 // surplus replicas, or changes leaders; a learner promotes itself when it has caught up. So a shard never loses its last in-sync replica,
 // and concurrent planners do no harm. Missing replicas come first, then spreading over zones, then relieving nodes that
 // are near their retention limit, then balancing replicas and leaders. No node gets a replica that does not fit on it.
-import { nodeOf, recordFormats, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
+import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { DiskSpace } from './disk-space.ts'
 import { Hosts } from './hosts.ts'
+import { repairingNodes } from '../../protocols/bus/older-members.ts'
 
 /**
  * @param isThere false for nodes that have been unresponsive for so long that their replicas are replaced by new ones on other nodes.
@@ -57,13 +58,12 @@ export function shardsWithoutRoom(table: ClusterTable, isThere: (node: NodeId) =
   })
 }
 
-/** Removes surplus replicas once the remaining ones are verified, and until then asks for that. Older releases cannot verify theirs. */
+/** Removes surplus replicas once the remaining ones are verified, and until then asks for that. */
 function withoutSpare(table: ClusterTable, row: TableRow, spare: readonly NodeId[]): TableRow {
   const { verified, ...plain } = row
   if (spare.length === 0) return verified === undefined ? row : plain
   const ready = row.ready.filter((node) => !spare.includes(node))
-  if (ready.every((node) => verified?.includes(node) === true || (nodeOf(table, node)?.reads ?? 1) < recordFormats.repairs))
-    return { ...plain, ready }
+  if (repairingNodes(table, ready).every((node) => verified?.includes(node) === true)) return { ...plain, ready }
   return verified === undefined ? { ...row, verified: [] } : row
 }
 

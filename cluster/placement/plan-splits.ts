@@ -1,16 +1,10 @@
 // Pure functions over the table for splitting shards (docs/internals/replication.md#splitting-a-shard). `split.to` says how many shards the
 // hive should have. They split one at a time, and each split adds the row of its child.
-import {
-  allRead,
-  firstShardsOf,
-  recordFormats,
-  type ClusterTable,
-  type LaterLog,
-  type TableRow,
-} from '../../protocols/bus/cluster-table.ts'
+import { firstShardsOf, type ClusterTable, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { ShardId } from '../../src/model/ids.ts'
 import { hiveShardsMax, parentOf, powerOfTwoAbove } from '../../protocols/bus/shard-numbers.ts'
+import { upgradeForSplits } from '../../protocols/bus/older-members.ts'
 
 /** The number of shards that the hive will have when all splits are done. */
 export function wantedShards({ split, rows }: Pick<ClusterTable, 'split' | 'rows'>): number {
@@ -27,12 +21,12 @@ export function withWantedShards(table: ClusterTable, to: number): Partial<Clust
   const refuse = (why: string): never => {
     throw new PromhiveError('BAD_REQUEST', `cannot reshard: ${why}`, { shards: to })
   }
-  const { rows, nodes } = table
+  const { rows } = table
   if (!(to <= hiveShardsMax) || to !== powerOfTwoAbove(to)) refuse(`the number of shards must be a power of two up to ${hiveShardsMax}`)
   if (to < rows.length) refuse(`the hive has ${rows.length} shards, and shards cannot be merged`)
   if (to === wantedShards(table)) return null
-  const older = nodes.filter((node) => !allRead({ ...table, nodes: [node] }, recordFormats.splits)).map(({ name }) => name)
-  if (older.length > 0) refuse(`upgrade or drain the nodes that run a release before 0.2.0: ${older.join(', ')}`)
+  const upgrade = upgradeForSplits(table)
+  if (upgrade !== null) refuse(upgrade)
   return { split: { from: firstShardsOf(table), to } }
 }
 

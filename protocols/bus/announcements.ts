@@ -6,43 +6,27 @@ import { ByteReader } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
 import { replicaTagBytesMax } from '../../src/model/senders/replica-tag.ts'
 import { corrupt } from './batch-columns.ts'
-import type { Announcements } from './batch-parts.ts'
 
 export class AnnouncementReader {
   ref = -1
   /** When the series was created; 0 if this is not known. */
   createdUs = 0
-  /** The canonical label bytes are labels[from, to). Only valid until the next call. */
-  labels: Uint8Array
-  from = 0
+  /** The canonical label bytes are labels[0, to). Only valid until the next call. */
+  labels = new Uint8Array(1024)
   to = 0
-  #view: DataView
+  #view = viewOf(this.labels)
   readonly #reader: ByteReader
-  readonly #frontCoded: boolean
-  readonly #dated: boolean
 
-  constructor({ bytes, frontCoded, dated }: Announcements) {
-    this.#reader = new ByteReader(bytes)
-    this.#frontCoded = frontCoded
-    this.#dated = dated
-    this.labels = frontCoded ? new Uint8Array(1024) : bytes
-    this.#view = viewOf(this.labels)
+  constructor(announcements: Uint8Array) {
+    this.#reader = new ByteReader(announcements)
   }
 
   /** Reads the next announcement. @returns false at the end. Throws PromhiveError STORAGE_CORRUPT or DECODE if the bytes are invalid. */
   next(): boolean {
     const reader = this.#reader
     if (reader.remaining() <= 0) return false
-    if (!this.#frontCoded) {
-      this.ref = reader.uvarint()
-      const length = reader.uvarint()
-      reader.need(length)
-      this.from = reader.position
-      this.to = reader.position += length
-      return true
-    }
     this.ref += reader.varint() + 1
-    if (this.#dated) this.createdUs += reader.varint()
+    this.createdUs += reader.varint()
     const prefix = reader.uvarint()
     const suffix = reader.uvarint()
     const middle = reader.uvarint()
@@ -77,9 +61,9 @@ export class AnnouncementReader {
  * 0 = not known.
  */
 export function readAnnouncements(
-  announcements: Announcements,
+  announcements: Uint8Array,
   each: (ref: number, bytes: Uint8Array, from: number, to: number, createdUs: number) => void,
 ): void {
   const reader = new AnnouncementReader(announcements)
-  while (reader.next()) each(reader.ref, reader.labels, reader.from, reader.to, reader.createdUs)
+  while (reader.next()) each(reader.ref, reader.labels, 0, reader.to, reader.createdUs)
 }

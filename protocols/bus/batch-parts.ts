@@ -57,7 +57,7 @@ export type WriteBatch = Readonly<{
   /** Null if no sample has a start time. */
   startTimes: Float64Array | null
   /** For readAnnouncements. */
-  announcements: Announcements
+  announcements: Uint8Array
   /** Null: all announced series are admitted. */
   limits: BatchLimits | null
   /** The origin (src/model/senders/sample-origin.ts) of each float, then of each histogram; null if all are plain. */
@@ -69,12 +69,8 @@ export type WriteBatch = Readonly<{
   /** Writes all stale series to separate blocks and removes them from the head. */
   cutStaleSeries: boolean
 }>
-/**
- * `frontCoded`: text that an announcement shares with the previous one is not repeated.
- * `dated`: each contains the creation time of its series.
- */
-export type Announcements = Readonly<{ bytes: Uint8Array; frontCoded: boolean; dated: boolean }>
 
+const noSeries = -1
 const nothing = new Uint8Array(0)
 const codec = msgpackCodec()
 
@@ -103,7 +99,7 @@ export function packedExemplars(
   origins: readonly OriginRun[],
 ): Uint8Array {
   if (limits === null && origins.length === 0) return packed(exemplars)
-  const last = { ref: -1, labels: [], value: 0, timeMs: 0, hasTime: false, limits, ...(origins.length > 0 && { origins }) }
+  const last = { ref: noSeries, labels: [], value: 0, timeMs: 0, hasTime: false, limits, ...(origins.length > 0 && { origins }) }
   return packed([...exemplars, last])
 }
 export function unpackedExemplars(
@@ -113,7 +109,7 @@ export function unpackedExemplars(
 ): Pick<WriteBatch, 'exemplars' | 'limits' | 'origins'> {
   const items = unpacked<BatchExemplar & { limits?: BatchLimits | null; origins?: readonly OriginRun[] }>(bytes)
   const last = items.at(-1)
-  if (last?.ref !== -1) return { exemplars: items, limits: null, origins: null }
+  if (last?.ref !== noSeries) return { exemplars: items, limits: null, origins: null }
   const origins = last.origins === undefined ? null : originColumn(last.origins, floats, histograms)
   return { exemplars: items.slice(0, -1), limits: last.limits ?? null, origins }
 }

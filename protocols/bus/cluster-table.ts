@@ -8,7 +8,6 @@
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { count, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
-import type { Accounting } from '../../src/model/series-limits.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import { modulusOf } from './shard-numbers.ts'
 
@@ -18,20 +17,6 @@ const formatOfLaterLogs = 2
 export const tableFormat = 3
 /** The first release that reads `tableFormat`. It is written to the table, so that older releases can name it. */
 const needs = '0.2.0'
-
-/** Formats of the log's records, and of requests, that some releases cannot apply. */
-export const recordFormats = {
-  replicaTags: 2,
-  splits: 2,
-  leafOperations: 2,
-  targetCounts: 2,
-  accounting: 3,
-  repairs: 3,
-  origins: 3,
-  isolation: 3,
-  writtenMetadata: 3,
-  newest: 3,
-} as const
 
 /** `left`: the node has handed over everything and is not in the hive any more. Its number is never used again. */
 export type NodeState = 'member' | 'draining' | 'left'
@@ -205,16 +190,6 @@ export function isLaterLog(offset: Offset, before: Offset): boolean {
 /** First offset of a shard's current log, which also identifies this log. */
 export function logOf({ logs }: TableRow): Offset {
   return logs?.at(-1)?.first ?? 1
-}
-
-/** Whether all members, also those that are down, can apply records of a format. */
-export function allRead({ nodes }: ClusterTable, format: number): boolean {
-  return nodes.every(({ state: its, reads = 1 }) => its === 'left' || reads >= format)
-}
-
-/** The newest accounting of memory that all members know. */
-export function accountingOf(table: ClusterTable): Accounting {
-  return allRead(table, recordFormats.accounting) ? 2 : 1
 }
 
 /** The memory for the series of one shard, on the node that has the least for each of its replicas; null if a member has no limits yet. */

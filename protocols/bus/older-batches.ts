@@ -1,15 +1,19 @@
-// Write batches of the first version, which old logs may still contain: plain columns,
+// Reads the forms of write batches that only old logs contain. Early batches of the second version lack the creation times of series.
+// Those of the first version have plain columns,
 // aligned to multiples of 8 so that typed arrays can be views of the record.
 //
-//   ┌ header 48 B ┬ out-of-order window f64, if flag 2 is set ┬ values f64[n] ┬ times f64[n] or runs ┬ refs u32[n] ┬ released u32[] ┬ announcements ┬ histograms ┬ exemplars ┬ deletions ┐
+//   ┌ header 48 B ┬ out-of-order window f64, if flag 2 is set ┬ values f64[n] ┬ times f64[n] or runs ┬ refs u32[n] ┬ released u32[] ┬
+// announcements ┬ histograms ┬ exemplars ┬ deletions ┐
 //
-//   header   0 u32 magic "PWB1"   4 u32 flags (1: times are runs, 2: a window, 4: stale series are to be cut)   8 u32 samples n   12 u32 runs   16 f64 appendedMs
-//           24 u32 announcement bytes   28 u32 histogram bytes   32 u32 exemplar bytes   36 u32 0   40 u32 deletion bytes   44 u32 released refs
+//   header   0 u32 magic "PWB1"   4 u32 flags (1: times are runs, 2: a window, 4: stale series are to be cut)   8 u32 samples n   12 u32
+// runs   16 f64 appendedMs
+//           24 u32 announcement bytes   28 u32 histogram bytes   32 u32 exemplar bytes   36 u32 0   40 u32 deletion bytes   44 u32 released
+// refs
 //   runs     (f64 timeMs, f64 count) each: samples that share a timestamp
 //   announcements  uvarint ref, uvarint length, canonical label bytes
-import type { WriteBatch } from './batch-parts.ts'
+import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
 import { corrupt } from './batch-columns.ts'
-import { unpacked, type BatchDeletion, type BatchExemplar, type BatchHistogram } from './batch-parts.ts'
+import { unpacked, type BatchDeletion, type BatchExemplar, type BatchHistogram, type WriteBatch } from './batch-parts.ts'
 
 const magic = 0x31425750
 const headerBytes = 48
@@ -66,7 +70,7 @@ export function decodePlainBatch(bytes: Uint8Array): WriteBatch {
     times,
     refs: new Uint32Array(buffer, base + refsAt, n),
     released: new Uint32Array(buffer, base + refsAt + n * 4, released),
-    announcements: { bytes: part(announcements), frontCoded: false, dated: false },
+    announcements: fromPlainAnnouncements(part(announcements)),
     histograms: unpacked<BatchHistogram>(part(sizes[0])),
     exemplars: unpacked<BatchExemplar>(part(sizes[1])),
     deletions: unpacked<BatchDeletion>(part(sizes[2])),
@@ -75,4 +79,31 @@ export function decodePlainBatch(bytes: Uint8Array): WriteBatch {
     startTimes: null,
     cutStaleSeries: (flags & cutsStaleSeries) !== 0,
   }
+}
+
+function fromPlainAnnouncements(bytes: Uint8Array): Uint8Array {
+  let lastRef = -1
+  return converted(bytes, (reader) => {
+    const ref = reader.uvarint()
+    const refStep = ref - lastRef - 1
+    lastRef = ref
+    return { refStep, prefix: 0, suffix: 0 }
+  })
+}
+
+export function fromUndatedAnnouncements(bytes: Uint8Array): Uint8Array {
+  return converted(bytes, (reader) => ({ refStep: reader.varint(), prefix: reader.uvarint(), suffix: reader.uvarint() }))
+}
+
+/** Writes announcements in today's form, with a creation time of 0. @param readHead reads what precedes the length of the label bytes. */
+function converted(bytes: Uint8Array, readHead: (reader: ByteReader) => Record<'refStep' | 'prefix' | 'suffix', number>): Uint8Array {
+  const out = new ByteWriter(bytes.length + 64)
+  for (const reader = new ByteReader(bytes); reader.remaining() > 0;) {
+    const { refStep, prefix, suffix } = readHead(reader)
+    const labels = reader.raw(reader.uvarint())
+    out.varint(refStep)
+    for (const number of [0, prefix, suffix, labels.length]) out.uvarint(number)
+    out.raw(labels)
+  }
+  return out.written()
 }

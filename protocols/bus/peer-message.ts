@@ -1,6 +1,7 @@
 // The HTTP requests that nodes of a hive send each other. They carry what is too large for NATS or is needed while NATS is down, such as
 // parts of queries and the files of replicas. Requests and responses are msgpack, with columns in binary. Nodes of different versions work
-// together, so the names of kinds and fields must not change.
+// together, so the names of kinds and fields must not change. cluster/replication/older-releases/peer-responses.ts completes the
+// responses of older releases.
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import type { StatePart } from '../alertmanager/cluster.ts'
@@ -13,37 +14,42 @@ import type { BatchDeletion, DeletionRequest } from './batch-parts.ts'
 export const peerPath = '/promhive/peer'
 export const peerSecretHeader = 'x-promhive-secret'
 
+/** Which shards a node must read, and what its replicas must ensure before they respond. */
+export type ReadOptions = Readonly<{
+  shards: readonly ShardId[]
+  /** The number of shards in the caller's table, which determines the series of each. Missing if the hive has never split. */
+  total?: number | undefined
+  /** For each of `shards`, the offset that the replica must have applied before it responds. */
+  offsets: readonly Offset[]
+  /** The node must first fetch the end of each log from NATS, because it may lack acknowledged records. */
+  isLookedUp: boolean
+  /** `offsets` cover all acknowledged records, so a follower may respond as soon as it has reached them. */
+  isIndexed?: boolean
+  /** This is the last attempt: the node waits longer, and responds even if it is partitioned from NATS. */
+  isPatient: boolean
+  /** A partial replica may respond, because no in-sync replica does. */
+  isPartial?: boolean
+  /** The replicas may respond in spite of these losses, because the caller warns of them. */
+  accepted?: readonly Loss[]
+}>
+
 /**
  * Kinds and fields keep the names that released versions send. `ask` runs an operation, whose request is `question`; `look` polls the
  * node's view; `early` carries hinted records; `copy` starts a transfer of files, and the field `copy` is the id of that transfer.
  */
 export type PeerRequest =
   /** Runs a storage operation, such as part of a query, on some shards. */
-  | Readonly<{
-      kind: 'ask'
-      operation: string
-      question: unknown
-      shards: readonly ShardId[]
-      /** The number of shards in the caller's table, which determines the series of each. Missing if the hive has never split. */
-      total?: number | undefined
-      /** For each of `shards`, the offset that the replica must have applied before it responds. */
-      offsets: readonly Offset[]
-      /** The node must first fetch the end of each log from NATS, because it may lack acknowledged records. */
-      isLookedUp: boolean
-      /** `offsets` cover all acknowledged records, so a follower may respond as soon as it has reached them. */
-      isIndexed?: boolean
-      /** This is the last attempt: the node waits longer, and responds even if it is partitioned from NATS. */
-      isPatient: boolean
-      /** A partial replica may respond, because no in-sync replica does. */
-      isPartial?: boolean
-      /** The replicas may respond in spite of these losses, because the caller warns of them. */
-      accepted?: readonly Loss[]
-      /**
-       * The query that this operation is a part of: whether it is a rule's, and the wall time of its arrival.
-       * Decides who gets memory first.
-       */
-      query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
-    }>
+  | (ReadOptions &
+      Readonly<{
+        kind: 'ask'
+        operation: string
+        question: unknown
+        /**
+         * The query that this operation is a part of: whether it is a rule's, and the wall time of its arrival.
+         * Decides who gets memory first.
+         */
+        query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
+      }>)
   | HintRequest
   | GossipRequest
   | RepairRequest
@@ -66,30 +72,28 @@ export type PeerRequest =
   /** Requests the node's `PeerView` of some shards. It replaces information from NATS when that is unavailable or lost. */
   | Readonly<{ kind: 'look'; shards: readonly ShardId[]; revision: number }>
 
-/** The state of the hive as one node sees it. Lists follow the order of the requested shards. Older versions omit optional fields. */
+/** The state of the hive as one node sees it. Lists follow the order of the requested shards. */
 export type PeerView = Readonly<{
   /** Whether the node is partitioned from the NATS servers. */
   isCutOff: boolean
   /** The highest offset that a query may already have seen. */
   ends: readonly Offset[]
   /** The position of the node's replica: the first offset of its log and its last offset. Null if it has no replica. */
-  places?: readonly (Readonly<{ log: Offset; offset: Offset }> | null)[]
+  places: readonly (Readonly<{ log: Offset; offset: Offset }> | null)[]
   /** The last offset that the node wrote, that a replica has applied and that the node cannot resend; 0 if none. */
-  applied?: readonly Offset[]
+  applied: readonly Offset[]
   /** By shard: the offset of this node's last record that a replica has acked. If the log is lost, the node resends such records. */
-  acked?: readonly Offset[]
+  acked: readonly Offset[]
   /** Whether NATS has just confirmed the end of the log. */
-  isSure?: readonly boolean[]
+  isSure: readonly boolean[]
   /** Whether NATS has lost the log, and the node has yet to determine where its replica continues. */
-  isLost?: readonly boolean[]
+  isLost: readonly boolean[]
   /** Whether the node has crashed and not reached NATS since, so that it may not know its own last records. */
-  isForgotten?: readonly boolean[]
+  isForgotten: readonly boolean[]
   /** The wall time up to which the replica has all records; 0 if unknown. */
-  completeMs?: readonly number[]
+  completeMs: readonly number[]
   /** The newest spooled record of each shard that has unapplied ones. Other shards have no entry. */
-  kept?: readonly SpooledId[]
-  /** When NATS last responded to the node. Older versions use this instead of `completeMs`. */
-  heardMs?: number
+  kept: readonly SpooledId[]
   /** The members that the node is in contact with. Set only if its NATS servers lack the hive's table. */
   here?: readonly NodeId[]
   /** The newest table that the node knows; null if it is not newer than the requesting node's. */
@@ -98,7 +102,7 @@ export type PeerView = Readonly<{
 
 /** How much of its state a peer is asked for. `recent` leaves out the alerts that have not changed for some minutes. */
 export type GossipPull = 'none' | 'recent' | 'all'
-/** Passes changes between embedded Alertmanagers. Older versions respond with undefined. */
+/** Passes changes between embedded Alertmanagers. */
 export type GossipRequest = Readonly<{ kind: 'gossip'; from: NodeId; name: string; parts: readonly StatePart[]; pull: GossipPull }>
 /** `name` is that of the peer; '' if the node has no Alertmanager. */
 export type GossipResponse = Readonly<{ name: string; parts: readonly StatePart[] }>
@@ -108,7 +112,7 @@ export type SpooledId = Readonly<{ shard: ShardId; publisher: number; sequence: 
 
 /**
  * Passes spooled records to replicas as hints, so that queries see them before they reach the log. A replica rejects the hints if it lacks
- * a record listed in `after`; the response lists those shards. Older versions send no `after` and respond with null.
+ * a record listed in `after`; the response lists those shards. Older versions send no `after`.
  */
 export type HintRequest = Readonly<{
   kind: 'early'
@@ -119,7 +123,7 @@ export type HintRequest = Readonly<{
 /** Makes a node write the samples of some shards in [startMs, endMs) as blocks, which the caller fetches and uploads to the bucket. */
 export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly ShardId[]; total?: number; startMs: number; endMs: number }>
 
-/** Between embedded Pushgateways (src/pushgateway/replication.ts). `keys` identify groups. Release 0.3 responds with nothing. */
+/** Between embedded Pushgateways (src/pushgateway/replication.ts). `keys` identify groups. */
 export type PushgatewayRequest =
   /** Requests the digest of each group, unless their sum is `total`. */
   | Readonly<{ kind: 'pushgateway'; step: 'digests'; from: NodeId; total: number }>
@@ -144,11 +148,10 @@ export type StorageOrigin = Readonly<{
 }>
 
 export type CopiedFile = Readonly<{ name: string; bytes: number }>
-/**
- * Files offered for download. `copy` is the transfer's id. `until` is the source replica's last offset: records that the files lack up to
- * there must come from the log. Older versions omit it.
- */
-export type FileTransfer = Readonly<{ copy: string; files: readonly CopiedFile[]; until?: Offset }>
+/** Files offered for download. `copy` is the transfer's id. */
+export type FileTransfer = Readonly<{ copy: string; files: readonly CopiedFile[] }>
+/** The response to `copy`. `until` is the source replica's last offset: records that the files lack up to there must come from the log. */
+export type ShardTransfer = FileTransfer & Readonly<{ until: Offset }>
 /** The response to `extract`: at most one block, and the times in which it may be incomplete. */
 export type ExtractResponse = FileTransfer & Readonly<{ lacking: readonly TimeSpan[] }>
 

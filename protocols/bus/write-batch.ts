@@ -9,7 +9,7 @@
 //           40 u32 deletion bytes   44 u32 released refs   48 u32 time bytes   52 u32 ref bytes   56 f64 out-of-order window
 //   values, times, refs   packed, see batch-columns.ts
 //   released refs the publisher will not use again until it announces them again
-//   announcements  of series: varint ref − (previous ref + 1), if dated varint creation − previous creation (µs), uvarint a, uvarint b,
+//   announcements  of series: varint ref − (previous ref + 1), varint creation − previous creation (µs), uvarint a, uvarint b,
 //                  uvarint length, bytes: canonical label bytes of which the first a and the last b are those of the previous announcement.
 //                  A publisher is one start of a node: each start begins without refs, and announces every series before its first sample
 //                  In record format 2, a replica tag may precede the label bytes (src/model/senders/replica-tag.ts)
@@ -17,9 +17,8 @@
 //   exemplars, deletions: msgpack arrays, because they are rare. Limits and origins follow the exemplars (batch-parts.ts)
 //   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records that have them
 //
-// Batches of the first version ("PWB1") have plain columns; they can be read, but are no longer written (older-batches.ts).
+// older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without flag 8.
 import { commonPrefix, commonSuffix, viewOf } from '../../src/base/byte-ranges.ts'
-import type { WriteBatch } from './batch-parts.ts'
 import { assert } from '../../src/base/assert.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
 import { firstCapacity, growTo } from '../../src/base/grow-column.ts'
@@ -31,8 +30,8 @@ import { corrupt, packRuns, packValues, unpackRuns, unpackValues } from './batch
 import { HistogramListWriter, unpackedHistograms } from './batch-histograms.ts'
 import { packStarts, unpackStarts } from './batch-starts.ts'
 import { packed, packedExemplars, unpacked, unpackedExemplars } from './batch-parts.ts'
-import type { Announcements, BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits, OriginRun } from './batch-parts.ts'
-import { decodePlainBatch, isPlainBatch } from './older-batches.ts'
+import type { BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits, OriginRun, WriteBatch } from './batch-parts.ts'
+import { decodePlainBatch, fromUndatedAnnouncements, isPlainBatch } from './older-batches.ts'
 
 const magic = 0x32425750
 const headerBytes = 64
@@ -69,6 +68,12 @@ export class BatchColumns {
 /** Memory for packed columns, until the size of the record is known. All builders share it, because packing is never interrupted. */
 const packing = new ByteWriter(4096)
 
+/** The u32 at an offset of the header; 0 if the record has no such header. */
+function headerField(record: Uint8Array, at: number): number {
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
+  return record.length >= headerBytes && view.getUint32(0, true) === magic ? view.getUint32(at, true) : 0
+}
+
 /** Marks a record that waits on its writer's disk, and increases its out-of-order window, because its samples arrive late. */
 export function markSpooled(record: Uint8Array, windowMs: number): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
@@ -79,8 +84,7 @@ export function markSpooled(record: Uint8Array, windowMs: number): void {
 
 /** Whether a record has waited on its writer's disk: then records before it in the log may have newer samples. */
 export function wasSpooled(record: Uint8Array): boolean {
-  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  return record.length >= headerBytes && view.getUint32(0, true) === magic && (view.getUint32(4, true) & isSpooled) !== 0
+  return (headerField(record, 4) & isSpooled) !== 0
 }
 
 /**
@@ -94,17 +98,11 @@ export function markClockCheck(record: Uint8Array): void {
 
 /** Whether a record asks for a clock check. A spooled record does not: its time says nothing about the present. */
 export function isClockCheck(record: Uint8Array): boolean {
-  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  return (
-    record.length >= headerBytes &&
-    view.getUint32(0, true) === magic &&
-    (view.getUint32(4, true) & (checksClock | isSpooled)) === checksClock
-  )
+  return (headerField(record, 4) & (checksClock | isSpooled)) === checksClock
 }
 
 export function hasDeletions(record: Uint8Array): boolean {
-  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  return record.length >= headerBytes && view.getUint32(0, true) === magic && view.getUint32(40, true) > 0
+  return headerField(record, 40) > 0
 }
 
 /** Marks a record as made for a shard with this modulus (protocols/bus/shard-numbers.ts). A replica with a smaller one splits before it. */
@@ -116,8 +114,7 @@ export function markModulus(record: Uint8Array, modulus: number): Uint8Array {
 
 /** The modulus that a record is marked with, or 1. In a shard with a larger one, the record may have series of other shards. */
 export function modulusOfRecord(record: Uint8Array): number {
-  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  return record.length >= headerBytes && view.getUint32(0, true) === magic ? 1 << ((view.getUint32(4, true) >> modulusShift) & 15) : 1
+  return 1 << ((headerField(record, 4) >> modulusShift) & 15)
 }
 
 /** Whether a record deletes nothing: then it may be applied twice, for samples that are there already change nothing. */
@@ -126,10 +123,9 @@ export function isRepeatable(record: Uint8Array): boolean {
   return record.length >= headerBytes && view.getUint32(40, true) === 0
 }
 
-/** Number of bytes that a record has of labels of new series; 0 for records of the first version. */
+/** Number of bytes that a record has of labels of new series. */
 export function announcementBytesOf(record: Uint8Array): number {
-  const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  return record.length >= headerBytes && view.getUint32(0, true) === magic ? view.getUint32(24, true) : 0
+  return headerField(record, 24)
 }
 
 /** When a record was written, in every version. */
@@ -286,10 +282,10 @@ export class WriteBatchBuilder {
     return this.#announcements.length
   }
   /** Removes the announcements made so far, and returns them. */
-  takeAnnouncements(): Announcements {
+  takeAnnouncements(): Uint8Array {
     const bytes = this.announced()
     this.#clearAnnouncements()
-    return { bytes, frontCoded: true, dated: true }
+    return bytes
   }
   /**
    * Takes over the announcements and releases of a batch that was not stored: later samples need them.
@@ -426,7 +422,7 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
   if ((flags & refsArePlain) === 0) unpackRuns(record, refsAt, releasedAt, refs, n)
   else plainColumn(record, refsAt, releasedAt, refs, n)
   const part = (length: number): Uint8Array => (length === 0 ? noBytes : record.subarray(at, (at += length)))
-  const announcements = { bytes: part(size(24)), frontCoded: true, dated: (flags & announcementsAreDated) !== 0 }
+  const announcements = flags & announcementsAreDated ? part(size(24)) : fromUndatedAnnouncements(part(size(24)))
   const histograms = unpackedHistograms(part(size(28)), reused?.buckets)
   const { exemplars, limits, origins } = unpackedExemplars(part(size(32)), n, histograms.length)
   return {

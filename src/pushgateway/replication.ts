@@ -125,8 +125,7 @@ export class PushReplication {
     // Transfers take turns, so that a new node fetches each group only once
     const transfers = new Serial()
     const compare = async (node: number): Promise<void> => {
-      const response = (await peers.request(node, request, responseDeadlineMs)) as Digests | null | undefined
-      if (!response) throw new PromhiveError('UNAVAILABLE', 'the node runs an earlier release')
+      const response = (await peers.request(node, request, responseDeadlineMs)) as Digests
       this.#unreachable.delete(node)
       if (response.groups === null) return
       const theirs = new Map(response.groups)

@@ -197,7 +197,7 @@ export class EndpointMetrics {
   /** Counts a record of the log as several of Prometheus' records, one for each type that it contains. */
   readRecord({ announcements, length, exemplars, histograms }: WriteBatch): void {
     const [series, samples, withExemplars, withHistograms] = this.#records
-    if (announcements.bytes.length > 0) series!.inc()
+    if (announcements.length > 0) series!.inc()
     if (length > 0) samples!.inc()
     if (exemplars.length > 0) withExemplars!.inc()
     if (histograms.length > 0) withHistograms!.inc()

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { checkSnapshot, partsOf } from '../../src/tsdb/head/snapshot.ts'
+import { checkSnapshot, partsOf } from '../../src/tsdb/head/snapshot-read.ts'
 import { openSeries, readAll, StorageModel } from '../support/storage/model.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'

@@ -28,7 +28,7 @@ export type WindowCollectorDependencies = Readonly<{
  * Collects the window's blocks in `directory`, which is emptied first. Returns their paths relative to it; [] if the hive has no samples in
  * this window.
  * @throws PromhiveError UNAVAILABLE if the window could be incomplete: no live node has all samples of a shard, or a live node still has
- * spooled records or runs an older release.
+ * spooled records or fails the request.
  */
 export async function collectWindow(
   { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
@@ -48,9 +48,7 @@ export async function collectWindow(
       if (shards.length > 0) own.take(transfer.copy, target)
       files = transfer.files
     } else {
-      const transfer = (await peers.request(node, request, transferDeadlineMs)) as FileTransfer | null | undefined
-      // A node that runs an older release does not know this request, and gives an empty response.
-      if (!transfer) throw new PromhiveError('UNAVAILABLE', `node ${node} has an older version`, { node })
+      const transfer = (await peers.request(node, request, transferDeadlineMs)) as FileTransfer
       try {
         await fetcher.fetchGiven(node, transfer, target)
       } finally {

@@ -13,7 +13,7 @@ import { transferredFiles, type ReplicaFetcher } from '../replicas/replica-fetch
 import type { Peers } from '../peers/peers.ts'
 import { slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId } from '../../../src/model/ids.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { broughtDirectory } from '../replicas/sealed-blocks.ts'
 import { Serial } from '../../../src/base/serial.ts'
 

@@ -14,6 +14,7 @@ import type {
   FileTransfer,
   PeerRequest,
   PushgatewayRequest,
+  ShardTransfer,
   WindowRequest,
 } from '../../../protocols/bus/peer-message.ts'
 import { randomHex } from '../../../actors/membership/joining.ts'
@@ -169,7 +170,7 @@ export class PeerResponder {
     })
   }
 
-  async #transferShard(shard: ShardId, withManifest: boolean): Promise<FileTransfer> {
+  async #transferShard(shard: ShardId, withManifest: boolean): Promise<ShardTransfer> {
     const { workers, replicas } = this.#deps
     if (!replicas.isInUse(shard)) throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
     const until = workers.receivedTo(shard)

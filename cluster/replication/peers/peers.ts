@@ -1,7 +1,7 @@
 // Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed peer too late. It is
 // therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or when a ping shows that the peer has restarted.
 import { Cancel, type Cancellation } from '../../../src/base/cancel.ts'
-import { PromhiveError } from '../../../src/base/errors.ts'
+import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { Http, HttpResponse, HttpClient } from '../../../src/ports/http.ts'
 import { nodeOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
@@ -20,6 +20,7 @@ import { ReservedBody } from '../../../src/ports/reserved-body.ts'
 import type { NodeId } from '../../../src/model/ids.ts'
 import type { LeavesRequest } from '../../../src/storage/shared/query-protocol.ts'
 import { operations } from '../../../src/storage/shared/operations.ts'
+import { currentResponse } from '../older-releases/peer-responses.ts'
 
 /** Protects the requesting node's memory from huge query results. */
 const responseBytesMax = 1 << 30
@@ -75,20 +76,14 @@ export class Peers {
       response = await this.#send(peer, sent, timeoutMs, stop, into)
     } catch (thrown) {
       if (signal?.aborted === true) throw thrown
-      throw new PromhiveError(
-        'UNAVAILABLE',
-        `cannot send a request to ${peer.name}: ${thrown instanceof Error ? thrown.message : String(thrown)}`,
-        {
-          node,
-        },
-      )
+      throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${peer.name}: ${messageOf(thrown)}`, { node })
     } finally {
       signal?.removeEventListener('abort', cancel)
       unwatch()
       unwait()
     }
     into?.checkComplete()
-    if (response.status === 200) return decodePeerMessage(response.body)
+    if (response.status === 200) return currentResponse(node, request, decodePeerMessage(response.body))
     if (response.status === 500) {
       const failure = decodeFailure(response.body)
       // The peer had no memory for its part of the query. Free the query's memory on this node and restart the query, because two queries
@@ -122,8 +117,8 @@ export class Peers {
       try {
         const waitedMs = this.#clock.monotonicMs() - startMs
         const { status, body } = await this.#send(peer, { kind: 'ping' }, patienceMs)
-        // A ping returns the peer's uptime, or null from older versions. An uptime below the age of the pending request means a restart.
-        const answeringMs = status === 200 ? ((decodePeerMessage(body) as number | null) ?? Infinity) : 0
+        // A ping returns the peer's uptime. An uptime below the age of the pending request means a restart.
+        const answeringMs = status === 200 ? (decodePeerMessage(body) as number) : 0
         if (isOver) return
         if (answeringMs < waitedMs) lost()
         else timer = this.#clock.after(patienceMs, () => void request())

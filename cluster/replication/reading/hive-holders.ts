@@ -15,7 +15,7 @@ import type { Clock } from '../../../src/ports/clock.ts'
 import { nextToSplit } from '../../placement/plan-splits.ts'
 import { owedUntilMs } from '../../placement/later-logs.ts'
 import { decodeTable, totalOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
-import type { SpooledId, PeerView } from '../../../protocols/bus/peer-message.ts'
+import type { PeerView, ReadOptions, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../../../src/storage/shared/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../../../src/storage/shared/operations.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
@@ -45,27 +45,6 @@ export interface OwnReplicas {
   /** This node's view of some shards, with its table if that is newer than `revision`. */
   view(shards: readonly ShardId[], revision: number): Promise<PeerView>
 }
-/**
- * Which shards a node must read, and what its replicas must ensure before they respond.
- *
- *   total        The number of shards in the caller's table, which determines the series of each. Missing if the hive has never split.
- *   offsets      For each of `shards`, the offset that the replica must have applied.
- *   isLookedUp   The node must also fetch the end of each log from NATS, and apply the records up to it.
- *   isIndexed    `offsets` cover all acknowledged records, so a follower need not fetch the end of the log.
- *   isPatient    This is the last attempt, so the node waits longer and responds even if it is partitioned.
- *   isPartial    Partial replicas may respond.
- *   accepted     Losses in spite of which the replicas may respond.
- */
-export type ReadOptions = Readonly<{
-  shards: readonly ShardId[]
-  total?: number | undefined
-  offsets: readonly Offset[]
-  isLookedUp: boolean
-  isIndexed?: boolean
-  isPatient: boolean
-  isPartial?: boolean
-  accepted?: readonly Loss[]
-}>
 
 /** The delay before the poll for the last attempt. Most broken connections are restored within it. */
 const againMs = 250
@@ -414,29 +393,17 @@ export class HiveHolders implements SeriesHolders {
       )
       this.#unresponsiveUntilMs.delete(node)
       reached.add(node)
-      // Older versions do not know this request.
-      if (known === null || known === undefined) return
-      const {
-        isCutOff: isPartitioned,
-        ends: heard,
-        isSure = [],
-        isLost = [],
-        isForgotten = [],
-        completeMs: untilMs,
-        heardMs = 0,
-        kept: newest = [],
-        table: newer,
-      } = known as PeerView
-      if (isPartitioned) partitioned.add(node)
-      appendAll(spooled, newest)
+      const view = known as PeerView
+      if (view.isCutOff) partitioned.add(node)
+      appendAll(spooled, view.kept)
       shards.forEach((shard, i) => {
-        ends.set(shard, Math.max(heard[i]!, ends.get(shard) ?? 0))
-        completeMs.get(shard)!.set(node, untilMs?.[i] ?? heardMs)
-        if (isSure[i] === true) sure.add(shard)
-        if (isLost[i] === true) lost.add(shard)
-        if (isForgotten[i] === true) forgetful[i]!.push(node)
+        ends.set(shard, Math.max(view.ends[i]!, ends.get(shard) ?? 0))
+        completeMs.get(shard)!.set(node, view.completeMs[i]!)
+        if (view.isSure[i] === true) sure.add(shard)
+        if (view.isLost[i] === true) lost.add(shard)
+        if (view.isForgotten[i] === true) forgetful[i]!.push(node)
       })
-      if (newer !== null) this.#membership.learn(decodeTable(newer))
+      if (view.table !== null) this.#membership.learn(decodeTable(view.table))
     }
     const isWorthIt = (node: NodeId): boolean =>
       this.#isReached(node) || this.#clock.monotonicMs() - (this.#polledMs.get(node) ?? -Infinity) > pingEveryMs
@@ -482,7 +449,7 @@ export class HiveHolders implements SeriesHolders {
       if (after.length === 0 || !reached.has(node)) return [node, all]
       const response =
         node === number ? this.#own.lacks(after) : this.#peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
-      return [node, ((await response.catch(() => all)) as number[] | null) ?? []]
+      return [node, (await response.catch(() => all)) as number[]]
     }
     return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
   }

@@ -2,7 +2,7 @@
 // requests their lists. A list that was published in advance would hide samples that have been acknowledged since. The responses
 // also say how far the logs have come, which gives the query a read index without another request.
 import type { Bus } from '../../ports.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { HiddenAppends, ReadIndex, ShardProgress, Visibility } from '../../../src/storage/shared/isolation.ts'

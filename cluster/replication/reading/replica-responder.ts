@@ -5,7 +5,7 @@
 //
 // The public methods are described at `OwnReplicas` in hive-holders.ts.
 import { encodeTable, firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
-import type { SpooledId, PeerView } from '../../../protocols/bus/peer-message.ts'
+import type { PeerView, ReadOptions, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../../src/base/cancel.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
@@ -15,7 +15,7 @@ import type { Membership } from '../../../actors/membership/membership.ts'
 import type { Operation } from '../../../src/storage/shared/operations.ts'
 import type { StorageWorkers } from '../../../src/storage/main/workers.ts'
 import { addHints } from '../spooling/hint-sender.ts'
-import type { ReadOptions, OwnReplicas } from './hive-holders.ts'
+import type { OwnReplicas } from './hive-holders.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
 import { busyPollMs, replyMs, settledMs } from '../../../actors/membership/timers.ts'
@@ -179,7 +179,6 @@ export class ReplicaResponder implements OwnReplicas {
       isForgotten: shards.map((shard) => hasCrashed && hiveLog.confirmed.firstEnd(shard) === undefined),
       completeMs: shards.map((shard) => Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.confirmed.completeMs(shard))),
       kept: spooled,
-      heardMs: clock.nowMs() - this.quietMs,
       table: table.revision > revision ? encodeTable(table) : null,
     }
   }

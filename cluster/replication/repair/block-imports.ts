@@ -1,7 +1,8 @@
 // Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node that has one announces
 // it, every replica notes it as a loss, and replica-repair.ts fetches the replica's series from it. The node then removes the block.
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
-import { allRead, nodeOf, recordFormats } from '../../../protocols/bus/cluster-table.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { ForeignBlock, ImportState } from '../../../protocols/bus/repair-messages.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { NodeId } from '../../../src/model/ids.ts'

@@ -1,7 +1,7 @@
 // Keeps this node's in-sync replicas complete (docs/internals/repair.md). For each one it does what is due, in this order:
 //
 //   scrub ─▶ fetch the samples of each loss from another node ─▶ compare with the other replicas ─▶ list it as verified in the table
-import { nodeOf, recordFormats, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ExtractResponse } from '../../../protocols/bus/peer-message.ts'
 import type { ExtractRequest, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../../src/base/errors.ts'
@@ -19,6 +19,7 @@ import { overlaps, printSpan } from '../../../src/storage/shared/losses.ts'
 import { repairOperations } from '../../../src/storage/shared/repair-operations.ts'
 import { BlockImports, type BlockImportsDependencies } from './block-imports.ts'
 import { ReplicaComparison, type ReplicaComparisonDependencies } from './replica-comparison.ts'
+import { repairingNodes } from '../../../protocols/bus/older-members.ts'
 
 export type ReplicaRepairDependencies = BlockImportsDependencies &
   ReplicaComparisonDependencies &
@@ -96,12 +97,11 @@ export class ReplicaRepair {
     return !this.#isStopped && isListed && replicas.isInUse(shard) && !replicas.isMoving(shard)
   }
 
-  /** The other live nodes with an in-sync replica, without those of older releases. */
+  /** The other live nodes with an in-sync replica that can serve a repair. */
   #othersOf(shard: ShardId): NodeId[] {
     const { membership } = this.#deps
     const { table, number } = membership
-    const canRepair = (node: NodeId): boolean => (nodeOf(table, node)?.reads ?? 1) >= recordFormats.repairs
-    return table.rows[shard]!.ready.filter((node) => node !== number && membership.isAlive(node) && canRepair(node))
+    return repairingNodes(table, table.rows[shard]!.ready).filter((node) => node !== number && membership.isAlive(node))
   }
 
   readonly #poll = (): void => {

@@ -271,9 +271,9 @@ export class LogChanges {
     let isUnresponsive = false
     const poll = async (node: NodeId): Promise<void> => {
       const view = (await request(node, { kind: 'look', shards: [shard], revision: table.revision }, viewDeadlineMs)) as PeerView
-      applied.push(view.applied?.[0] ?? 0)
-      acked.set(node, view.acked?.[0] ?? 0)
-      const position = view.places?.[0]
+      applied.push(view.applied[0]!)
+      acked.set(node, view.acked[0]!)
+      const position = view.places[0]
       if (position !== undefined && position !== null) offsets.set(node, position.offset)
       if (!ready.includes(node)) return
       // A node that has just started may not have opened its replica yet. Older versions report no position.

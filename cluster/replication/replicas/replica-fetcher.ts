@@ -7,7 +7,7 @@ import { PromhiveError } from '../../../src/base/errors.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
 import { blockNames, isDamaged, setAsideBlock } from '../../../src/tsdb/block/directory.ts'
-import type { CopiedFile, FileTransfer } from '../../../protocols/bus/peer-message.ts'
+import type { CopiedFile, FileTransfer, ShardTransfer } from '../../../protocols/bus/peer-message.ts'
 import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../../src/storage/shared/shard-files.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { NodeId, Offset, ShardId } from '../../../src/model/ids.ts'
@@ -62,11 +62,8 @@ export class ReplicaFetcher {
   ): Promise<{ release: () => Promise<void>; until: Offset }> {
     const { peers, disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${shard}`
-    const {
-      copy: transferId,
-      files: all,
-      until = 0,
-    } = (await peers.request(from, { kind: 'copy', shard, withManifest: true }, deadlineMs)) as FileTransfer
+    const request = { kind: 'copy', shard, withManifest: true } as const
+    const { copy: transferId, files: all, until } = (await peers.request(from, request, deadlineMs)) as ShardTransfer
     const offered = [...Map.groupBy(all, ({ name }) => blockOf(name))]
     const pathOf = (block: string): string => `${dataDirectory}/${block}`
     const isIntact = (block: string): boolean => block !== '' && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block))

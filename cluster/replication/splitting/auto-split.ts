@@ -2,7 +2,7 @@
 // series. shard-splitter.ts then does the splits. A split cannot be undone, so the condition must hold for a long time while all members
 // are up. A rolling replacement of nodes or a burst of series therefore causes no split.
 import { wantedShards } from '../../placement/plan-splits.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { ShardId } from '../../../src/model/ids.ts'

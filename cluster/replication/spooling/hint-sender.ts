@@ -155,7 +155,7 @@ export class HintSender {
     }
     const request: HintRequest = { kind: 'early', records, after }
     const response = node === membership.number ? addHints(workers, request) : peers.request(node, request, requestDeadlineMs)
-    const lacking = ((await response) as readonly number[] | null) ?? []
+    const lacking = (await response) as readonly number[]
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
     // `lacking` lists the shards whose hints the node refused. If it had taken earlier hints of a shard, it has lost them, so start over.
     // If it had taken none, it has yet to open its replica, so skip the shard until the next delivery.

@@ -7,15 +7,8 @@ import { PromhiveError } from '../../base/errors.ts'
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import type { LogRecord } from '../../../cluster/ports.ts'
 import { peerPath, type AdminOrder } from '../../../protocols/bus/peer-message.ts'
-import {
-  accountingOf,
-  allRead,
-  firstShardsOf,
-  logOf,
-  recordFormats,
-  shardHeadBytes,
-  totalOf,
-} from '../../../protocols/bus/cluster-table.ts'
+import { firstShardsOf, logOf, shardHeadBytes, totalOf } from '../../../protocols/bus/cluster-table.ts'
+import { accountingOf, allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { RecordAcks } from '../../../cluster/replication/writing/record-acks.ts'
 import { HiveLog } from '../../../cluster/replication/writing/hive-log.ts'

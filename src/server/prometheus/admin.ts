@@ -92,9 +92,8 @@ export class Admin implements AdminBackend {
   async snapshot(skipHead: boolean): ReturnType<AdminBackend['snapshot']> {
     const name = this.#newName()
     const origin = await originOf(this.#deps, this.#deps.holders)
-    // Nodes of release 0.2 respond with null
-    const responses = (await this.#everywhere({ kind: 'snapshot', name, skipHead, origin })) as Map<string, string[] | null>
-    return { name, warnings: [...responses].flatMap(([node, losses]) => (losses ?? []).map((loss) => (node && `${node}: `) + loss)) }
+    const responses = (await this.#everywhere({ kind: 'snapshot', name, skipHead, origin })) as Map<string, string[]>
+    return { name, warnings: [...responses].flatMap(([node, losses]) => losses.map((loss) => (node && `${node}: `) + loss)) }
   }
 
   async startBackup(): ReturnType<AdminBackend['startBackup']> {
@@ -128,9 +127,8 @@ export class Admin implements AdminBackend {
 
   async verify(action: VerificationAction): Promise<Verification> {
     return Array.from(await this.#everywhere({ kind: 'verify', action }), ([node, response]) => {
-      if (response && !(response instanceof Error)) return { node, ...(response as NodeVerification) }
-      const error = response instanceof Error ? response.message : 'it runs a version before 0.3.0'
-      return { node, isRunning: false, error, found: 0, accepted: [], losses: [] }
+      if (!(response instanceof Error)) return { node, ...(response as NodeVerification) }
+      return { node, isRunning: false, error: response.message, found: 0, accepted: [], losses: [] }
     })
   }
 

@@ -1,6 +1,6 @@
 // Creates the parts that roles.ts runs, from flags and ports.
 import { alertBytes } from '../../base/memory/memory-budget.ts'
-import { allRead, recordFormats } from '../../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import type { Tracer } from '../../base/span.ts'

@@ -8,7 +8,8 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { checkSegmentHead, segmentMagic, segmentVersion } from '../../../cluster/embedded/log-format.ts'
 import { listNumbered } from '../../ports/foreign-files.ts'
-import { checkSnapshot, snapshotMagic, snapshotVersion } from '../../tsdb/head/snapshot.ts'
+import { snapshotMagic, snapshotVersion } from '../../tsdb/head/snapshot.ts'
+import { checkSnapshot } from '../../tsdb/head/snapshot-read.ts'
 import { baseMagic } from '../../remote-write/positions-file.ts'
 
 /**

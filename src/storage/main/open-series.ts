@@ -75,10 +75,8 @@ export class OpenSeries {
     const open = new Map<number, Series>()
     for (const entry of this.#entries) {
       if (entry.sequence >= sequence) break
-      const { announced: bytes, released } = entry
-      readAnnouncements({ bytes, frontCoded: true, dated: true }, (ref, labels, from, to, createdUs) =>
-        open.set(ref, { labels: labels.slice(from, to), createdUs }),
-      )
+      const { announced, released } = entry
+      readAnnouncements(announced, (ref, labels, from, to, createdUs) => open.set(ref, { labels: labels.slice(from, to), createdUs }))
       for (const ref of released) open.delete(ref)
     }
     const own = this.#own

@@ -81,7 +81,7 @@ export class WriterLimits {
     const limits = bytes.length === 0 ? null : this.current(shard)
     if (limits === null) return null
     const bits: number[] = []
-    const reader = new AnnouncementReader({ bytes, frontCoded: true, dated: true })
+    const reader = new AnnouncementReader(bytes)
     for (let i = 0; reader.next(); i++) {
       if ((this.#states[this.handleOf(shard, reader.ref)] ?? exempt) !== exempt) continue
       while (bits.length <= i >> 3) bits.push(0)

@@ -96,7 +96,7 @@ export class AnnouncedSeries {
 
   /** Adds the series that the record announces. */
   announce({ announcements }: WriteBatch): void {
-    if (announcements.bytes.length === 0) return
+    if (announcements.length === 0) return
     const current = this.#current
     readAnnouncements(announcements, (ref, bytes, from, to) => {
       if (ref >= current.refs.length) current.refs = growTo(current.refs, Math.max(ref + 1, current.refs.length * 2))

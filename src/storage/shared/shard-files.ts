@@ -11,7 +11,8 @@ import { listNumbered } from '../../ports/foreign-files.ts'
 import { blockNames, deleteBlock, linkBlock } from '../../tsdb/block/directory.ts'
 import { isOfOtherStorage, readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
 import type { Head } from '../../tsdb/head/head.ts'
-import { checkSnapshot, restoreSnapshot, snapshotHeadBytes, snapshotSize, type ShardState } from '../../tsdb/head/snapshot.ts'
+import { snapshotHeadBytes, type ShardState } from '../../tsdb/head/snapshot.ts'
+import { checkSnapshot, restoreSnapshot, snapshotSize } from '../../tsdb/head/snapshot-read.ts'
 import { encodeSnapshot } from '../../tsdb/head/snapshot-write.ts'
 
 export function shardDirectory(dataDirectory: string, shard: number): string {

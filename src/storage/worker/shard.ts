@@ -127,7 +127,7 @@ export class Shard {
     let batch: WriteBatch
     try {
       batch = decodeWriteBatch(bytes, columns)
-      if (batch.announcements.bytes.length > 0) this.#announce(publisherId, publisher, batch)
+      if (batch.announcements.length > 0) this.#announce(publisherId, publisher, batch)
     } catch (thrown) {
       // the log's checksum was right, so this is a bug or a foreign writer. Every replica skips the record in the same way
       this.undecodable++
@@ -251,9 +251,9 @@ export class Shard {
   restore(state: ShardState): void {
     this.applied = state.applied
     this.#lastRecord = state.applied
-    this.log = state.log ?? 1
+    this.log = state.log
     this.lacksUntilMs = state.lacksUntilMs ?? -Infinity
-    this.#arrivals = new Arrivals(state.arrivals ?? { from: state.applied, offsets: [], oldestMs: [] })
+    this.#arrivals = new Arrivals(state.arrivals)
     this.minTime = state.minTime
     this.maxTime = state.maxTime
     this.cutUntil = state.cutUntil
@@ -407,11 +407,11 @@ export class Shard {
   }
 
   #announceSeries(id: number, publisher: Publisher, reader: AnnouncementReader, appendedMs: number, isExempt: boolean): void {
-    const { ref, labels, from, to, createdUs } = reader
+    const { ref, labels, to, createdUs } = reader
     if (ref >= publisher.refs.length) publisher.refs = growTo(publisher.refs, nextCapacity(publisher.refs.length, ref + 1))
     if (publisher.refs[ref] !== 0) this.#release(publisher, ref)
-    const start = untagged(labels, from, to)
-    setReplica(publisher, ref, start === from ? 0 : taggedReplica(labels, from))
+    const start = untagged(labels, 0, to)
+    setReplica(publisher, ref, start === 0 ? 0 : taggedReplica(labels, 0))
     const isOther = this.modulus > 1 && (hashOfLabelBytes(labels, start, to) & (this.modulus - 1)) !== this.id
     if (!this.limiter.admits(id, ref, labels, start, to, isExempt || isOther) || isOther) return
     const series = this.head.series(labels, start, to, this.id, createdUs || appendedMs * 1000)

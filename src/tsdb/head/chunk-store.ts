@@ -268,13 +268,13 @@ export class ChunkStore {
    * Adds the chunks of many series, oldest first, and writes the newest entry of each series to `newest`,
    * beginning at `first`. @param given as in a snapshot:
    * the number of chunks of each series; for each chunk its time, then its span, its index in `segments`, and its unit; and its number of
-   * samples, unless the snapshot is older.
+   * samples, or 0.
    */
   restoreAll(given: {
     counts: Uint32Array
     times: Float64Array
     places: Uint32Array
-    samples: Uint16Array | undefined
+    samples: Uint16Array
     segments: readonly number[]
     newest: Uint32Array
     first: number
@@ -288,7 +288,7 @@ export class ChunkStore {
     this.#count += n
     this.live += n
     this.minTimes.set(times, start)
-    if (given.samples !== undefined) this.samples.set(given.samples, start)
+    this.samples.set(given.samples, start)
     const spans = this.spans
     const ownPlaces = this.places
     const previous = this.previous

@@ -10,9 +10,8 @@ export type MemoryState = Readonly<{
   bytes: number
   unsureBytes: number
   leavingBytes: number
-  /** These two are missing before release 0.3. */
-  releasedBytes?: number
-  retiredBytes?: number
+  releasedBytes: number
+  retiredBytes: number
   bytesMax: number
   growth: readonly (readonly [job: string | null, growth: Growth])[]
 }>

@@ -91,7 +91,6 @@ export class OpenHistograms {
     for (const { series, slot } of open) {
       this.#slots.set(first + series, slot)
       this.byteLength += slot.byteLength
-      if (state === undefined) this.#setSlotBytes(first + series, slotBytesFor(slot.load().last()))
     }
     state?.forEach((bytes, series) => this.#setSlotBytes(first + series, bytes))
   }

@@ -15,11 +15,10 @@ import { endedBy, flatHistogramBytes, histogramBytes, noRetirement, seriesCost, 
 /** What a snapshot keeps. `refused` has the refused refs of each publisher. */
 export type LimiterState = Readonly<{
   staleCutMs: number
-  /** These four are missing before release 0.3. */
-  idleCutMs?: number
-  accounting?: Accounting
-  unusedBytes?: number
-  resumed?: readonly (readonly [key: string, Resumption])[]
+  idleCutMs: number
+  accounting: Accounting
+  unusedBytes: number
+  resumed: readonly (readonly [key: string, Resumption])[]
   memory: MemoryState | null
   refused: readonly (readonly [publisher: number, refs: Uint32Array])[]
 }>
@@ -303,10 +302,10 @@ export class SeriesLimiter {
   restore(state: LimiterState | undefined, maxTimeMs: number): void {
     this.usage.advance((this.#maxTimeMs = maxTimeMs))
     if (state === undefined) return
-    this.usage.retirement = { staleMs: state.staleCutMs, idleMs: state.idleCutMs ?? -Infinity }
-    this.usage.accounting = state.accounting ?? 1
+    this.usage.retirement = { staleMs: state.staleCutMs, idleMs: state.idleCutMs }
+    this.usage.accounting = state.accounting
     this.usage.resumed = new Map(state.resumed)
-    this.unusedBytes = state.unusedBytes ?? 0
+    this.unusedBytes = state.unusedBytes
     this.#memory = state.memory === null ? null : new MemoryAccount(this.usage, state.memory)
     for (const [publisher, refs] of state.refused) for (const ref of refs) this.#mark(publisher, ref, forgotten)
   }

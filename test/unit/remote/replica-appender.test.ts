@@ -1,6 +1,7 @@
 // What the receiver does with replica labels before samples reach the storage.
 import { expect, it } from 'vitest'
-import { allRead, decodeTable, encodeTable, recordFormats } from '../../../protocols/bus/cluster-table.ts'
+import { decodeTable, encodeTable } from '../../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { WriteReceiver } from '../../../src/write-receiver/remote-write.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'

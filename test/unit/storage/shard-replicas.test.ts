@@ -18,7 +18,7 @@ import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
 import { readSeries } from '../../../src/tsdb/head/read.ts'
 import { encodeSnapshot } from '../../../src/tsdb/head/snapshot-write.ts'
-import { restoreSnapshot } from '../../../src/tsdb/head/snapshot.ts'
+import { restoreSnapshot } from '../../../src/tsdb/head/snapshot-read.ts'
 import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
 
 /**

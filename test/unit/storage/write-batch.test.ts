@@ -224,6 +224,19 @@ it('reads batches of the first version', () => {
   }
 })
 
+it('reads announcements without creation times', () => {
+  // ref 3 is abc; ref 1 shares its first and last byte
+  const section = [6, 0, 0, 3, ...Buffer.from('abc'), 5, 1, 1, 2, ...Buffer.from('xy')]
+  const record = Uint8Array.from([...new WriteBatchBuilder().encode(0), ...section])
+  record[4] &= ~8
+  record[24] = section.length
+  const announced = []
+  readAnnouncements(decodeWriteBatch(record).announcements, (ref, bytes, from, to, createdUs) =>
+    announced.push(`${ref} ${Buffer.from(bytes.subarray(from, to)).toString()} ${createdUs}`),
+  )
+  expect(announced).toEqual(['3 abc 0', '1 axyc 0'])
+})
+
 describe('broken records', () => {
   const builder = new WriteBatchBuilder()
   for (let i = 0; i < 50; i++) builder.add(i * 3, 1000 + (i % 7) * 1000, i * i * 0.01)

@@ -12,7 +12,8 @@ import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
 import { readSeries } from '../../../src/tsdb/head/read.ts'
-import { checkSnapshot, restoreSnapshot, snapshotCodec, snapshotHeadBytes, type ShardState } from '../../../src/tsdb/head/snapshot.ts'
+import { snapshotCodec, snapshotHeadBytes, type ShardState } from '../../../src/tsdb/head/snapshot.ts'
+import { checkSnapshot, restoreSnapshot } from '../../../src/tsdb/head/snapshot-read.ts'
 import { snapshotBytes, snapshotSteps } from '../../support/tsdb/snapshot-bytes.ts'
 import { unpackPieces } from '../../../src/tsdb/head/snapshot-pack.ts'
 import { encodeSnapshotVersion1 } from '../../support/tsdb/snapshot-version-1.ts'
@@ -64,7 +65,8 @@ class Rig {
     const { minTime, maxTime } = this.head
     const exemplars = [{ series: 0, exemplar: { labels: ['t', '1'], value: -0, timeMs: 5, hasTime: true } }]
     const publishers = [{ id: 9, lastSequence: 4, refs: this.refs }]
-    return { shard: 0, applied: 7, minTime, maxTime, cutUntil: -Infinity, totals: [1, 2], publishers, exemplars }
+    const arrivals = { from: 3, offsets: [], oldestMs: [] }
+    return { shard: 0, applied: 7, log: 1, arrivals, minTime, maxTime, cutUntil: -Infinity, totals: [1, 2], publishers, exemplars }
   }
 
   restored(...files: readonly Uint8Array[]): { head: Head; states: ShardState[] } {

@@ -52,7 +52,9 @@ function hive({
       ends: shards.map(() => 7),
       isSure: shards.map(() => !isPartitioned),
       isLost,
-      heardMs: nowMs - 60_000,
+      isForgotten: shards.map(() => false),
+      completeMs: shards.map(() => nowMs - 60_000),
+      kept: [],
       table: null,
     }
   }

@@ -52,7 +52,8 @@ it.each([
   const membership = { number: 1, table: { rows: [row], nodes: [], revision: 1 }, isPartitioned, isAlive: () => false }
   const created = []
   const log = { refresh: async () => ({ first: 1, end: 0 }), isThere: async () => false, restart: async (_, first) => created.push(first) }
-  const request = position === null ? away : () => clock.sleep(position.delayMs ?? 1).then(() => ({ places: [position] }))
+  const request =
+    position === null ? away : () => clock.sleep(position.delayMs ?? 1).then(() => ({ applied: [0], acked: [0], places: [position] }))
   const parts = { membership, log, clock, request, ackedTo: () => 0, begins: async () => {}, joined: () => {} }
   const changes = new LogChanges(parts)
   void changes.continueLog(0, { log: 1, offset: 50 }, () => false)

@@ -1,0 +1,43 @@
+// What a hive must do without while some members run an older release. Each node states in the table which format it reads.
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Accounting } from '../../src/model/series-limits.ts'
+import { nodeOf, type ClusterNode, type ClusterTable } from './cluster-table.ts'
+
+/** Formats of the log's records, and of requests, that some releases cannot apply. */
+export const recordFormats = {
+  replicaTags: 2,
+  splits: 2,
+  leafOperations: 2,
+  targetCounts: 2,
+  accounting: 3,
+  repairs: 3,
+  origins: 3,
+  isolation: 3,
+  writtenMetadata: 3,
+  newest: 3,
+} as const
+
+function membersWithout({ nodes }: ClusterTable, format: number): ClusterNode[] {
+  return nodes.filter(({ state, reads = 1 }) => state !== 'left' && reads < format)
+}
+
+/** Whether all members, also those that are down, can apply records of a format. */
+export function allRead(table: ClusterTable, format: number): boolean {
+  return membersWithout(table, format).length === 0
+}
+
+/** The newest accounting of memory that all members know. */
+export function accountingOf(table: ClusterTable): Accounting {
+  return allRead(table, recordFormats.accounting) ? 2 : 1
+}
+
+/** Leaves out the nodes of releases before 0.3, which can neither verify their replicas nor serve repairs. */
+export function repairingNodes(table: ClusterTable, nodes: readonly NodeId[]): NodeId[] {
+  return nodes.filter((node) => (nodeOf(table, node)?.reads ?? 1) >= recordFormats.repairs)
+}
+
+/** What the operator must do before shards can split; null if nothing. */
+export function upgradeForSplits(table: ClusterTable): string | null {
+  const names = membersWithout(table, recordFormats.splits).map(({ name }) => name)
+  return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.2.0: ${names.join(', ')}`
+}
