@@ -76,7 +76,7 @@ export class Planner {
     const { membership, weights, pinned, isNeeded } = this.#deps
     const isAlive = (node: NodeId): boolean => membership.isAlive(node)
     const rows = planPartial(table, planShards(table, this.#isThere, diskSpaceOf(membership, table)), isAlive, this.#isThere)
-    assertPlan(table.rows, rows)
+    assertPlan(table, rows)
     const work = planWork(table, isAlive, weights(), { pinned: pinned() })
     const isEmpty = ({ number, state }: ClusterNode): boolean =>
       state === 'draining' && !isEstablished({ ...table, rows, work }, number) && !isNeeded(number)

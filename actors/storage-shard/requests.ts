@@ -52,6 +52,7 @@ import { writeManifest } from '../../src/storage/shared/manifest-file.ts'
 import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
 import { uncutSamples } from '../../src/storage/worker/window-block.ts'
 import { offerOlderProgress } from '../../src/storage/shared/older-manifests.ts'
+import { assert } from '../../src/base/assert.ts'
 
 export function workerRequests(state: WorkerState): Handlers & RepairHandlers {
   return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state), ...repairRequests(state) }
@@ -354,6 +355,7 @@ function linkShard(state: WorkerState, { shard, directory, withManifest }: Reque
 
 function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Operations['split']>): boolean {
   const { shards, blocks, hinted, ports, setup } = state
+  assert(child === null || child === id + modulus / 2, `shard ${child} is not the child of ${id} at modulus ${modulus}`)
   const shard = shards.get(id)
   if (shard === undefined) throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: it has been dropped`)
   if (!saveNow(state, shard)) throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: its snapshot cannot be written`)

@@ -2,6 +2,7 @@
 // other nodes, and every run of the simulator tests them. docs/internals/replication.md explains why each one matters.
 import { assert } from '../../src/base/assert.ts'
 import { firstShardsOf, nodeOf, type ClusterTable, type TableRow } from './cluster-table.ts'
+import { repairingNodes } from './older-members.ts'
 
 const isDistinct = (numbers: readonly number[]): boolean => new Set(numbers).size === numbers.length
 
@@ -24,6 +25,10 @@ export function assertTable({ nodes, rows, split }: ClusterTable): void {
 export function assertChange(before: ClusterTable, next: ClusterTable): void {
   assertTable(next)
   assert(next.hive === before.hive && next.foundedMs === before.foundedMs, 'the identity of the hive has changed')
+  assert(next.secret === before.secret, 'the secret has changed, which would lock out the nodes that are partitioned')
+  assert(next.work.length === before.work.length, 'the number of work slots has changed')
+  for (const { number } of before.nodes)
+    assert(nodeOf(next, number) !== undefined, `node ${number} was removed, so its number could be reused`)
   assert(firstShardsOf(next) === firstShardsOf(before), 'the number of shards has changed without a split')
   assert([0, 1].includes(next.rows.length - before.rows.length), 'shards were removed, or several were added at once')
   for (const { number, incarnation } of next.nodes) {
@@ -38,14 +43,19 @@ export function assertChange(before: ClusterTable, next: ClusterTable): void {
 }
 
 /** What holds for the rows that the planner proposes. Only a node itself can know that its replica has caught up. */
-export function assertPlan(before: readonly TableRow[], next: readonly TableRow[]): void {
-  for (const [shard, { ready, partial = [], logs }] of before.entries()) {
+export function assertPlan(table: ClusterTable, next: readonly TableRow[]): void {
+  for (const [shard, { ready, learning, partial = [], verified = [], logs }] of table.rows.entries()) {
     const row = next[shard]!
     assert(ready.length === 0 || row.ready.length > 0, `shard ${shard}: the last in-sync replica was dropped`)
     assert(
       row.ready.every((node) => ready.includes(node) || partial.includes(node)),
       `shard ${shard}: the planner has promoted a node without a replica`,
     )
+    for (const node of row.learning)
+      assert(learning.includes(node) || nodeOf(table, node)?.state === 'member', `shard ${shard}: the new learner is not a member`)
+    // A partial replica is promoted only when no other one is left to compare it with
+    const isVerified = repairingNodes(table, row.ready).every((node) => verified.includes(node) || partial.includes(node))
+    assert(isVerified || ready.every((node) => row.ready.includes(node)), `shard ${shard}: the remaining replicas are not verified`)
     assert(row.logs === logs, `shard ${shard}: the planner has changed the logs`)
   }
 }

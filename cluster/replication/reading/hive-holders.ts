@@ -28,6 +28,7 @@ import type { ReadIndex, ShardProgress } from '../../../src/storage/shared/isola
 import { priorities } from '../../../src/base/query-memory/pool.ts'
 import { reservationOf } from '../../../src/base/query-memory/reservation.ts'
 import { ReplicaChoice } from './replica-choice.ts'
+import { assert } from '../../../src/base/assert.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {
@@ -179,6 +180,7 @@ export class HiveHolders implements SeriesHolders {
     }
     if (this.#own.quietMs > partitionedMs && !this.#membership.isPartitioned) await this.#probe()
     let view: View | null = null
+    const read = new Set<ShardId>()
     while (open.length > 0) {
       // A replica that has split refuses requests that assume the old number of shards, so the earlier failures may no longer apply.
       if (followSplits()) {
@@ -208,6 +210,10 @@ export class HiveHolders implements SeriesHolders {
           // shards of the request together, so discard it and request the other shards again.
           const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
           if (owed.length > 0) return appendAll(open, shards)
+          for (const shard of shards) {
+            assert(!read.has(shard), 'a query has read a shard twice, and would count its series twice')
+            read.add(shard)
+          }
           for (const shard of gaps === undefined || view === null ? [] : shards) {
             if (view!.lacksSpooled.get(node)?.includes(shard) === true) gaps!.lacksSpooled(shard)
             if (view!.lost.has(shard)) gaps!.lacksLog(shard)

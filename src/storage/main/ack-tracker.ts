@@ -6,6 +6,7 @@ import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
 import type { AppenderOptions } from './appender-options.ts'
 import { leave, type Part, type Sealed, type ShardOutbox } from './shard-outbox.ts'
 import type { WriterLimits } from './writer-limits.ts'
+import { assert } from '../../base/assert.ts'
 
 /** A durable record that awaits its ack. `parts` is empty once its callers have stopped waiting. */
 type RecordWaiter = {
@@ -194,6 +195,7 @@ export class AckTracker {
 
   #finish({ shard }: ShardAcks, waiter: RecordWaiter, refusals: Uint32Array | null): void {
     this.bytes -= waiter.size
+    assert(this.bytes >= 0, 'more bytes were acked than sent')
     if (refusals !== null) passRefusals(shard, waiter, refusals, this.#limits)
     for (const { owner } of waiter.parts) {
       owner.parts--

@@ -6,6 +6,7 @@ import type { LimitCause } from '../../model/series-limits.ts'
 import { outcome } from '../../tsdb/head/head.ts'
 import { refusalText } from './refusal-text.ts'
 import type { Refusal } from '../shared/refusals.ts'
+import { assert } from '../../base/assert.ts'
 
 /** One call of `append`, until all its records are applied. */
 export class PendingAppend {
@@ -60,6 +61,7 @@ export class PendingAppend {
     this.firstOverLimit ??= { handle, cause }
   }
   settle(): void {
+    assert(this.parts >= 0, 'a part of an append has ended twice, so the append may have been acknowledged too early')
     if (!this.sealed || this.parts > 0) return
     this.transaction?.leave()
     this.#settled(this)

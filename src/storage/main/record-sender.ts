@@ -10,6 +10,7 @@ import type { AppenderOptions, RecordLog } from './appender-options.ts'
 import { childOutbox, endPart, failQueue, giveBackRefs, leave, newOutbox, type ShardOutbox } from './shard-outbox.ts'
 import { noteSealed } from './unfinished-appends.ts'
 import type { WriterLimits } from './writer-limits.ts'
+import { assert } from '../../base/assert.ts'
 
 /** The pause after a spooled record. Spooled records are later sent one by one, so a few large ones are better than many small ones. */
 const spooledPauseMs = 250
@@ -162,6 +163,7 @@ export class RecordSender {
         if (builder.empty || !(isDue || builder.releasesNow)) break
         this.seal(outbox)
       }
+      assert(outbox.inFlight === null, 'a shard has two records in flight, which the log could reorder')
       const record = (outbox.inFlight = outbox.queue.shift()!)
       const size = record.bytes.length
       const { publisher, log } = this.#options
@@ -195,6 +197,7 @@ export class RecordSender {
       }
     }
     outbox.sending = false
+    assert(this.bytes >= 0, 'more bytes were sent than sealed')
   }
 
   /** Resolves when everything appended so far is in the log. */

@@ -7,6 +7,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { OpenSeries } from './open-series.ts'
 import type { PendingAppend } from './pending-append.ts'
+import { assert } from '../../base/assert.ts'
 
 /** The samples of one append in a record: floats in [from, to), and histograms in [histogramFrom, histogramTo). */
 export type Part = { readonly owner: PendingAppend; readonly from: number; to: number; readonly histogramFrom: number; histogramTo: number }
@@ -87,6 +88,7 @@ export function childOutbox(
   modulus: number,
   recordBytesMax = Infinity,
 ): ShardOutbox {
+  assert(parent.builder.empty, `shard ${child} would miss the unsealed samples of its parent`)
   const { sequence, unusedRefs, freeRefs, quarantinedRefs, inFlight } = parent
   const unacked = [...durable, ...(inFlight === null ? [] : [inFlight]), ...parent.queue]
   const queue = unacked.map((one): Sealed => ({ bytes: one.bytes.slice(), sequence: one.sequence, parts: one.parts, floats: one.floats, released: [] })) // prettier-ignore

@@ -20,6 +20,7 @@ import type { Shard } from './shard.ts'
 import type { WorkerJobs } from './jobs.ts'
 import type { BlockOptions, WorkerSetup } from '../shared/worker-protocol.ts'
 import type { BlockDamage } from './repair/block-damage.ts'
+import { assert } from '../../base/assert.ts'
 
 const compactionJob = 'compaction'
 const cleaningJob = 'clean tombstones'
@@ -90,6 +91,8 @@ export class BlockCompaction {
   /** Merges blocks into one. If one of them is closed or gets tombstones in the meantime, the merge is cancelled and planned again. */
   *#compact(plan: readonly BlockReader[]): Steps<'done' | 'failed' | 'changed'> {
     const started = this.#deps.clock.monotonicMs()
+    assert(blockGroups(plan.map(({ meta }) => meta)).length === 1, 'blocks of different shards or generations are merged')
+    assert(plan.length === 1 || !plan.some(({ isDamaged }) => isDamaged), 'a damaged block is merged with others')
     const tombstones = plan.map((block) => block.tombstones)
     const steps = compactBlocks(
       this.#deps.disk,

@@ -16,6 +16,9 @@ const table = { format: 3, revision: 1, hive: 'b', foundedMs: 10, secret: '', co
 it.each([
   [{ nodes: [node(1), node(1)] }, 'not distinct'],
   [{ nodes: [node(1), node(2, 4)] }, 'an older incarnation'],
+  [{ nodes: [node(1)] }, 'was removed'],
+  [{ secret: 'x' }, 'secret'],
+  [{ work: [1] }, 'work slots'],
   [{ hive: 'c' }, 'identity'],
   [{ rows: [row, row] }, 'number of shards'],
   [{ rows: [{ ...row, learning: [1] }] }, 'listed twice'],
@@ -27,11 +30,20 @@ it.each([
 })
 
 it.each([
+  [{ learning: [3] }, 'not a member'],
   [{ ready: [] }, 'last in-sync replica'],
   [{ ready: [1, 2], learning: [] }, 'without a replica'],
 ])('refuses the plan %j', (change, message) => {
-  assertPlan([row], [{ ...row, learning: [3] }])
-  expect(() => assertPlan([row], [{ ...row, ...change }])).toThrow(message)
+  assertPlan({ ...table, nodes: [...table.nodes, node(3)] }, [{ ...row, learning: [3] }])
+  expect(() => assertPlan(table, [{ ...row, ...change }])).toThrow(message)
+})
+
+it('lets a plan drop a replica only when the others are verified, or cannot verify', () => {
+  const drop = (reads, verified) => () =>
+    assertPlan({ nodes: [{ ...node(1), reads }], rows: [{ ready: [1, 2], learning: [], verified }] }, [{ ready: [1], learning: [] }])
+  expect(drop(3, [2])).toThrow('not verified')
+  expect(drop(3, [1])).not.toThrow()
+  expect(drop(2, undefined)).not.toThrow()
 })
 
 it('orders hives by their founding, then by id, and those of release 0.1 first', () => {
