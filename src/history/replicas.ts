@@ -101,13 +101,14 @@ export function chooseRuns(preferred: Points, other: Points, range: TimeRange, o
 /** Removes from the samples in a gap those that the replicas' scrape offsets explain. */
 function withoutOffsets({ replica, from: start, to: end }: Run, gap: Gap, range: TimeRange, outages: readonly Outage[] | null): Run[] {
   const { columns, resolutions } = replica
-  const isUnended = gap.afterMs > -Infinity && gap.markerMs === Infinity
+  const lacksMarker = gap.afterMs > -Infinity && gap.markerMs === Infinity
   const runs: Run[] = []
   for (let from = start, to = start + 1; from < end; from = to++) {
     const isOutage = isInOutage(outages, replica, from)
     while (to < end && !isStale(columns, to - 1) && isInOutage(outages, replica, to) === isOutage) to++
     const samples = to - from - (isStale(columns, to - 1) ? 1 : 0)
     const isAdjacent = runs.at(-1)?.to === from
+    const isUnended = lacksMarker && (runs.length === 0 || !isStale(columns, runs.at(-1)!.to - 1))
     let isKept: boolean
     if (isOutage || (resolutions?.[from] ?? 0) > 0) isKept = true
     else if (samples === 0) isKept = isAdjacent || isUnended
@@ -172,12 +173,13 @@ export function endAtChanges(merged: Points, outages: readonly Outage[], into: P
     const intervalMs = intervalAt(columns, next - 2)
     const isNear = next < length && times[next]! < firstMs + intervalMs * (2 - edgeIntervals)
     if (isNear && (!isStale(columns, next) || firstMs - times[next]! > gapIntervals * intervalMs)) return
-    if (isNear && next + 1 < length && times[next + 1]! <= firstMs) return
     into.append(merged, copied, next)
+    copied = isNear ? next + 1 : next
+    // The new replica has the series, so the old one's marker is only dropped
+    if (copied < length && times[copied]! <= firstMs) return
     into.columns.push(firstMs, 0)
     into.columns.bits.set([staleLow, staleHigh], into.columns.length * 2 - 2)
     into.setResolution(into.columns.length - 1, into.columns.length, 0)
-    copied = isNear ? next + 1 : next
   }
   for (const { afterMs, fromMs, toMs, untilMs } of outages) {
     change(afterMs, fromMs)

@@ -1,21 +1,21 @@
 // In a bucket, all series of a target come from one replica at a time, so that a changed label is never absent or doubled.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
-import { differences, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
+import { differences, outside, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
 import { repetitions } from '../../support/long-tests.ts'
 
 const [stepMs, endMs] = [30_000, 3_600_000]
 const range = { startMs: 330_000, endMs: endMs - 60_000, stepMs: 7_000 }
 const join = 'sum by (version) (read_ms * on (instance) group_left (version) pod_info)'
 
-/** What a Prometheus stores of a pod whose version changes at the given times. */
-function scraped(offsetMs: number, changesMs: number[], faultAt = (_: number) => ''): Series[] {
+/** What a Prometheus stores of a pod whose version changes at the given times, in a cycle of `versions`. */
+function scraped(offsetMs: number, changesMs: number[], faultAt = (_: number) => '', versions = Infinity): Series[] {
   const all = new Map<string, [number, number | 'stale'][]>()
   const add = (key: string, timeMs, value) => (all.get(key) ?? all.set(key, []).get(key)).push([timeMs, value])
   let previous = {}
   for (let timeMs = offsetMs; timeMs < endMs; timeMs += stepMs) {
     const fault = faultAt(timeMs)
-    const current = fault ? {} : { read_ms: timeMs, [`pod_info ${changesMs.filter((atMs) => atMs <= timeMs).length}`]: 1 }
+    const current = fault ? {} : { read_ms: timeMs, [`pod_info ${changesMs.filter((atMs) => atMs <= timeMs).length % versions}`]: 1 }
     if (fault !== 'down') {
       add('up', timeMs, fault ? 0 : 1)
       for (const key of Object.keys({ ...previous, ...current })) add(key, timeMs, current[key] ?? 'stale')
@@ -107,4 +107,36 @@ it('a pod counts once wherever a change lies around the start of an outage', asy
     const world = await pair('us', a, scraped(rng.below(stepMs), changesMs))
     expect(differences((await world.query('count(pod_info)', around)).answer, truth([], 'vector(1)', around))).toEqual([])
   }
+})
+
+it('a sample that the first server lacks, although it has scraped the target, comes from the second', async () => {
+  const whole = scraped(0, [])
+  const a = whole.flatMap((one) => (one.labels.__name__ === 'read_ms' ? outside([one], 590_000, 610_000) : one))
+  const query = 'sum(count_over_time(read_ms[30m]))'
+  const when = { startMs: 1_800_000, endMs: 1_800_000, stepMs: 0 }
+  const world = await pair('us', a, scraped(5_000, []))
+  expect(differences((await world.query(query, when)).answer, truth(whole, query, when))).toEqual([])
+})
+
+it('the second server ends a series for which the first has no marker after a quick restart', async () => {
+  const a = scraped(0, [590_000]).map(({ labels, samples }) => ({ labels, samples: samples.filter(([, value]) => value !== 'stale') }))
+  const world = await pair('us', a, scraped(5_000, [590_000]))
+  const after = { ...range, startMs: 605_000 }
+  expect(differences((await world.query('count(pod_info)', after)).answer, truth([], 'vector(1)', after))).toEqual([])
+})
+
+it('a series continues that begins with the last scrape before an outage', async () => {
+  const a = scraped(0, [475_000], (timeMs) => (timeMs > 500_000 ? 'down' : ''))
+  const world = await pair('us', a, scraped(20_000, [475_000]))
+  const when = { startMs: 520_000, endMs: 520_000, stepMs: 0 }
+  expect(differences((await world.query('count(pod_info)', when)).answer, truth([], 'vector(1)', when))).toEqual([])
+})
+
+it.each([
+  ['down', [490_000, 606_000]],
+  ['blind', [485_000, 495_000]],
+])('a pod counts once if it returns to its earlier version, and the first server was %s', async (kind, changesMs) => {
+  const a = scraped(0, changesMs, (timeMs) => (timeMs > 500_000 && timeMs < 564_000 ? kind : ''), 2)
+  const world = await pair('us', a, scraped(10_000, changesMs, undefined, 2))
+  expect(differences((await world.query('count(pod_info)', range)).answer, truth([], 'vector(1)', range))).toEqual([])
 })
