@@ -1,73 +1,13 @@
 // An HA pair sends a changing fleet to a storage with several shards and workers, with random phases, delays and batches. The expected
-// results are what the servers themselves have scraped. Several receivers share one election, as the nodes of a hive do.
+// results are what the servers themselves have scraped.
 import { describe, expect, it } from 'vitest'
-import { pairElections } from '../../cluster/replication/writing/pair-elections.ts'
-import { operations } from '../../src/storage/shared/operations.ts'
-import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
-import { silentLogger as logger } from '../../src/base/logger.ts'
-import { MetricsRegistry } from '../../src/base/metrics.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { equals } from '../../src/model/matcher.ts'
 import { matcherOfValues, Scope } from '../../src/model/scope.ts'
-import { promisesOnly, simulatedClock } from '../../src/ports/simulated/clock.ts'
-import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { openPairLog } from '../../src/server/storage/pair-log.ts'
 import { isLong } from '../support/long-tests.ts'
 import { flawsOf, pairFaults } from '../support/storage/ha-pair.ts'
-import { fleetBody, fleetRequests, fleetSamples, miscounts, steadyPods, type FleetSample } from '../support/storage/pair-fleet.ts'
-import { smallWorld, StorageWorld } from '../support/storage/world.ts'
-
-const startMs = 1_800_000_000_000
-const options = {
-  ...smallWorld,
-  shards: 4,
-  workers: 2,
-  samplesPerChunk: 120,
-  chunkRangeMs: 7_200_000,
-  walSegmentBytes: 1 << 20,
-  snapshotTailUs: 1e6,
-}
-/** Small, so that the journal is compacted often. */
-const segmentBytes = 4 << 10
-const everything = { matchers: [{ name: '__name__', kind: '!=', value: '' }], startMs: 0, endMs: 2e12, samplesMax: 1e6 }
-
-/** Plays requests, and events `{ atMs, restart: 'crash' | 'stop' | 'election' }` or `{ atMs, act }`. By default, requests must get 204. */
-async function stored(events, { nodes = 1, rng = seededRng(1), ...more } = {}): Promise<FleetSample[]> {
-  const world = new StorageWorld(simulatedDisk(rng.fork()), startMs, options)
-  let storage, receivers, elect
-  const start = async () => {
-    world.clock = simulatedClock(world.clock.nowMs(), promisesOnly())
-    storage = await world.open()
-    const { clock } = world
-    elect = pairElections(clock, null)
-    const replicas = { labels: ['__replica__'], isSupported: () => true, isElecting: () => true, elect: (claims) => elect(claims), clock }
-    const shared = { appender: storage.appender.receiving(), nowMs: () => clock.nowMs(), logger, seed: 1, replicas, ...more }
-    receivers = Array.from({ length: nodes }, () => new WriteReceiver({ ...shared, metrics: new MetricsRegistry() }))
-    for (const [i, one] of receivers.entries())
-      await world.run(openPairLog(`/node${i}`, { disk: world.disk, clock, logger }, segmentBytes).then((log) => one.resume(log)))
-  }
-  await start()
-  for (const event of events.toSorted((a, b) => a.atMs - b.atMs)) {
-    await world.clock.advance(Math.max(0, startMs + event.atMs - world.clock.nowMs()))
-    if (event.restart === 'election') elect = pairElections(world.clock, null)
-    await event.act?.(world, storage)
-    if (event.act !== undefined || event.restart === 'election') continue
-    if (event.restart === undefined) {
-      const body = fleetBody(event, startMs, event.labels)
-      const receiving = receivers[rng.below(nodes)].receive('prometheus.WriteRequest', body, event.scope)
-      expect(await world.run(receiving)).toMatchObject(event.outcome ?? { status: 204, message: '' })
-      continue
-    }
-    if (event.restart === 'stop') await world.run(Promise.all(receivers.map((one) => one.close())).then(() => storage.close()))
-    world.crash()
-    await start()
-  }
-  await world.clock.advance(190_000)
-  const found = (await world.run(storage.workers.requestAll(operations.samples, everything))).flat()
-  expect(world.errors).toEqual([])
-  await world.run(storage.close())
-  return fleetSamples(found, startMs)
-}
+import { fleetRequests, miscounts, steadyPods } from '../support/storage/pair-fleet.ts'
+import { everything, stored } from '../support/storage/pair-receivers.ts'
 
 const of = (samples, name: string) => samples.filter(({ series }) => series === name)
 

@@ -1,6 +1,7 @@
 // The memory of elections, and their absence while a hive has older nodes. test/sim/ha-pair-model.test.ts tests their results.
 import { expect, it } from 'vitest'
 import { Elections } from '../../../src/pairs/election/elections.ts'
+import { TargetElection } from '../../../src/pairs/election/target-election.ts'
 import { roleOfSample } from '../../../src/pairs/election/terms.ts'
 import { origin } from '../../../src/model/senders/sample-origin.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -62,4 +63,55 @@ it.each([
   const claims = Array.from({ length }, (_, target) => claim('a', [target], { target }))
   expect((await elect(claims)).map(({ terms }) => terms[0].toMs)).toEqual([...claims.keys()])
   expect(sizes).toEqual(expected)
+})
+
+const scrapes = (fromMs: number, length: number) => Array.from({ length }, (_, i) => fromMs + i * 15_000)
+const knownTerm = (replica: string, toMs: number) => ({
+  terms: [{ replica, fromMs: toMs, toMs }],
+  failures: [],
+  stepMs: 15_000,
+  hasEnded: false,
+})
+
+/** The result of the last claim. */
+function electInTurn(...claims) {
+  const elections = new Elections()
+  return claims.map((one) => elections.elect([one], 0)[0]).at(-1)
+}
+
+it('the leader that another node has elected meanwhile stays', () => {
+  const timeline = electInTurn(claim('a', scrapes(0, 3)), claim('b', [115_000], { known: knownTerm('b', 100_000) }))
+  expect(roleOfSample(timeline, 'b', 115_000)).toBe('elected')
+})
+
+it.each([
+  [23, 2],
+  [25, 1],
+])('a restart after a clock was %i hours ahead leaves %i terms', (hours, length) => {
+  expect(electInTurn(claim('a', [0], { known: knownTerm('a', hours * 3_600_000) })).terms).toHaveLength(length)
+})
+
+it('a backlog that arrives in reverse order is one term, and displaces no others', () => {
+  const claims = scrapes(0, 40).map((timeMs) => claim('a', [timeMs]))
+  expect(electInTurn(...claims.toReversed()).terms).toEqual([{ replica: 'a', fromMs: 0, toMs: 585_000 }])
+})
+
+it('a partner is recognized after the first series of a target has ended', () => {
+  const later = (replica: string, timeMs: number) => claim(replica, [timeMs], { probe: { rank: 2, times: [timeMs], values: [1] } })
+  expect(roleOfSample(electInTurn(claim('a', scrapes(0, 3)), later('a', 120_000), later('b', 130_000)), 'b', 130_000)).toBe('undecided')
+})
+
+it.each([
+  [[0, 1_800], 60],
+  [[0, 15, 30, 1_800], 15],
+  [[0, 15, 30, 1_800, 3_600], 30],
+])('pauses hardly delay a failover: scrapes at %j give an interval of %i s', (times, seconds) => {
+  const timesMs = times.map((time) => time * 1000)
+  expect(electInTurn(claim('a', timesMs)).stepMs).toBe(seconds * 1000)
+})
+
+it('servers that get a new name with every start are forgotten after six hours', () => {
+  const election = new TargetElection('0')
+  for (let hour = 0; hour < 10; hour++) election.claim(claim(`${hour}`, [hour * 3_600_000]), { fail: () => {}, prefers: () => false })
+  expect([...election.candidates.keys()].join('')).toBe('3456789')
 })
