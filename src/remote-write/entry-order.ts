@@ -3,7 +3,7 @@
 // and 2n + its rank in mixed order. Earlier releases used the indexes below 2n for all records, so their positions skip nothing in mixed
 // order.
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
-import { HistogramOrder, orderKey } from '../storage/shared/histogram-order.ts'
+import { HistogramOrder, orderKey } from '../../protocols/bus/histogram-order.ts'
 import type { AnnouncedSeries } from '../storage/shared/announced.ts'
 import type { SentSeries } from './sent-series.ts'
 

@@ -5,7 +5,7 @@ import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { origin } from '../model/senders/sample-origin.ts'
 import { verdict, type PairRows } from '../pairs/series-state.ts'
 import { decision } from '../storage/shared/decisions.ts'
-import { judgeRecord, type PublisherRefs } from '../storage/shared/pair-verdicts.ts'
+import { judgeRecord, type PublisherRefs } from '../pairs/record-verdicts.ts'
 
 /** Must be called once for each such record, in the order of the log. */
 export function assumedDecisions(batch: WriteBatch, isSpooled: boolean, publisher: PublisherRefs, replicas: PairRows): Uint8Array | null {

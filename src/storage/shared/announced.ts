@@ -8,7 +8,7 @@ import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { publisherEpochs } from './publishers.ts'
-import { setReplica, type PublisherRefs } from './pair-verdicts.ts'
+import { setReplica, type PublisherRefs } from '../../pairs/record-verdicts.ts'
 import { decision } from './decisions.ts'
 
 /**

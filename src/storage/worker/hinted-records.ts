@@ -14,7 +14,7 @@ import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { BatchColumns, decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
 import type { HintedRecord, RecordId } from '../shared/operations.ts'
 import { countsLength } from '../shared/counts.ts'
-import { setReplica } from '../shared/pair-verdicts.ts'
+import { setReplica } from '../../pairs/record-verdicts.ts'
 import { narrowShard } from './shard-split.ts'
 import { Shard } from './shard.ts'
 

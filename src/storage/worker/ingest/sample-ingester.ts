@@ -12,10 +12,10 @@ import type { SeriesLimiter } from '../../../tsdb/head/series-limiter.ts'
 import type { SeriesPart } from '../../../tsdb/query/merged-source.ts'
 import { mayBeBacklog, mayHaveLate, type Bounds } from '../../shared/record-bounds.ts'
 import { isCovered } from './pair-gaps.ts'
-import type { PublisherRefs } from '../../shared/pair-verdicts.ts'
+import type { PublisherRefs } from '../../../pairs/record-verdicts.ts'
 import { counted } from '../../shared/counts.ts'
 import { decision, receiverBoundMs, type Decision } from '../../shared/decisions.ts'
-import { HistogramOrder, orderKey } from '../../shared/histogram-order.ts'
+import { HistogramOrder, orderKey } from '../../../../protocols/bus/histogram-order.ts'
 import { type OverLimitList, refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, unannounced } from '../../shared/refusals.ts'
 
 /** Staleness marker of a histogram series. */

@@ -1,12 +1,12 @@
 // Applies the choice between the servers of an HA pair (src/pairs/series-rule.ts) to a record. The log has the samples of both servers.
-import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
-import { growTo } from '../../base/grow-column.ts'
-import { origin } from '../../model/senders/sample-origin.ts'
-import { isStale, isStaleAt } from '../../model/staleness.ts'
-import { judgeWithElection } from '../../pairs/series-rule.ts'
-import { judgeWithoutElection } from '../../pairs/older-series-rule.ts'
-import { verdict, type PairRows } from '../../pairs/series-state.ts'
-import { HistogramOrder } from './histogram-order.ts'
+import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
+import { growTo } from '../base/grow-column.ts'
+import { origin } from '../model/senders/sample-origin.ts'
+import { isStale, isStaleAt } from '../model/staleness.ts'
+import { judgeWithElection } from './series-rule.ts'
+import { judgeWithoutElection } from './older-series-rule.ts'
+import { verdict, type PairRows } from './series-state.ts'
+import { HistogramOrder } from '../../protocols/bus/histogram-order.ts'
 
 export interface PublisherRefs {
   /** Ref → series + 1; 0 = not announced. */
