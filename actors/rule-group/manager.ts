@@ -103,6 +103,7 @@ export class RuleManager {
   constructor(deps: RuleManagerDependencies) {
     this.#deps = deps
     const { query, batches, selectLast, appender, clock, logger, tracer, flags, features, share } = deps
+    const startedMs = (): number => clock.nowMs() - (clock.monotonicMs() - this.#startedMs!)
     this.#environment = {
       query,
       ...(batches && { batch: batches.query, batchCostMax: batches.costMax }),
@@ -114,6 +115,7 @@ export class RuleManager {
       logger,
       flags,
       features,
+      startedMs,
       nowMs: () => clock.nowMs(),
       monotonicMs: () => clock.monotonicMs(),
       metrics: new RuleMetrics(deps.metrics),
@@ -126,11 +128,7 @@ export class RuleManager {
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       onAlertsSent: (group, rule, alerts) => deps.firing?.publish(this.#ruleKey(group, rule), alerts),
       notify: (expr, alerts, rule) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl, rule))),
-      resumption: deps.resumption && {
-        ...deps.resumption,
-        startedMs: () => clock.nowMs() - (clock.monotonicMs() - this.#startedMs!),
-        ruleKey: (group, rule) => this.#ruleKey(group, rule),
-      },
+      resumption: deps.resumption && { ...deps.resumption, startedMs, ruleKey: (group, rule) => this.#ruleKey(group, rule) },
     }
     if (deps.firing !== undefined)
       deps.firing.onRecall = () => {

@@ -62,6 +62,9 @@ export type Alert = {
 /** A firing alert, as a node of a hive shares it with the others. */
 export type SentAlert = Readonly<Pick<Alert, 'labels' | 'annotations' | 'value' | 'activeAtMs' | 'firedAtMs' | 'validUntilMs'>>
 
+/** A pending or firing alert in ALERTS_FOR_STATE. `lastMs` is the time of its last sample. */
+export type StoredAlert = Readonly<{ labels: Labels; activeAtMs: number; lastMs: number }>
+
 /** How long a resolved alert is kept and sent again, so that Alertmanagers hear of the resolution even if one message is lost. */
 export const resolvedRetentionMs = 15 * 60_000
 
@@ -233,6 +236,20 @@ export class AlertingRule {
     }
   }
 
+  /**
+   * Continues an alert of the previous owner, just before a complete evaluation. That forgets it, unless the result has it.
+   * @param ownAtMs a slot in which it was certainly this rule's alert. If it had fired by then, its end is sent at once.
+   * @param sentAtMs if not null, it counts as sent in this slot.
+   */
+  continueStored({ labels, activeAtMs }: StoredAlert, ownAtMs: number, sentAtMs: number | null): void {
+    const key = labelsKey(labels)
+    const known = this.active.get(key)
+    if (known === undefined)
+      this.active.set(key, { ...pendingAlert(labels, [], NaN, activeAtMs), lastSentAtMs: sentAtMs, validUntilMs: sentAtMs })
+    else if (known.state === 'pending') known.activeAtMs = Math.min(known.activeAtMs, activeAtMs)
+    else if ((known.firedAtMs ?? Infinity) <= ownAtMs) known.isAssumed = false
+  }
+
   /** Continues an alert that fired on another node, while its samples cannot be read. @param firedMs when it is known to have fired. */
   async continueFiring(labels: Labels, firedMs: number, evaluation: AlertEvaluation): Promise<void> {
     const vector = { labels: [labels], values: Float64Array.of(NaN), warnings: [] }
@@ -303,18 +320,8 @@ export class AlertingRule {
       const annotations = await texts.expand(this.#annotationTexts, index, this.#charactersMax(count, leastBytes))
       bytes += labelBytesOf(key) + annotationBytesOf(annotations)
       memory.use(Math.max(memory.usedBytes(), bytes))
-      found.set(key, {
-        state: 'pending',
-        labels,
-        annotations,
-        value: (vector.histograms?.[index] ?? null) === null ? vector.values[index]! : 0,
-        activeAtMs: evaluation.timeMs,
-        firedAtMs: null,
-        resolvedAtMs: null,
-        lastSentAtMs: null,
-        validUntilMs: null,
-        keepFiringSinceMs: null,
-      })
+      const value = (vector.histograms?.[index] ?? null) === null ? vector.values[index]! : 0
+      found.set(key, pendingAlert(labels, annotations, value, evaluation.timeMs))
     }
     const charactersMax = this.#charactersMax(count, leastBytes)
     for (const [key, alert] of known)
@@ -447,6 +454,21 @@ export class AlertingRule {
       if (alert.state === 'pending') state = 'pending'
     }
     return state
+  }
+}
+
+function pendingAlert(labels: Labels, annotations: Labels, value: number, activeAtMs: number): Alert {
+  return {
+    state: 'pending',
+    labels,
+    annotations,
+    value,
+    activeAtMs,
+    firedAtMs: null,
+    resolvedAtMs: null,
+    lastSentAtMs: null,
+    validUntilMs: null,
+    keepFiringSinceMs: null,
   }
 }
 

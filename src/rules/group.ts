@@ -4,6 +4,7 @@ import type { Logger } from '../base/logger.ts'
 import type { Span, Tracer } from '../base/span.ts'
 import { pathOf } from '../base/url-path.ts'
 import type { Appender } from '../model/appender.ts'
+import { labelsKey } from '../model/labels.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
 import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
@@ -12,9 +13,18 @@ import { resolvedRetentionMs, type Alert, type AlertEvaluation, type AlertingRul
 import type { Expression } from './expression.ts'
 import { endLeftSeries } from './left-series.ts'
 import type { RuleFlags, RuleGroup } from './options.ts'
-import type { BatchFunction, QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from './querying.ts'
+import type { BatchFunction, LastSamples, QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from './querying.ts'
 import { recordSamples } from './recording-rule.ts'
-import { alertMatchers, lastWrittenMs, recordedMatchers, restoreEnded, restoreRule } from './restore.ts'
+import {
+  alertMatchers,
+  applyForState,
+  forStateMatchers,
+  lastWrittenMs,
+  recordedMatchers,
+  restoreEnded,
+  restoreRule,
+  storedAlerts,
+} from './restore.ts'
 import { alertsFromSeries, heldUntilMs, type Resumption } from './resume.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
 import { limitProblems, openRules, ruleIdentity, statusOf, type Rule } from './rule-state.ts'
@@ -44,6 +54,8 @@ export type RuleEnvironment = Readonly<{
   /** In a hive: receives the same alerts as `notify`. `rule` is the position in the group, and the name. */
   onAlertsSent?: (group: RuleGroup, rule: string, alerts: readonly Alert[]) => void
   resumption?: Resumption | undefined
+  /** Wall time at which this process began to scrape. Default: long ago. */
+  startedMs?: () => number
   nowMs: () => number
   monotonicMs: () => number
   logger: Logger
@@ -84,7 +96,7 @@ export function groupKey(group: Readonly<{ file: string; name: string }>): strin
 const clockSetMs = 10_000
 /** How late samples of an older slot may be written after those of newer slots, when one node takes over from another. */
 const lateMsMax = 600_000
-/** A longer gap in ALERTS_FOR_STATE is a downtime. A new owner leaves one of two slots, and a restart moves a group twice. */
+/** A longer gap in ALERTS_FOR_STATE is a downtime. An owner that lacks samples leaves one of two slots, and a group may move twice. */
 const moveSlotsMax = 5
 
 /** One evaluation of a group. `samples` counts those of its rules. */
@@ -133,7 +145,7 @@ export class GroupState {
     this.#environment = restrictedTo(options.owner, environment)
     this.#logger = environment.logger.child({ file: options.file, group: options.name })
     this.#rules = openRules(options, shouldRestore, environment, expressions)
-    for (const rule of this.#rules) rule.hasLeftSeries = shouldRestore && rule.alerting === null && environment.isMoving !== undefined
+    for (const rule of this.#rules) rule.hasLeftSeries = shouldRestore && environment.isMoving !== undefined
     this.#writes = new GroupWrites(environment.monotonicMs, environment.after)
     environment.metrics.addGroup(this.key, options.rules.length, intervalMs)
   }
@@ -151,8 +163,6 @@ export class GroupState {
       metrics.groupSamples.labels(this.key).set(samples)
       await this.#writeStale(slotMs)
       for (const rule of this.#rules) if (rule.lacksAlerts) await this.#restoreEnded(rule, nowMs()).catch(() => {})
-      for (const rule of this.#rules)
-        if (rule.hasLeftSeries && rule.alerting !== null) await this.#endLeftSeries(rule, slotMs).catch(() => {})
     }
     this.#evaluationMs = monotonicMs() - started
     this.canCatchUp ||= this.#evaluationMs < this.intervalMs / 2
@@ -270,9 +280,9 @@ export class GroupState {
     })
     const evaluation: Evaluation = { slotMs, sampleMs, queries, spans: new Map(), samples: 0 }
     this.#writes.patienceMs = this.intervalMs / 2
-    // Recorded series of the previous owner end as soon as all rules with their name have run, so that later rules do not read them
+    // Series of the previous owner end as soon as all rules with their name have run, so that later rules do not read them
     const endedAfter = Map.groupBy(
-      this.#rules.filter(({ hasLeftSeries, alerting }) => hasLeftSeries && alerting === null),
+      this.#rules.filter(({ hasLeftSeries }) => hasLeftSeries),
       ({ options }) => this.#rules.findLast((one) => one.options.name === options.name),
     )
     let done = 0
@@ -382,6 +392,7 @@ export class GroupState {
     if (lacks !== undefined) rule.lackedMs = slotMs
     // series that recording rules could not write a moment ago are still missing, so the result counts as incomplete for two more intervals
     const seen = this.#lackedLately(rule, slotMs) ? { ...vector, lacks: lacks ?? [] } : vector
+    if (isMoving !== undefined && !alerting.restored && seen.lacks === undefined) await this.#continueAlerts(rule, alerting, slotMs)
     if (resumption !== undefined) await this.#resume(rule, alerting, resumption, slotMs)
     const samples = await alerting.evaluate(seen, this.#alertEvaluation(rule, slotMs))
     this.#send(rule, alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, isMoving === undefined ? slotMs : nowMs()))
@@ -444,6 +455,32 @@ export class GroupState {
     return last === null ? null : last + offsetMs
   }
 
+  /** Continues the alerts that the previous owner had before this slot. After a downtime, or if they cannot be read, `restore` does. */
+  async #continueAlerts(rule: Rule, alerting: AlertingRule, slotMs: number): Promise<void> {
+    const { flags, selectLast, startedMs, nowMs } = this.#environment
+    const sampleMs = slotMs - this.#queryOffsetMs()
+    const stateAt = (timeMs: number): Promise<LastSamples> =>
+      selectLast(forStateMatchers(alerting), sampleMs - flags.outageToleranceMs, timeMs, this.#abort.signal)
+    const isLate = nowMs() - slotMs >= this.intervalMs
+    const [series, latest = series] = await Promise.all([stateAt(sampleMs - 1), isLate ? stateAt(nowMs()) : undefined]).catch(() => [])
+    if (series === undefined || latest === undefined || (series.lacks ?? latest.lacks) !== undefined) return
+    const stored = storedAlerts(series)
+    if (stored.some(({ lastMs }) => sampleMs - lastMs >= moveSlotsMax * this.intervalMs)) return
+    // A repeated slot must not page for an alert that the previous owner has resolved since
+    const lasting = new Set(storedAlerts(latest).map(({ labels }) => labelsKey(labels)))
+    const hasNamesakes = this.#rules.some((one) => one !== rule && ruleIdentity(one) === ruleIdentity(rule))
+    for (const alert of stored) {
+      const ageMs = sampleMs - alert.lastMs
+      // The whole hive may have restarted. An alert that this result lacks may then return with the first scrapes
+      const isBeforeStart = slotMs - ageMs < (startedMs?.() ?? -Infinity)
+      if (isBeforeStart) rule.stateBeforeStart = series
+      // Rules of other groups have other slots
+      const isCertain = !isBeforeStart && !hasNamesakes && ageMs % this.intervalMs === 0
+      alerting.continueStored(alert, isCertain ? slotMs - ageMs : -Infinity, lasting.has(labelsKey(alert.labels)) ? null : slotMs)
+    }
+    alerting.restored = true
+  }
+
   /** Gives pending and firing alerts the times they had before the restart. Never rejects. */
   async restore(): Promise<void> {
     const { flags, selectLast, nowMs, monotonicMs, metrics, isMoving } = this.#environment
@@ -458,7 +495,9 @@ export class GroupState {
       rule.hasLeftSeries = isMoving !== undefined
       if (alerting === null) continue
       try {
-        await restoreRule(alerting, startMs, { ...flags, hasMoved }, selectLast, this.#abort.signal)
+        if (!alerting.restored) await restoreRule(alerting, startMs, { ...flags, hasMoved }, selectLast, this.#abort.signal)
+        else if (rule.stateBeforeStart !== null) applyForState(alerting, rule.stateBeforeStart, startMs, flags.forGracePeriodMs, hasMoved)
+        rule.stateBeforeStart = null
         if (isMoving !== undefined) await this.#restoreEnded(rule, startMs)
       } catch (thrown) {
         this.#logger.error({ alertname: alerting.options.name, err: messageOf(thrown) }, "Failed to restore 'for' state")
@@ -483,11 +522,13 @@ export class GroupState {
     const { intervalMs } = this
     const { alerting, options, labels } = rule
     const alike = this.#rules.filter((one) => one.options.name === options.name)
-    if (this.#stopped || alike.some((one) => one.health !== 'ok' || one.lacksAlerts || this.#lackedLately(one, slotMs))) return
+    const isComplete = (one: Rule): boolean =>
+      one.health === 'ok' && one.alerting?.restored !== false && !one.lacksAlerts && !this.#lackedLately(one, slotMs)
+    if (this.#stopped || !alike.every(isComplete)) return
     const { selectLast: select, appender, isMoving } = this.#environment
     const isWritten = (key: string): boolean => alike.some(({ written }) => written.has(key))
     // After a downtime, the first results may lack series only because their targets have yet to be scraped
-    const reachMs = this.shouldRestore ? intervalMs : resolvedRetentionMs
+    const reachMs = this.shouldRestore && alerting === null ? intervalMs : resolvedRetentionMs
     const sampleMs = slotMs - this.#queryOffsetMs()
     const evaluation = { sampleMs, intervalMs, reachMs, isWritten, select, appender, signal: this.#abort.signal }
     const selections =

@@ -4,13 +4,15 @@ import { metadataLabels } from '../model/metadata.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { equals } from '../model/matcher.ts'
 import { isStaleAt } from '../model/staleness.ts'
-import { resolvedRetentionMs, type Alert, type AlertEvaluation, type AlertingRule } from './alerting-rule.ts'
+import { resolvedRetentionMs, type Alert, type AlertEvaluation, type AlertingRule, type StoredAlert } from './alerting-rule.ts'
 import type { RulePairs } from './options.ts'
 import type { LastSamples, SelectLastFunction } from './querying.ts'
 
 /**
  * After a start, alerts that were pending or firing before it get their old times back from ALERTS_FOR_STATE, so that a restart does not
  * make every `for` wait begin anew. Source: prometheus rules/group.go RestoreForState.
+ *
+ * That happens after two evaluations. A rule that has only moved between the nodes of a hive gets its alerts before the first one.
  */
 
 /**
@@ -73,7 +75,8 @@ export async function restoreRule(
   }
 }
 
-export function applyForState(rule: AlertingRule, series: LastSamples, nowMs: number, gracePeriodMs: number, hasMoved?: HasMoved): void {
+/** The alerts in series of ALERTS_FOR_STATE that have not ended. */
+export function storedAlerts(series: LastSamples): StoredAlert[] {
   const bits = new Uint32Array(series.values.buffer, series.values.byteOffset, series.values.length * 2)
   /** The newest series of each alert: older versions wrote `__type__` and `__unit__` too, so that there may be two. */
   const newest = new Map<string, number>()
@@ -84,14 +87,22 @@ export function applyForState(rule: AlertingRule, series: LastSamples, nowMs: nu
       other === undefined || series.times[i]! > series.times[other]! || (series.times[i] === series.times[other] && isStaleAt(bits, other))
     if (isNewer) newest.set(key, i)
   })
-  newest.forEach((i, key) => {
-    const alert = rule.active.get(key)
-    if (alert === undefined || alert.isInherited === true || isStaleAt(bits, i)) return
-    const downAtMs = Math.trunc(series.times[i]! / 1000) * 1000
-    const activeAtMs = Math.trunc(series.values[i]!) * 1000
-    if (hasMoved?.(alert, series.times[i]!) === true) alert.activeAtMs = Math.min(alert.activeAtMs, activeAtMs)
+  const live = [...newest.values()].filter((i) => !isStaleAt(bits, i))
+  return live.map((i) => ({
+    labels: withoutLabels(series.labels[i]!, metadataLabels),
+    activeAtMs: Math.trunc(series.values[i]!) * 1000,
+    lastMs: series.times[i]!,
+  }))
+}
+
+export function applyForState(rule: AlertingRule, series: LastSamples, nowMs: number, gracePeriodMs: number, hasMoved?: HasMoved): void {
+  for (const { labels, activeAtMs, lastMs } of storedAlerts(series)) {
+    const alert = rule.active.get(labelsKey(labels))
+    if (alert === undefined || alert.isInherited === true) continue
+    const downAtMs = Math.trunc(lastMs / 1000) * 1000
+    if (hasMoved?.(alert, lastMs) === true) alert.activeAtMs = Math.min(alert.activeAtMs, activeAtMs)
     else alert.activeAtMs = restoredActiveAt(activeAtMs, downAtMs, nowMs, rule.options.forMs, gracePeriodMs) ?? alert.activeAtMs
-  })
+  }
 }
 
 const firingLabels: ReadonlySet<string> = new Set([...metadataLabels, 'alertstate'])

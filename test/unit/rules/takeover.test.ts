@@ -16,9 +16,12 @@ const alert = (expr, forMs = 0) => ({ kind: 'alert', name: 'Down', expr, forMs, 
 
 /** @param holds whether an expression has a result in a slot. Slots are counted from 0. */
 function hive(rules, holds, resumption) {
-  /** The last sample of each series. */
-  const stored = new Map()
-  const store = (labels, timeMs, value) => stored.set(printSeries(labels), { labels, timeMs, value })
+  const stored = []
+  const store = (labels, timeMs, value) => stored.push({ labels, timeMs, value })
+  const lastSamples = (endMs) => {
+    const samples = stored.filter(({ timeMs }) => timeMs <= endMs).sort((a, b) => a.timeMs - b.timeMs)
+    return [...new Map(samples.map((one) => [printSeries(one.labels), one])).values()]
+  }
   const appender = new RecordingAppender()
   const append = appender.append.bind(appender)
   appender.append = (batch) => {
@@ -27,7 +30,7 @@ function hive(rules, holds, resumption) {
   }
   const away = { samples: false, alerts: false }
   const lacksIf = (isAway) => (isAway ? { lacks: ['partial response'] } : {})
-  const move = { isUnderWay: false }
+  const move = { isUnderWay: false, startedMs: -Infinity, atMs: 0, inherited: [] }
   let slot = 0
   let sent = []
   const environment = {
@@ -35,16 +38,17 @@ function hive(rules, holds, resumption) {
       ...(!away.samples && holds(timeMs / intervalMs, expr) ? vectorOf([{ job: expr }, 0]) : vectorOf()),
       ...lacksIf(away.samples),
     }),
-    async selectLast(matchers, startMs) {
+    async selectLast(matchers, startMs, endMs) {
       const matches = ({ labels }) => matchers.every(({ name, value }) => labelsToObject(labels)[name] === value)
-      const found = away.alerts ? [] : [...stored.values()].filter((one) => matches(one) && one.timeMs >= startMs)
+      const found = away.alerts ? [] : lastSamples(endMs).filter((one) => matches(one) && one.timeMs >= startMs)
       const column = (name) => Float64Array.from(found, (one) => (Number.isNaN(one[name]) ? staleNaN : one[name]))
       return { labels: found.map(({ labels }) => labels), times: column('timeMs'), values: column('value'), ...lacksIf(away.alerts) }
     },
     appender,
     notify: (_, alerts) => sent.push(...alerts.map(({ state }) => state)),
-    nowMs: () => slot * intervalMs,
-    monotonicMs: () => slot * intervalMs,
+    startedMs: () => move.startedMs,
+    nowMs: () => Math.max(move.atMs, slot * intervalMs),
+    monotonicMs: () => environment.nowMs(),
     logger: silentLogger,
     metrics: new RuleMetrics(new MetricsRegistry()),
     flags: defaultRuleFlags,
@@ -69,6 +73,7 @@ function hive(rules, holds, resumption) {
   function takeOver(slots, back = 0) {
     slot -= back
     group = new GroupState(options, intervalMs, true, environment)
+    group.inherit(() => move.inherited)
     return goOn(slots)
   }
   const markers = () => appender.take().filter((line) => line.endsWith(' stale')).sort() // prettier-ignore
@@ -181,4 +186,32 @@ it('a repeated slot does not store a resumed alert as firing before it fired', a
   const { takeOver, appender } = hive([alert('a')], (slot) => slot >= 3, resumption)
   await takeOver(4)
   expect(appender.take().map((line) => line.split('{')[0])).toEqual(['30000 ALERTS', '30000 ALERTS_FOR_STATE'])
+})
+
+it('a pending alert fires in the first slot after a move, and its series ends before later rules read it', async () => {
+  let seen
+  const { takeOver, markers } = hive([alert('a', 4 * intervalMs), { ...alert('ALERTS'), name: 'Over' }], (_, expr) => {
+    if (expr === 'ALERTS') seen = markers()
+    return expr === 'a'
+  })
+  expect([await takeOver(4), await takeOver(1)]).toEqual([[], ['firing']])
+  expect(seen).toEqual(['40000 ALERTS{alertname="Down", alertstate="pending", job="a"} stale'])
+})
+
+it.each([
+  ['resolves and waits again after a move', -Infinity, ['inactive']],
+  ['goes on after a start, when its samples may be missing', 65_000, ['firing']],
+])('a firing alert that only the first result lacks %s', async (_, startedMs, wanted) => {
+  const { takeOver, move } = hive([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
+  await takeOver(7)
+  const firing = { labels: ['alertname', 'Down', 'job', 'a'], annotations: [], activeAtMs: 0, firedAtMs: 50_000, validUntilMs: 290_000 }
+  Object.assign(move, { startedMs, inherited: [firing] })
+  expect(await takeOver(4)).toEqual(wanted)
+})
+
+it.each([0, intervalMs])('repeated slots do not page for an alert that has ended since (for: %d ms)', async (forMs) => {
+  const { takeOver, move } = hive([alert('a', forMs)], (slot) => slot < 6)
+  await takeOver(7)
+  move.atMs = 65_000
+  expect(await takeOver(5, 3)).toEqual(['inactive'])
 })
