@@ -44,6 +44,9 @@ type Request = Readonly<{
 /** Up to three requests, and the write shard's positions in the log after them. */
 type Batch = Readonly<{ requests: readonly Request[]; after: Positions }>
 
+/** What the receiver has refused of all parts of a request, and its first reason. */
+type Refused = { count: number; exemplarCount: number; err: string }
+
 /** A request that is being built. */
 type Draft = { readonly builder: WriteRequestBuilder; counts: Record<SampleKind, number>; newestMs: number; isDoubtful: boolean }
 
@@ -198,7 +201,12 @@ export class WriteShard {
       if (!(await this.#mayBegin())) return
       this.#allowSplits('inOrder', splitsPerBatch)
       const mayRepeat = this.positions[0]! <= (this.#deps.log.repeatedUntil ?? 0)
-      for (const request of requests) if (!(await this.#send(request, mayRepeat))) return
+      for (const request of requests) {
+        const refused: Refused = { count: 0, exemplarCount: 0, err: '' }
+        const isDone = await this.#send(request, mayRepeat, refused)
+        if (refused.err !== '') this.#log(refused)
+        if (!isDone) return
+      }
       this.#queue.shift()
       this.sendingTo = null
       this.positions = after
@@ -229,7 +237,7 @@ export class WriteShard {
    * Retries the request until it is accepted, rejected permanently or too old. Returns false if the write shard stops first.
    * @param mayRepeat the receiver may have any of the samples, because a log was lost.
    */
-  async #send(request: Request, mayRepeat: boolean): Promise<boolean> {
+  async #send(request: Request, mayRepeat: boolean, refused: Refused): Promise<boolean> {
     const { builder } = this.#drafts.inOrder
     const { body, bytes, described, counts, newestMs } = request
     const { clock, options, metrics, logger } = this.#deps
@@ -257,16 +265,14 @@ export class WriteShard {
       }
       if (outcome.kind === 'refused' && sampleRefusals.includes(outcome.status)) {
         const halves = this.#split(request, mayRepeat)
-        for (const half of halves) if (!(await this.#send(half, mayRepeat))) return false
+        for (const half of halves) if (!(await this.#send(half, mayRepeat, refused))) return false
         if (halves.length > 0 || mayRepeat) return true
       }
-      if (outcome.kind === 'refused' && this.#isHeld) {
-        logger.info({ count: sum(counts), answer: outcome.why }, 'a request that was repeated after a restart had already arrived')
-        return true
-      }
       if (outcome.kind === 'refused') {
-        metrics.failed(counts, tookMs)
-        logger.error({ count: sum(counts), exemplarCount: counts.exemplars, err: outcome.why }, 'non-recoverable error')
+        if (!this.#isHeld) metrics.failed(counts, tookMs)
+        refused.count += sum(counts)
+        refused.exemplarCount += counts.exemplars
+        refused.err ||= outcome.why
         return true
       }
       metrics.retry(counts)
@@ -278,6 +284,12 @@ export class WriteShard {
       backOffMs = Math.min(maxBackoffMs, waitMs * 2)
     }
     return false
+  }
+
+  #log(refused: Refused): void {
+    const { logger } = this.#deps
+    if (!this.#isHeld) logger.error(refused, 'non-recoverable error')
+    else logger.info({ count: refused.count, answer: refused.err }, 'a request that was repeated after a restart had already arrived')
   }
 
   #allowSplits(timing: Timing, count: number): void {

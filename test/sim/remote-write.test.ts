@@ -104,10 +104,10 @@ class Life {
     await this.world.run(this.#remote.apply(config.remoteWrite, config.global.externalLabels))
   }
 
-  async live(seconds: number): Promise<void> {
+  async live(seconds: number, lateMs = 0): Promise<void> {
     const { clock } = this.world
     for (let i = 0; i < seconds; i++) {
-      const timeMs = clock.nowMs()
+      const timeMs = clock.nowMs() - lateMs
       const values = Float64Array.from(this.#handles, (_, series) => (series === 3 ? Math.sin(timeMs) : i + series))
       const batch = { handles: Uint32Array.from(this.#handles), values, times: null, timeMs, length: this.#handles.length }
       await this.world.run(this.#storage.appender.append(batch))
@@ -204,6 +204,20 @@ describe('remote write', () => {
     expect(lost).toBeGreaterThan(0)
     expect(life.received.samples.length).toBe(600 - lost)
     expect(life.errors).toEqual([expect.stringMatching(/non-recoverable error.*HTTP status 400/)])
+    await life.stop()
+  })
+
+  it('a request that is refused in parts is logged once', async () => {
+    const life = new Life(1, { outOfOrderTimeWindowMs: 600_000 })
+    await life.start()
+    await life.live(1)
+    await life.world.clock.advance(10_000)
+    life.answer = () => ({ status: 400 })
+    await life.live(1, 60_000)
+    await life.world.clock.advance(10_000)
+    expect(life.requests).toBeGreaterThan(20)
+    expect(life.errors).toEqual([expect.stringMatching(/non-recoverable error.*"count":20,.*HTTP status 400/)])
+    expect(await life.metric('samples_failed_total')).toBe(20)
     await life.stop()
   })
 
