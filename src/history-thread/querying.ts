@@ -20,7 +20,7 @@ import type { BucketOptions, LeafOverlay, QueryRequest } from '../storage/shared
 import type { HistoryClient } from './client.ts'
 import { stepsWithin, type Resolution } from './leaf-selector.ts'
 import type { HistoryCalls, HistoryLeaf, LocalStorage, QueryScope, SeriesRequest } from './protocol.ts'
-import { touches, union } from '../history/ranges.ts'
+import { before, difference, intersection, rangeOf, touches, union } from '../history/ranges.ts'
 import type { HistoryStatus } from '../history/history.ts'
 
 export type HistoryQueriesDependencies = Readonly<{
@@ -30,6 +30,8 @@ export type HistoryQueriesDependencies = Readonly<{
   scope: () => Promise<ReadScope>
   /** Whether the storage may still have samples that are deleted in the bucket. */
   lacksDeletions?: () => boolean
+  /** The blocks that other nodes of this hive have uploaded with other external labels than this node's. */
+  ofOtherNodes?: () => readonly SourceExtent[]
   /** --history.rules-read-other-servers */
   rulesReadOthers: boolean
   /** --query.timeout, for requests of series and labels. */
@@ -102,9 +104,23 @@ export class HistoryQueries {
           const incomplete = coverages.length === 0 ? null : incompleteSteps(coverages, leaf.grid.steps)
           return { leaf, isSkippedLocally: isSkipped[i]!, incomplete }
         })
-        return wanted.some(isNeeded) ? this.#read(wanted, { ...scope, isRule }, query, storage, signal) : null
+        const unread = leaves.map((leaf) => (isRule ? this.#unreadByRule(leaf, scope) : []))
+        if (!wanted.some(isNeeded) && unread.every(({ length }) => length === 0)) return null
+        return this.#read(wanted, unread, { ...scope, isRule }, query, storage, signal)
       },
     }
+  }
+
+  /** The hive's samples that a rule lacks, because only the bucket has them, and they count as another server's there. */
+  #unreadByRule(leaf: Leaf, scope: ReadScope): MissingPart[] {
+    const { identity, ownBlocks } = this.#deps.client.status!
+    const skipped = (this.#deps.ofOtherNodes?.() ?? []).filter(
+      ({ labels }) => !isReadByRule(labels, compileMatchers(leaf.matchers), identity),
+    )
+    if (skipped.length === 0) return []
+    const notLocal = [...timesRead('own', leaf, scope), ...intersection([leaf], before(scope.allShardsFromMs ?? scope.ownUntilMs))]
+    const why = 'another node of the hive has uploaded them with other external labels'
+    return difference(intersection(skipped, notLocal), ownBlocks.map(rangeOf)).map((range) => ({ ...range, why, uncovered: [range] }))
   }
 
   /** The time from which a query's leaves read only the storage, according to the last listing of the bucket. */
@@ -139,6 +155,7 @@ export class HistoryQueries {
 
   async #read(
     leaves: readonly HistoryLeaf[],
+    unread: readonly (readonly MissingPart[])[],
     scope: ReadScope,
     query: QueryRequest,
     storage: LocalStorage,
@@ -153,6 +170,7 @@ export class HistoryQueries {
     const request = { ...scope, leaves, resolution, rawSamplesMax, limits, reservation: reservation?.slot ?? 0 }
     const release = reservation?.retain()
     const responses = await client.call('leaves', request, signal, storage).finally(release)
+    const missing = responses.map((response, i) => [...response.missing, ...unread[i]!])
     const tooCoarse = responses.flatMap((response) => response.tooCoarse)
     const { costly, coarse } = Object.groupBy(
       responses.flatMap(({ downsampled }) => downsampled),
@@ -163,10 +181,10 @@ export class HistoryQueries {
     const doubled = scope.isRule === true ? [] : client.status!.duplicates.filter((one) => leaves.some(({ leaf }) => touches([one], leaf)))
     return {
       overlays: responses.map(({ steps, results }) => ({ steps, results })),
-      hidden: responses.flatMap(({ missing }, i) =>
-        missing.flatMap(({ uncovered }) => uncovered).map((range) => stepsOn(range, leaves[i]!.leaf, query)),
+      hidden: missing.flatMap((parts, i) =>
+        parts.flatMap(({ uncovered }) => uncovered).map((range) => stepsOn(range, leaves[i]!.leaf, query)),
       ),
-      lacks: lacksOf(responses.flatMap(({ missing }) => missing)),
+      lacks: lacksOf(missing.flat()),
       warnings: [
         ...about(doubled, 'may be counted twice, under former external labels too: see the page History'),
         ...about(tooCoarse, 'are left out: they are coarser than max_source_resolution'),

@@ -35,6 +35,8 @@ export type ReadScope = Readonly<{
   downtime?: readonly TimeRange[]
   /** The time of the storage's oldest sample. Default: `ownUntilMs`. */
   localFromMs?: number
+  /** Before this time, retention may have removed the samples of some shards. Default: `ownUntilMs`. */
+  allShardsFromMs?: number
   /** Replaces the server's replica labels for this query; []: replicas are not merged. */
   replicaLabels?: readonly string[]
   /** Whether other servers are read only for the selectors that ask for them. */

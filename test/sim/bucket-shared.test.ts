@@ -1,5 +1,6 @@
 // Which blocks of a bucket are a server's own.
 import { describe, expect, it } from 'vitest'
+import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
 import { renameServer } from '../../src/cli/tool/bucket-rename.ts'
@@ -8,6 +9,7 @@ import { equals } from '../../src/model/matcher.ts'
 import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
 import { deleteSeries, reloadLabels } from '../support/buckets/servers.ts'
+import { variants } from '../support/long-tests.ts'
 
 describe('rules', () => {
   /** The server `eu` with 16 samples, and the number of those that `us` has uploaded. */
@@ -263,6 +265,26 @@ describe('new external labels', () => {
     await reloadLabels(hive.system, to)
     await hive.scrape(1)
     for (const node of nodes) expect([await hive.count('a', node), await hive.count('b', node)]).toEqual([[hive.written], [16]])
+  })
+
+  it.each(variants([1, 0]))('of node %d alone give rules all samples, or say that they lack some', async (first) => {
+    const hive = await Scraped.hive(undefined, { maxBlockMs: 60_000, retentionMs: 120_000 })
+    await hive.scrape(5)
+    const { nodes, store, world } = hive.system
+    await reloadLabels({ store, world, nodes: [nodes[first]] }, to)
+    await hive.scrape(7)
+    const counts = async (range) => {
+      const query = ({ queries }) => queries.ruleQuery(`count_over_time(a[${range}])`, hive.nowMs, new Cancel())
+      const results = await hive.run(Promise.all(nodes.map(query)))
+      return new Set(results.map(({ values, lacks = [] }) => [...values, ...lacks].join().replace(/^partial response.*: /, '')))
+    }
+    expect(await counts('1d')).toEqual(
+      new Set([`${hive.written}`, 'another node of the hive has uploaded them with other external labels']),
+    )
+    expect(await counts('50s')).toEqual(new Set(['3']))
+    await reloadLabels(hive.system, to)
+    await hive.scrape(2)
+    expect(await counts('1d')).toEqual(new Set([`${hive.written}`]))
   })
 
   it('of one node keep their history if a node with the old ones gets a deletion', async () => {

@@ -22,6 +22,8 @@ type Requests = Readonly<{
 const deadlinesMs = { summary: 2_000, coverage: 10_000, pull: 5_000 } as const
 
 export class StateExchange {
+  /** The bucket and external labels that each other node has last reported, and all that they have reported since this one started. */
+  readonly targets = { last: new Map<NodeId, string>(), all: new Set<string>() }
   readonly #deps: StateExchangeDependencies
   readonly #subscriptions: readonly (() => void)[]
 
@@ -46,6 +48,8 @@ export class StateExchange {
     const summaries = await Promise.all(nodes.map((node) => this.#request(node, 'summary', check)))
     for (const [i, summary] of summaries.entries()) {
       if (summary === null) continue
+      this.targets.last.set(nodes[i]!, summary.target)
+      this.targets.all.add(summary.target)
       await state.noteApplied(summary.deletions)
       if (summary.target !== state.target || summary.revision <= state.coverage.revision) continue
       const newer = await this.#request(nodes[i]!, 'coverage', null)

@@ -167,11 +167,12 @@ export async function openHistory(
   })
   await firstList(client, directory, ports).catch((thrown: Error) => client.close().then(() => Promise.reject(thrown)))
   const status = (): HistoryStatus => client.status!
+  const targetOf = (labels: Labels): string => `${status().bucket} ${printLabels(labels)}`
   const state = new HistoryState({
     ...ports,
     directory,
     hive: membership?.table.hive ?? '',
-    target: () => `${status().bucket} ${printLabels(status().identity.externalLabels)}`,
+    target: () => targetOf(status().identity.externalLabels),
     onDeletions: (all) => client.hide(all),
   })
   const shared = { ...ports, state, status, list: () => client.call('list', null) }
@@ -227,6 +228,15 @@ export async function openHistory(
       clock,
       scope: readScopes({ ...shared, storage, downtime }),
       lacksDeletions: () => deleting.missed().length > 0,
+      ofOtherNodes() {
+        if (hive === null) return []
+        const [{ last, all }, own] = [hive.exchange.targets, state.target]
+        if (all.values().every((target) => target === own)) return []
+        const others = new Set(last.values().filter((target) => target !== own))
+        // After the last node has followed a change, the blocks stay apart until the next listing
+        const former = status().duplicates.filter(({ labels }) => all.has(targetOf(labels)))
+        return [...status().sources.filter(({ labels }) => others.has(targetOf(labels))), ...former]
+      },
       rulesReadOthers: flags['history.rules-read-other-servers'],
       rawSamplesMax: flags['query.raw-samples-max'],
       timeoutMs: flags['query.timeout'],

@@ -74,5 +74,7 @@ async function scopeOf(coverage: Coverage, status: HistoryStatus, deps: ReadScop
   // A partner may have any series of the time before this server's first scrape, whatever was backfilled there
   const scraped = blocks.filter(({ promhive, compaction }) => promhive !== undefined && !compaction.hints?.includes(blockHints.outOfOrder))
   const ownUntilMs = Math.max(startOf(scraped), largest(uncovered.map(({ endMs }) => endMs + 1)))
-  return { ownUntilMs, localFromMs, downtime, covered: difference(before(ownUntilMs), uncovered) }
+  const shards = Map.groupBy(blocks, ({ promhive }) => promhive?.shard)
+  const allShardsFromMs = largest([localFromMs, ...shards.values().map((some) => smallest(some.map(({ minTime }) => minTime)))])
+  return { ownUntilMs, localFromMs, allShardsFromMs, downtime, covered: difference(before(ownUntilMs), uncovered) }
 }
