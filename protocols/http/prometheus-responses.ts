@@ -182,6 +182,8 @@ export type AlertCounts = Readonly<{
   severities: Readonly<Record<string, number>>
   /** The number of targets whose scrapes fail. */
   targetsDown: number
+  /** The number of sites whose probes fail; null if these samples cannot be read. */
+  sitesDown: number | null
   /** The number of the hive's nodes that are not heard from. */
   nodesSilent: number
 }>

@@ -36,7 +36,10 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
 
     await expectPage(`${server.url}/alert?alertname=A`, /The last 30 days\s+Warning: partial response/)
     expect(await text()).not.toContain('It did not fire')
-    await expectPage(`${server.url}/dashboard?uid=promhive-machine&from=now-7d`, /incomplete/)
+    await expectPage(
+      `${server.url}/dashboard?uid=promhive-machine&from=now-7d`,
+      /Warning: variables may lack values: partial response[^]*incomplete/,
+    )
 
     await page.keyboard.press('?')
     await page.getByLabel('Show warnings about results').uncheck()
@@ -46,6 +49,25 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
     await page.getByRole('textbox', { name: 'Series', exact: true }).fill('up')
     await page.keyboard.press('Enter')
     await eventually(() => page.getByRole('dialog').innerText()).toContain('An unknown number of series')
+  })
+
+  it('the header counts the sites of a tenant that are down', async () => {
+    const guarded = await startGuarded({
+      access: { scope_label: 'team', tokens: [tokenLine('user')], grants: [{ tokens: ['user'], may: ['read'], scope: ['shop'] }] },
+    })
+    onTestFinished(() => guarded.stop())
+    const [{ server: url }] = guarded.nodes
+    const series = ['shop', 'shop', 'shop', 'blog'].map((team, i) => ({
+      labels: Object.entries({ __name__: 'probe_success', instance: `site-${i}`, team }),
+      samples: [[Number(i === 0), Date.now()]],
+    }))
+    const headers = { ...bearer('admin'), 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
+    expect((await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(series)) })).ok).toBe(true)
+    await page.setExtraHTTPHeaders(bearer('user'))
+    onTestFinished(() => page.setExtraHTTPHeaders({}))
+    await page.goto(`${url}/query`)
+    await page.getByRole('link', { name: '2 sites are down' }).click()
+    await eventually(text).toMatch(/site-1[^]*site-2/)
   })
 
   it.runIf(isLong)('for a tenant with an HA pair, while a node hangs (LONG=1)', async () => {
@@ -93,5 +115,6 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
     await Promise.all([hive.servers.b.stop('SIGKILL'), hive.nats.close()])
     await expectPage(`${url}/overview`, /Machines\s+Warning: partial response[^]*Sites\s+Warning: partial response/)
     await expectPage(`${url}/query?g0.expr=probe_success&g0.tab=explain`, /partial response/i)
+    expect((await (await fetch(`${url}/api/promhive/alert_counts`)).json()).data).toMatchObject({ firing: 0, sitesDown: null })
   })
 })

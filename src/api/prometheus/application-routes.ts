@@ -5,7 +5,8 @@ import type { AlertCounts } from '../../../protocols/http/prometheus-responses.t
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { labelValue } from '../../model/labels.ts'
+import { labelValue, metricNameLabel } from '../../model/labels.ts'
+import { equals } from '../../model/matcher.ts'
 import { success } from '../edge/envelope.ts'
 import { badRequest } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
@@ -37,7 +38,8 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       right: 'read',
       forTenants: true,
       api: true,
-      handler: async () => {
+      handler: async ({ cancellation }) => {
+        const sites = options.agent ? 0 : sitesDown(backend, clock.nowMs(), cancellation).catch(() => null)
         const warnings = new Set<string>()
         const targetCounts = await targets.counts({}, warnings)
         const targetsDown = targetCounts.reduce((sum, { health, count }) => sum + (health === 'down' ? count : 0), 0)
@@ -57,9 +59,8 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
             }
           }
         }
-        return success({ ...counts, severities: Object.fromEntries(severities), targetsDown, nodesSilent } satisfies AlertCounts, [
-          ...warnings,
-        ])
+        const down = { targetsDown, sitesDown: await sites, nodesSilent }
+        return success({ ...counts, severities: Object.fromEntries(severities), ...down } satisfies AlertCounts, [...warnings])
       },
     },
     {
@@ -115,6 +116,13 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       handler: async () => success(await cluster.copies()),
     })
   return [...routes, ...alertmanagerRoutes({ backend, options })]
+}
+
+/** Their scrapes succeed, because the blackbox exporter responds. This is no query, so that open pages do not fill the query log. */
+async function sitesDown({ series, queries }: ApiBackend, endMs: number, signal: Cancellation): Promise<number> {
+  const matchers = [[equals(metricNameLabel, 'probe_success')]]
+  const { values } = await series.latest({ matchers, startMs: endMs - queries.lookbackMs, endMs, limit: 0 }, signal)
+  return values.filter((value) => value === 0).length
 }
 
 const recentMs = 3_600_000

@@ -1,7 +1,7 @@
-// Shows the numbers of alerts, of failed targets and of silent nodes in the header of every page, with links to them.
+// Shows the numbers of alerts, of failed targets and sites, and of silent nodes in the header of every page, with links to them.
 import { serves } from '../navigation/address.ts'
 import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
-import { type LoadedApi, useApiState } from '../server/load.ts'
+import { isReliable, type LoadedApi, useApiState } from '../server/load.ts'
 import { levelOf } from '../alerts/severity.ts'
 import { countText } from '../text.ts'
 
@@ -12,7 +12,7 @@ type Mark = Readonly<{
   link: string
   /** Description for one, and for several. */
   what: readonly [string, string]
-  count: (counts: AlertCounts) => number
+  count: (counts: AlertCounts) => number | null
 }>
 
 /** Number of firing alerts of a level. Alerts like `Watchdog`, which fire while everything works, are not counted. */
@@ -24,6 +24,7 @@ const marks: readonly Mark[] = [
   { page: 'alerts', kind: 'waiting', shape: '▲', link: 'alerts?state=firing', what: ['firing warning', 'firing warnings'], count: (counts) => firing(counts, 'warning') }, // prettier-ignore
   { page: 'alerts', kind: 'waiting', shape: '◐', link: 'alerts?state=pending', what: ['pending alert', 'pending alerts'], count: ({ pending }) => pending }, // prettier-ignore
   { page: 'targets', kind: 'bad', shape: '▲', link: 'targets?health=down', what: ['target is down', 'targets are down'], count: ({ targetsDown }) => targetsDown }, // prettier-ignore
+  { page: 'targets', kind: 'bad', shape: '▲', link: 'targets?health=down', what: ['site is down', 'sites are down'], count: ({ sitesDown }) => sitesDown }, // prettier-ignore
   { page: 'cluster', kind: 'bad', shape: '▲', link: 'cluster', what: ['node is unresponsive', 'nodes are unresponsive'], count: ({ nodesSilent }) => nodesSilent }, // prettier-ignore
 ]
 
@@ -32,28 +33,22 @@ export const useCounts = (): LoadedApi<AlertCounts> => useApiState(serves === 'p
 type Props = Readonly<{ /** A page. */ of: string; counts: LoadedApi<AlertCounts>; follow: (event: MouseEvent, link: string) => void }>
 
 export function Counts({ of, counts: loaded, follow }: Props) {
+  const own = marks.filter(({ page }) => page === of)
   // A header without numbers would say that all is well
-  if (loaded.state !== 'current' || loaded.gaps.length > 0)
+  const unknown = (
+    <span class={`count state off ${loaded.problem === '' ? 'late' : ''}`} title={`The number of problems is unknown. ${loaded.problem}`}>
+      ?
+    </span>
+  )
+  if (!isReliable(loaded)) return own.length > 0 && unknown
+  return own.map(({ count, kind, shape, link, what }) => {
+    const number = count(loaded.answer!.data)
+    if (!number) return number === null && unknown
+    const text = `${countText(number)} ${what[number === 1 ? 0 : 1]}`
     return (
-      marks.some(({ page }) => page === of) && (
-        <span
-          class={`count state off ${loaded.problem === '' ? 'late' : ''}`}
-          title={`The number of problems is unknown. ${loaded.problem}`}
-        >
-          ?
-        </span>
-      )
+      <a key={what[0]} class={`count state ${kind}`} href={link} title={text} aria-label={text} onClick={(event) => follow(event, link)}>
+        <span aria-hidden="true">{shape}</span> {countText(number)}
+      </a>
     )
-  const counts = loaded.answer.data
-  return marks
-    .filter(({ page, count }) => page === of && count(counts) > 0)
-    .map(({ count, kind, shape, link, what }) => {
-      const number = count(counts)
-      const text = `${countText(number)} ${what[number === 1 ? 0 : 1]}`
-      return (
-        <a key={what[0]} class={`count state ${kind}`} href={link} title={text} aria-label={text} onClick={(event) => follow(event, link)}>
-          <span aria-hidden="true">{shape}</span> {countText(number)}
-        </a>
-      )
-    })
+  })
 }

@@ -62,6 +62,16 @@ function useReported<T>(loaded: Loaded<T>): Loaded<T> {
   return loaded
 }
 
+/** Reports the gaps of data that was loaded without these hooks. */
+export function useGaps(gaps: readonly string[] | undefined): void {
+  useReported(
+    useMemo(
+      () => ({ state: 'current', answer: null, atMs: 0, problem: '', isWanted: true, gaps: gaps ?? [], again() {} }) as const,
+      [gaps],
+    ),
+  )
+}
+
 /** @param key identifies the request; null if there is nothing to request. */
 export const useLoad = <T>(key: string | null, load: Load<T>, options?: Options): Loaded<T> => useReported(useLoadState(key, load, options))
 

@@ -56,8 +56,14 @@ it('pauses targets and rule groups, always with an end', async () => {
 it('counts alerts and targets that are down', async () => {
   expect(await (await fetch(`${rig.url}/api/promhive/alert_counts`)).json()).toEqual({
     status: 'success',
-    data: { firing: 1, pending: 0, severities: { '': 1 }, targetsDown: 1, nodesSilent: 0 },
+    data: { firing: 1, pending: 0, severities: { '': 1 }, targetsDown: 1, sitesDown: 0, nodesSilent: 0 },
   })
+})
+
+it('keeps the other counts if the samples of sites cannot be read', async () => {
+  const broken = await startRig({}, ({ series }) => (series.latest = () => Promise.reject(new Error('a shard is missing'))))
+  expect((await (await fetch(`${broken.url}/api/promhive/alert_counts`)).json()).data).toMatchObject({ firing: 1, sitesDown: null })
+  await broken.api.close(0)
 })
 
 it('sends a dashboard once, and its file with a harmless name', async () => {

@@ -2,13 +2,14 @@
 // and their values are in the address.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
-import { callApi, isPassing, messageOf } from '../../server/api.ts'
+import { callApi, gapsIn, isPassing, messageOf } from '../../server/api.ts'
+import { useGaps } from '../../server/load.ts'
 import type { Shown } from '../queries.ts'
 import { durationOf } from '../times.ts'
 import { matchingOptions, optionsRequestOf } from './options.ts'
 import { chosenOf, inExpression, inOrder, inPattern, needsOf, withAuto, type Held, type Option, type Scope } from './variables.ts'
 
-export type VariableState = Readonly<{ scope: Scope; held: readonly Held[]; problems: readonly string[] }>
+export type VariableState = Readonly<{ scope: Scope; held: readonly Held[]; problems: readonly string[]; gaps: readonly string[] }>
 
 /** The value of `$datasource`. */
 const ownSource: readonly Option[] = [{ text: 'Promhive', value: 'Promhive' }]
@@ -19,7 +20,7 @@ const reloadEveryMs = 60_000
 /** The last response for each variable. Those of another `version` are outdated. */
 type OptionCache = Readonly<{
   version: string
-  responses: Map<string, Readonly<{ query: string; version: string; values: readonly string[] }>>
+  responses: Map<string, Readonly<{ query: string; version: string; values: readonly string[]; gaps: readonly string[] }>>
 }>
 
 /** Null until all variables have their options. @param changed names of variables that depend on one that the user has just changed. */
@@ -65,11 +66,15 @@ export function useVariables(
       }
       if (own.signal.aborted) return
       loaded.current = { dashboard, given, range }
-      setState({ scope, held: dashboard.variables.map(({ name }) => scope[name] as Held), problems })
+      const gaps = dashboard.variables
+        .flatMap(({ name }) => cache.current.get(name)?.gaps ?? [])
+        .map((text) => `variables may lack values: ${text}`)
+      setState({ scope, held: dashboard.variables.map(({ name }) => scope[name] as Held), problems, gaps })
     }
     load().catch(() => {})
     return () => own.abort()
   }, [dashboard, given, version])
+  useGaps(state?.gaps)
   // After a choice, the previous values stay until the variables that depend on it have their options
   const isPrevious = loaded.current?.given !== given
   return useMemo(() => state && { ...state, isPrevious, scope: { ...state.scope, ...timesFor(shown) } }, [state, shown, isPrevious])
@@ -97,9 +102,10 @@ async function optionsFor(
   const request = optionsRequestOf(query, startMs, endMs)
   if (request === null) return []
   let response = responses.get(variable.name)
-  if (response?.query !== query || response.version !== version) {
+  if (response?.query !== query || response.version !== version || response.gaps.length > 0) {
     try {
-      response = { query, version, values: request.read((await callApi(request.path, request.parameters, signal)).data) }
+      const { data, warnings } = await callApi(request.path, request.parameters, signal)
+      response = { query, version, values: request.read(data), gaps: gapsIn(warnings) }
       responses.set(variable.name, response)
     } catch (thrown) {
       // While the server cannot be reached, the previous options stay
