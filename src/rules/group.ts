@@ -4,7 +4,6 @@ import type { Logger } from '../base/logger.ts'
 import type { Span, Tracer } from '../base/span.ts'
 import { pathOf } from '../base/url-path.ts'
 import type { Appender } from '../model/appender.ts'
-import { labelsKey } from '../model/labels.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
 import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
@@ -12,19 +11,11 @@ import type { AlertMemory } from './alert-memory.ts'
 import { resolvedRetentionMs, type Alert, type AlertEvaluation, type AlertingRule, type SentAlert } from './alerting-rule.ts'
 import type { Expression } from './expression.ts'
 import { endLeftSeries } from './left-series.ts'
+import { continueAlerts, moveSlotsMax } from './moved-alerts.ts'
 import type { RuleFlags, RuleGroup } from './options.ts'
-import type { BatchFunction, LastSamples, QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from './querying.ts'
+import type { BatchFunction, QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from './querying.ts'
 import { recordSamples } from './recording-rule.ts'
-import {
-  alertMatchers,
-  applyForState,
-  forStateMatchers,
-  lastWrittenMs,
-  recordedMatchers,
-  restoreEnded,
-  restoreRule,
-  storedAlerts,
-} from './restore.ts'
+import { alertMatchers, applyForState, lastWrittenMs, recordedMatchers, restoreEnded, restoreRule } from './restore.ts'
 import { alertsFromSeries, heldUntilMs, type Resumption } from './resume.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
 import { limitProblems, openRules, ruleIdentity, statusOf, type Rule } from './rule-state.ts'
@@ -96,8 +87,6 @@ export function groupKey(group: Readonly<{ file: string; name: string }>): strin
 const clockSetMs = 10_000
 /** How late samples of an older slot may be written after those of newer slots, when one node takes over from another. */
 const lateMsMax = 600_000
-/** A longer gap in ALERTS_FOR_STATE is a downtime. An owner that lacks samples leaves one of two slots, and a group may move twice. */
-const moveSlotsMax = 5
 
 /** One evaluation of a group. `samples` counts those of its rules. */
 type Evaluation = Readonly<{ slotMs: number; sampleMs: number; queries: GroupQueries; spans: Map<Rule, Span | null> }> & { samples: number }
@@ -377,7 +366,7 @@ export class GroupState {
   }
 
   /** Turns the result of the rule's query into samples, and sends its alerts. */
-  async #resultOf(rule: Rule, { slotMs, queries }: Evaluation): Promise<RuleResult> {
+  async #resultOf(rule: Rule, { slotMs, sampleMs, queries }: Evaluation): Promise<RuleResult> {
     const { flags, isMoving, nowMs, resumption } = this.#environment
     const vector = await queries.take(rule)
     const { alerting } = rule
@@ -392,7 +381,10 @@ export class GroupState {
     if (lacks !== undefined) rule.lackedMs = slotMs
     // series that recording rules could not write a moment ago are still missing, so the result counts as incomplete for two more intervals
     const seen = this.#lackedLately(rule, slotMs) ? { ...vector, lacks: lacks ?? [] } : vector
-    if (isMoving !== undefined && !alerting.restored && seen.lacks === undefined) await this.#continueAlerts(rule, alerting, slotMs)
+    if (isMoving !== undefined && !alerting.restored && seen.lacks === undefined) {
+      const evaluation = { rules: this.#rules, slotMs, sampleMs, intervalMs: this.intervalMs, signal: this.#abort.signal }
+      await continueAlerts(rule, evaluation, this.#environment)
+    }
     if (resumption !== undefined) await this.#resume(rule, alerting, resumption, slotMs)
     const samples = await alerting.evaluate(seen, this.#alertEvaluation(rule, slotMs))
     this.#send(rule, alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, isMoving === undefined ? slotMs : nowMs()))
@@ -453,32 +445,6 @@ export class GroupState {
     const last = await lastWrittenMs(recording, range, selectLast, this.#abort.signal)
     this.canCatchUp = false
     return last === null ? null : last + offsetMs
-  }
-
-  /** Continues the alerts that the previous owner had before this slot. After a downtime, or if they cannot be read, `restore` does. */
-  async #continueAlerts(rule: Rule, alerting: AlertingRule, slotMs: number): Promise<void> {
-    const { flags, selectLast, startedMs, nowMs } = this.#environment
-    const sampleMs = slotMs - this.#queryOffsetMs()
-    const stateAt = (timeMs: number): Promise<LastSamples> =>
-      selectLast(forStateMatchers(alerting), sampleMs - flags.outageToleranceMs, timeMs, this.#abort.signal)
-    const isLate = nowMs() - slotMs >= this.intervalMs
-    const [series, latest = series] = await Promise.all([stateAt(sampleMs - 1), isLate ? stateAt(nowMs()) : undefined]).catch(() => [])
-    if (series === undefined || latest === undefined || (series.lacks ?? latest.lacks) !== undefined) return
-    const stored = storedAlerts(series)
-    if (stored.some(({ lastMs }) => sampleMs - lastMs >= moveSlotsMax * this.intervalMs)) return
-    // A repeated slot must not page for an alert that the previous owner has resolved since
-    const lasting = new Set(storedAlerts(latest).map(({ labels }) => labelsKey(labels)))
-    const hasNamesakes = this.#rules.some((one) => one !== rule && ruleIdentity(one) === ruleIdentity(rule))
-    for (const alert of stored) {
-      const ageMs = sampleMs - alert.lastMs
-      // The whole hive may have restarted. An alert that this result lacks may then return with the first scrapes
-      const isBeforeStart = slotMs - ageMs < (startedMs?.() ?? -Infinity)
-      if (isBeforeStart) rule.stateBeforeStart = series
-      // Rules of other groups have other slots
-      const isCertain = !isBeforeStart && !hasNamesakes && ageMs % this.intervalMs === 0
-      alerting.continueStored(alert, isCertain ? slotMs - ageMs : -Infinity, lasting.has(labelsKey(alert.labels)) ? null : slotMs)
-    }
-    alerting.restored = true
   }
 
   /** Gives pending and firing alerts the times they had before the restart. Never rejects. */
@@ -567,13 +533,7 @@ export class GroupState {
     this.#evaluationMs = from.#evaluationMs
     this.#lastEvaluationMs = from.#lastEvaluationMs
     this.#clockLeadMs = from.#clockLeadMs
-    const before = new Map<string, Rule[]>()
-    for (const rule of from.#rules) {
-      const identity = ruleIdentity(rule)
-      const alike = before.get(identity)
-      if (alike === undefined) before.set(identity, [rule])
-      else alike.push(rule)
-    }
+    const before = Map.groupBy(from.#rules, ruleIdentity)
     for (const rule of this.#rules) {
       const old = before.get(ruleIdentity(rule))?.shift()
       if (old === undefined) continue

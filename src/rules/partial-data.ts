@@ -4,8 +4,7 @@ import type { Aggregate, Binary, Expr } from '../promql/ast.ts'
 
 /**
  * How reliable the elements in the result of an expression are:
- *   exact   with all samples they would be the same             atLeast, atMost   they would be there, with this value or a larger or
- * smaller one
+ *   exact   with all samples they would be the same             atLeast, atMost   they would be there, with this value or a larger or smaller one
  *   unsure  with all samples they might not be there, or be anything
  */
 type Known = 'exact' | 'atLeast' | 'atMost' | 'unsure'

@@ -7,7 +7,7 @@ import { knownLosses } from '../../history/coverage.ts'
 import type { HistoryStatus } from '../../history/history.ts'
 import type { HistoryRetention } from '../../history/downsampling/resolutions.ts'
 import { pageCacheBytesDefault } from '../../history/reader.ts'
-import type { HistoryIdentity } from '../../history/sources.ts'
+import type { HistoryIdentity, SourceExtent } from '../../history/sources.ts'
 import { objstoreConfigOf } from '../../history/buckets/open.ts'
 import { printLabels, type Labels } from '../../model/labels.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -167,12 +167,11 @@ export async function openHistory(
   })
   await firstList(client, directory, ports).catch((thrown: Error) => client.close().then(() => Promise.reject(thrown)))
   const status = (): HistoryStatus => client.status!
-  const targetOf = (labels: Labels): string => `${status().bucket} ${printLabels(labels)}`
   const state = new HistoryState({
     ...ports,
     directory,
     hive: membership?.table.hive ?? '',
-    target: () => targetOf(status().identity.externalLabels),
+    target: () => targetOf(status()),
     onDeletions: (all) => client.hide(all),
   })
   const shared = { ...ports, state, status, list: () => client.call('list', null) }
@@ -228,15 +227,7 @@ export async function openHistory(
       clock,
       scope: readScopes({ ...shared, storage, downtime }),
       lacksDeletions: () => deleting.missed().length > 0,
-      ofOtherNodes() {
-        if (hive === null) return []
-        const [{ last, all }, own] = [hive.exchange.targets, state.target]
-        if (all.values().every((target) => target === own)) return []
-        const others = new Set(last.values().filter((target) => target !== own))
-        // After the last node has followed a change, the blocks stay apart until the next listing
-        const former = status().duplicates.filter(({ labels }) => all.has(targetOf(labels)))
-        return [...status().sources.filter(({ labels }) => others.has(targetOf(labels))), ...former]
-      },
+      ofOtherNodes: () => (hive === null ? [] : blocksOfOtherNodes(status(), hive.exchange)),
       rulesReadOthers: flags['history.rules-read-other-servers'],
       rawSamplesMax: flags['query.raw-samples-max'],
       timeoutMs: flags['query.timeout'],
@@ -259,6 +250,19 @@ export async function openHistory(
       return client.close()
     },
   }
+}
+
+function targetOf({ bucket, identity }: HistoryStatus, labels = identity.externalLabels): string {
+  return `${bucket} ${printLabels(labels)}`
+}
+
+function blocksOfOtherNodes(status: HistoryStatus, { targets: { last, all } }: StateExchange): SourceExtent[] {
+  const own = targetOf(status)
+  const others = new Set(last.values().filter((target) => target !== own))
+  const among = (targets: ReadonlySet<string>, servers: readonly SourceExtent[]): SourceExtent[] =>
+    targets.size === 0 ? [] : servers.filter(({ labels }) => targets.has(targetOf(status, labels)))
+  // After the last node has followed a change, the blocks stay apart until the next listing
+  return [...among(others, status.sources), ...among(all, status.duplicates)]
 }
 
 function bucketLosses({ ownBlocks, trouble }: HistoryStatus, { coverage }: HistoryState): string[] {
