@@ -83,10 +83,10 @@ export function chooseRuns(preferred: Points, other: Points, range: TimeRange, o
       const markerMs = marker < i && isStale(preferred.columns, marker) ? times[marker]! : Infinity
       const filling = withoutOffsets({ replica: other, from, to }, { afterMs, markerMs, nextMs }, range, outages)
       if (filling.length > 0) {
-        // A staleness marker stays if the other replica does not continue the series at once
+        // A staleness marker stays if it is from the last scrape before an outage, or the other replica does not continue the series at
+        // once
         const first = filling[0]!.from
-        const hasEnded = isStale(others, first) && outages?.some((outage) => outage.afterMs === markerMs) === true
-        const continues = first > 0 && !isStale(others, first - 1) && !hasEnded
+        const continues = first > 0 && !isStale(others, first - 1) && !precedesOutage(outages, markerMs)
         take(preferred, runStart, markerMs + (continues ? intervalAt(others, first) : 0) < others.times[first]! ? marker + 1 : marker)
         for (const run of filling) runs.push(run)
         runStart = i
@@ -101,7 +101,8 @@ export function chooseRuns(preferred: Points, other: Points, range: TimeRange, o
 /** Removes from the samples in a gap those that the replicas' scrape offsets explain. */
 function withoutOffsets({ replica, from: start, to: end }: Run, gap: Gap, range: TimeRange, outages: readonly Outage[] | null): Run[] {
   const { columns, resolutions } = replica
-  const lacksMarker = gap.afterMs > -Infinity && gap.markerMs === Infinity
+  // An outage explains why a marker is missing, and `endAtChanges` adds it
+  const lacksMarker = gap.afterMs > -Infinity && gap.markerMs === Infinity && !precedesOutage(outages, gap.afterMs)
   const runs: Run[] = []
   for (let from = start, to = start + 1; from < end; from = to++) {
     const isOutage = isInOutage(outages, replica, from)
@@ -131,13 +132,23 @@ function isOffset(columns: SampleColumns, index: number, { markerMs, nextMs }: G
 function isInOutage(outages: readonly Outage[] | null, { columns, resolutions }: Points, index: number): boolean {
   if (outages === null || (resolutions?.[index] ?? 0) > 0) return false
   const timeMs = columns.times[index]!
+  return (nextOutage(outages, timeMs)?.fromMs ?? Infinity) <= timeMs
+}
+
+/** Whether this is the time of the last scrape before an outage. */
+function precedesOutage(outages: readonly Outage[] | null, timeMs: number): boolean {
+  return outages !== null && nextOutage(outages, timeMs + 1)?.afterMs === timeMs
+}
+
+/** The first outage that does not end before a time. */
+function nextOutage(outages: readonly Outage[], timeMs: number): Outage | undefined {
   let low = 0
   for (let high = outages.length; low < high;) {
     const middle = (low + high) >> 1
     if (outages[middle]!.toMs < timeMs) low = middle + 1
     else high = middle
   }
-  return low < outages.length && outages[low]!.fromMs <= timeMs
+  return outages[low]
 }
 
 /** Also marks what the preferred replica wrote while it could not reach the target, such as `up` itself. */
@@ -170,8 +181,10 @@ export function endAtChanges(merged: Points, outages: readonly Outage[], into: P
   const change = (lastMs: number, firstMs: number): void => {
     const next = firstAtOrBeyond(times, copied, length, lastMs) + 1
     if (next > length || times[next - 1] !== lastMs || isStale(columns, next - 1) || firstMs === Infinity) return
-    const intervalMs = intervalAt(columns, next - 2)
-    const isNear = next < length && times[next]! < firstMs + intervalMs * (2 - edgeIntervals)
+    // The change itself makes the distances around it longer
+    const intervalMs = Math.min(intervalAt(columns, next - 2), intervalAt(columns, next + 1))
+    const dueMs = Math.min(firstMs + intervalMs * (2 - edgeIntervals), lastMs + intervalMs * gapIntervals)
+    const isNear = next < length && times[next]! <= Math.max(firstMs, dueMs)
     if (isNear && (!isStale(columns, next) || firstMs - times[next]! > gapIntervals * intervalMs)) return
     into.append(merged, copied, next)
     copied = isNear ? next + 1 : next

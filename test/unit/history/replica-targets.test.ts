@@ -132,11 +132,18 @@ it('a series continues that begins with the last scrape before an outage', async
   expect(differences((await world.query('count(pod_info)', when)).answer, truth([], 'vector(1)', when))).toEqual([])
 })
 
+// In seconds: the end of the fault, the scrape offsets, and the changes
 it.each([
-  ['down', [490_000, 606_000]],
-  ['blind', [485_000, 495_000]],
-])('a pod counts once if it returns to its earlier version, and the first server was %s', async (kind, changesMs) => {
-  const a = scraped(0, changesMs, (timeMs) => (timeMs > 500_000 && timeMs < 564_000 ? kind : ''), 2)
-  const world = await pair('us', a, scraped(10_000, changesMs, undefined, 2))
+  ['down', 564, 0, 10, [490, 606]],
+  ['blind', 564, 0, 10, [485, 495]],
+  ['down', 550, 0, 23, [475, 490, 520, 640]],
+  ['down', 568, 21, 4, [580, 595, 610, 625]],
+  ['down', 592, 20, 4, [460, 505]],
+  ['down', 532, 7, 21, [490, 540, 550, 690]],
+  ['blind', 534, 8, 19, [480, 540, 550, 610]],
+])('a pod counts once if it returns to its earlier version: %s until %i', async (kind, until, first, second, changes) => {
+  const changesMs = changes.map((at) => at * 1000)
+  const a = scraped(first * 1000, changesMs, (timeMs) => (timeMs > 500_000 && timeMs < until * 1000 ? kind : ''), 2)
+  const world = await pair('us', a, scraped(second * 1000, changesMs, undefined, 2))
   expect(differences((await world.query('count(pod_info)', range)).answer, truth([], 'vector(1)', range))).toEqual([])
 })
