@@ -65,7 +65,6 @@ export type LinkData = Readonly<{
   tags: readonly string[]
   keepsTime: boolean
   keepsVariables: boolean
-  opensNew: boolean
 }>
 
 export type ThresholdData = Readonly<{ color: string; value: number | null }>
@@ -159,7 +158,6 @@ export type PanelOptions = Readonly<{
   content?: string
   /** `markdown`, `html` or `code`. */
   mode?: string
-  pieLabels?: readonly string[]
   isDonut?: boolean
   stacking?: string
   /** The heat map counts values itself instead of displaying buckets of the result. */

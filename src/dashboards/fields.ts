@@ -86,7 +86,6 @@ export function linkOf(from: Json): LinkData {
     tags: textsOf(from['tags']),
     keepsTime: from['keepTime'] === true,
     keepsVariables: from['includeVars'] === true,
-    opensNew: from['targetBlank'] === true,
   }
 }
 

@@ -214,7 +214,7 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
       content: textOf(options['content']) || textOf(panel['content']),
       mode: textOf(options['mode']) || textOf(panel['mode'], 'markdown'),
     }),
-    ...(kind === 'pie' && { pieLabels: textsOf(options['displayLabels']), isDonut: options['pieType'] === 'donut' }),
+    ...(kind === 'pie' && { isDonut: options['pieType'] === 'donut' }),
     ...(kind === 'heat' && {
       countsItself: options['calculate'] === true,
       yUnit: text(recordOf(options['yAxis'])['unit']),

@@ -10,9 +10,7 @@ async function format(text: string, isHtml: boolean, scope: Scope, time: string)
   const [{ sanitize }, markdown] = await Promise.all([import('../sanitize.ts'), isHtml ? null : import('../markdown.ts')])
   const html = markdown === null ? text : markdown.htmlOf(text)
   if (html === null) return null
-  return sanitize(html, (url) =>
-    followed({ title: '', url, tags: [], keepsTime: false, keepsVariables: false, opensNew: false }, scope, time),
-  )
+  return sanitize(html, (url) => followed({ title: '', url, tags: [], keepsTime: false, keepsVariables: false }, scope, time))
 }
 
 export default function TextPanel({ panel, scope, time }: PanelProps) {
