@@ -15,7 +15,7 @@ import { continueAlerts, moveSlotsMax } from './moved-alerts.ts'
 import type { RuleFlags, RuleGroup } from './options.ts'
 import type { BatchFunction, QueryFunction, QueryOrigin, QueryVector, SelectLastFunction } from './querying.ts'
 import { recordSamples } from './recording-rule.ts'
-import { alertMatchers, applyForState, lastWrittenMs, recordedMatchers, restoreEnded, restoreRule } from './restore.ts'
+import { alertMatchers, lastWrittenMs, recordedMatchers, restoreEnded, restoreRule } from './restore.ts'
 import { alertsFromSeries, heldUntilMs, type Resumption } from './resume.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
 import { limitProblems, openRules, ruleIdentity, statusOf, type Rule } from './rule-state.ts'
@@ -381,11 +381,12 @@ export class GroupState {
     if (lacks !== undefined) rule.lackedMs = slotMs
     // series that recording rules could not write a moment ago are still missing, so the result counts as incomplete for two more intervals
     const seen = this.#lackedLately(rule, slotMs) ? { ...vector, lacks: lacks ?? [] } : vector
+    // This comes first, because a resumed alert may have to wait for its samples, while a continued one would end at once
+    if (resumption !== undefined) await this.#resume(rule, alerting, resumption, slotMs)
     if (isMoving !== undefined && !alerting.restored && seen.lacks === undefined) {
       const evaluation = { rules: this.#rules, slotMs, sampleMs, intervalMs: this.intervalMs, signal: this.#abort.signal }
       await continueAlerts(rule, evaluation, this.#environment)
     }
-    if (resumption !== undefined) await this.#resume(rule, alerting, resumption, slotMs)
     const samples = await alerting.evaluate(seen, this.#alertEvaluation(rule, slotMs))
     this.#send(rule, alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, isMoving === undefined ? slotMs : nowMs()))
     return { samples, lacks }
@@ -462,8 +463,6 @@ export class GroupState {
       if (alerting === null) continue
       try {
         if (!alerting.restored) await restoreRule(alerting, startMs, { ...flags, hasMoved }, selectLast, this.#abort.signal)
-        else if (rule.stateBeforeStart !== null) applyForState(alerting, rule.stateBeforeStart, startMs, flags.forGracePeriodMs, hasMoved)
-        rule.stateBeforeStart = null
         if (isMoving !== undefined) await this.#restoreEnded(rule, startMs)
       } catch (thrown) {
         this.#logger.error({ alertname: alerting.options.name, err: messageOf(thrown) }, "Failed to restore 'for' state")

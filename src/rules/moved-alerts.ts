@@ -1,5 +1,6 @@
 // When a group moves between the nodes of a hive, its alerts go on from ALERTS_FOR_STATE as if it had never stopped.
 import { labelsKey } from '../model/labels.ts'
+import type { StoredAlert } from './alerting-rule.ts'
 import type { RuleFlags } from './options.ts'
 import type { LastSamples, SelectLastFunction } from './querying.ts'
 import { forStateMatchers, storedAlerts } from './restore.ts'
@@ -26,18 +27,22 @@ export async function continueAlerts(rule: Rule, evaluation: Evaluation, environ
   const [series, latest = series] = await Promise.all([stateAt(sampleMs - 1), isLate ? stateAt(nowMs()) : undefined]).catch(() => [])
   if (series === undefined || latest === undefined || (series.lacks ?? latest.lacks) !== undefined) return
   const stored = storedAlerts(series)
-  if (stored.some(({ lastMs }) => sampleMs - lastMs >= moveSlotsMax * intervalMs)) return
-  // A repeated slot must not page for an alert that the previous owner has resolved since
-  const lasting = new Set(storedAlerts(latest).map(({ labels }) => labelsKey(labels)))
+  // The whole hive may have restarted. Until the first scrapes, results then lack alerts that still fire, and have some that have ended
+  const runningMs = slotMs - (startedMs?.() ?? -Infinity)
+  if (stored.some(({ lastMs }) => sampleMs - lastMs >= Math.min(runningMs, moveSlotsMax * intervalMs))) return
   const hasNamesakes = rules.some((one) => one !== rule && ruleIdentity(one) === ruleIdentity(rule))
+  // Rules of other groups have other slots
+  const isOwn = ({ lastMs }: StoredAlert): boolean => !hasNamesakes && (sampleMs - lastMs) % intervalMs === 0
+  const slotOf = ({ lastMs }: StoredAlert): number => lastMs + slotMs - sampleMs
+  const { forMs, keepFiringForMs } = alerting.options
+  const mustKeepFiring = stored.filter((alert) => keepFiringForMs > 0 && slotOf(alert) - alert.activeAtMs >= forMs)
+  // If this result lacked such an alert, its series would end, and it could no longer be restored
+  if (mustKeepFiring.some((alert) => !isOwn(alert) || alerting.active.get(labelsKey(alert.labels))?.state !== 'firing')) return
+  // A repeated slot must not page for an alert that the previous owner has resolved since, even if it has begun again
+  const activeSince = new Map(storedAlerts(latest).map(({ labels, activeAtMs }) => [labelsKey(labels), activeAtMs]))
   for (const alert of stored) {
-    const ageMs = sampleMs - alert.lastMs
-    // The whole hive may have restarted. An alert that this result lacks may then return with the first scrapes
-    const isBeforeStart = slotMs - ageMs < (startedMs?.() ?? -Infinity)
-    if (isBeforeStart) rule.stateBeforeStart = series
-    // Rules of other groups have other slots
-    const isCertain = !isBeforeStart && !hasNamesakes && ageMs % intervalMs === 0
-    alerting.continueStored(alert, isCertain ? slotMs - ageMs : -Infinity, lasting.has(labelsKey(alert.labels)) ? null : slotMs)
+    const hasEnded = (activeSince.get(labelsKey(alert.labels)) ?? Infinity) > slotMs
+    alerting.continueStored(alert, isOwn(alert) ? slotOf(alert) : -Infinity, hasEnded ? slotMs : null)
   }
   alerting.restored = true
 }

@@ -11,7 +11,6 @@ import { lastDependencies } from './dependencies.ts'
 import { reachMsOf, readExpression, type Expression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { isSureWhereSeen } from './partial-data.ts'
-import type { LastSamples } from './querying.ts'
 import { keepsSeries, type MetadataRule } from './recorded-metadata.ts'
 import { WrittenSeriesSet } from './written-series.ts'
 
@@ -44,8 +43,6 @@ export type Rule = {
   lacksAlerts: boolean
   /** Whether the previous owner's series may need staleness markers. */
   hasLeftSeries: boolean
-  /** In a hive, until the group is restored: ALERTS_FOR_STATE from before the start of this process, if it is being overwritten. */
-  stateBeforeStart: LastSamples | null
   /** Whether the last evaluation failed, for another reason than missing samples. */
   isBroken: boolean
   written: WrittenSeriesSet
@@ -95,7 +92,6 @@ export function openRules(
       lackedMs: -Infinity,
       lacksAlerts: false,
       hasLeftSeries: false,
-      stateBeforeStart: null,
       isBroken: false,
       written: seriesSetOf(options, alerting),
       health: 'unknown',

@@ -200,7 +200,7 @@ it('a pending alert fires in the first slot after a move, and its series ends be
 
 it.each([
   ['resolves and waits again after a move', -Infinity, ['inactive']],
-  ['goes on after a start, when its samples may be missing', 65_000, ['firing']],
+  ['goes on after a start, when its samples may be missing', 65_000, ['firing', 'firing']],
 ])('a firing alert that only the first result lacks %s', async (_, startedMs, wanted) => {
   const { takeOver, move } = hive([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
   await takeOver(7)
@@ -214,4 +214,44 @@ it.each([0, intervalMs])('repeated slots do not page for an alert that has ended
   await takeOver(7)
   move.atMs = 65_000
   expect(await takeOver(5, 3)).toEqual(['inactive'])
+})
+
+it('nor for one that has ended and is pending again', async () => {
+  const { takeOver, move } = hive([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
+  await takeOver(9)
+  move.atMs = 85_000
+  expect(await takeOver(5, 3)).not.toContain('firing')
+})
+
+it('after a start, a pending alert does not fire on samples from before the downtime', async () => {
+  const { takeOver, move } = hive([alert('a', 6 * intervalMs)], (slot) => slot < 8)
+  await takeOver(4)
+  move.startedMs = 65_000
+  expect(await takeOver(4, -3)).toEqual([])
+})
+
+const fired = { labels: ['alertname', 'Down', 'job', 'a'], annotations: [], activeAtMs: 0, firedAtMs: 20_000, validUntilMs: 260_000 }
+
+it.each([
+  ['a move', { inherited: [fired] }, []],
+  ['a start', { inherited: [fired], startedMs: 45_000 }, []],
+  ['a move to a node that has not heard of it', {}, []],
+  ['a move with another rule of its name', { inherited: [fired] }, [alert('b')]],
+])('keep_firing_for keeps a flapping alert firing after %s', async (_, how, others) => {
+  const rule = { ...alert('a', 2 * intervalMs), keepFiringForMs: 4 * intervalMs }
+  const { takeOver, goOn, move } = hive([rule, ...others], (slot, expr) => expr === 'a' && (slot < 4 || slot % 2 === 0))
+  await takeOver(5)
+  Object.assign(move, how)
+  expect(await takeOver(7)).not.toContain('inactive')
+  expect(await goOn(7)).toEqual(['firing'])
+})
+
+it('a resumed alert still waits for its samples if its group moves again after the start', async () => {
+  let firing = []
+  const resumption = { firing: () => firing, ruleKey: (_, rule) => rule, startedMs: () => 35_000, longestScrapeIntervalMs: () => 0 }
+  const { takeOver, move } = hive([alert('a', 2 * intervalMs)], (slot) => slot < 4 || slot > 9, resumption)
+  await takeOver(4)
+  firing = [{ ...fired, seenAtMs: 30_000 }]
+  Object.assign(move, { startedMs: 35_000, inherited: [fired] })
+  expect([await takeOver(4), await takeOver(4)]).toEqual([['firing'], ['firing']])
 })
