@@ -1,14 +1,13 @@
 // Reads the forms of write batches that only old logs contain. Early batches of the second version lack the creation times of series.
-// Those of the first version have plain columns,
-// aligned to multiples of 8 so that typed arrays can be views of the record.
+// Those of the first version have plain columns, aligned to multiples of 8 so that typed arrays can be views of the record.
 //
-//   ┌ header 48 B ┬ out-of-order window f64, if flag 2 is set ┬ values f64[n] ┬ times f64[n] or runs ┬ refs u32[n] ┬ released u32[] ┬
-// announcements ┬ histograms ┬ exemplars ┬ deletions ┐
+//   ┌ header 48 B ┬ window ┬ values f64[n] ┬ times f64[n] or runs ┬ refs u32[n] ┬ released u32[] ┬ …
+//   … ┬ announcements ┬ histograms ┬ exemplars ┬ deletions ┐
 //
-//   header   0 u32 magic "PWB1"   4 u32 flags (1: times are runs, 2: a window, 4: stale series are to be cut)   8 u32 samples n   12 u32
-// runs   16 f64 appendedMs
-//           24 u32 announcement bytes   28 u32 histogram bytes   32 u32 exemplar bytes   36 u32 0   40 u32 deletion bytes   44 u32 released
-// refs
+//   header   0 u32 magic "PWB1"   4 u32 flags (1: times are runs, 2: a window, 4: stale series are to be cut)
+//            8 u32 samples n   12 u32 runs   16 f64 appendedMs   24 u32 announcement bytes   28 u32 histogram bytes
+//           32 u32 exemplar bytes   36 u32 0   40 u32 deletion bytes   44 u32 released refs
+//   window   f64, only with flag 2: the out-of-order window
 //   runs     (f64 timeMs, f64 count) each: samples that share a timestamp
 //   announcements  uvarint ref, uvarint length, canonical label bytes
 import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
