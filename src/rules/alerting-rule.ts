@@ -76,6 +76,8 @@ export type AlertEvaluation = TextEvaluation &
     isSureWhereSeen: boolean
     /** Whether the rule may move to another node of a hive. */
     isShared?: boolean
+    /** Whether the slot is from before this node's start, and thus possibly from a downtime of the whole hive. */
+    isBeforeStart?: boolean
     /** 0 = none. */
     limit: number
   }>
@@ -132,7 +134,9 @@ export class AlertingRule {
     for (const [key, alert] of found) {
       const known = this.active.get(key)
       if (known !== undefined && known.state !== 'inactive') {
-        known.isAssumed = false
+        // The next result may lack the alert only because nothing was scraped, which must not resolve it.
+        // `keep_firing_for` bridges that gap, but applies only to alerts that are not assumed
+        if (evaluation.isBeforeStart !== true || this.options.keepFiringForMs > 0) known.isAssumed = false
         known.seenAtMs = timeMs
         known.value = alert.value
         known.annotations = alert.annotations

@@ -346,6 +346,7 @@ export class GroupState {
       timeMs: slotMs,
       queryOffsetMs: this.#queryOffsetMs(),
       isSureWhereSeen,
+      isBeforeStart: this.#isBeforeStart(slotMs),
       isShared: this.#environment.isMoving !== undefined,
       limit: this.options.limit,
       externalLabels: settings.externalLabels,
@@ -431,6 +432,12 @@ export class GroupState {
     return timeMs - lackedMs <= 2 * this.intervalMs
   }
 
+  /** A hive catches up with slots from before this node's start. If all nodes were down, their results are from outdated samples. */
+  #isBeforeStart(slotMs: number): boolean {
+    const { isMoving, startedMs } = this.#environment
+    return isMoving !== undefined && slotMs < (startedMs?.() ?? -Infinity)
+  }
+
   #queryOffsetMs(): number {
     return this.options.queryOffsetMs ?? this.#environment.settings.queryOffsetMs
   }
@@ -448,9 +455,11 @@ export class GroupState {
     return last === null ? null : last + offsetMs
   }
 
-  /** Gives pending and firing alerts the times they had before the restart. Never rejects. */
+  /** Gives pending and firing alerts the times they had before the restart. If it is too early, `shouldRestore` stays. Never rejects. */
   async restore(): Promise<void> {
     const { flags, selectLast, nowMs, monotonicMs, metrics, isMoving } = this.#environment
+    // As after a restart of Prometheus, it takes two evaluations since the start
+    if (this.#isBeforeStart(this.#slotMs - this.intervalMs)) return
     const started = monotonicMs()
     const startMs = nowMs()
     const recentMs = this.#slotMs - this.#queryOffsetMs() - moveSlotsMax * this.intervalMs
