@@ -116,6 +116,8 @@ export class GroupState {
   #clockLeadMs: number | null = null
   /** The last slot for which a rule was evaluated. */
   #slotMs = Infinity
+  /** The slot after which `restore` was first called. The wait from then on does not count as missed evaluations. */
+  #restoreSlotMs: number | null = null
   #stopped = false
   readonly #abort = new AbortController()
 
@@ -458,11 +460,12 @@ export class GroupState {
   /** Gives pending and firing alerts the times they had before the restart. If it is too early, `shouldRestore` stays. Never rejects. */
   async restore(): Promise<void> {
     const { flags, selectLast, nowMs, monotonicMs, metrics, isMoving } = this.#environment
+    this.#restoreSlotMs ??= this.#slotMs
     // As after a restart of Prometheus, it takes two evaluations since the start
     if (this.#isBeforeStart(this.#slotMs - this.intervalMs)) return
     const started = monotonicMs()
     const startMs = nowMs()
-    const recentMs = this.#slotMs - this.#queryOffsetMs() - moveSlotsMax * this.intervalMs
+    const recentMs = this.#restoreSlotMs - this.#queryOffsetMs() - moveSlotsMax * this.intervalMs
     // An alert that began in the last slot was absent in the one before
     const hasMoved = ({ activeAtMs }: Alert, lastMs: number): boolean =>
       isMoving !== undefined && lastMs >= recentMs && activeAtMs < this.#slotMs
@@ -541,6 +544,7 @@ export class GroupState {
     this.#evaluationMs = from.#evaluationMs
     this.#lastEvaluationMs = from.#lastEvaluationMs
     this.#clockLeadMs = from.#clockLeadMs
+    if (from.shouldRestore) this.#restoreSlotMs = from.#restoreSlotMs
     const before = Map.groupBy(from.#rules, ruleIdentity)
     for (const rule of this.#rules) {
       const old = before.get(ruleIdentity(rule))?.shift()

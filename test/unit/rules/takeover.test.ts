@@ -65,7 +65,7 @@ function hive(rules, holds, resumption) {
     sent = []
     for (let i = 0; i < slots; i++, slot++) {
       await group.evaluate(slot * intervalMs)
-      if (group.shouldRestore && i === 1) await group.restore()
+      if (group.shouldRestore && i >= 1) await group.restore()
     }
     return sent
   }
@@ -254,4 +254,15 @@ it('a resumed alert still waits for its samples if its group moves again after t
   firing = [{ ...fired, seenAtMs: 30_000 }]
   Object.assign(move, { startedMs: 35_000, inherited: [fired] })
   expect([await takeOver(4), await takeOver(4)]).toEqual([['firing'], ['firing']])
+})
+
+it.each([
+  ['goes on if the slots of a downtime are evaluated late', 0, ['firing']],
+  ['begins again if four of them are missed', 4, []],
+])('the wait of a pending alert %s', async (_, missed, wanted) => {
+  const { takeOver, goOn, move } = hive([alert('a', 12 * intervalMs)], () => true)
+  await takeOver(4)
+  move.startedMs = move.atMs = 85_000
+  expect(await takeOver(8 - missed, -missed)).toEqual([])
+  expect(await goOn(1)).toEqual(wanted)
 })
