@@ -2,7 +2,7 @@
 // Their CPU time is printed relative to the first system. Only with BENCH=1.
 //
 //   SERIES   about how many are scraped (76,000)        WARM_UP, MEASURED  in seconds (120 each)
-//   SYSTEMS  comma-separated (1@release,1,3,3+sync). A number of nodes; `@release` runs the last release, and `+sync` three NATS servers
+//   SYSTEMS  comma-separated (1@release,1,3,3+sync). A number of nodes; `@release` runs release 0.3.0, and `+sync` three NATS servers
 //            with `sync_interval: always`. `/4` sets the number of shards. `peer` is the first program in BENCH_PEERS
 //   RULES=both  runs each system a second time without rules, and prints what the rules alone cost
 import { writeFileSync } from 'node:fs'
@@ -16,7 +16,7 @@ import { Exporter } from '../support/exporter.ts'
 import { clusterTargets } from '../support/kubernetes/cluster-metrics.ts'
 import { startNats } from '../support/nats/server.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
-import { launcherOf, releases } from '../support/releases.ts'
+import { launcherOf } from '../support/releases.ts'
 import { node, root } from '../support/server.ts'
 import { cpuOf } from '../support/usage.ts'
 
@@ -58,7 +58,7 @@ function programOf(name) {
   if (!name.includes('@release')) return comparedServers[name === 'peer' ? 1 : 0]
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
-  return { name, command: [node, launcherOf(releases.at(-1), path), 'serve'] }
+  return { name, command: [node, launcherOf('1d5db78', path), 'serve'] }
 }
 
 async function startSystem(name, hasRules) {
