@@ -107,7 +107,10 @@ export class Pipeline {
       await this.#ending.sleep(turnMs(this.#deps))
       await this.#ending.orLeaving(peer.settled)
       if (this.#ending.isLeaving) return
+      const { key } = group
       this.chooseKey(group)
+      // Another peer has notified meanwhile, which the log does not show under the new key
+      if (group.key !== key) return
       second = this.#snapshot(group)
     }
     const isQuiet = first.notifiable.length === 0 || second.notifiable.length === 0

@@ -178,6 +178,20 @@ it("gives match_re Alertmanager's group key, once the incident under the legacy 
   expect(await pagesWithin(30)).toEqual(['firing {}/{alertname=~"^(?:D.*)$"}:{}'])
 })
 
+it('a waiting peer does not page out of turn when the legacy key ends', async () => {
+  const { nodes, post, pagesWithin } = await hiveOf(3)
+  const apply = (route) =>
+    nodes.forEach(({ alertmanager }) => alertmanager.apply(configOf(`{${route}, group_wait: 10s, group_interval: 2s}`)))
+  apply('matchers: [alertname=~"D.*"]')
+  post(nodes[0], 60)
+  expect(await pagesWithin(11)).toHaveLength(1)
+  apply('match_re: {alertname: D.*}')
+  expect(await pagesWithin(54)).toEqual(['resolved {}/{alertname=~"D.*"}:{}'])
+  post(nodes[0], 100)
+  expect(await pagesWithin(9)).toEqual([])
+  expect(await pagesWithin(60)).toEqual(['firing {}/{alertname=~"^(?:D.*)$"}:{}'])
+})
+
 it('repairs a missed push, and does not exchange unchanged alerts for ever', async () => {
   const { nodes, post, pagesWithin } = await hiveOf(2)
   const { respond } = nodes[1]
