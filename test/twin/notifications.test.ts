@@ -57,6 +57,7 @@ function drawnPlan(seed: number, nodes: number): Plan {
 async function run({ seed, nodes, upgrades, events, flags }: Plan, { onTestFinished, expect }: TestContext): Promise<void> {
   const [workload, pager] = await Promise.all([Workload.start(seededRng(seed)), Pager.start()])
   onTestFinished(() => Promise.all([workload.stop(), pager.stop()]))
+  if (!upgrades) workload.beginOutages()
   const reference = await startReference(workload)
   const installation = new Installation(upgrades ? released : current, workload.files(pager.url), [...commonFlags, ...flags])
   onTestFinished(() => Promise.all([installation.close(), reference.stop()]))

@@ -90,6 +90,9 @@ export type Event = keyof typeof hiveEvents
 export async function upgrade(twin: Twin, launcher: string): Promise<void> {
   const { installation } = twin
   twin.comparesLongAlert = true
+  // Groups also move while the hive forms, so no alert may fire yet
+  await sleep(20_000)
+  twin.workload.beginOutages()
   await twin.untilReleaseHasNotified()
   await installation.stop(installation.nodes, 'SIGTERM')
   twin.forgetMistakesOfRelease()

@@ -26,7 +26,7 @@ export class Workload {
   readonly #rng: Rng
   readonly #rules: Rule[]
   readonly #groupBy: string[]
-  readonly #down = new Set(['always-down', 'odd'])
+  readonly #down = new Set<string>()
   #exporter: Exporter
   #isPosted = false
   #round = -1
@@ -63,6 +63,10 @@ export class Workload {
       ...firing.map(({ alertname, instance, team }) => ({ alertname, instance, team, job: 'hosts' })),
       ...(this.#isPosted ? [posted] : []),
     ]
+  }
+
+  beginOutages(): void {
+    this.#down.add('always-down').add('odd')
   }
 
   /** Begins the next round: hosts fail and recover. Returns the requests that users make in it. */
