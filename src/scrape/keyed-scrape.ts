@@ -110,7 +110,8 @@ export class KeyedScrape implements SeriesCache {
   #vanished: SeriesHandle[] = []
   #taken = 0
   #seriesMax = Infinity
-  #exceedsBucketLimit = false
+  /** Taken histograms with too many buckets. As in Prometheus, they do not count for the sample limit. */
+  #overBucketLimit = 0
   /** Sorted hashes of series that failed scrapes have counted as new, so that the next scrape does not count them again. */
   #counted = noHashes
 
@@ -136,7 +137,7 @@ export class KeyedScrape implements SeriesCache {
     counts.scraped = counts.kept = counts.added = counts.duplicates = counts.outOfBounds = 0
     this.#round++
     this.#taken = 0
-    this.#exceedsBucketLimit = false
+    this.#overBucketLimit = 0
     const known = this.#series.length
     let good = false
     try {
@@ -153,9 +154,9 @@ export class KeyedScrape implements SeriesCache {
 
   #checkLimits(): void {
     const { sampleLimit, bucketLimit } = this.#rules
-    if (sampleLimit > 0 && this.#taken > sampleLimit)
+    if (sampleLimit > 0 && this.#taken - this.#overBucketLimit > sampleLimit)
       throw new PromhiveError('SCRAPE', 'sample limit exceeded', { limit: sampleLimit, samples: this.#taken })
-    if (this.#exceedsBucketLimit) throw new PromhiveError('SCRAPE', 'histogram bucket limit exceeded', { limit: bucketLimit })
+    if (this.#overBucketLimit > 0) throw new PromhiveError('SCRAPE', 'histogram bucket limit exceeded', { limit: bucketLimit })
   }
 
   /** Ends the series that the response lacks. @param known the number of rows before this scrape. */
@@ -266,6 +267,9 @@ export class KeyedScrape implements SeriesCache {
       if (row >= 0) this.#take(cursor, row, batch, latestMs, counts)
       else {
         counts.kept++
+        const { histogram } = cursor
+        const isSound = histogram !== null && checkHistogram(histogram) === null
+        if (isSound && limitHistogram(histogram, this.#rules.schemaMax, this.#rules.bucketLimit) === null) this.#overBucketLimit++
         if (++this.#taken > this.#rules.sampleLimit + countedBeyondLimit) return false
       }
     }
@@ -327,8 +331,7 @@ export class KeyedScrape implements SeriesCache {
     const counted = synthesis === null ? cursor.histogram : synthesis.histogram(unpooled(cursor.histogram!), timeMs)
     if (counted === null) return
     const histogram = limitHistogram(counted, this.#rules.schemaMax, this.#rules.bucketLimit)
-    this.#exceedsBucketLimit ||= histogram === null
-    if (histogram === null) return
+    if (histogram === null) return void this.#overBucketLimit++
     flags[row]! |= flag.histogram
     batch.histograms.push({ handle: handles[row]!, timeMs, histogram, startTimeMs: (synthesis ?? cursor).startTimeMs })
   }

@@ -196,6 +196,15 @@ describe('native histograms', () => {
     expect((await converting.registry.gather()).find(({ name }) => name.includes('bucket_limit'))?.samples[0]?.value).toBe(1)
     expect(converting.appender.open_.size).toBe(5)
   })
+  it.each([
+    ['a 1\n', '', 'histogram bucket'],
+    ['', 'a 1\n', 'histogram bucket'],
+    ['a 1\n', 'b 1\n', 'sample'],
+  ])('over the bucket limit do not count for the sample limit: %j, %j', async (before, after, limit) => {
+    const rig = new Rig({ sampleLimit: 1, nativeHistogramBucketLimit: 1, convertClassicHistogramsToNhcb: true })
+    const body = '# TYPE h histogram\nh_bucket{le="1"} 1\nh_bucket{le="+Inf"} 3\nh_count 3\nh_sum 1\n'
+    expect(await rig.take(before + body + after)).toEqual({ error: `${limit} limit exceeded`, samples: [] })
+  })
   it('that are unsound fail the scrape', async () => {
     const wrong = native(3)
     const broken: ProtoFamily = { ...wrong, metrics: [{ histogram: { ...wrong.metrics[0]!.histogram!, count: 99 } }] }
