@@ -151,6 +151,6 @@ describe('a backlog', () => {
   })
 })
 
-it('a server without a partner is told of a conflicting sample', async () => {
+it('a server without a partner is notified of a conflicting sample', async () => {
   expect(await play([a(0, 60), a(60, 60, { value: 2, outcome: { status: 400 } })])).toBe('a0-60')
 })
