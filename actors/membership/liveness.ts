@@ -12,6 +12,8 @@ export type Heartbeat = ClockReading &
   Readonly<{
     /** Checksum of the configuration in use; '' if the node takes no work. */
     checksum: string
+    /** Says that the node can place targets without regard to their options. Releases up to 0.3 omit it. */
+    placesByLabels?: true
     /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
     unseen?: readonly string[]
     /** In some heartbeats: the costs of this node's work, by slot. */

@@ -16,6 +16,8 @@ export interface WorkShare {
   missedFromMs?(item: WorkItem): number
   /** Whether an item is changing owner. Two nodes may then write samples for the same time, and the first in the log are kept. */
   isMoving?(item: WorkItem): boolean
+  /** Whether the nodes' configurations give an item different keys, as they do while a change to a target's labels is rolled out. */
+  hasDifferentKeys?(item: WorkItem): boolean
   /** Calls the handler when this node may have gained or lost items. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
 }

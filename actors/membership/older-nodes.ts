@@ -1,5 +1,5 @@
-// Shares work with nodes of release 0.1 during an upgrade. They have no inventories, and share work only with nodes that send the same
-// checksum of the configuration.
+// Shares work with older nodes during an upgrade. Releases up to 0.3 place targets by their full keys. Nodes of 0.1 also have no
+// inventories, and share work only with nodes that send the same checksum of the configuration.
 import { groupItem, targetItem, type Inventory, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../protocols/bus/control.ts'
@@ -21,6 +21,11 @@ export function currentHeartbeat(body: unknown): Heartbeat {
 /** Whether the sender knows of a node that joined at this revision. Early builds of 0.1 do not say, and must not keep it waiting. */
 export function knowsOfJoin({ revision }: Heartbeat, joinedRevision: number): boolean {
   return revision === 0 || revision >= joinedRevision
+}
+
+/** Whether the sender takes work, and places targets by their full keys. */
+export function usesFullKeys(heartbeat: Heartbeat | undefined): boolean {
+  return heartbeat !== undefined && heartbeat.checksum !== '' && heartbeat.placesByLabels === undefined
 }
 
 export function sharesByChecksum(heartbeat: Heartbeat | undefined): boolean {
@@ -59,6 +64,6 @@ export async function inventoryOfOlder(
       for (const one of body as readonly T[]) inventory.set(itemOf(one).nameHash!, null)
   }
   await add(channels.ruleGroups, groupItem)
-  await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) => targetItem(scrapePool, { url: scrapeUrl, key: '' }))
+  await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) => targetItem(scrapePool, { url: scrapeUrl, labels: [], key: '' }))
   return before?.size === inventory.size && [...inventory.keys()].every((hash) => before.has(hash)) ? null : { checksum: null, inventory }
 }

@@ -4,6 +4,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
+import { withFullKey, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { Inventories } from './inventories.ts'
 import type { Heartbeat, Liveness } from './liveness.ts'
@@ -11,7 +12,7 @@ import type { KnownWork, Membership } from './membership.ts'
 import { heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
 import type { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork, type Restart } from './work-share.ts'
-import { checksumForOlder, sharesByChecksum, yieldsToOlder } from './older-nodes.ts'
+import { checksumForOlder, sharesByChecksum, usesFullKeys, yieldsToOlder } from './older-nodes.ts'
 
 type LocalNode = Pick<Membership, 'number' | 'table' | 'fence' | 'isPartitioned'>
 
@@ -43,7 +44,7 @@ export class WorkAssigner {
     this.#deps = deps
     this.#liveness = deps.liveness
     this.work = new OwnWork(node.number, deps.clock)
-    const items = () => [...this.known.targets(), ...this.known.groups()]
+    const items = () => [...this.#targets, ...this.known.groups()]
     this.#inventories = new Inventories(node.number, deps.bus, items, () => this.assign())
   }
 
@@ -98,26 +99,37 @@ export class WorkAssigner {
     return this.#node.table.nodes.filter(({ number, state }) => state !== 'left' && takesWork(number)).map(({ number }) => number)
   }
 
+  get #usesFullKeys(): boolean {
+    return this.#candidates.some((node) => usesFullKeys(this.#liveness.latestOf(node)))
+  }
+
+  get #targets(): readonly WorkItem[] {
+    return this.#usesFullKeys ? this.known.targets().map(withFullKey) : this.known.targets()
+  }
+
   /** Makes the part of the next heartbeat that concerns work. */
-  report(): Pick<Heartbeat, 'checksum' | 'unseen' | 'costs'> {
+  report(): Pick<Heartbeat, 'checksum' | 'placesByLabels' | 'unseen' | 'costs'> {
     const { checksum, known } = this
     const unseen = known.failingJobs()
     const nowMs = this.#deps.clock.monotonicMs()
     const own = nowMs - this.#reportedMs >= costsEveryMs ? known.costs?.() : undefined
     if (own !== undefined) this.#reportedMs = nowMs
     const slots = this.#node.table.work.length
+    // With full keys, these costs would be attributed to the wrong slots
+    const targets = own === undefined || this.#usesFullKeys ? [] : costsBySlot(own.targets, slots)
     return {
       checksum,
+      placesByLabels: true,
       ...checksumForOlder(checksum, this.#candidates, this.#liveness),
       ...(unseen.length > 0 && { unseen }),
-      ...(own && { costs: { groups: costsBySlot(own.groups, slots), targets: costsBySlot(own.targets, slots) } }),
+      ...(own && { costs: { groups: costsBySlot(own.groups, slots), targets } }),
     }
   }
 
   get weights(): SlotWeights {
     const slots = this.#node.table.work.length
     const { groups, targets } = this.#costs
-    return { groups: groups.weights(this.known.groups(), slots), targets: targets.weights(this.known.targets(), slots) }
+    return { groups: groups.weights(this.known.groups(), slots), targets: targets.weights(this.#targets, slots) }
   }
 
   /** The slots of rule groups that have just moved. Each move pauses a group, so one that kept moving would never be evaluated. */
@@ -140,7 +152,8 @@ export class WorkAssigner {
       inventory: this.#inventories.of(number),
       failingJobs: number === this.#node.number ? this.known.failingJobs() : (this.#liveness.latestOf(number)?.unseen ?? []),
     }))
-    this.work.update({ slots: this.#node.table.work, candidates }, (node) => this.#stoppedMs(node), restart)
+    const assignment = { slots: this.#node.table.work, candidates, usesFullKeys: this.#usesFullKeys }
+    this.work.update(assignment, (node) => this.#stoppedMs(node), restart)
   }
 
   /** The wall time from which a node that has just stopped working may have left gaps; Infinity for other nodes. */

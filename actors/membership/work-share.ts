@@ -3,7 +3,7 @@
 // versions of it would contradict each other, and the new owner can evaluate the missed intervals late.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { ownerOf, type Assignment, type Candidate, type WorkItem } from '../../cluster/placement/work-owner.ts'
+import { hasDifferentKeys, ownerOf, type Assignment, type Candidate, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
 
@@ -64,6 +64,10 @@ export class OwnWork implements WorkShare {
     return ownerOf(this.#current, item) !== this.#node || this.#lastElsewhere(item, movingMs) !== undefined
   }
 
+  hasDifferentKeys(item: WorkItem): boolean {
+    return hasDifferentKeys(this.#current, item)
+  }
+
   /** The slots that the table has recently given to another node. */
   get movedSlots(): ReadonlySet<number> {
     const sinceMs = this.#clock.monotonicMs() - movingMs
@@ -82,7 +86,7 @@ export class OwnWork implements WorkShare {
    */
   update(next: Assignment, stoppedMs: (node: NodeId) => number = () => Infinity, restart?: Restart): void {
     const assignment = this.#current
-    if (isSameList(assignment.slots, next.slots) && isSameList(assignment.candidates, next.candidates, isSameCandidate)) return
+    if (isSameAssignment(assignment, next)) return
     const ended: PastAssignment = {
       assignment,
       endMs: this.#clock.monotonicMs(),
@@ -109,6 +113,10 @@ export class OwnWork implements WorkShare {
   #notify(): void {
     for (const handler of this.#handlers) handler()
   }
+}
+
+function isSameAssignment(a: Assignment, b: Assignment): boolean {
+  return a.usesFullKeys === b.usesFullKeys && isSameList(a.slots, b.slots) && isSameList(a.candidates, b.candidates, isSameCandidate)
 }
 
 function isSameList<T>(a: readonly T[], b: readonly T[], isSame: (a: T, b: T) => boolean = Object.is): boolean {

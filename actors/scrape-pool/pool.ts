@@ -48,6 +48,11 @@ export type SlotSupplies = Readonly<{
 
 /** Limit of simultaneous scrapes that users have requested. */
 const askedTogether = 32
+/**
+ * How much later another node may start a target that continues the series of a removed one, for example with another path. The staleness
+ * markers wait for its first samples, so that the storage refuses them as out of order.
+ */
+const successorDelayMs = 5_000
 /** The number of targets that one step relabels, and that it starts. A group is always relabelled as a whole. */
 export const targetsPerStep = 1_000
 
@@ -283,11 +288,13 @@ export class ScrapePool {
   /**
    * Gives up a target that another node has taken over. That node does not know the series of the previous scrape, so this one scrapes
    * once more, to end those that have vanished. They would otherwise stay in queries for the whole lookback.
+   *
+   * If that node may give the target other labels, all series may vanish, so the target is retired like one that discovery has removed.
    */
   #handOver(target: Target): void {
     for (const members of [this.#active, this.#leaving]) {
       const member = members.get(target.key)
-      if (member === undefined) continue
+      if (member === undefined || this.#slotting.share?.hasDifferentKeys?.(this.#itemOf(member)) === true) continue
       members.delete(target.key)
       member.scrape.isHandedOver = true
       if (members === this.#active && member.scrape.health === 'up') this.#handedOver.add(member)
@@ -358,8 +365,7 @@ export class ScrapePool {
       end: (timeMs: number) => member.scrape.end(timeMs),
     }
     const { timers, share } = this.#slotting
-    const item = (): WorkItem => (member.item ??= targetItem(this.#job.options.jobName, member.scrape.target))
-    if (share !== null) scrape.isMoving = () => share.isMoving?.(item()) === true
+    if (share !== null) scrape.isMoving = () => share.isMoving?.(this.#itemOf(member)) === true
     const actor = this.#runtime.start({
       id: target.url,
       kind: 'target',
@@ -368,7 +374,8 @@ export class ScrapePool {
         ...this.#slots(member.scrape.target),
         work,
         timers,
-        missedFromMs: share?.missedFromMs?.(item()) ?? Infinity,
+        missedFromMs: share?.missedFromMs?.(this.#itemOf(member)) ?? Infinity,
+        graceMs: share === null ? 0 : successorDelayMs,
       }),
       onFailure: (thrown) => this.#renew(member as Member, thrown),
       onEnd: () => {
@@ -378,6 +385,10 @@ export class ScrapePool {
       },
     })
     return Object.assign(member, { actor })
+  }
+
+  #itemOf(member: Pick<Member, 'item' | 'scrape'>): WorkItem {
+    return (member.item ??= targetItem(this.#job.options.jobName, member.scrape.target))
   }
 
   #scrape(member: Member, slotMs: number): Promise<unknown> {
@@ -423,7 +434,7 @@ export class ScrapePool {
   #countOfHive(reported: number): number {
     const { targetLimit } = this.#job.options
     if (targetLimit === 0 || reported <= targetLimit) return reported
-    return new Set(this.items.map(({ keyHash, nameHash }) => `${keyHash} ${nameHash}`)).size
+    return new Set(this.items.map(({ fullKeyHash, nameHash }) => `${fullKeyHash} ${nameHash}`)).size
   }
 
   #applyTargetLimit(count: number): void {

@@ -1,5 +1,5 @@
 // The targets of one discovered group after relabelling. Every node of a hive relabels all targets, because their labels decide who owns
-// them. But it keeps only two hashes of a target that another node owns, and relabels that target again if it takes it over.
+// them. But it keeps only the hashes of a target that another node owns, and relabels that target again if it takes it over.
 import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import { isLoopbackUrl } from '../../src/model/net/url.ts'

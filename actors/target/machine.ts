@@ -17,6 +17,8 @@ export type TargetInput = Slots &
     timers: SlotTimers
     /** For a target taken over from another node, the time since which it has not been scraped. Infinity if no scrape was missed. */
     missedFromMs: number
+    /** Added to the delay of the staleness markers. */
+    graceMs?: number
   }>
 type Context = TargetInput & {
   /** The last slot that the cycle scraped, once it has stopped. While the target is leaving, the first slot that is not scraped. */
@@ -37,7 +39,7 @@ type CycleFailed = { type: 'failed'; thrown: unknown }
  *   scraping ──scrape──▶ one additional scrape now
  *   scraping ──leave──▶ the cycle finishes its scrape ──rested──▶ leaving | released if the target was never scraped
  *                       (a `return` before `rested` cancels the `leave`)
- *   leaving ──up to 2.1 intervals──▶ ending: writes staleness markers ──▶ released   (the delay gives the target time to come back)
+ *   leaving ──up to 2.1 intervals + graceMs──▶ ending: writes staleness markers ──▶ released   (the target may still come back)
  *   leaving ──return──▶ scraping, with the same series
  *   release ──▶ released (final), from any state: nothing more is written
  */
@@ -80,7 +82,8 @@ export const target = setup({
     ),
   },
   delays: {
-    untilGone: ({ context: { slotMs, timers, intervalMs } }) => Math.max(0, slotMs + intervalMs * 1.1 - timers.nowMs()),
+    untilGone: ({ context: { slotMs, timers, intervalMs, graceMs = 0 } }) =>
+      Math.max(0, slotMs + intervalMs * 1.1 + graceMs - timers.nowMs()),
   },
 }).createMachine({
   id: 'target',

@@ -1,12 +1,18 @@
 // Decides which node scrapes a target or evaluates a rule group. The table assigns each slot to a node. If that node cannot do an item,
 // because it is down, lacks the item in its configuration or fails to discover its job, another node stands in.
 import type { NodeId } from '../../src/model/ids.ts'
+import type { Labels } from '../../src/model/labels.ts'
 import { hashOf, standIn } from './plan-work.ts'
 
 /** Something that one node does for the whole hive. */
 export type WorkItem = Readonly<{
-  /** Selects the slot. A target's key changes with its labels, interval and timeout. */
+  /**
+   * Selects the slot. A target's key is its URL and labels. Options such as the interval are left out, so that a change to them does not
+   * move the target away from the node that knows its series.
+   */
   keyHash: number
+  /** Of a target: the hash of its key and its options. */
+  fullKeyHash?: number
   /** Identifies the item across configurations; null if every node can do it, whatever its configuration. */
   nameHash: number | null
   /** The scrape job of a target; otherwise ''. */
@@ -15,8 +21,14 @@ export type WorkItem = Readonly<{
   isExclusive: boolean
 }>
 
-export function targetItem(job: string, { url, key }: Readonly<{ url: string; key: string }>): WorkItem {
-  return { keyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
+export function targetItem(job: string, { url, labels, key }: Readonly<{ url: string; labels: Labels; key: string }>): WorkItem {
+  const keyHash = hashOf([url, ...labels].join('\xff'))
+  return { keyHash, fullKeyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
+}
+
+/** The item as releases up to 0.3 place it. */
+export function withFullKey(item: WorkItem): WorkItem {
+  return { ...item, keyHash: item.fullKeyHash ?? item.keyHash }
 }
 
 /** Groups are identified by the base name of their file, because nodes may keep their files in different directories. */
@@ -41,10 +53,16 @@ export type Candidate = Readonly<{
   failingJobs: readonly string[]
 }>
 /** All that ownership depends on: the table's node for each slot, and the candidates in the order of their numbers. */
-export type Assignment = Readonly<{ slots: readonly NodeId[]; candidates: readonly Candidate[] }>
+export type Assignment = Readonly<{
+  slots: readonly NodeId[]
+  candidates: readonly Candidate[]
+  /** Whether a candidate runs a release that places targets by their full keys. All nodes must then do so. */
+  usesFullKeys?: boolean
+}>
 
 /** All nodes with the same assignment get the same result, even if their versions of the item differ. 0 if no candidate has the item. */
-export function ownerOf({ slots, candidates }: Assignment, { keyHash, nameHash, job }: WorkItem): NodeId {
+export function ownerOf({ slots, candidates, usesFullKeys }: Assignment, item: WorkItem): NodeId {
+  const { keyHash, nameHash, job } = usesFullKeys === true ? withFullKey(item) : item
   // The usual case, without allocations: every node decides this for every target of the hive
   if (candidates.every(isUnrestricted)) {
     const assigned = slots[keyHash % slots.length]!
@@ -58,6 +76,11 @@ export function ownerOf({ slots, candidates }: Assignment, { keyHash, nameHash, 
   const keys = nameHash === null ? [] : having.map(({ inventory }) => inventory?.get(nameHash))
   const slot = (keys.find((key) => typeof key === 'number') ?? keyHash) % slots.length
   return able.includes(slots[slot]!) ? slots[slot]! : standIn(slot, able)
+}
+
+/** Whether the candidates have different keys for the item, because only some of them have loaded a change. */
+export function hasDifferentKeys({ candidates }: Assignment, { nameHash }: WorkItem): boolean {
+  return nameHash !== null && new Set(candidates.flatMap(({ inventory }) => inventory?.get(nameHash) ?? [])).size > 1
 }
 
 function isUnrestricted({ inventory, failingJobs }: Candidate): boolean {

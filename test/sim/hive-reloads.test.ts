@@ -14,11 +14,12 @@ const alerting = (group, name, expr = 'vector(1)') => `- {name: ${group}, rules:
 const before = { jobs: job('hosts', hosts), groups: alerting('old', 'Old') }
 const names = ['a', 'b', 'c']
 
-/** `added` must be scraped as soon as one node has it. `pages` are all that the pager gets. */
+/** `added` must be scraped as soon as one node has it. `pages` are all that the pager gets. `moves`: targets get new slots. */
 const changes = {
   'a comment': { jobs: `${before.jobs}# new\n` },
   'the timeout and the labels of a job': {
     jobs: job('hosts', hosts, ', scrape_timeout: 1s, relabel_configs: [{target_label: team, replacement: x}]'),
+    moves: true,
   },
   'new targets and a new job': { jobs: job('hosts', [...hosts, 'n0', 'n1', 'n2']) + job('new', ['n3', 'n4', 'n5']), added: 6 },
   'a rule that stops firing': { groups: alerting('old', 'Old', 'vector(1) > 1'), pages: ['Old firing', 'Old resolved'] },
@@ -28,7 +29,7 @@ const changes = {
 
 const orders = process.env['LONG'] === '1' ? ['abc', 'bca', 'cab', 'cba'] : ['bca']
 for (const order of orders)
-  it.each(Object.entries(changes))(`${order} load %s`, async (_, { added = 0, pages = ['Old firing'], ...change }) => {
+  it.each(Object.entries(changes))(`${order} load %s`, async (_, { added = 0, moves = false, pages = ['Old firing'], ...change }) => {
     const versions = [before, { ...before, ...change }].map(({ jobs, groups }) =>
       configurationOf({
         '/prometheus.yml': `global: {scrape_interval: 10s, evaluation_interval: 5s}\nrule_files: [/rules.yml]
@@ -62,7 +63,7 @@ alerting: {alertmanagers: [{static_configs: [{targets: ['${alertmanagers[0]}:909
     const assignments = []
     for (const name of order) {
       world.reload(name, 1)
-      for (let seconds = 1; seconds <= 25; seconds++) {
+      for (let seconds = 1; seconds <= (moves ? 40 : 25); seconds++) {
         await world.clock.advance(1_000)
         assignments.push(world.node('a').membership.table.work.join())
         const groups = (await listed(channels.ruleGroups)).flat().map((group) => group.name)
@@ -75,10 +76,13 @@ alerting: {alertmanagers: [{static_configs: [{targets: ['${alertmanagers[0]}:909
         // The planner checks the balance now and then, and two nodes scrape a target for three seconds when it moves
         if (new Set(assignments.slice(-5)).size > 1) continue
         expect(targets.flat().sort(compareText)).toEqual([...hosts, ...addedHosts].sort(compareText))
+        // New slots are balanced only by chance, until the planner's next check within 30 seconds
+        if (moves && seconds < 35) continue
         for (const { length } of targets) expect(length).toBeLessThanOrEqual(15 + added)
       }
     }
-    expect(longestGapMs).toBeLessThanOrEqual(20_000)
+    // Two intervals if a target's scrape times change, and a heartbeat if it also moves
+    expect(longestGapMs).toBeLessThanOrEqual(moves ? 21_000 : 20_000)
     expect(paged).toEqual(pages)
     expect(world.log.filter((line) => line.includes('BUG'))).toEqual([])
     world.end()

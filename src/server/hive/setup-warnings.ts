@@ -119,7 +119,7 @@ const differenceTexts = {
 
 function summaryOf({ settings, config, membership }: SetupDependencies, { targets }: Discovered): Summary {
   const jobs = new Map(config().scrapeJobs.map(({ options }) => [options.jobName, 0]))
-  for (const { job, keyHash } of targets) jobs.set(job, ((jobs.get(job) ?? 0) + keyHash) >>> 0)
+  for (const { job, fullKeyHash = 0 } of targets) jobs.set(job, ((jobs.get(job) ?? 0) + fullKeyHash) >>> 0)
   const flags = equalFlags.map((name) => [name, hashOf(String(settings.flags[name]).split(',').sort().join())] as const)
   // The paths of these files may differ
   const given = [

@@ -210,8 +210,8 @@ class Run {
       const [ups, durations] = [pointsOf('up'), new Map(pointsOf('scrape_duration_seconds'))]
       const first = ups.findIndex(([, value]) => value === '1')
       const hasTimedOut = ([timeMs, value]): boolean => value === '0' && Number(durations.get(timeMs)) * 1000 > 0.9 * this.#intervalMs
-      // After a reload, all series end if the successor of a target scrapes late. A lone Promhive keeps its targets
-      const isEnded = ([, value]): boolean => value === 'stale' && (this.#deployment.isReference || this.#deployment.nodes.length > 1)
+      // After a reload, all series end if the successor of a target scrapes late. Promhive keeps its targets
+      const isEnded = ([, value]): boolean => value === 'stale' && this.#deployment.isReference
       const judged = ups.filter(([timeMs]) => timeMs >= this.#judged.startMs && timeMs <= this.#judged.endMs)
       if (judged.some(hasTimedOut) || judged.some(isEnded)) this.#delayed.add(job)
       const scrapes = []

@@ -25,7 +25,7 @@ function newHive() {
       isBucketDirectory,
       config: () => config,
       discovered: () => ({
-        targets: urls.map((url) => targetItem('j', { url, key: url })),
+        targets: urls.map((url) => targetItem('j', { url, labels: [], key: url })),
         loopbackTargets: urls.filter(isLoopbackUrl).map((url) => ({ job: 'j', url })),
         alertmanagers,
       }),

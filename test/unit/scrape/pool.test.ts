@@ -34,7 +34,10 @@ class Rig {
   decisions = 0
   readonly manager = new ScrapeManager({
     share: {
-      isOwn: ({ nameHash }) => (this.decisions++, this.own === null || nameHash === targetItem('j', { url: this.own, key: '' }).nameHash),
+      isOwn: ({ nameHash }) => (
+        this.decisions++,
+        this.own === null || nameHash === targetItem('j', { url: this.own, labels: [], key: '' }).nameHash
+      ),
       missedFromMs: () => Infinity,
       onChange: (handler) => ((this.shared = handler), () => {}),
     },
