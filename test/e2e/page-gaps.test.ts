@@ -27,11 +27,17 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
   }
 
   it('during an outage of the bucket', async () => {
-    const home = new ServerHome({ config: 'global: {external_labels: {site: a}}', files: { 'bucket/.keep': '' } })
+    const list = [{ name: 'Deployments', enable: true, expr: 'deployed', datasource: { type: 'prometheus' } }]
+    const panels = [{ id: 1, type: 'timeseries', targets: [{ expr: 'up' }] }]
+    const dashboard = JSON.stringify({ uid: 'deployments', title: 'Shop', panels, annotations: { list } })
+    const home = new ServerHome({
+      config: 'global: {external_labels: {site: a}}',
+      files: { 'bucket/.keep': '', 'dashboards/shop.json': dashboard },
+    })
     const flags = [`--objstore.config={type: FILESYSTEM, config: {directory: ${home.path}/bucket}}`, '--web.enable-admin-api']
     await (await home.start(...flags)).stop()
     renameSync(`${home.path}/bucket`, `${home.path}/away`)
-    const server = await home.start(...flags)
+    const server = await home.start(...flags, `--web.dashboards=${home.path}/dashboards`)
     onTestFinished(() => server.stop('SIGKILL').then(() => home.remove()))
 
     await expectPage(`${server.url}/alert?alertname=A`, /The last 30 days\s+Warning: partial response/)
@@ -40,6 +46,8 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
       `${server.url}/dashboard?uid=promhive-machine&from=now-7d`,
       /Warning: variables may lack values: partial response[^]*incomplete/,
     )
+    await eventually(text).toContain('Warning: graphs may lack alerts and restarts: partial response')
+    await expectPage(`${server.url}/dashboard?uid=deployments&from=now-7d`, /Marks Deployments: partial response/)
 
     await page.keyboard.press('?')
     await page.getByLabel('Show warnings about results').uncheck()

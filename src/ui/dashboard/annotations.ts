@@ -2,7 +2,7 @@
 import { useMemo } from 'preact/hooks'
 import type { SeriesData, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import type { AnnotationData } from '../../../protocols/http/dashboards.ts'
-import { callApi, messageOf } from '../server/api.ts'
+import { callApi, gapsIn, messageOf } from '../server/api.ts'
 import { filtered } from './variables/filters.ts'
 import { legendOf } from './frames.ts'
 import type { Mark } from './marks.ts'
@@ -61,9 +61,9 @@ export function useAnnotations(
     Promise.all(
       requests.map(async ({ annotation, stepMs, parameters }): Promise<AnnotationMarks> => {
         try {
-          const { data } = await callApi<SeriesData>('api/v1/query_range', parameters, signal)
+          const { data, warnings } = await callApi<SeriesData>('api/v1/query_range', parameters, signal)
           const words = { ...annotation, title: readable(annotation.title, scope), text: readable(annotation.text, scope) }
-          return { annotation, marks: marksOf(words, data.result, stepMs).slice(0, marksMax), problem: '' }
+          return { annotation, marks: marksOf(words, data.result, stepMs).slice(0, marksMax), problem: gapsIn(warnings).join(' ') }
         } catch (thrown) {
           return { annotation, marks: [], problem: messageOf(thrown) }
         }

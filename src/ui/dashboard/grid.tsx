@@ -49,7 +49,7 @@ export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, view
   // The editor shows repeated panels once, because only the first has a place in the file
   const copiesMax = toolsOf === null ? Infinity : 1
   const { sections, isCut } = useMemo(() => arranged(dashboard.panels, scope, copiesMax), [dashboard, scope, copiesMax])
-  const marks = usePageMarks(shown, hasMarks)
+  const { marks, gaps } = usePageMarks(shown, hasMarks)
   const scrapeMs = durationMs(dashboard.scrapeInterval) ?? 15_000
   const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs)
   const number = viewed.replace(/^panel-/, '')
@@ -70,6 +70,7 @@ export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, view
   }
   return (
     <div ref={place} class="panels">
+      {gaps.length > 0 && <p class="notice name">Warning: graphs may lack alerts and restarts: {gaps[0]}</p>}
       {annotations.map(({ annotation: { name }, problem }) => problem !== '' && <Problem key={name} text={`Marks ${name}: ${problem}`} />)}
       {widthPx > 0 &&
         (alone !== undefined ? (

@@ -3,7 +3,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
-import { callApi } from '../server/api.ts'
+import { callApi, gapsIn } from '../server/api.ts'
 import { levelOf, rankOf } from '../alerts/severity.ts'
 import type { LabelSet } from '../text.ts'
 import type { Mark } from './marks.ts'
@@ -12,30 +12,39 @@ import { useLoad } from '../server/load.ts'
 
 export type PageMark = Mark & Readonly<{ labels: LabelSet }>
 export type PageMarks = readonly PageMark[]
+/** `gaps` are the server's warnings that data is missing. */
+type FoundMarks = Readonly<{ marks: PageMarks; gaps: readonly string[] }>
 
 const marksMax = 20
 
 /** Begins after the panels have loaded. */
-export function usePageMarks(shown: Shown, isOn: boolean): PageMarks {
+export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
   const [isDue, setDue] = useState(false)
   useEffect(() => void setTimeout(() => setDue(true), 1_000), [])
   const stepMs = Math.max(15_000, Math.ceil((shown.endMs - shown.startMs) / 250 / 1000) * 1000)
   const [startMs, endMs] = [shown.startMs, shown.endMs].map((ms) => Math.floor(ms / stepMs) * stepMs) as [number, number]
-  const load = async (signal: AbortSignal): Promise<PageMarks> => {
-    const over = (query: string): Promise<SeriesData['result']> =>
+  const load = async (signal: AbortSignal): Promise<FoundMarks> => {
+    const over = (query: string) =>
       callApi<SeriesData>(
         'api/v1/query_range',
         { query, start: String(startMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000), limit: '500' },
         signal,
-      ).then(({ data }) => data.result)
+      )
     const [starts, versions, alerts] = await Promise.all([
       over('max by (job, instance, namespace, cluster) (process_start_time_seconds)'),
       over('group by (job, instance, namespace, cluster, version) ({__name__=~".+_build_info", version!=""})'),
       over('ALERTS{alertstate="firing"}'),
     ])
-    return [...restarts(starts, startMs), ...newVersions(versions, startMs, stepMs), ...firing(alerts, stepMs)]
+    return {
+      marks: [
+        ...restarts(starts.data.result, startMs),
+        ...newVersions(versions.data.result, startMs, stepMs),
+        ...firing(alerts.data.result, stepMs),
+      ],
+      gaps: gapsIn([starts, versions, alerts].flatMap(({ warnings }) => warnings)),
+    }
   }
-  return useLoad(isOn && isDue ? 'marks' : null, load, { tick: `${startMs} ${endMs}` }).answer ?? []
+  return useLoad(isOn && isDue ? 'marks' : null, load, { tick: `${startMs} ${endMs}` }).answer ?? { marks: [], gaps: [] }
 }
 
 const where = ({ job = '', instance = '' }: LabelSet): string => [job, instance].filter((part) => part !== '').join(' ')
