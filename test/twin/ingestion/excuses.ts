@@ -60,11 +60,16 @@ const failsMidway = (c: Context, step: number): boolean => metricsAt(c, step).le
 /** Whether a step has a timestamp that is out of order or out of bounds. */
 function isUntimely(c: Context, step: number): boolean {
   const all = times(step + 1, (i) => metricsAt(c, i)).flat()
-  return all.some(({ series, timeMs }, i) => {
+  return all.some(({ series, timeMs, histogram }, i) => {
     if (i < all.length - metricsAt(c, step).length || timeMs === undefined) return false
-    const isStored = (at: number): boolean => upAt(c, at) === '1' && metricsAt(c, at).some((other) => other.series === series)
+    // Each classic bucket is a series, and can end alone
+    const bounds = histogram?.buckets.map(({ upperBound }) => upperBound) ?? []
+    const hasBound = (other, bound): boolean => bound === null || other.histogram?.buckets.some(({ upperBound }) => upperBound === bound)
+    const isStored = (at: number, bound): boolean =>
+      upAt(c, at) === '1' && metricsAt(c, at).some((other) => other.series === series && hasBound(other, bound))
+    const hasEnded = (bound): boolean => times(step, (at) => isStored(at - 1, bound) && !isStored(at, bound)).includes(true)
     // A marker has the time of a scrape, which is after all drawn ones
-    if (tracksTimes(c) && times(step, (at) => isStored(at - 1) && !isStored(at)).includes(true)) return true
+    if (tracksTimes(c) && [null, ...bounds].some(hasEnded)) return true
     const isNewer = (other): boolean => (isMerging(c) || other.series === series) && !(other.timeMs < timeMs)
     return Math.abs(timeMs - c.baseMs) > minute || c.options[0].honor_timestamps === false || all.slice(0, i).some(isNewer)
   })
