@@ -21,6 +21,7 @@ export const longTests = {
   'test/e2e/hive-paging.test.ts': 'real hives that wait for the turn of each peer',
   'test/e2e/self-service.test.ts': 'a browser, a provider of logins and two hives',
   'test/compatibility/mixed-rules.test.ts': 'a real hive of two releases',
+  'test/compatibility/mixed-targets.test.ts': 'a real hive of two releases',
   'test/sim/soak.test.ts': 'a day of samples',
   'test/sim/hive-split{,-races}.test.ts': 'scripts/splits.txt and the twin test split shards too',
   'test/e2e/{hive,hive-split,native-histograms}.test.ts': 'the twin test covers these events',
@@ -53,6 +54,6 @@ export const faultTests = [
   'test/twin/{twin,ingestion,pair}.test.ts',
   'test/sim/{hive-foreign-blocks,promql-scripts}.test.ts',
   'test/e2e/{backup,build,cross-site,dashboards,reload,tool-dump,tracing}.test.ts',
-  'test/sim/{embedded-alertmanager,hive-reloads,long-replay}.test.ts',
+  'test/sim/{embedded-alertmanager,hive-reload-series,hive-reloads,long-replay}.test.ts',
   'test/peers/{minio,nats-tls}.test.ts',
 ]
