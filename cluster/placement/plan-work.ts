@@ -31,7 +31,7 @@ export function standIn(slot: number, nodes: readonly number[]): number {
 }
 
 /** Murmur3's finalizer: flipping any input bit flips about half of the output bits. */
-function mixed(number: number): number {
+export function mixed(number: number): number {
   let hash = Math.imul(number ^ (number >>> 16), 0x85ebca6b)
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
   return (hash ^ (hash >>> 16)) >>> 0

@@ -2,7 +2,7 @@
 // because it is down, lacks the item in its configuration or fails to discover its job, another node stands in.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Labels } from '../../src/model/labels.ts'
-import { hashOf, standIn } from './plan-work.ts'
+import { hashOf, mixed, standIn } from './plan-work.ts'
 
 /** Something that one node does for the whole hive. */
 export type WorkItem = Readonly<{
@@ -22,7 +22,8 @@ export type WorkItem = Readonly<{
 }>
 
 export function targetItem(job: string, { url, labels, key }: Readonly<{ url: string; labels: Labels; key: string }>): WorkItem {
-  const keyHash = hashOf([url, ...labels].join('\xff'))
+  // The address is usually in both the URL and `instance`, and text that occurs twice cancels out in the low bits of FNV-1a
+  const keyHash = mixed(hashOf([url, ...labels].join('\xff')))
   return { keyHash, fullKeyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
 }
 
