@@ -80,8 +80,10 @@ export function ownerOf({ slots, candidates, usesFullKeys }: Assignment, item: W
 }
 
 /** Whether the candidates have different keys for the item, because only some of them have loaded a change. */
-export function hasDifferentKeys({ candidates }: Assignment, { nameHash }: WorkItem): boolean {
-  return nameHash !== null && new Set(candidates.flatMap(({ inventory }) => inventory?.get(nameHash) ?? [])).size > 1
+export function hasDifferentKeys({ candidates, usesFullKeys }: Assignment, { nameHash }: WorkItem): boolean {
+  // Full keys also differ by options, which do not end the series
+  if (nameHash === null || usesFullKeys === true) return false
+  return new Set(candidates.flatMap(({ inventory }) => inventory?.get(nameHash) ?? [])).size > 1
 }
 
 function isUnrestricted({ inventory, failingJobs }: Candidate): boolean {
