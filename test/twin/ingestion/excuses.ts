@@ -215,7 +215,8 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     c.settings.isAgent &&
     isExposed(c) &&
     c.at.startsWith('@') &&
-    c.actual === '' &&
+    // If an earlier sample has the same time, the receiver then has both, and may return either
+    (c.actual === '' || (c.expected !== '' && uses(c) > 1)) &&
     soFar(c, (_, step) =>
       metricsAt(c, step).some(
         ({ timeMs }, i, all) => Math.abs(timeMs - timeOf(c)) <= 1 && all.slice(0, i).some((one) => !(one.timeMs <= timeMs)),
