@@ -41,6 +41,8 @@ export const limits = {
   queryDepthMax: 400,
   /** Height of the syntax tree, including chains such as `a or b or c …`, because recursive functions walk through it. */
   queryHeightMax: 1_000,
+  /** Indentation of a formatted query; the same for the texts of all its parts. Both grow with the square of its height. */
+  queryPrintedCharsMax: 32 << 20,
   /** Number of steps in a range query. */
   queryPointsMax: 11_000,
   querySamplesMax: 50_000_000,

@@ -31,6 +31,9 @@ const workBetweenPolls = 1 << 17
 const responseBytesPerSample = 40
 const responseBytesMin = 16 << 20
 const settledBytesMin = 256 << 10
+/** Measuring takes time for each value, so a query with more values is measured only after it has reserved these bytes for each. */
+const settledValuesMax = 64
+const unsettledBytesPerValue = 4 << 10
 
 /**
  * Counts the samples and the work of one query in one thread.
@@ -42,6 +45,7 @@ export class Budget {
   #current = 0
   #peak = 0
   #pauses = false
+  #settledBytes = 0
   constructor(options: BudgetOptions) {
     this.#options = options
   }
@@ -88,10 +92,16 @@ export class Budget {
   release(bytes: number): void {
     this.#options.memory?.release(bytes)
   }
-  /** Corrects the reservation to the memory that the query still refers to. Small queries are not worth measuring. */
-  settle(measure: () => number): void {
+  /**
+   * Corrects the reservation to the memory that the query still refers to. Small queries are not worth measuring.
+   * @param values the number of values that `measure` visits.
+   */
+  settle(measure: () => number, values = 0): void {
     const { memory } = this.#options
-    if (memory !== undefined && memory.usedBytes >= settledBytesMin) memory.settle(measure())
+    if (memory === undefined || memory.usedBytes < settledBytesMin) return
+    if (values > settledValuesMax && memory.usedBytes - this.#settledBytes < values * unsettledBytesPerValue) return
+    memory.settle(measure())
+    this.#settledBytes = memory.usedBytes
   }
   /** Checks the size of a response, which must not be larger than --query.max-samples long numbers. */
   answerBytes(count: number): void {

@@ -24,9 +24,14 @@ export function valueType(expr: Expr): ValueType {
     case 'call':
       return functionSignatures.get(expr.func)!.returnType
     case 'binary':
-      return valueType(expr.left) === 'scalar' && valueType(expr.right) === 'scalar' ? 'scalar' : 'vector'
+      if (!binaryTypes.has(expr))
+        binaryTypes.set(expr, valueType(expr.left) === 'scalar' && valueType(expr.right) === 'scalar' ? 'scalar' : 'vector')
+      return binaryTypes.get(expr)!
   }
 }
+
+/** The planner asks for the type of each operator in a chain, and each type depends on all operators before it. */
+const binaryTypes = new WeakMap<Binary, ValueType>()
 
 /** A type as it is called in the documentation: `instant vector`, `range vector`, `scalar`, `string`. */
 export function documentedType(type: ValueType): string {
@@ -125,9 +130,11 @@ class Checker {
     if (comparisons.has(op) && !expr.returnBool && scalars) {
       this.#problem(this.#operatorSpan(expr), 'comparisons between scalars must use BOOL modifier')
     }
-    for (const label of matching.labels) {
-      if (matching.on && matching.include.includes(label)) {
-        this.#problem(this.#operatorSpan(expr), `label ${quote(label)} must not occur in ON and GROUP clause at once`)
+    if (matching.on && matching.include.length > 0) {
+      const included = new Set(matching.include)
+      const operatorSpan = this.#operatorSpan(expr)
+      for (const label of matching.labels) {
+        if (included.has(label)) this.#problem(operatorSpan, `label ${quote(label)} must not occur in ON and GROUP clause at once`)
       }
     }
     for (const [side, type] of [[left, leftType], [right, rightType]] as const) {

@@ -158,7 +158,7 @@ export class Evaluation {
         else if (value.kind === 'scalar') live.addColumns(value.values)
       }
       return live.bytes
-    })
+    }, this.#leafResults.size + this.#evaluated.size)
   }
 
   /** Counts what a leaf has read, without keeping its results. */

@@ -1,50 +1,58 @@
 // Formats an expression over several lines. What does not fit into a line is divided, and its parts are indented by two spaces.
 
+import { utf8Length } from '../base/bytes.ts'
 import type { Expr } from './ast.ts'
-import { leftOperand, printAggregateHead, printExpr, printOperator, printSubquerySuffix } from './print.ts'
+import { leftOperand, limitedText, printAggregateHead, printExpr, printOperator, printSubquerySuffix } from './print.ts'
+import { childrenOf, nodesOf } from './walk.ts'
 
 /** Longest line that is not divided, in UTF-8 bytes. */
 const lineBytesMax = 100
 
-/** @see prometheus/promql/parser/prettier.go, prettier_rules.md */
-export function prettyExpr(expr: Expr, unquoted = false): string {
-  return prettyAt(expr, 0, unquoted)
-}
+/**
+ * @throws PromhiveError QUERY_LIMIT if the text would be too large.
+ * @see prometheus/promql/parser/prettier.go, prettier_rules.md
+ */
+export function prettyExpr(root: Expr, unquoted = false): string {
+  const tooLong = new Set<Expr>()
+  const fits = (expr: Expr): boolean =>
+    !childrenOf(expr).some((child) => tooLong.has(child)) && utf8Length(printExpr(expr, unquoted)) <= lineBytesMax
+  // Children come first, so that a long part is not printed again for each node above it
+  for (const expr of nodesOf(root).reverse()) if (!fits(expr)) tooLong.add(expr)
+  const counted = limitedText()
 
-/** @param level 0 if the parent has not begun a new line. */
-function prettyAt(expr: Expr, level: number, unquoted: boolean): string {
-  const indent = '  '.repeat(level)
-  switch (expr.kind) {
-    case 'number':
-    case 'string':
-    case 'selector':
-    case 'matrix':
-      return indent + printExpr(expr, unquoted)
-    case 'unary':
-      // the indent belongs before the sign
-      return indent + expr.op + prettyAt(expr.expr, level, unquoted).trim()
-    default:
-      break
-  }
-  const line = printExpr(expr, unquoted)
-  const isSubquery = expr.kind === 'subquery'
-  if (fits(line)) return isSubquery ? line : indent + line // Prometheus does not indent a short subquery
-  switch (expr.kind) {
-    case 'subquery':
-      return prettyAt(expr.expr, level, unquoted) + printSubquerySuffix(expr)
-    case 'binary':
-      return `${prettyAt(leftOperand(expr), level + 1, unquoted)}\n${indent}${printOperator(expr, unquoted)}\n${prettyAt(expr.right, level + 1, unquoted)}`
-    case 'paren':
-      return `${indent}(\n${prettyAt(expr.expr, level + 1, unquoted)}\n${indent})`
-    case 'call':
-      return `${indent}${expr.func}(\n${expr.args.map((arg) => prettyAt(arg, level + 1, unquoted)).join(',\n')}\n${indent})`
-    case 'aggregate': {
-      const param = expr.param === null ? '' : `${prettyAt(expr.param, level + 1, unquoted)},\n`
-      return `${indent}${printAggregateHead(expr, unquoted)}(\n${param}${prettyAt(expr.expr, level + 1, unquoted)}\n${indent})`
+  /** @param level 0 if the parent has not begun a new line. */
+  function prettyAt(expr: Expr, level: number): string {
+    const indent = counted('  '.repeat(level))
+    switch (expr.kind) {
+      case 'number':
+      case 'string':
+      case 'selector':
+      case 'matrix':
+        return indent + printExpr(expr, unquoted)
+      case 'unary':
+        // the indent belongs before the sign
+        return indent + expr.op + prettyAt(expr.expr, level).trim()
+      default:
+        break
+    }
+    // Prometheus does not indent a short subquery
+    if (fits(expr)) return (expr.kind === 'subquery' ? '' : indent) + printExpr(expr, unquoted)
+    const below = (child: Expr): string => prettyAt(child, level + 1)
+    switch (expr.kind) {
+      case 'subquery':
+        return prettyAt(expr.expr, level) + printSubquerySuffix(expr)
+      case 'binary':
+        return `${below(leftOperand(expr))}\n${indent}${printOperator(expr, unquoted)}\n${below(expr.right)}`
+      case 'paren':
+        return `${indent}(\n${below(expr.expr)}\n${indent})`
+      case 'call':
+        return `${indent}${expr.func}(\n${expr.args.map(below).join(',\n')}\n${indent})`
+      case 'aggregate': {
+        const param = expr.param === null ? '' : `${below(expr.param)},\n`
+        return `${indent}${printAggregateHead(expr, unquoted)}(\n${param}${below(expr.expr)}\n${indent})`
+      }
     }
   }
-}
 
-function fits(line: string): boolean {
-  return line.length <= lineBytesMax && new TextEncoder().encode(line).length <= lineBytesMax
+  return prettyAt(root, 0)
 }

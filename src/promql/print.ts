@@ -1,5 +1,7 @@
 // Prints a syntax tree exactly as Prometheus does. Parsing the text gives the same tree again.
 
+import { PromhiveError } from '../base/errors.ts'
+import { limits } from '../base/limits.ts'
 import { compareText, isLegacyLabelName, quote } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { formatFloatF, formatFloatG } from '../model/number-text.ts'
@@ -39,6 +41,16 @@ export function printExpr(expr: Expr, unquoted = false): string {
       return expr.op + printExpr(expr.expr, unquoted)
     case 'paren':
       return `(${printExpr(expr.expr, unquoted)})`
+  }
+}
+
+/** Returns a function that passes texts through, and throws QUERY_LIMIT once they are too long together. */
+export function limitedText(): (text: string) => string {
+  let length = 0
+  return (text) => {
+    length += text.length
+    if (length <= limits.queryPrintedCharsMax) return text
+    throw new PromhiveError('QUERY_LIMIT', `cannot print the query: the text would exceed ${limits.queryPrintedCharsMax} characters`)
   }
 }
 

@@ -77,7 +77,8 @@ function parseSum(tokens: TokenStream, above: number): DurationExpr {
 /** Takes the following operators that bind closer than `above`. */
 function continueSum(tokens: TokenStream, first: DurationExpr, above: number): DurationExpr {
   let left = first
-  for (;;) {
+  for (let height = 1; ; height++) {
+    tokens.checkHeight(height, left.span)
     const sign = tokens.peek()
     const level = levels[sign.kind]
     if (level === undefined || level <= above) return left

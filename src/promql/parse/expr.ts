@@ -38,7 +38,8 @@ export class ExprParser {
   /** Parses an expression with operators that bind closer than `above`; 0: all operators. */
   parse(above = 0): Expr {
     let left = this.#operand()
-    for (;;) {
+    for (let height = 1; ; height++) {
+      this.#tokens.checkHeight(height, left.span)
       const operator = this.#tokens.peek()
       const level = levels.get(operator.kind)
       if (level === undefined || level <= above) return left
@@ -114,10 +115,11 @@ export class ExprParser {
       return { kind: 'unary', span, op: sign.kind as '-' | '+', expr }
     }
     let expr = this.#primary()
-    for (;;) {
+    for (let height = 1; ;) {
       switch (tokens.peek().kind) {
         case '[':
           expr = parseBrackets(tokens, expr)
+          tokens.checkHeight(++height, expr.span)
           break
         case 'offset':
           expr = parseOffset(tokens, expr)

@@ -45,10 +45,8 @@ export function parseExpr(text: string, features: PromqlFeatures): { expr: Expr 
     const expr = new ExprParser(tokens, features).parse()
     if (tokens.peek().kind !== 'end') tokens.unexpected()
     if (tokens.problems.length === 0) {
-      const height = heightOf(expr)
-      if (height > limits.queryHeightMax) {
-        tokens.problem(expr.span, `query is ${height} levels deep, limit is ${limits.queryHeightMax}`)
-      } else appendAll(tokens.problems, checkExpr(text, expr))
+      tokens.checkHeight(heightOf(expr), expr.span)
+      appendAll(tokens.problems, checkExpr(text, expr))
     }
     return expr
   })

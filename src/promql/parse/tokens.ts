@@ -63,6 +63,13 @@ export class TokenStream {
     return this.takeIf(kind) ?? this.unexpected(context, expected)
   }
 
+  /** Ends the parsing if the tree is too high. A chain calls this for each operator, so that the rest of a long one is not read. */
+  checkHeight(height: number, span: Span): void {
+    if (height <= limits.queryHeightMax) return
+    this.problem(span, `query is at least ${height} levels deep, limit is ${limits.queryHeightMax}`)
+    throw new ParseAbort()
+  }
+
   /** Runs one level deeper, and ends the parsing if that is too deep. */
   nested<T>(parse: () => T): T {
     if (++this.#depth > limits.queryDepthMax) {

@@ -20,11 +20,20 @@ export function hasOneName({ matchers }: VectorSelector): boolean {
   return matchers.some(({ name, kind, value }) => name === metricNameLabel && kind === '=' && value !== '')
 }
 
-/** Returns null if the expression needs more than one series at a time. */
-export function perSeries(whole: Expr, grid: Grid): PerSeries | null {
+/**
+ * Returns null if the expression needs more than one series at a time.
+ * @param rejected collects such expressions. The planner tries the operands of one next, and would search a chain once for each operator.
+ */
+export function perSeries(whole: Expr, grid: Grid, rejected: Set<Expr>): PerSeries | null {
   const expr = withoutParens(whole)
+  const found = rejected.has(expr) ? null : find(expr, grid, rejected)
+  if (found === null) rejected.add(expr)
+  return found
+}
+
+function find(expr: Expr, grid: Grid, rejected: Set<Expr>): PerSeries | null {
   const followed = (inner: Expr, operationOf: (found: PerSeries) => RowOperation | null): PerSeries | null => {
-    const found = perSeries(inner, grid)
+    const found = perSeries(inner, grid, rejected)
     const operation = found && operationOf(found)
     return operation && { base: found!.base, operations: [...found!.operations, operation] }
   }
@@ -33,7 +42,7 @@ export function perSeries(whole: Expr, grid: Grid): PerSeries | null {
       // With `@`, the planner evaluates a selector once for all steps
       return hasOneName(expr) && expr.at === null ? { base: expr, operations: [] } : null
     case 'unary':
-      return expr.op === '+' ? perSeries(expr.expr, grid) : followed(expr.expr, () => ({ kind: 'negate' }))
+      return expr.op === '+' ? perSeries(expr.expr, grid, rejected) : followed(expr.expr, () => ({ kind: 'negate' }))
     case 'binary': {
       const { op, returnBool, left, right, span } = expr
       const isSwapped = valueType(right) !== 'scalar'
@@ -47,7 +56,7 @@ export function perSeries(whole: Expr, grid: Grid): PerSeries | null {
       const { func, args } = expr
       const range = args.map(withoutParens).find(({ kind }) => kind === 'matrix')
       if (range?.kind === 'matrix')
-        return func !== 'absent_over_time' && perSeries(range.selector, grid) !== null ? { base: expr, operations: [] } : null
+        return func !== 'absent_over_time' && find(range.selector, grid, rejected) !== null ? { base: expr, operations: [] } : null
       if (!isRowFunction(func) || args.length === 0) return null
       return followed(args[0]!, (found) => {
         // These functions remove the name but keep type and unit, which a leaf cannot do

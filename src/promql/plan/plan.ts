@@ -85,6 +85,7 @@ class PlanBuilder {
   readonly #times: QueryTimes
   readonly #invariance: InvarianceFinder
   readonly #graph: PlanGraph
+  readonly #notPerSeries = new Set<Expr>()
   /** True inside histogram_count and similar functions, which need only count and sum, as long as nothing in between needs more. */
   #statsSuffice = false
   #subqueries = 0
@@ -103,7 +104,7 @@ class PlanBuilder {
       const { invariant, wrap } = this.#invariance.of(expr)
       if (invariant && wrap) return this.#constant(expr, grid)
     }
-    const found = this.#options.plainLeaves === true ? null : perSeries(expr, grid)
+    const found = this.#options.plainLeaves === true ? null : perSeries(expr, grid, this.#notPerSeries)
     if (found !== null && found.operations.length > 0) return this.#pushedDown(found, grid)
     switch (expr.kind) {
       case 'number':

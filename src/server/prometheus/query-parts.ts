@@ -2,18 +2,18 @@
 import type { QueryPart, QueryParts } from '../../../protocols/http/query-parts.ts'
 import type { Expr } from '../../promql/ast.ts'
 import { valueType } from '../../promql/check.ts'
-import { printAggregateHead, printExpr, printOperator, printSubquerySuffix } from '../../promql/print.ts'
+import { limitedText, printAggregateHead, printExpr, printOperator, printSubquerySuffix } from '../../promql/print.ts'
 
 export function queryParts(expr: Expr): QueryParts {
-  return { whole: partOf(expr), comparison: comparisonOf(expr) }
+  return { whole: partOf(expr, limitedText()), comparison: comparisonOf(expr) }
 }
 
-function partOf(expr: Expr): QueryPart {
+function partOf(expr: Expr, counted: (text: string) => string): QueryPart {
   const part = (name: string, parts: readonly Expr[]): QueryPart => ({
-    text: printExpr(expr),
+    text: counted(printExpr(expr)),
     name,
     type: valueType(expr),
-    parts: parts.filter(({ kind }) => kind !== 'number' && kind !== 'string').map(partOf),
+    parts: parts.filter(({ kind }) => kind !== 'number' && kind !== 'string').map((one) => partOf(one, counted)),
   })
   switch (expr.kind) {
     case 'number':
@@ -22,7 +22,7 @@ function partOf(expr: Expr): QueryPart {
     case 'matrix':
       return part(printExpr(expr), [])
     case 'paren':
-      return partOf(expr.expr)
+      return partOf(expr.expr, counted)
     case 'unary':
       return part(expr.op, [expr.expr])
     case 'subquery':

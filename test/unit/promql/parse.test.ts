@@ -317,16 +317,20 @@ describe('bounds', () => {
     ['powers', '2^'.repeat(5000) + '2', /nested more than 400 levels/],
     ['parentheses in durations', `foo[${'('.repeat(5000)}5m${')'.repeat(5000)}]`, /nested more than 400 levels/],
     ['signs in durations', `foo[${'-'.repeat(5000)}5m]`, /nested more than 400 levels/],
-    ['a chain', 'foo' + ' or foo'.repeat(5000), /is 5001 levels deep, limit is 1000/],
+    ['a chain', 'foo' + ' or foo'.repeat(5000), /is at least 1001 levels deep, limit is 1000/],
     ['a chain of durations', `foo[5m${' + 5m'.repeat(5000)}]`, /levels deep, limit is 1000/],
     ['subqueries of subqueries', 'foo' + '[5m:]'.repeat(5000), /levels deep, limit is 1000/],
+    ['links, without reading to the end', 'foo' + ' or foo'.repeat(1000) + ' or }', /at least 1001 levels/],
+    ['links of durations, without reading to the end', `foo[5m${' + 5m'.repeat(1000)} + }`, /at least 1001 levels/],
+    ['subqueries, without reading to the end', 'foo' + '[5m:]'.repeat(1000) + '[}', /at least 1001 levels/],
+    ['chains in chains', `(foo${' or foo'.repeat(600)})${' or foo'.repeat(600)}`, /at least 1202 levels/],
     ['open parentheses', '('.repeat(100_000), /./],
     ['length', 'foo + ' + 'x'.repeat(limits.queryBytesMax), /query has 1048582 bytes, limit is 1048576/],
   ]
   it.each(rows)('refuses too many %s', (_, text, problem) => expect(check(text)).toMatch(problem))
   it('takes what is long or deep but not too much', () => {
     expect(check(nest('(', ')', 390))).toBe(nest('(', ')', 390))
-    expect(check('foo' + ' or foo'.repeat(900))).toContain('foo or foo')
+    expect(check('foo' + ' or foo'.repeat(999))).toContain('foo or foo')
     const labels = Array.from({ length: 20_000 }, (_, i) => `l${i}="v"`).join(',')
     expect(check(`foo{${labels}}`)).toHaveLength(labels.length + 5)
   })

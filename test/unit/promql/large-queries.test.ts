@@ -1,0 +1,57 @@
+// The cost of a query within the limits grows with its length. These queries would take minutes if it grew with the square.
+import { expect, it } from 'vitest'
+import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
+import { Budget, plan, runQuery, vectorSamplesOf } from '../../../src/promql/engine.ts'
+import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
+import { prettyExpr } from '../../../src/promql/pretty.ts'
+import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
+import { queryParts } from '../../../src/server/prometheus/query-parts.ts'
+
+const joined = (count, operand, separator) => Array.from({ length: count }, (_, i) => operand(i)).join(separator)
+/** Chains in parentheses, which are joined by the same operator. */
+const chains = (count, length, operand, operator = '+') =>
+  joined(count, (chain) => `(${joined(length, (i) => operand(chain * length + i), operator)})`, operator)
+const tree = (text) => parseExpr(text, allFeatures).expr
+const instant = { startMs: 0, endMs: 0, stepMs: 0, lookbackMs: 300_000, defaultSubqueryStepMs: 60_000 }
+
+it('finds the label that is in both lists of a join', () => {
+  const labels = (prefix) => joined(70_000, (i) => prefix + i, ',')
+  const { problems } = parseExpr(`a + on (${labels('l')},both) group_left (${labels('m')},both) b`, allFeatures)
+  expect(problems.map(({ message }) => message)).toEqual(['label "both" must not occur in ON and GROUP clause at once'])
+})
+
+it('adds long chains of numbers', () => {
+  const { value } = runQuery(plan(tree(chains(40, 900, String)), instant), new MemoryStorage(), new Budget({ samplesMax: 1e6 }))
+  expect(value.value).toBe((35_999 * 36_000) / 2)
+})
+
+it.each([
+  { count: 1, length: 20, isEachMeasured: true },
+  { count: 10, length: 200, isEachMeasured: false },
+])('measures the memory of $count × $length selectors', ({ count, length, isEachMeasured }) => {
+  const storage = new MemoryStorage()
+  for (let i = 0; i < count * length; i++) storage.append(['__name__', `m${i}`, 'i', `${i}`], 0, i, null)
+  const pool = { charge: () => true, discharge() {}, clientBytes: Infinity, setup: { workers: 1 } }
+  const memory = new ThreadMemory(pool).open(1)
+  // Stands for a query that is large enough to be measured
+  const [heldBytes, settle] = [1 << 20, memory.settle.bind(memory)]
+  memory.reserve(heldBytes)
+  let measures = 0
+  memory.settle = (bytes) => (measures++, settle(heldBytes + bytes))
+  const planned = plan(tree(chains(count, length, (i) => `m${i}`, ' or ')), instant) // prettier-ignore
+  const { value } = runQuery(planned, storage, new Budget({ samplesMax: 1e6, memory }))
+  expect(vectorSamplesOf(value).map((sample) => sample.value)).toEqual([...Array(count * length).keys()])
+  expect(measures >= count * length).toBe(isEachMeasured)
+})
+
+it('formats long chains, unless the text would be too large', () => {
+  const lines = prettyExpr(tree(chains(10, 900, () => 'm'))).split('\n')
+  expect(lines.join('').replaceAll(' ', '')).toBe(chains(10, 900, () => 'm'))
+  expect(() => prettyExpr(tree(chains(50, 900, () => 'm')))).toThrow('the text would exceed 33554432 characters')
+})
+
+it('lists the parts of a long chain, unless their texts would be too large', () => {
+  const withSelectorOf = (length) => tree(`m{a="${'x'.repeat(length)}"}${' or m'.repeat(100)}`)
+  expect(queryParts(withSelectorOf(300_000)).whole.parts).toHaveLength(2)
+  expect(() => queryParts(withSelectorOf(340_000))).toThrow('the text would exceed 33554432 characters')
+})
