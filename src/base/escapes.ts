@@ -1,4 +1,4 @@
-// Escapes of JSON and URLs, as Go writes them.
+// Escapes of JSON and URLs, as Go writes them, and of shell commands.
 
 /** One UTF-16 code unit as `\uXXXX`. */
 export const unicodeEscape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
@@ -16,3 +16,6 @@ export function escapeQuery(text: string): string {
 
 /** A regular expression that matches exactly this text, like Go's `regexp.QuoteMeta`. */
 export const escapeRegex = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
+
+/** One argument of a command that a user pastes into a shell. */
+export const shellWord = (text: string): string => (/^[\w./:=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`)

@@ -6,6 +6,7 @@
 // nobody changes them on its behalf. A rename ends when the old labels are used again, which also exposes a copy whose original is running.
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
+import { shellWord } from '../base/escapes.ts'
 import { integer, list, object, text, textOf, type Shape } from '../base/shape.ts'
 import { labelPairs, printLabels, type Labels } from '../model/labels.ts'
 import { ulidFrom } from '../tsdb/block/ulid.ts'
@@ -38,14 +39,15 @@ export function decodeRename(bytes: Uint8Array, path: string): Rename {
 }
 
 function renameCommand(from: Labels, to: Labels): string {
-  const flags = (flag: string, labels: Labels): string[] => Array.from(labelPairs(labels), ([name, value]) => `--${flag}=${name}=${value}`)
+  const flags = (flag: string, labels: Labels): string[] =>
+    Array.from(labelPairs(labels), ([name, value]) => shellWord(`--${flag}=${name}=${value}`))
   return ['promhive tool bucket rename', ...flags('from', from), ...flags('to', to)].join(' ')
 }
 
 export function renameQuestion(from: Labels, to: Labels): string {
-  return `this server had the labels ${printLabels(from)}, or is a copy of a server with them. If their blocks are its own, run "${renameCommand(from, to)}"; if they are another server's, add --copy`
+  return `this server had the labels ${printLabels(from)}, or is a copy of a server with them. If their blocks are its own, run "${renameCommand(from, to)}" with the --objstore.config-file of this server; if they are another server's, add --copy`
 }
 
 export function duplicateWarning(from: Labels, to: Labels): string {
-  return `queries count samples twice if ${printLabels(from)} and ${printLabels(to)} are one server, or one was restored from the other. Finish a change of labels on all nodes and replicas. If this message stays, run "${renameCommand(from, to)}"; if they are two servers, add --copy`
+  return `queries count samples twice if ${printLabels(from)} and ${printLabels(to)} are one server, or one was restored from the other. Finish a change of labels on all nodes and replicas. If this message stays, run "${renameCommand(from, to)}" with the --objstore.config-file of this server; if they are two servers, add --copy`
 }

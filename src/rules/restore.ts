@@ -1,3 +1,7 @@
+// After a start, alerts that were pending or firing before it get their old times back from ALERTS_FOR_STATE, so that a restart does not
+// make every `for` wait begin anew. Source: prometheus rules/group.go RestoreForState.
+//
+// That happens after two evaluations. A rule that has only moved between the nodes of a hive gets its alerts before the first one.
 import { PromhiveError } from '../base/errors.ts'
 import { labelsKey, metricNameLabel, withoutLabels } from '../model/labels.ts'
 import { metadataLabels } from '../model/metadata.ts'
@@ -7,13 +11,6 @@ import { isStaleAt } from '../model/staleness.ts'
 import { resolvedRetentionMs, type Alert, type AlertEvaluation, type AlertingRule, type StoredAlert } from './alerting-rule.ts'
 import type { RulePairs } from './options.ts'
 import type { LastSamples, SelectLastFunction } from './querying.ts'
-
-/**
- * After a start, alerts that were pending or firing before it get their old times back from ALERTS_FOR_STATE, so that a restart does not
- * make every `for` wait begin anew. Source: prometheus rules/group.go RestoreForState.
- *
- * That happens after two evaluations. A rule that has only moved between the nodes of a hive gets its alerts before the first one.
- */
 
 /**
  * The time since which a restored alert counts as active. All times are in ms.

@@ -1,3 +1,4 @@
+// The functions of alert templates and consoles. Source: prometheus template/template.go.
 import { messageOf } from '../base/errors.ts'
 import { escapeQuery } from '../base/escapes.ts'
 import { parseSignedDuration } from '../model/duration.ts'
@@ -6,8 +7,6 @@ import { compileRegex } from '../model/regex.ts'
 import { humanize, humanize1024, humanizeDuration, humanizePercentage, humanizeTimestamp, timeOf, toFloat } from './humanize.ts'
 import type { FunctionContext, FunctionTable, GoType, TemplateFunction } from './value.ts'
 import { DurationValue, FunctionError, ListValue, MapValue, SafeText, StructValue, textMax } from './value.ts'
-
-/** The functions of alert templates and consoles. Source: prometheus template/template.go. */
 
 /** What the functions know about their surroundings. */
 export type TemplateEnv = Readonly<{

@@ -1,10 +1,11 @@
 // The contents of the directory that `promhive init` writes.
 import { join } from 'node:path'
+import { shellWord } from '../../base/escapes.ts'
 import { alertmanagerFile } from './alertmanager-file.ts'
 import type { NewFile } from './new-files.ts'
 import { passwordFiles } from './password.ts'
 import { prometheusFile, targetDirectories } from './prometheus-file.ts'
-import { localUrl, shellWord, type Setup } from './setup.ts'
+import { localUrl, type Setup } from './setup.ts'
 import { heartbeatRules, machineRules, siteRules } from './starter-rules.ts'
 
 /** Scripts rely on these names, so rules.yml stays beside the directory of rules, except for a service. */

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
+import { shellWord } from '../../base/escapes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { parseAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { nodeMail } from '../../ports/node/mail.ts'
@@ -19,7 +20,7 @@ import { readExternalUrl, readRetention } from './flag-values.ts'
 import { printContents, refuseExisting, writeAll } from './new-files.ts'
 import { adminUser, askForPassword, checkedPassword, secretIn } from './password.ts'
 import { blackboxFiles, checkServiceIsPossible, installService, serviceFiles, startService } from './service.ts'
-import { defaultBlackboxAddress, localUrl, serviceDirectory, shellWord, startCommand, type Setup } from './setup.ts'
+import { defaultBlackboxAddress, localUrl, serviceDirectory, startCommand, type Setup } from './setup.ts'
 
 export type InitFlags = DestinationFlags &
   Readonly<{

@@ -3,11 +3,12 @@
 import { spawnSync, type SpawnSyncOptions } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { shellWord } from '../../base/escapes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import { sleep, toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { refuseExisting, writeAll, type NewFile } from './new-files.ts'
-import { dataDirectory, defaultBlackboxAddress, flagsFile, serveFlags, serviceDirectory, shellWord, type Setup } from './setup.ts'
+import { dataDirectory, defaultBlackboxAddress, flagsFile, serveFlags, serviceDirectory, type Setup } from './setup.ts'
 
 const user = 'promhive'
 const unitFile = '/etc/systemd/system/promhive.service'

@@ -1,5 +1,6 @@
 // The choices of `promhive init`, and the command line of the server that follows from them.
 import { join } from 'node:path'
+import { shellWord } from '../../base/escapes.ts'
 import { isLoopback, prefixOf, reachable, urlOf } from './addresses.ts'
 import type { Destination } from './destinations.ts'
 import type { Exporter } from './exporters.ts'
@@ -44,8 +45,6 @@ export function serveFlags({ isService, address, alertmanagerAddress, externalUr
     ...(isService && password !== null ? [['--web.enable-admin-api', '--web.enable-config-api', '--web.enable-dashboard-editing']] : []),
   ]
 }
-
-export const shellWord = (text: string): string => (/^[\w./:=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`)
 
 /** Where programs on this machine reach the server. */
 export const localUrl = ({ address, externalUrl }: Setup): string => `http://${reachable(address)}${prefixOf(externalUrl)}`

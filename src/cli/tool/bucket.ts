@@ -1,6 +1,6 @@
 // `bucket ls`, `inspect`, `verify`: lists and checks the blocks in a Thanos bucket.
 import { Cancel } from '../../base/cancel.ts'
-import { messageOf } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { overlaps } from '../../history/overview.ts'
 import { RemoteBlock } from '../../history/blocks/reader.ts'
@@ -27,6 +27,8 @@ export async function withBucket(
   work: (bucket: Bucket, catalog: Catalog) => Promise<number>,
 ): Promise<number> {
   const file = flags['objstore.configFile'] ?? ''
+  if (file === '' && flags['objstore.config'] === undefined)
+    throw new PromhiveError('CONFIG_INVALID', 'no bucket is given: add --objstore.config-file, as for promhive serve')
   const bucket = withPatches(
     openBucket(
       objstoreConfigOf(file === '' ? (flags['objstore.config'] ?? '') : decodeText(ports.disk.read(file)), file || '--objstore.config'),
