@@ -157,6 +157,7 @@ export class ScrapePool {
     if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
     this.#keepRescheduled()
     for (const [key, member] of this.#active) if (!member.present) this.#leave(key, member)
+    if (this.#handedOver.size > 0) this.#retireHandedOver(this.items)
     this.#applyTargetLimit(share === null ? this.#active.size + this.#unstarted.size : this.#countOfHive(targets))
     const seconds = (clock.monotonicMs() - startMs) / 1000
     metrics.poolSymbols.labels(options.jobName).set(0) // labels are stored as bytes, without a table of symbols
@@ -221,6 +222,7 @@ export class ScrapePool {
     this.#cancelSync()
     this.#slotting.steps.set(this, 0)
     for (const [key, member] of this.#active) this.#leave(key, member)
+    this.#retireHandedOver([])
   }
 
   #cancelSync(): void {
@@ -297,8 +299,19 @@ export class ScrapePool {
       if (member === undefined || this.#slotting.share?.hasDifferentKeys?.(this.#itemOf(member)) === true) continue
       members.delete(target.key)
       member.scrape.isHandedOver = true
-      if (members === this.#active && member.scrape.health === 'up') this.#handedOver.add(member)
+      if (members === this.#active && member.scrape.health !== 'unknown') this.#handedOver.add(member)
       else this.#release(member)
+    }
+  }
+
+  /** Retires handed-over targets that the job no longer has. Their new owner has not scraped them yet, so it cannot end their series. */
+  #retireHandedOver(remaining: readonly WorkItem[]): void {
+    const keys = new Set(remaining.map(({ keyHash }) => keyHash))
+    for (const member of this.#handedOver) {
+      if (keys.has(this.#itemOf(member).keyHash)) continue
+      this.#handedOver.delete(member)
+      member.scrape.isHandedOver = false
+      this.#leave(member.scrape.target.key, member)
     }
   }
 
@@ -395,7 +408,11 @@ export class ScrapePool {
     const { scrape } = member
     const isPaused = this.#slotting.pausedUntilMs(this.#job.options.jobName, scrape.target.url) > 0
     const done = isPaused ? scrape.pause(slotMs) : scrape.scrape(slotMs, member.ended)
-    return scrape.isHandedOver ? done.finally(() => this.#release(member)) : done
+    if (!scrape.isHandedOver) return done
+    return done.finally(() => {
+      // The target may have been retired meanwhile
+      if (member.scrape.isHandedOver) this.#release(member)
+    })
   }
 
   /** Replaces the scrape state of a target whose machine has failed, because its cached series layout may have caused the failure. */

@@ -408,6 +408,53 @@ it('targets that other nodes scrape are handed over and taken over without an en
   expect(rig.manager.activeTargets()).toHaveLength(1)
 })
 
+describe('a target that was handed over, before its new owner has scraped it,', () => {
+  async function handedOver(status = 200): Promise<Rig> {
+    const rig = new Rig()
+    rig.page = () => ({ text: 'a 1\n', status })
+    rig.manager.applyConfig([rig.job()])
+    rig.manager.updateTargets('j', [group('h:1')])
+    while (rig.requests.length < 2) await rig.clock.advance(500)
+    rig.own = ''
+    rig.shared()
+    await rig.clock.advance(500)
+    rig.appends()
+    return rig
+  }
+  const relabelRules = [relabelRule({ targetLabel: 'team', replacement: 'x' })]
+
+  it.each([
+    ['discovery removes it', 200, (rig) => rig.manager.updateTargets('j', [])],
+    ['it is down, and discovery removes it', 500, (rig) => rig.manager.updateTargets('j', [])],
+    ['it gets other labels', 200, (rig) => rig.manager.applyConfig([rig.job({ relabelRules })])],
+    ['its job is removed', 200, (rig) => rig.manager.applyConfig([])],
+  ])('ends if %s', async (_, status, change) => {
+    const rig = await handedOver(status)
+    change(rig)
+    await rig.clock.advance(4 * intervalMs)
+    expect(rig.appends(true)).toEqual(expect.arrayContaining(status === 200 ? ['up stale', 'a stale'] : ['up stale']))
+  })
+
+  it('does not end if only its options change', async () => {
+    const rig = await handedOver()
+    rig.manager.applyConfig([rig.job({ intervalMs: 6 * intervalMs })])
+    await rig.clock.advance(20 * intervalMs)
+    expect(rig.appends(true)).toEqual([])
+  })
+
+  it('is scraped again if it is removed and returns to this node during its last scrape', async () => {
+    const rig = await handedOver()
+    rig.page = () => ({ text: 'a 1\n', takesMs: 3_000 })
+    while (rig.requests.length < 3) await rig.clock.advance(500)
+    rig.manager.updateTargets('j', [])
+    await rig.clock.advance(500)
+    rig.own = null
+    rig.manager.updateTargets('j', [group('h:1')])
+    await rig.clock.advance(3 * intervalMs)
+    expect(rig.appends().slice(-2)).toEqual(['a 1', 'a 1'])
+  })
+})
+
 it('looks up owners only for changed groups, until the work is assigned anew', async () => {
   const rig = new Rig()
   rig.own = 'http://h:1/metrics'
