@@ -78,6 +78,8 @@ export class ScrapePool {
   /** If not '', every scrape fails with this text. */
   #limitError = ''
   #dissolved = false
+  /** Whether the targets that a reload has created are yet to be started. */
+  #isReloading = false
 
   constructor(supplies: ScrapeSupplies, job: JobSupplies, runtime: ActorRuntime, slotting: SlotSupplies) {
     this.#supplies = supplies
@@ -119,6 +121,7 @@ export class ScrapePool {
       assert(!this.#active.has(target.key), 'a target is started twice')
       this.#active.set(target.key, this.#start(target))
     }
+    if (this.isFinished) this.#isReloading = false
     this.#supplies.metrics.poolTargets.labels(this.#job.options.jobName).set(this.#active.size)
   }
 
@@ -182,6 +185,7 @@ export class ScrapePool {
     this.#job = job
     this.#populated = new WeakMap()
     metrics.poolTargetLimit.labels(job.options.jobName).set(job.options.targetLimit)
+    this.#isReloading = true
     this.sync(this.#groups)
     // The previous HTTP client and failure log are being closed, so targets cannot wait for the end of the sync to get the new ones.
     if (this.#syncing !== null) for (const { scrape } of this.#active.values()) scrape.reconfigure(job, scrape.target)
@@ -379,6 +383,9 @@ export class ScrapePool {
     }
     const { timers, share } = this.#slotting
     if (share !== null) scrape.isMoving = () => share.isMoving?.(this.#itemOf(member)) === true
+    // A target that a reload creates has missed no slot. If it continues the series of another URL, a scrape for a past slot would put
+    // current values before older ones. With an out-of-order window they would be stored, and counters would seem to be reset.
+    const mayHaveMissed = !this.#isReloading
     const actor = this.#runtime.start({
       id: target.url,
       kind: 'target',
@@ -387,7 +394,7 @@ export class ScrapePool {
         ...this.#slots(member.scrape.target),
         work,
         timers,
-        missedFromMs: share?.missedFromMs?.(this.#itemOf(member)) ?? Infinity,
+        missedFromMs: mayHaveMissed ? (share?.missedFromMs?.(this.#itemOf(member)) ?? Infinity) : Infinity,
         graceMs: share === null ? 0 : successorDelayMs,
       }),
       onFailure: (thrown) => this.#renew(member as Member, thrown),

@@ -30,6 +30,7 @@ class Rig {
   /** The only target of this node, if it shares them with others. */
   own: string | null = null
   shared: () => void = () => {}
+  missedFromMs = Infinity
   /** How often the owner of a target was looked up. */
   decisions = 0
   readonly manager = new ScrapeManager({
@@ -38,7 +39,7 @@ class Rig {
         this.decisions++,
         this.own === null || nameHash === targetItem('j', { url: this.own, labels: [], key: '' }).nameHash
       ),
-      missedFromMs: () => Infinity,
+      missedFromMs: () => this.missedFromMs,
       onChange: (handler) => ((this.shared = handler), () => {}),
     },
     pauses: new Pauses({ disk: new MemoryDisk(), clock: this.clock, dataDirectory: '/data', logger: silentLogger }),
@@ -453,6 +454,22 @@ describe('a target that was handed over, before its new owner has scraped it,', 
     await rig.clock.advance(3 * intervalMs)
     expect(rig.appends().slice(-2)).toEqual(['a 1', 'a 1'])
   })
+})
+
+it('makes up for a missed slot of a target that it takes over, but not of one that a reload creates', async () => {
+  const rig = new Rig()
+  rig.own = 'http://h:1/new'
+  rig.missedFromMs = 0
+  rig.manager.applyConfig([rig.job()])
+  rig.manager.updateTargets('j', [group('h:1', 'h:2')])
+  await rig.clock.advance(intervalMs)
+  rig.manager.applyConfig([rig.job({ metricsPath: '/new' })])
+  await rig.clock.advance(1)
+  expect(rig.requests).toEqual([])
+  rig.own = null
+  rig.shared()
+  await rig.clock.advance(1)
+  expect(rig.requests.map(({ url }) => url)).toEqual(['http://h:2/new'])
 })
 
 it('looks up owners only for changed groups, until the work is assigned anew', async () => {
