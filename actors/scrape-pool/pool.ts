@@ -78,8 +78,11 @@ export class ScrapePool {
   /** If not '', every scrape fails with this text. */
   #limitError = ''
   #dissolved = false
-  /** Whether the targets that a reload has created are yet to be started. */
-  #isReloading = false
+  /**
+   * Targets that a reload or discovery has added to a running job, so they have missed no slot. One may continue the series of another URL.
+   * A scrape for a past slot would then put current values before older ones, and with an out-of-order window counters would seem reset.
+   */
+  readonly #added = new WeakSet<Target>()
 
   constructor(supplies: ScrapeSupplies, job: JobSupplies, runtime: ActorRuntime, slotting: SlotSupplies) {
     this.#supplies = supplies
@@ -121,7 +124,6 @@ export class ScrapePool {
       assert(!this.#active.has(target.key), 'a target is started twice')
       this.#active.set(target.key, this.#start(target))
     }
-    if (this.isFinished) this.#isReloading = false
     this.#supplies.metrics.poolTargets.labels(this.#job.options.jobName).set(this.#active.size)
   }
 
@@ -147,6 +149,7 @@ export class ScrapePool {
     const { metrics, clock } = this.#supplies
     const { options } = this.#job
     const { share, steps } = this.#slotting
+    const previous = this.#relabelled
     this.#relabelled = relabelled
     for (const member of this.#active.values()) member.present = false
     const targets = this.#relabelled.reduce((sum, { targetCount }) => sum + targetCount, 0)
@@ -159,6 +162,7 @@ export class ScrapePool {
     }
     if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
     this.#keepRescheduled()
+    if (share !== null && this.#unstarted.size > 0) this.#noteAdded(previous)
     for (const [key, member] of this.#active) if (!member.present) this.#leave(key, member)
     if (this.#handedOver.size > 0) this.#retireHandedOver(this.items)
     this.#applyTargetLimit(share === null ? this.#active.size + this.#unstarted.size : this.#countOfHive(targets))
@@ -185,7 +189,6 @@ export class ScrapePool {
     this.#job = job
     this.#populated = new WeakMap()
     metrics.poolTargetLimit.labels(job.options.jobName).set(job.options.targetLimit)
-    this.#isReloading = true
     this.sync(this.#groups)
     // The previous HTTP client and failure log are being closed, so targets cannot wait for the end of the sync to get the new ones.
     if (this.#syncing !== null) for (const { scrape } of this.#active.values()) scrape.reconfigure(job, scrape.target)
@@ -360,6 +363,14 @@ export class ScrapePool {
     }
   }
 
+  #noteAdded(previous: readonly RelabelledGroup[]): void {
+    const known = new Set(previous.flatMap(({ items }) => items.map(({ keyHash }) => keyHash)))
+    // The first targets after a start may have been scraped before it
+    if (known.size === 0) return
+    for (const target of this.#unstarted.values())
+      if (!known.has(targetItem(this.#job.options.jobName, target).keyHash)) this.#added.add(target)
+  }
+
   #reconfigure(member: Member, target: Target): void {
     const before = member.scrape.target
     if (before === target) return
@@ -383,9 +394,6 @@ export class ScrapePool {
     }
     const { timers, share } = this.#slotting
     if (share !== null) scrape.isMoving = () => share.isMoving?.(this.#itemOf(member)) === true
-    // A target that a reload creates has missed no slot. If it continues the series of another URL, a scrape for a past slot would put
-    // current values before older ones. With an out-of-order window they would be stored, and counters would seem to be reset.
-    const mayHaveMissed = !this.#isReloading
     const actor = this.#runtime.start({
       id: target.url,
       kind: 'target',
@@ -394,7 +402,7 @@ export class ScrapePool {
         ...this.#slots(member.scrape.target),
         work,
         timers,
-        missedFromMs: mayHaveMissed ? (share?.missedFromMs?.(this.#itemOf(member)) ?? Infinity) : Infinity,
+        missedFromMs: this.#added.has(target) ? Infinity : (share?.missedFromMs?.(this.#itemOf(member)) ?? Infinity),
         graceMs: share === null ? 0 : successorDelayMs,
       }),
       onFailure: (thrown) => this.#renew(member as Member, thrown),

@@ -456,20 +456,39 @@ describe('a target that was handed over, before its new owner has scraped it,', 
   })
 })
 
-it('makes up for a missed slot of a target that it takes over, but not of one that a reload creates', async () => {
+it.each([
+  ['a reload', (rig) => rig.manager.applyConfig([rig.job({ metricsPath: '/new' })])],
+  ['discovery', (rig) => rig.manager.updateTargets('j', [{ ...group('h:1', 'h:2'), labels: ['__metrics_path__', '/new'] }])],
+])('makes up for a missed slot of a target that it takes over, but not of one that %s creates', async (_, change) => {
   const rig = new Rig()
   rig.own = 'http://h:1/new'
   rig.missedFromMs = 0
   rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1', 'h:2')])
   await rig.clock.advance(intervalMs)
-  rig.manager.applyConfig([rig.job({ metricsPath: '/new' })])
+  change(rig)
+  // This also applies a waiting update of discovery
+  rig.shared()
   await rig.clock.advance(1)
   expect(rig.requests).toEqual([])
   rig.own = null
   rig.shared()
   await rig.clock.advance(1)
   expect(rig.requests.map(({ url }) => url)).toEqual(['http://h:2/new'])
+})
+
+it('makes up for a missed slot of a target whose group changes as it is taken over', async () => {
+  const rig = new Rig()
+  rig.own = ''
+  rig.missedFromMs = 0
+  rig.manager.applyConfig([rig.job()])
+  rig.manager.updateTargets('j', [group('h:1')])
+  await rig.clock.advance(intervalMs)
+  rig.manager.updateTargets('j', [group('h:1', 'h:2')])
+  rig.own = null
+  rig.shared()
+  await rig.clock.advance(1)
+  expect(rig.requests.map(({ url }) => url)).toEqual(['http://h:1/metrics'])
 })
 
 it('looks up owners only for changed groups, until the work is assigned anew', async () => {
