@@ -21,81 +21,89 @@ export function hasOneName({ matchers }: VectorSelector): boolean {
 }
 
 /**
- * Returns null if the expression needs more than one series at a time.
- * @param rejected collects such expressions. The planner tries the operands of one next, and would search a chain once for each operator.
+ * Known scalars are computed before the query has reserved memory, and are copied to each shard, so a query gets only this many values for
+ * them. The coordinator evaluates the remaining operations.
  */
-export function perSeries(whole: Expr, grid: Grid, rejected: Set<Expr>): PerSeries | null {
-  const expr = withoutParens(whole)
-  const found = rejected.has(expr) ? null : find(expr, grid, rejected)
-  if (found === null) rejected.add(expr)
-  return found
-}
+const knownValuesMax = 1 << 19
 
-function find(expr: Expr, grid: Grid, rejected: Set<Expr>): PerSeries | null {
-  const followed = (inner: Expr, operationOf: (found: PerSeries) => RowOperation | null): PerSeries | null => {
-    const found = perSeries(inner, grid, rejected)
-    const operation = found && operationOf(found)
-    return operation && { base: found!.base, operations: [...found!.operations, operation] }
+/** Searches the expressions of one query. */
+export class PerSeriesFinder {
+  /** The planner tries the operands of these next, and would search a chain once for each of its operators. */
+  readonly #rejected = new Set<Expr>()
+  #valuesLeft = knownValuesMax
+
+  /** Returns null if the expression needs more than one series at a time. */
+  of(whole: Expr, grid: Grid): PerSeries | null {
+    const expr = withoutParens(whole)
+    const found = this.#rejected.has(expr) ? null : this.#find(expr, grid)
+    if (found === null) this.#rejected.add(expr)
+    return found
   }
-  switch (expr.kind) {
-    case 'selector':
-      // With `@`, the planner evaluates a selector once for all steps
-      return hasOneName(expr) && expr.at === null ? { base: expr, operations: [] } : null
-    case 'unary':
-      return expr.op === '+' ? perSeries(expr.expr, grid, rejected) : followed(expr.expr, () => ({ kind: 'negate' }))
-    case 'binary': {
-      const { op, returnBool, left, right, span } = expr
-      const isSwapped = valueType(right) !== 'scalar'
-      if (isSwapped && valueType(left) !== 'scalar') return null
-      return followed(isSwapped ? right : left, () => {
-        const scalar = knownScalar(isSwapped ? left : right, grid)
-        return scalar && { kind: 'operator', op, returnBool, scalar, isSwapped, span }
-      })
+
+  #find(expr: Expr, grid: Grid): PerSeries | null {
+    const followed = (inner: Expr, operationOf: (found: PerSeries) => RowOperation | null): PerSeries | null => {
+      const found = this.of(inner, grid)
+      const operation = found && operationOf(found)
+      return operation && { base: found!.base, operations: [...found!.operations, operation] }
     }
-    case 'call': {
-      const { func, args } = expr
-      const range = args.map(withoutParens).find(({ kind }) => kind === 'matrix')
-      if (range?.kind === 'matrix')
-        return func !== 'absent_over_time' && find(range.selector, grid, rejected) !== null ? { base: expr, operations: [] } : null
-      if (!isRowFunction(func) || args.length === 0) return null
-      return followed(args[0]!, (found) => {
-        // These functions remove the name but keep type and unit, which a leaf cannot do
-        if (histogramFunctions.has(func) && !isWithoutName(found)) return null
-        const params = args.slice(1).map((arg) => knownScalar(arg, grid))
-        return params.every((param) => param !== null) ? { kind: 'function', func, params } : null
-      })
+    switch (expr.kind) {
+      case 'selector':
+        // With `@`, the planner evaluates a selector once for all steps
+        return hasOneName(expr) && expr.at === null ? { base: expr, operations: [] } : null
+      case 'unary':
+        return expr.op === '+' ? this.of(expr.expr, grid) : followed(expr.expr, () => ({ kind: 'negate' }))
+      case 'binary': {
+        const { op, returnBool, left, right, span } = expr
+        const isSwapped = valueType(right) !== 'scalar'
+        if (isSwapped && valueType(left) !== 'scalar') return null
+        return followed(isSwapped ? right : left, () => {
+          const scalar = this.#knownScalar(isSwapped ? left : right, grid)
+          return scalar && { kind: 'operator', op, returnBool, scalar, isSwapped, span }
+        })
+      }
+      case 'call': {
+        const { func, args } = expr
+        const range = args.map(withoutParens).find(({ kind }) => kind === 'matrix')
+        if (range?.kind === 'matrix')
+          return func !== 'absent_over_time' && this.of(range.selector, grid) !== null ? { base: expr, operations: [] } : null
+        if (!isRowFunction(func) || args.length === 0) return null
+        return followed(args[0]!, (found) => {
+          // These functions remove the name but keep type and unit, which a leaf cannot do
+          if (histogramFunctions.has(func) && !isWithoutName(found)) return null
+          const params = args.slice(1).map((arg) => this.#knownScalar(arg, grid))
+          return params.every((param) => param !== null) ? { kind: 'function', func, params } : null
+        })
+      }
+      default:
+        return null
     }
-    default:
-      return null
+  }
+
+  /** The value at each step of a scalar that depends on no samples; null for other scalars. */
+  #knownScalar(whole: Expr, grid: Grid): Float64Array | null {
+    this.#valuesLeft -= grid.steps
+    if (this.#valuesLeft < 0) return null
+    const expr = withoutParens(whole)
+    switch (expr.kind) {
+      case 'number':
+        return new Float64Array(grid.steps).fill(expr.value)
+      case 'call':
+        return expr.func === 'time' ? new Float64Array(grid.steps).map((_, k) => (grid.startMs + k * grid.stepMs) / 1000) : null
+      case 'unary':
+        return this.#knownScalar(expr.expr, grid)?.map((value) => (expr.op === '-' ? -value : value)) ?? null
+      case 'binary': {
+        const left = this.#knownScalar(expr.left, grid)
+        const right = left && this.#knownScalar(expr.right, grid)
+        if (right === null) return null
+        const operate = scalarOperation(expr.op)
+        return left!.map((value, k) => operate(value, right[k]!))
+      }
+      default:
+        return null
+    }
   }
 }
 
 function isWithoutName({ base, operations }: PerSeries): boolean {
   return (base.kind === 'call' && traitsOf(base.func).keepsName !== true) || operations.some(removesName)
-}
-
-/** Known scalars are computed before the query has reserved memory, and are copied to each shard. Only subqueries have more steps. */
-const knownStepsMax = 1 << 18
-
-/** The value at each step of a scalar that depends on no samples; null for other scalars. */
-function knownScalar(whole: Expr, grid: Grid): Float64Array | null {
-  if (grid.steps > knownStepsMax) return null
-  const expr = withoutParens(whole)
-  switch (expr.kind) {
-    case 'number':
-      return new Float64Array(grid.steps).fill(expr.value)
-    case 'call':
-      return expr.func === 'time' ? new Float64Array(grid.steps).map((_, k) => (grid.startMs + k * grid.stepMs) / 1000) : null
-    case 'unary':
-      return knownScalar(expr.expr, grid)?.map((value) => (expr.op === '-' ? -value : value)) ?? null
-    case 'binary': {
-      const left = knownScalar(expr.left, grid)
-      const right = left && knownScalar(expr.right, grid)
-      if (right === null) return null
-      const operate = scalarOperation(expr.op)
-      return left!.map((value, k) => operate(value, right[k]!))
-    }
-    default:
-      return null
-  }
 }

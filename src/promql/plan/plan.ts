@@ -21,7 +21,7 @@ import { stableFeatures } from '../parse/parse.ts'
 import { nonFinite } from './keys.ts'
 import type { Node, Plan } from './node.ts'
 import { sharedReference } from '../info-reference.ts'
-import { hasOneName, perSeries, type PerSeries } from './per-series.ts'
+import { hasOneName, PerSeriesFinder, type PerSeries } from './per-series.ts'
 import { PlanGraph } from './graph.ts'
 import { QueryTimes, type SelectorTimes } from './query-times.ts'
 import { InvarianceFinder, withoutParens } from './time.ts'
@@ -85,7 +85,7 @@ class PlanBuilder {
   readonly #times: QueryTimes
   readonly #invariance: InvarianceFinder
   readonly #graph: PlanGraph
-  readonly #notPerSeries = new Set<Expr>()
+  readonly #perSeries = new PerSeriesFinder()
   /** True inside histogram_count and similar functions, which need only count and sum, as long as nothing in between needs more. */
   #statsSuffice = false
   #subqueries = 0
@@ -104,7 +104,7 @@ class PlanBuilder {
       const { invariant, wrap } = this.#invariance.of(expr)
       if (invariant && wrap) return this.#constant(expr, grid)
     }
-    const found = this.#options.plainLeaves === true ? null : perSeries(expr, grid, this.#notPerSeries)
+    const found = this.#options.plainLeaves === true ? null : this.#perSeries.of(expr, grid)
     if (found !== null && found.operations.length > 0) return this.#pushedDown(found, grid)
     switch (expr.kind) {
       case 'number':

@@ -1,7 +1,7 @@
 // The cost of a query within the limits grows with its length. These queries would take minutes if it grew with the square.
 import { expect, it } from 'vitest'
 import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
-import { Budget, plan, runQuery, vectorSamplesOf } from '../../../src/promql/engine.ts'
+import { Budget, matrixSeries, plan, runQuery, vectorSamplesOf } from '../../../src/promql/engine.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { prettyExpr } from '../../../src/promql/pretty.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
@@ -42,6 +42,18 @@ it.each([
   const { value } = runQuery(planned, storage, new Budget({ samplesMax: 1e6, memory }))
   expect(vectorSamplesOf(value).map((sample) => sample.value)).toEqual([...Array(count * length).keys()])
   expect(measures >= count * length).toBe(isEachMeasured)
+})
+
+it.each([
+  { operators: 40, pushedDown: 40 },
+  { operators: 100, pushedDown: 0 },
+])('gives a leaf $pushedDown of $operators scalars with 11,000 steps', ({ operators, pushedDown }) => {
+  const storage = new MemoryStorage()
+  storage.append(['__name__', 'm'], 0, 5, null)
+  const planned = plan(tree(`m${' + 1'.repeat(operators)}`), { ...instant, endMs: 10_999, stepMs: 1 })
+  expect(planned.leaves.map(({ leaf }) => leaf.operations.length)).toEqual([pushedDown])
+  const [{ values }] = matrixSeries(runQuery(planned, storage, new Budget({ samplesMax: 1e6 })).value)
+  expect([values.length, new Set(values)]).toEqual([11_000, new Set([5 + operators])])
 })
 
 it('formats long chains, unless the text would be too large', () => {
