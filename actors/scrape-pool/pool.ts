@@ -78,6 +78,7 @@ export class ScrapePool {
   /** If not '', every scrape fails with this text. */
   #limitError = ''
   #dissolved = false
+  #hasHadTargets = false
   /**
    * Targets that a reload or discovery has added to a running job, so they have missed no slot. One may continue the series of another URL.
    * A scrape for a past slot would then put current values before older ones, and with an out-of-order window counters would seem reset.
@@ -162,7 +163,9 @@ export class ScrapePool {
     }
     if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
     this.#keepRescheduled()
-    if (share !== null && this.#unstarted.size > 0) this.#noteAdded(previous)
+    // The first targets after a start may have been scraped before it
+    if (share !== null && this.#hasHadTargets && this.#unstarted.size > 0) this.#noteAdded(previous)
+    this.#hasHadTargets ||= targets > 0
     for (const [key, member] of this.#active) if (!member.present) this.#leave(key, member)
     if (this.#handedOver.size > 0) this.#retireHandedOver(this.items)
     this.#applyTargetLimit(share === null ? this.#active.size + this.#unstarted.size : this.#countOfHive(targets))
@@ -365,8 +368,6 @@ export class ScrapePool {
 
   #noteAdded(previous: readonly RelabelledGroup[]): void {
     const known = new Set(previous.flatMap(({ items }) => items.map(({ keyHash }) => keyHash)))
-    // The first targets after a start may have been scraped before it
-    if (known.size === 0) return
     for (const target of this.#unstarted.values())
       if (!known.has(targetItem(this.#job.options.jobName, target).keyHash)) this.#added.add(target)
   }

@@ -491,6 +491,18 @@ it('makes up for a missed slot of a target whose group changes as it is taken ov
   expect(rig.requests.map(({ url }) => url)).toEqual(['http://h:1/metrics'])
 })
 
+it('scrapes no past slot for a target that follows an empty list', async () => {
+  const rig = new Rig()
+  rig.missedFromMs = 0
+  rig.manager.applyConfig([rig.job()])
+  for (const groups of [[group('h:1')], [], [group('h:2')]]) {
+    rig.manager.updateTargets('j', groups)
+    rig.shared()
+    await rig.clock.advance(1)
+  }
+  expect(rig.requests.map(({ url }) => url)).toEqual(['http://h:1/metrics'])
+})
+
 it('looks up owners only for changed groups, until the work is assigned anew', async () => {
   const rig = new Rig()
   rig.own = 'http://h:1/metrics'
