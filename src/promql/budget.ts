@@ -94,7 +94,7 @@ export class Budget {
   }
   /**
    * Corrects the reservation to the memory that the query still refers to. Small queries are not worth measuring.
-   * @param values the number of values that `measure` visits.
+   * @param values the number of values that `measure` visits, if measuring may be put off.
    */
   settle(measure: () => number, values = 0): void {
     const { memory } = this.#options

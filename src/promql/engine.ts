@@ -53,6 +53,6 @@ export function* leavesSteps(plan: Plan, evaluation: Evaluation, source: SeriesS
   for (const stage of plan.stages)
     for (const index of stage) {
       evaluation.provide(index, [yield* leafSteps(evaluation.leaf(index), source, budget, true)])
-      evaluation.settleMemory()
+      evaluation.settleMemory(true)
     }
 }

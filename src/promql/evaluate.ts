@@ -143,8 +143,12 @@ export class Evaluation {
     }
   }
 
-  /** Corrects the query's reservation to the values that are still needed. */
-  settleMemory(): void {
+  /**
+   * Corrects the query's reservation to the values that are still needed.
+   * @param isReserved whether the newest value was reserved when it was made. A query with many values may then be measured later.
+   */
+  settleMemory(isReserved = false): void {
+    const values = isReserved ? this.#leafResults.size + this.#evaluated.size : 0
     this.#budget.settle(() => {
       const live = new LiveMemory()
       for (const { result } of this.#leafResults.values()) {
@@ -158,7 +162,7 @@ export class Evaluation {
         else if (value.kind === 'scalar') live.addColumns(value.values)
       }
       return live.bytes
-    }, this.#leafResults.size + this.#evaluated.size)
+    }, values)
   }
 
   /** Counts what a leaf has read, without keeping its results. */
@@ -209,9 +213,11 @@ export class Evaluation {
       this.#budget.give(evaluated.samples)
       evaluated.samples = 0
     }
-    this.settleMemory()
+    const { value } = evaluated
+    // Computed histograms are reserved only by being measured
+    this.settleMemory(value.kind === 'scalar' || (value.kind === 'vector' && value.vector.histograms === null))
     if (this.#budget.takePause()) yield
-    return evaluated.value
+    return value
   }
 
   #addEarlyAnnotations(node: Node): void {

@@ -24,12 +24,13 @@ export function hasOneName({ matchers }: VectorSelector): boolean {
  * Known scalars are computed before the query has reserved memory, and are copied to each shard, so a query gets only this many values for
  * them. The coordinator evaluates the remaining operations.
  */
-const knownValuesMax = 1 << 19
+const knownValuesMax = 1 << 20
 
 /** Searches the expressions of one query. */
 export class PerSeriesFinder {
   /** The planner tries the operands of these next, and would search a chain once for each of its operators. */
   readonly #rejected = new Set<Expr>()
+  readonly #scalars = new Map<Expr, Float64Array>()
   #valuesLeft = knownValuesMax
 
   /** Returns null if the expression needs more than one series at a time. */
@@ -79,28 +80,38 @@ export class PerSeriesFinder {
     }
   }
 
-  /** The value at each step of a scalar that depends on no samples; null for other scalars. */
-  #knownScalar(whole: Expr, grid: Grid): Float64Array | null {
-    this.#valuesLeft -= grid.steps
-    if (this.#valuesLeft < 0) return null
-    const expr = withoutParens(whole)
-    switch (expr.kind) {
-      case 'number':
-        return new Float64Array(grid.steps).fill(expr.value)
-      case 'call':
-        return expr.func === 'time' ? new Float64Array(grid.steps).map((_, k) => (grid.startMs + k * grid.stepMs) / 1000) : null
-      case 'unary':
-        return this.#knownScalar(expr.expr, grid)?.map((value) => (expr.op === '-' ? -value : value)) ?? null
-      case 'binary': {
-        const left = this.#knownScalar(expr.left, grid)
-        const right = left && this.#knownScalar(expr.right, grid)
-        if (right === null) return null
-        const operate = scalarOperation(expr.op)
-        return left!.map((value, k) => operate(value, right[k]!))
-      }
-      default:
-        return null
+  /** The value at each step of a scalar that depends on no samples; null for other scalars, and if too few values are left. */
+  #knownScalar(expr: Expr, { startMs, stepMs, steps }: Grid): Float64Array | null {
+    const known = this.#scalars.get(expr)
+    if (known?.length === steps) return known
+    const valueAt = steps > this.#valuesLeft ? null : functionOfTime(expr)
+    if (valueAt === null) return null
+    this.#valuesLeft -= steps
+    const values = new Float64Array(steps)
+    for (let k = 0; k < steps; k++) values[k] = valueAt((startMs + k * stepMs) / 1000)
+    this.#scalars.set(expr, values)
+    return values
+  }
+}
+
+/** Null if the scalar depends on more than the time. */
+function functionOfTime(whole: Expr): ((seconds: number) => number) | null {
+  const expr = withoutParens(whole)
+  switch (expr.kind) {
+    case 'number':
+      return () => expr.value
+    case 'call':
+      return expr.func === 'time' ? (seconds) => seconds : null
+    case 'unary': {
+      const operand = functionOfTime(expr.expr)
+      return operand && (expr.op === '-' ? (seconds) => -operand(seconds) : operand)
     }
+    case 'binary': {
+      const [left, right, operate] = [functionOfTime(expr.left), functionOfTime(expr.right), scalarOperation(expr.op)]
+      return left && right && ((seconds) => operate(left(seconds), right(seconds)))
+    }
+    default:
+      return null
   }
 }
 

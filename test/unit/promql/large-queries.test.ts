@@ -4,6 +4,7 @@ import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import { Budget, matrixSeries, plan, runQuery, vectorSamplesOf } from '../../../src/promql/engine.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { prettyExpr } from '../../../src/promql/pretty.ts'
+import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
 import { queryParts } from '../../../src/server/prometheus/query-parts.ts'
 
@@ -46,7 +47,7 @@ it.each([
 
 it.each([
   { operators: 40, pushedDown: 40 },
-  { operators: 100, pushedDown: 0 },
+  { operators: 100, pushedDown: 95 },
 ])('gives a leaf $pushedDown of $operators scalars with 11,000 steps', ({ operators, pushedDown }) => {
   const storage = new MemoryStorage()
   storage.append(['__name__', 'm'], 0, 5, null)
@@ -54,6 +55,28 @@ it.each([
   expect(planned.leaves.map(({ leaf }) => leaf.operations.length)).toEqual([pushedDown])
   const [{ values }] = matrixSeries(runQuery(planned, storage, new Budget({ samplesMax: 1e6 })).value)
   expect([values.length, new Set(values)]).toEqual([11_000, new Set([5 + operators])])
+})
+
+it('pushes a few operations down with a long subquery, and those after a subquery that is too long', () => {
+  const { leaves } = plan(tree('max_over_time(sum(x * 8 / (1024 * 1024))[30d:15s]) or max_over_time((y > 0)[30d:1s]) or z * 8'), instant)
+  expect(leaves.map(({ leaf }) => leaf.operations.length)).toEqual([2, 0, 1])
+})
+
+it('reserves computed histograms at once, also among many selectors', () => {
+  const storage = new MemoryStorage()
+  const { histogram } = parseTestHistogram(`{{count:160 sum:1 buckets:[${'1 '.repeat(160)}]}}`)
+  for (let i = 0; i < 400; i++) storage.append(['__name__', 'h', 'i', `${i}`], 0, 0, histogram)
+  let [chargedBytes, peakBytes] = [0, 0]
+  const pool = {
+    charge: (_, bytes) => (peakBytes = Math.max(peakBytes, (chargedBytes += bytes))),
+    discharge: (_, bytes) => (chargedBytes -= bytes),
+    clientBytes: Infinity,
+    setup: { workers: 1 },
+  }
+  const products = joined(20, (i) => `{__name__=~"h"} * ${i + 2}`, ' or (') + ')'.repeat(19)
+  const planned = plan(tree(`${chains(1, 900, (i) => `e${i}`, ' or ')} or (${products})`), instant)
+  runQuery(planned, storage, new Budget({ samplesMax: 1e8, memory: new ThreadMemory(pool).open(1) }))
+  expect(peakBytes).toBeGreaterThan(20 * 400 * 160 * 8)
 })
 
 it('formats long chains, unless the text would be too large', () => {
