@@ -80,8 +80,10 @@ export async function openAlertmanager(
     retentionMs: flags['data.retention'],
     maintenanceMs: flags['data.maintenance-interval'],
   })
+  // Other nodes may have sent notifications. If only they waited for the rules, the turn of this one could coincide with theirs
+  const hasRunInHive = Boolean(embedded?.hive) && disk.exists(`${dataDirectory}/nflog`)
   const log = new NotificationStore(stateOptions('nflog'), embedded !== undefined)
-  const lacksAlerts = embedded !== undefined && !log.isEmpty && !disk.exists(`${dataDirectory}/alerts`)
+  const lacksAlerts = embedded !== undefined && (hasRunInHive || !log.isEmpty) && !disk.exists(`${dataDirectory}/alerts`)
   const silenceStore = new SilenceStore({
     ...stateOptions('silences'),
     random,

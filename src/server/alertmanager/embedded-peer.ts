@@ -21,7 +21,7 @@ export type EmbeddedPeerDependencies = Readonly<{
   /** The peer in Alertmanager's own protocol, or `lonePeer`. */
   gossip: Peer
   hive: GossipHive | null
-  /** Whether notifications were sent earlier for alerts that were not stored. They then wait until the rules have found these alerts. */
+  /** Whether earlier notifications may have had alerts that were not stored. New ones then wait until the rules have found these alerts. */
   lacksAlerts: boolean
   clock: Clock
   random: Random

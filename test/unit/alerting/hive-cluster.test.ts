@@ -192,6 +192,22 @@ it('a waiting peer does not page out of turn when the legacy key ends', async ()
   expect(await pagesWithin(60)).toEqual(['firing {}/{alertname=~"^(?:D.*)$"}:{}'])
 })
 
+it('keeps the order of turns after an upgrade, also if only the first node had paged', async () => {
+  const { nodes, pager, post, pagesWithin, crash, start } = await hiveOf(2)
+  crash(nodes[1])
+  post(nodes[0], 600)
+  expect(await pagesWithin(30)).toEqual(firing)
+  crash(nodes[0])
+  for (const { disk } of nodes) disk.remove('/data/alerts')
+  for (const node of nodes) await start(node)
+  const senders = []
+  pager.accepts = (from) => senders.push(from) && from === 'n1'
+  post(nodes[1], 600, 'Other')
+  // The first node waits 15 seconds for the rules, and the second one a turn more
+  expect([await pagesWithin(25), senders]).toEqual([[], ['n0']])
+  expect(await pagesWithin(10)).toEqual(firing)
+})
+
 it('repairs a missed push, and does not exchange unchanged alerts for ever', async () => {
   const { nodes, post, pagesWithin } = await hiveOf(2)
   const { respond } = nodes[1]
