@@ -104,7 +104,7 @@ export class Pipeline {
     if (first.notifiable.length > 0 && peer.position() > 0) {
       const identities = first.notifiable.map(({ identity }) => identity)
       decisions.note(group.key, 'waiting', first.atMs, identities, `peer ${peer.position() + 1} of ${peer.members().length}`)
-      await this.#ending.sleep(turnMs(this.#deps))
+      await this.#waitForTurn()
       await this.#ending.orLeaving(peer.settled)
       if (this.#ending.isLeaving) return
       const { key } = group
@@ -127,6 +127,16 @@ export class Pipeline {
     group.forget(gone)
     if (group.size === 0) for (const receiver of this.#receiversOf(group)) this.#notifier.forget(group, receiver)
     for (const alert of gone) events?.record(alertResolved(group, alert, second.atMs))
+  }
+
+  /**
+   * Peers notice at different times that one has stopped, so two may begin to wait with the same position. The last tenth of the wait
+   * follows the position at that time, which separates them.
+   */
+  async #waitForTurn(): Promise<void> {
+    const tenthMs = (): number => Math.round(turnMs(this.#deps) / 10)
+    await this.#ending.sleep(turnMs(this.#deps) - tenthMs())
+    await this.#ending.sleep(tenthMs())
   }
 
   /**

@@ -208,6 +208,17 @@ it('keeps the order of turns after an upgrade, also if only the first node had p
   expect(await pagesWithin(10)).toEqual(firing)
 })
 
+it('separates the turns of nodes that notice at different times that the first one has stopped', async () => {
+  const { nodes, pager, post, pagesWithin, crash } = await hiveOf(3)
+  const senders = []
+  pager.accepts = (from) => senders.push(from)
+  crash(nodes[0])
+  // Its push fails, so at the flush both nodes count themselves as second
+  post(nodes[2], 600)
+  expect([await pagesWithin(13), await pagesWithin(2), senders]).toEqual([[], firing, ['n1']])
+  expect(await pagesWithin(60)).toEqual([])
+})
+
 it('repairs a missed push, and does not exchange unchanged alerts for ever', async () => {
   const { nodes, post, pagesWithin } = await hiveOf(2)
   const { respond } = nodes[1]
