@@ -192,7 +192,7 @@ it('a waiting peer does not page out of turn when the legacy key ends', async ()
   expect(await pagesWithin(60)).toEqual(['firing {}/{alertname=~"^(?:D.*)$"}:{}'])
 })
 
-it('keeps the order of turns after an upgrade, also if only the first node had paged', async () => {
+it('keeps the order of peers after an upgrade, also if only the first node had paged', async () => {
   const { nodes, pager, post, pagesWithin, crash, start } = await hiveOf(2)
   crash(nodes[1])
   post(nodes[0], 600)
@@ -203,12 +203,12 @@ it('keeps the order of turns after an upgrade, also if only the first node had p
   const senders = []
   pager.accepts = (from) => senders.push(from) && from === 'n1'
   post(nodes[1], 600, 'Other')
-  // The first node waits 15 seconds for the rules, and the second one a turn more
+  // The first node waits 15 seconds for the rules, and the second one a peer timeout longer
   expect([await pagesWithin(25), senders]).toEqual([[], ['n0']])
   expect(await pagesWithin(10)).toEqual(firing)
 })
 
-it('separates the turns of nodes that notice at different times that the first one has stopped', async () => {
+it('pages once if nodes notice at different times that the first one has stopped', async () => {
   const { nodes, pager, post, pagesWithin, crash } = await hiveOf(3)
   const senders = []
   pager.accepts = (from) => senders.push(from)
