@@ -373,8 +373,10 @@ export const excuses: Record<string, (c: Context) => boolean> = {
   'Prometheus takes the repetition of a new line whose timestamp it has refused': (c) => {
     if (!isExposed(c) || !c.at.startsWith('#') || c.actual !== '') return false
     const step = stepOf(c) - Number(c.expected === 'stale')
-    const [first, second] = metricsAt(c, step)
-    return second !== undefined && second.timeMs === undefined && first.timeMs !== undefined && isUntimely(c, step)
+    // Relabelling may merge other lines into the series, so the line and its repetition need not be the first two
+    const lines = Map.groupBy(metricsAt(c, step), ({ series }) => series).values()
+    const repeats = ([first, second]): boolean => first.timeMs !== undefined && second !== undefined && second.timeMs === undefined
+    return lines.some(repeats) && isUntimely(c, step)
   },
   'Promhive keeps the exemplar of a refused sample, which may make a later one out of order': (c) =>
     isExposed(c) && isExemplar(c) && (c.expected === '' || hasSurplusExemplar(c)) && (soFar(c, isUntimely) || soFar(c, isRepeated)),
