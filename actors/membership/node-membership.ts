@@ -76,6 +76,8 @@ export class NodeMembership implements Membership {
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
   readonly #unresponsive = new Set<number>()
+  /** When this node first saw each node in the table, and not as one that has left. */
+  readonly #listedMs = new Map<NodeId, number>()
   /** Until its storage is open, this node cannot know which nodes have foreign blocks. */
   #isNeeded = (node: NodeId): boolean => this.isAlive(node)
   #diskReport: () => DiskReport | undefined = () => undefined
@@ -402,6 +404,7 @@ export class NodeMembership implements Membership {
     if (this.#stopped) return
     this.#sendHeartbeat()
     this.#checkForChanges()
+    this.#logUnresponsive()
     this.#followTable()
     if (this.fence !== null) return
     this.#assigner.poll()
@@ -465,7 +468,6 @@ export class NodeMembership implements Membership {
   #changed(): void {
     this.#liveNodes = this.#describeLiveNodes()
     this.#followTable()
-    this.#logUnresponsive()
     this.#announceLeadership()
     this.#assigner.assign()
     for (const handler of this.#handlers) handler()
@@ -481,8 +483,12 @@ export class NodeMembership implements Membership {
   /** Logs which nodes have stopped or resumed sending heartbeats. A partitioned node cannot know this. */
   #logUnresponsive(): void {
     if (this.isPartitioned) return
+    const nowMs = this.#deps.clock.monotonicMs()
     for (const { number, name, state } of this.table.nodes) {
-      const isUnresponsive = state !== 'left' && !this.isAlive(number)
+      if (state === 'left') this.#listedMs.delete(number)
+      else if (!this.#listedMs.has(number)) this.#listedMs.set(number, nowMs)
+      // The table lists a joining node before its first heartbeat arrives
+      const isUnresponsive = nowMs - (this.#listedMs.get(number) ?? nowMs) > unresponsiveMs && !this.isAlive(number)
       if (isUnresponsive === this.#unresponsive.has(number)) continue
       if (isUnresponsive) {
         this.#unresponsive.add(number)

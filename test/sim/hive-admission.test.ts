@@ -1,5 +1,8 @@
 // A node joins while no member has contact. The members may be alive behind a split, and take themselves for the whole hive.
 import { expect, it } from 'vitest'
+import { seededRng } from '../../src/base/rng.ts'
+import { calm } from '../../src/server/simulation/faults.ts'
+import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { variants } from '../support/long-tests.ts'
 import { runningHive } from '../support/hive/running.ts'
 
@@ -55,5 +58,20 @@ it('takes writes from its start while a member has contact', { timeout }, async 
   world.startNode('b')
   while (world.node('b') === null) await world.clock.advance(5)
   expect(await write('b')).toMatchObject({ appended: 1 })
+  world.end()
+})
+
+it('logs that a node is unresponsive when it has crashed, and not while it joins', async () => {
+  const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 240_000 })
+  const warnings = () => world.log.filter((line) => line.includes('A node of the hive is unresponsive'))
+  calm(world)
+  for (const name of 'abc') {
+    world.startNode(name)
+    await world.clock.advance(20_300)
+  }
+  expect(warnings()).toEqual([])
+  world.crash('c')
+  await world.clock.advance(15_000)
+  expect(warnings()).toHaveLength(2)
   world.end()
 })
