@@ -83,7 +83,7 @@ function listingOf(items: readonly WorkItem[]): Listing {
 }
 
 function knownOf({ checksum, hashes }: Listing): Known {
-  const inventory = new Map<number, number>()
-  for (let i = 0; i < hashes.length; i += 2) inventory.set(hashes[i]!, hashes[i + 1]!)
-  return { checksum, inventory }
+  const names = new Map<number, number>()
+  for (let i = 0; i < hashes.length; i += 2) names.set(hashes[i]!, hashes[i + 1]!)
+  return { checksum, inventory: { names, keys: new Set(hashes.filter((_, i) => i % 2 === 1)) } }
 }

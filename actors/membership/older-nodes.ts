@@ -58,12 +58,13 @@ export async function inventoryOfOlder(
   node: NodeId,
   before: Inventory | null,
 ): Promise<Readonly<{ checksum: null; inventory: Inventory }> | null> {
-  const inventory = new Map<number, null>()
+  const names = new Map<number, null>()
   const add = async <T>({ name }: Channel<null, readonly T[]>, itemOf: (one: T) => WorkItem): Promise<void> => {
     for await (const { body } of bus.stream(statusSubject(node, name), { body: null }, viewDeadlineMs))
-      for (const one of body as readonly T[]) inventory.set(itemOf(one).nameHash!, null)
+      for (const one of body as readonly T[]) names.set(itemOf(one).nameHash!, null)
   }
   await add(channels.ruleGroups, groupItem)
   await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) => targetItem(scrapePool, { url: scrapeUrl, labels: [], key: '' }))
-  return before?.size === inventory.size && [...inventory.keys()].every((hash) => before.has(hash)) ? null : { checksum: null, inventory }
+  const isUnchanged = before?.names.size === names.size && names.keys().every((hash) => before.names.has(hash))
+  return isUnchanged ? null : { checksum: null, inventory: { names, keys: new Set() } }
 }

@@ -43,8 +43,13 @@ export function taskItem(name: string): WorkItem {
   return { keyHash: hashOf(name), nameHash: null, job: '', isExclusive: false }
 }
 
-/** The items of one node: the key hash by name hash, or null if the node does not report keys. */
-export type Inventory = ReadonlyMap<number, number | null>
+/** The items of one node. */
+export type Inventory = Readonly<{
+  /** For each name hash, the key hash of the last item with that name; null if the node does not report keys. */
+  names: ReadonlyMap<number, number | null>
+  /** All key hashes. Targets of a job that share a URL have one name, and a key each. */
+  keys: ReadonlySet<number>
+}>
 /** A node that takes work. */
 export type Candidate = Readonly<{
   number: NodeId
@@ -69,21 +74,26 @@ export function ownerOf({ slots, candidates, usesFullKeys }: Assignment, item: W
     const assigned = slots[keyHash % slots.length]!
     if (candidates.some(({ number }) => number === assigned)) return assigned
   }
-  const having = candidates.filter(({ inventory }) => nameHash === null || inventory === null || inventory.has(nameHash))
+  const having = candidates.filter(({ inventory }) => nameHash === null || inventory === null || inventory.names.has(nameHash))
   const discovering = having.filter(({ failingJobs }) => !failingJobs.includes(job))
   // If discovery fails everywhere, each node continues with the targets that it knows
   const able = (discovering.length > 0 ? discovering : having).map(({ number }) => number)
   // If each node used its own key, two nodes could leave a changed target to each other
-  const keys = nameHash === null ? [] : having.map(({ inventory }) => inventory?.get(nameHash))
+  const usesName = nameHash !== null && (usesFullKeys === true || having.some((candidate) => lacksKey(candidate, item)))
+  const keys = usesName ? having.map(({ inventory }) => inventory?.names.get(nameHash)) : []
   const slot = (keys.find((key) => typeof key === 'number') ?? keyHash) % slots.length
   return able.includes(slots[slot]!) ? slots[slot]! : standIn(slot, able)
 }
 
 /** Whether the candidates have different keys for the item, because only some of them have loaded a change. */
-export function hasDifferentKeys({ candidates, usesFullKeys }: Assignment, { nameHash }: WorkItem): boolean {
+export function hasDifferentKeys({ candidates, usesFullKeys }: Assignment, item: WorkItem): boolean {
   // Full keys also differ by options, which do not end the series
-  if (nameHash === null || usesFullKeys === true) return false
-  return new Set(candidates.flatMap(({ inventory }) => inventory?.get(nameHash) ?? [])).size > 1
+  return usesFullKeys !== true && candidates.some((candidate) => lacksKey(candidate, item))
+}
+
+/** Whether a candidate has the item's name only with other keys. */
+function lacksKey({ inventory }: Candidate, { nameHash, keyHash }: WorkItem): boolean {
+  return nameHash !== null && typeof inventory?.names.get(nameHash) === 'number' && !inventory.keys.has(keyHash)
 }
 
 function isUnrestricted({ inventory, failingJobs }: Candidate): boolean {

@@ -48,3 +48,34 @@ describe.each(process.env['LONG'] === '1' ? longRollouts : [['bac', 12_000]])('%
     world.end()
   })
 })
+
+it.each([0, 1])('of two targets with the same URL, only the changed one ends its series: %i', async (changed) => {
+  const groupsOf = (version) =>
+    [0, 1].map((copy) => `{targets: [${hosts}], labels: {copy: '${copy}', v: '${copy === changed ? version : 0}'}}`)
+  const versions = [0, 1].map((version) =>
+    configurationOf({
+      '/prometheus.yml': `global: {scrape_interval: 5s}\nscrape_configs: [{job_name: hosts, static_configs: [${groupsOf(version)}]}]`,
+    }),
+  )
+  const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 240_000, configuration: (version) => versions[version] })
+  calm(world)
+  for (const host of hosts) world.network.serve(host, () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: page }))
+  for (const name of 'abc') {
+    world.startNode(name)
+    await world.clock.advance(2_000)
+  }
+  await world.clock.advance(70_000)
+  const count = async (selector) =>
+    (await world.run(world.node('a').roles.queries.ruleQuery(selector, world.clock.nowMs(), new Cancel()))).labels.length
+  for (const name of 'bac') {
+    world.reload(name, 1)
+    for (let seconds = 0; seconds < 30; seconds++) {
+      await world.clock.advance(1_000)
+      expect(await count(`up{copy!="${changed}"}`)).toBe(hosts.length)
+      // A staleness marker is written within 3.1 intervals and 8 seconds. Without one, a series stays for five minutes
+      expect(await count('time() - timestamp(up) > 30')).toBe(0)
+    }
+  }
+  expect([await count('up{v="1"}'), await count('up')]).toEqual([hosts.length, 2 * hosts.length])
+  world.end()
+})
