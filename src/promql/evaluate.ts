@@ -273,7 +273,7 @@ export class Evaluation {
   #evaluate(node: Node): Evaluated {
     const known = this.#evaluated.get(node)
     if (known !== undefined) return known
-    this.#budget.tick(64)
+    this.#budget.tick(64 + node.grid.steps)
     const stats: StepStats = { samples: this.#budget.stepColumn(node.grid.steps), read: this.#budget.stepColumn(node.grid.steps) }
     const value = this.#computeOnce(node, stats)
     const samples = value.kind === 'vector' ? vectorSamples(value.vector) : value.kind === 'scalar' ? value.values.length : 0

@@ -25,6 +25,8 @@ export function hasOneName({ matchers }: VectorSelector): boolean {
  * them. The coordinator evaluates the remaining operations.
  */
 const knownValuesMax = 1 << 20
+/** Planning cannot be cancelled, so it applies operators only this often. */
+const knownOperationsMax = 1 << 22
 
 /** Searches the expressions of one query. */
 export class PerSeriesFinder {
@@ -32,6 +34,7 @@ export class PerSeriesFinder {
   readonly #rejected = new Set<Expr>()
   readonly #scalars = new Map<Expr, Float64Array>()
   #valuesLeft = knownValuesMax
+  #operationsLeft = knownOperationsMax
 
   /** Returns null if the expression needs more than one series at a time. */
   of(whole: Expr, grid: Grid): PerSeries | null {
@@ -80,35 +83,41 @@ export class PerSeriesFinder {
     }
   }
 
-  /** The value at each step of a scalar that depends on no samples; null for other scalars, and if too few values are left. */
+  /** The value at each step of a scalar that depends on no samples; null for other scalars, and for those beyond the limits. */
   #knownScalar(expr: Expr, { startMs, stepMs, steps }: Grid): Float64Array | null {
     const known = this.#scalars.get(expr)
     if (known?.length === steps) return known
-    const valueAt = steps > this.#valuesLeft ? null : functionOfTime(expr)
-    if (valueAt === null) return null
+    const scalar = steps > this.#valuesLeft ? null : functionOfTime(expr)
+    if (scalar === null || steps * scalar.operators > this.#operationsLeft) return null
     this.#valuesLeft -= steps
+    this.#operationsLeft -= steps * scalar.operators
     const values = new Float64Array(steps)
-    for (let k = 0; k < steps; k++) values[k] = valueAt((startMs + k * stepMs) / 1000)
+    for (let k = 0; k < steps; k++) values[k] = scalar.valueAt((startMs + k * stepMs) / 1000)
     this.#scalars.set(expr, values)
     return values
   }
 }
 
-/** Null if the scalar depends on more than the time. */
-function functionOfTime(whole: Expr): ((seconds: number) => number) | null {
+/** Null if the scalar depends on more than the time. `operators` is the number that each call of `valueAt` applies. */
+function functionOfTime(whole: Expr): Readonly<{ valueAt: (seconds: number) => number; operators: number }> | null {
   const expr = withoutParens(whole)
   switch (expr.kind) {
     case 'number':
-      return () => expr.value
+      return { valueAt: () => expr.value, operators: 0 }
     case 'call':
-      return expr.func === 'time' ? (seconds) => seconds : null
+      return expr.func === 'time' ? { valueAt: (seconds) => seconds, operators: 0 } : null
     case 'unary': {
       const operand = functionOfTime(expr.expr)
-      return operand && (expr.op === '-' ? (seconds) => -operand(seconds) : operand)
+      if (operand === null || expr.op === '+') return operand
+      return { valueAt: (seconds) => -operand.valueAt(seconds), operators: operand.operators + 1 }
     }
     case 'binary': {
       const [left, right, operate] = [functionOfTime(expr.left), functionOfTime(expr.right), scalarOperation(expr.op)]
-      return left && right && ((seconds) => operate(left(seconds), right(seconds)))
+      if (left === null || right === null) return null
+      return {
+        valueAt: (seconds) => operate(left.valueAt(seconds), right.valueAt(seconds)),
+        operators: left.operators + right.operators + 1,
+      }
     }
     default:
       return null

@@ -62,6 +62,25 @@ it('pushes a few operations down with a long subquery, and those after a subquer
   expect(leaves.map(({ leaf }) => leaf.operations.length)).toEqual([2, 0, 1])
 })
 
+it.each([
+  { operators: 300, pushedDown: 1 },
+  { operators: 400, pushedDown: 0 },
+])('gives a leaf $pushedDown scalars that have $operators operators and 11,000 steps', ({ operators, pushedDown }) => {
+  const storage = new MemoryStorage()
+  storage.append(['__name__', 'm'], 0, 5, null)
+  const planned = plan(tree(`m + (time()${' + 1'.repeat(operators)})`), { ...instant, endMs: 10_999, stepMs: 1 })
+  expect(planned.leaves.map(({ leaf }) => leaf.operations.length)).toEqual([pushedDown])
+  const [{ values }] = matrixSeries(runQuery(planned, storage, new Budget({ samplesMax: 1e6 })).value)
+  expect([values[0], values[10_000]]).toEqual([5 + operators, 15 + operators])
+})
+
+it('ends arithmetic on scalars over many steps at the deadline', () => {
+  const planned = plan(tree(`max_over_time((m * (${chains(3, 100, () => 'time()')}))[12d:1s])`), instant)
+  let polls = 0
+  const budget = new Budget({ samplesMax: 1e8, deadlineMs: 10, nowMs: () => polls++ })
+  expect(() => runQuery(planned, new MemoryStorage(), budget)).toThrow('query timed out')
+})
+
 it('reserves computed histograms at once, also among many selectors', () => {
   const storage = new MemoryStorage()
   const { histogram } = parseTestHistogram(`{{count:160 sum:1 buckets:[${'1 '.repeat(160)}]}}`)
