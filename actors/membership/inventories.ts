@@ -83,7 +83,11 @@ function listingOf(items: readonly WorkItem[]): Listing {
 }
 
 function knownOf({ checksum, hashes }: Listing): Known {
-  const names = new Map<number, number>()
-  for (let i = 0; i < hashes.length; i += 2) names.set(hashes[i]!, hashes[i + 1]!)
+  const names = new Map<number, number[]>()
+  for (let i = 0; i < hashes.length; i += 2) {
+    const keys = names.get(hashes[i]!)
+    if (keys === undefined) names.set(hashes[i]!, [hashes[i + 1]!])
+    else keys.push(hashes[i + 1]!)
+  }
   return { checksum, inventory: { names, keys: new Set(hashes.filter((_, i) => i % 2 === 1)) } }
 }

@@ -58,10 +58,10 @@ export async function inventoryOfOlder(
   node: NodeId,
   before: Inventory | null,
 ): Promise<Readonly<{ checksum: null; inventory: Inventory }> | null> {
-  const names = new Map<number, null>()
+  const names = new Map<number, readonly number[]>()
   const add = async <T>({ name }: Channel<null, readonly T[]>, itemOf: (one: T) => WorkItem): Promise<void> => {
     for await (const { body } of bus.stream(statusSubject(node, name), { body: null }, viewDeadlineMs))
-      for (const one of body as readonly T[]) names.set(itemOf(one).nameHash!, null)
+      for (const one of body as readonly T[]) names.set(itemOf(one).nameHash!, [])
   }
   await add(channels.ruleGroups, groupItem)
   await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) => targetItem(scrapePool, { url: scrapeUrl, labels: [], key: '' }))

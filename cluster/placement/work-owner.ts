@@ -45,9 +45,9 @@ export function taskItem(name: string): WorkItem {
 
 /** The items of one node. */
 export type Inventory = Readonly<{
-  /** For each name hash, the key hash of the last item with that name; null if the node does not report keys. */
-  names: ReadonlyMap<number, number | null>
-  /** All key hashes. Targets of a job that share a URL have one name, and a key each. */
+  /** The key hashes of each name hash; none if the node does not report keys. Targets of a job that share a URL have one name. */
+  names: ReadonlyMap<number, readonly number[]>
+  /** All key hashes. */
   keys: ReadonlySet<number>
 }>
 /** A node that takes work. */
@@ -74,26 +74,46 @@ export function ownerOf({ slots, candidates, usesFullKeys }: Assignment, item: W
     const assigned = slots[keyHash % slots.length]!
     if (candidates.some(({ number }) => number === assigned)) return assigned
   }
-  const having = candidates.filter(({ inventory }) => nameHash === null || inventory === null || inventory.names.has(nameHash))
+  const named = candidates.filter(({ inventory }) => nameHash === null || inventory === null || inventory.names.has(nameHash))
+  // If each node used its own key, two nodes could leave a changed target to each other. Releases up to 0.3 know only the last of a name
+  const { having, key } =
+    usesFullKeys === true
+      ? { having: named, key: named.map((one) => keysOf(one, nameHash).at(-1)).find((last) => last !== undefined) }
+      : placementOf(named, item)
   const discovering = having.filter(({ failingJobs }) => !failingJobs.includes(job))
   // If discovery fails everywhere, each node continues with the targets that it knows
   const able = (discovering.length > 0 ? discovering : having).map(({ number }) => number)
-  // If each node used its own key, two nodes could leave a changed target to each other
-  const usesName = nameHash !== null && (usesFullKeys === true || having.some((candidate) => lacksKey(candidate, item)))
-  const keys = usesName ? having.map(({ inventory }) => inventory?.names.get(nameHash)) : []
-  const slot = (keys.find((key) => typeof key === 'number') ?? keyHash) % slots.length
+  const slot = (key ?? keyHash) % slots.length
   return able.includes(slots[slot]!) ? slots[slot]! : standIn(slot, able)
 }
 
-/** Whether the candidates have different keys for the item, because only some of them have loaded a change. */
-export function hasDifferentKeys({ candidates, usesFullKeys }: Assignment, item: WorkItem): boolean {
-  // Full keys also differ by options, which do not end the series
-  return usesFullKeys !== true && candidates.some((candidate) => lacksKey(candidate, item))
+/**
+ * Of the candidates that have the item's name, those that have a version of the item, and the key that selects its slot.
+ * A key that all have is an unchanged target. The other keys of the name are taken for versions of one target.
+ */
+function placementOf(named: readonly Candidate[], { nameHash, keyHash }: WorkItem): { having: readonly Candidate[]; key: number } {
+  const isChanged = (key: number): boolean => named.some((one) => lacksKey(one, nameHash, key))
+  if (!isChanged(keyHash)) return { having: named, key: keyHash }
+  const versions = named.map((one) => keysOf(one, nameHash).find(isChanged))
+  const key = versions.find((version) => version !== undefined)
+  // The item is newer than all inventories
+  if (key === undefined) return { having: named, key: named.flatMap((one) => keysOf(one, nameHash)[0] ?? [])[0]! }
+  return { having: named.filter((one, i) => versions[i] !== undefined || keysOf(one, nameHash).length === 0), key }
 }
 
-/** Whether a candidate has the item's name only with other keys. */
-function lacksKey({ inventory }: Candidate, { nameHash, keyHash }: WorkItem): boolean {
-  return nameHash !== null && typeof inventory?.names.get(nameHash) === 'number' && !inventory.keys.has(keyHash)
+/** Whether the candidates have different keys for the item, because only some of them have loaded a change. */
+export function hasDifferentKeys({ candidates, usesFullKeys }: Assignment, { nameHash, keyHash }: WorkItem): boolean {
+  // Full keys also differ by options, which do not end the series
+  return usesFullKeys !== true && candidates.some((one) => lacksKey(one, nameHash, keyHash))
+}
+
+/** Whether a candidate has the name only with other keys. */
+function lacksKey(candidate: Candidate, nameHash: number | null, keyHash: number): boolean {
+  return keysOf(candidate, nameHash).length > 0 && !candidate.inventory!.keys.has(keyHash)
+}
+
+function keysOf({ inventory }: Candidate, nameHash: number | null): readonly number[] {
+  return (nameHash === null ? undefined : inventory?.names.get(nameHash)) ?? []
 }
 
 function isUnrestricted({ inventory, failingJobs }: Candidate): boolean {

@@ -20,21 +20,28 @@ const changes = {
   'another name': { change: { job_name: 'k' }, ended: 'up{job="j"}', begun: 'up{job="k"}' },
 }
 
+async function hiveOf(versions) {
+  const world = new HiveWorld(seededRng(1), { shards: 2, chunkRangeMs: 7_200_000, configuration: (version) => versions[version] })
+  calm(world)
+  for (const host of hosts) world.network.serve(host, () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: page }))
+  for (const name of 'abc') {
+    world.startNode(name)
+    await world.clock.advance(2_000)
+  }
+  await world.clock.advance(35_000)
+  return world
+}
+
+const countAt = async (world, expr, ms) => (await world.run(world.node('a').roles.queries.ruleQuery(expr, ms, new Cancel()))).labels.length
+
 const longRollouts = ['abc', 'bac', 'cba'].flatMap((order) => [0, 700, 2_000, 4_500, 12_000].map((apartMs) => [order, apartMs]))
 describe.each(process.env['LONG'] === '1' ? longRollouts : [['bac', 12_000]])('%s reload %i ms apart', (order, apartMs) => {
   it.each(Object.entries(changes))('%s', async (_, { change, kept, ended, begun }) => {
     const versions = [job, { ...job, ...change }].map((one) =>
       configurationOf({ '/prometheus.yml': JSON.stringify({ scrape_configs: [one] }), '/rules.yml': 'groups: []' }),
     )
-    const world = new HiveWorld(seededRng(1), { shards: 2, chunkRangeMs: 7_200_000, configuration: (version) => versions[version] })
+    const world = await hiveOf(versions)
     const { clock } = world
-    calm(world)
-    for (const host of hosts) world.network.serve(host, () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: page }))
-    for (const name of 'abc') {
-      world.startNode(name)
-      await clock.advance(2_000)
-    }
-    await clock.advance(35_000)
     const startMs = clock.nowMs()
     for (const name of order) {
       world.reload(name, 1)
@@ -42,40 +49,37 @@ describe.each(process.env['LONG'] === '1' ? longRollouts : [['bac', 12_000]])('%
     }
     await clock.advance(35_000)
     const endMs = clock.nowMs()
-    const count = async (expr, ms) => (await world.run(world.node('a').roles.queries.ruleQuery(expr, ms, new Cancel()))).labels.length
+    const count = (expr, ms) => countAt(world, expr, ms)
     if (ended) expect([await count(ended, endMs), await count(begun, endMs)]).toEqual([0, hosts.length])
     if (kept) for (let ms = startMs; ms < endMs; ms += 500) expect(await count(kept, ms), `after ${ms - startMs} ms`).toBe(hosts.length)
     world.end()
   })
 })
 
-it.each([0, 1])('of two targets with the same URL, only the changed one ends its series: %i', async (changed) => {
-  const groupsOf = (version) =>
-    [0, 1].map((copy) => `{targets: [${hosts}], labels: {copy: '${copy}', v: '${copy === changed ? version : 0}'}}`)
-  const versions = [0, 1].map((version) =>
-    configurationOf({
-      '/prometheus.yml': `global: {scrape_interval: 5s}\nscrape_configs: [{job_name: hosts, static_configs: [${groupsOf(version)}]}]`,
-    }),
-  )
-  const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 240_000, configuration: (version) => versions[version] })
-  calm(world)
-  for (const host of hosts) world.network.serve(host, () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: page }))
-  for (const name of 'abc') {
-    world.startNode(name)
-    await world.clock.advance(2_000)
-  }
-  await world.clock.advance(70_000)
-  const count = async (selector) =>
-    (await world.run(world.node('a').roles.queries.ruleQuery(selector, world.clock.nowMs(), new Cancel()))).labels.length
+/** Each host has a target for each letter. The target `k` is kept. */
+it.each([
+  ['ok', 'nk'],
+  ['ko', 'kn'],
+  ['k', 'kn'],
+  ['ok', 'k'],
+])('targets that share a URL change from %s to %s', async (before, after) => {
+  const versions = [before, after].map((letters) => {
+    const static_configs = Array.from(letters, (letter) => ({ targets: hosts, labels: { letter } }))
+    return configurationOf({ '/prometheus.yml': JSON.stringify({ scrape_configs: [{ ...job, static_configs }] }) })
+  })
+  const world = await hiveOf(versions)
+  const count = (expr) => countAt(world, expr, world.clock.nowMs())
   for (const name of 'bac') {
     world.reload(name, 1)
-    for (let seconds = 0; seconds < 30; seconds++) {
-      await world.clock.advance(1_000)
-      expect(await count(`up{copy!="${changed}"}`)).toBe(hosts.length)
+    for (let seconds = 0; seconds < 30; seconds += 2) {
+      await world.clock.advance(2_000)
+      expect(await count('up{letter="k"}')).toBe(hosts.length)
       // A staleness marker is written within 3.1 intervals and 8 seconds. Without one, a series stays for five minutes
       expect(await count('time() - timestamp(up) > 30')).toBe(0)
     }
+    // The other target is scraped while some node has a version of it
+    if (name !== 'c') expect(await count('count by (instance) (up{letter!="k"})')).toBe(hosts.length)
   }
-  expect([await count('up{v="1"}'), await count('up')]).toEqual([hosts.length, 2 * hosts.length])
+  expect([await count('up{letter="o"}'), await count('up')]).toEqual([0, after.length * hosts.length])
   world.end()
 })

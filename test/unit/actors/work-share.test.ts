@@ -72,7 +72,7 @@ it('leaves a job to the nodes that discover it, if there are any', async () => {
 
 it('leaves an item to the nodes that have it', async () => {
   const { clock, update, owners } = await settled()
-  const having = (...names) => ({ inventory: { names: new Map(names.map((name) => [name, 0])), keys: new Set([0]) } })
+  const having = (...names) => ({ inventory: { names: new Map(names.map((name) => [name, [0]])), keys: new Set([0]) } })
   update(1, [1, 2, 3], { 1: having(7), 2: having(7), 3: having(7, 8) })
   await clock.advance(3_000)
   expect([owners(target), owners(group)]).toEqual([[1], [3]])

@@ -8,7 +8,7 @@ const keyHashOf = (address, key = '') =>
 
 /** Nodes that have one name, each with its list of keys. */
 const candidatesWith = (lists) =>
-  lists.map((keys, i) => ({ number: i + 1, failingJobs: [], inventory: { names: new Map([[7, keys.at(-1)]]), keys: new Set(keys) } }))
+  lists.map((keys, i) => ({ number: i + 1, failingJobs: [], inventory: { names: new Map([[7, keys]]), keys: new Set(keys) } }))
 
 it.each([
   { keys: [1, 1], usesFullKeys: false, differ: false },
@@ -25,6 +25,11 @@ it('moves only the changed one of the targets that share a URL, unless an older 
   expect(items.map((item) => ownerOf(assignment, item))).toEqual([1, 2, 2])
   expect(items.map((item) => hasDifferentKeys(assignment, item))).toEqual([false, true, true])
   expect(items.map((item) => ownerOf({ ...assignment, usesFullKeys: true }, item))).toEqual([2, 2, 2])
+})
+
+it('gives a target to a node that has it, if the others have only another one with its URL', () => {
+  const assignment = { slots: [1], candidates: candidatesWith([[0], [0, 1], [0]]) }
+  expect([0, 1].map((keyHash) => ownerOf(assignment, { nameHash: 7, keyHash }))).toEqual([1, 2])
 })
 
 it('spreads the targets of a job over all slots', () => {
