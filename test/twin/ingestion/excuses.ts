@@ -116,16 +116,20 @@ const uses = (c: Context): number =>
 const isMisplacedStart = (c: Context, step: number): boolean =>
   metricsAt(c, step).some(({ startMs, timeMs }) => Math.abs(startMs - timeOf(c)) <= 1 && timeMs <= startMs)
 
-/** Whether the written series at hand has custom buckets, and is forwarded by a protocol without them. */
-function losesCustomBuckets({ settings, requests = [], subject }: Context): boolean {
-  const own = requests
+/** What all requests write for the series at hand. */
+const writtenOf = ({ requests = [], subject }: Context) =>
+  requests
     .flatMap(({ content }) => content)
     .filter((one) => /\d/.exec(one.name ?? one.labels.find(([name]) => name === '__name__'))?.[0] === /\d/.exec(subject)?.[0])
-  return (
-    settings.forwarding === 1 &&
-    own.some((one) => one.histograms?.[0].customValues || (one.histogram && settings.otlp.convert_histograms_to_nhcb))
-  )
-}
+
+/** Whether the exemplar at hand was written with a histogram. What is stored does not tell, because a late float may have the same time. */
+const isOfWrittenHistogram = (c: Context): boolean =>
+  writtenOf(c).some(({ histograms, exemplars }) => histograms !== undefined && exemplars.some(({ timeMs }) => timeMs === timeOf(c)))
+
+/** Whether the written series at hand has custom buckets, and is forwarded by a protocol without them. */
+const losesCustomBuckets = (c: Context): boolean =>
+  c.settings.forwarding === 1 &&
+  writtenOf(c).some((one) => one.histograms?.[0].customValues || (one.histogram && c.settings.otlp.convert_histograms_to_nhcb))
 
 /** Whether the series at hand has custom buckets in this step. An agent shows this only by forwarding nothing. */
 const isConverted = (c: Context, step: number): boolean =>
@@ -226,7 +230,7 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     c.job.startsWith('write1') &&
     isExemplar(c) &&
     c.expected === '' &&
-    (c.theirs({ view: mainView(c) }).startsWith('{') || !c.subject.includes('text')) &&
+    (isOfWrittenHistogram(c) || !c.subject.includes('text')) &&
     !c.actual.includes('x'.repeat(124)),
   'Prometheus loses the marker of a histogram if the same request continues with a float': (c) =>
     c.job.startsWith('write') &&
@@ -276,7 +280,9 @@ export const excuses: Record<string, (c: Context) => boolean> = {
     isExemplar(c) &&
     c.at.startsWith('@') &&
     c.actual === '' &&
-    c.series(c.view).some(({ at }) => at.startsWith('#')),
+    // The newer exemplar may be that of a repeated line, which Promhive keeps but does not forward
+    (c.series(c.view).some(({ at }) => at.startsWith('#')) ||
+      soFar(c, (_, step) => isRepeated(c, step) && c.theirs({ at: `#${step}` }) !== '')),
   'in a converted histogram, Prometheus gives an exemplar without a time that of the previous one': (c) =>
     isExposed(c) &&
     isExemplar(c) &&
