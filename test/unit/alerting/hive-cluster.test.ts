@@ -192,7 +192,7 @@ it('a waiting peer does not page out of turn when the legacy key ends', async ()
   expect(await pagesWithin(60)).toEqual(['firing {}/{alertname=~"^(?:D.*)$"}:{}'])
 })
 
-it('keeps the order of peers after an upgrade, also if only the first node had paged', async () => {
+it('keeps the order of peers after an upgrade, also if only the peer at position 0 had sent a notification', async () => {
   const { nodes, pager, post, pagesWithin, crash, start } = await hiveOf(2)
   crash(nodes[1])
   post(nodes[0], 600)
@@ -203,7 +203,7 @@ it('keeps the order of peers after an upgrade, also if only the first node had p
   const senders = []
   pager.accepts = (from) => senders.push(from) && from === 'n1'
   post(nodes[1], 600, 'Other')
-  // The first node waits 15 seconds for the rules, and the second one a peer timeout longer
+  // The peer at position 0 waits 15 seconds for the rules, and the next one a peer timeout longer
   expect([await pagesWithin(25), senders]).toEqual([[], ['n0']])
   expect(await pagesWithin(10)).toEqual(firing)
 })
