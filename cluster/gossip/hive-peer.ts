@@ -82,6 +82,11 @@ export class HivePeer {
     return !this.isMember || this.#linksThatAre('down').some(mayBeWorking)
   }
 
+  /** Whether each other node has sent its state, or failed to, since the start or the last `reconnect`. */
+  get hasTriedAll(): boolean {
+    return this.#links.values().every(({ triedMs }) => triedMs > -Infinity)
+  }
+
   get queued(): number {
     return this.#links.values().reduce((sum, link) => sum + link.queued, 0)
   }
