@@ -114,9 +114,6 @@ export interface VersionedValue {
   write(value: Uint8Array, expected: number): Promise<number | null>
 }
 
-/** Names a stored value: a shard's number for its remote write progress, or 'alerts' for the firing alerts. */
-export type SentName = number | 'alerts'
-
 /** Stores the hive's table (protocols/bus/cluster-table.ts), the one value that all nodes agree on. */
 export interface Table extends VersionedValue {
   /**

@@ -67,6 +67,8 @@ export interface Membership {
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
   /** Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the table. */
   readonly isPartitioned: boolean
+  /** Whether it also reaches less than half of the nodes, so that it does not take over their work, and perhaps nobody does. */
+  readonly isIsolated: boolean
   /** Whether an established member knows that this node has joined, so that it may accept writes (member-machine.ts). */
   readonly isAdmitted: boolean
   /** Set once this process must stop acting as a member, with the reason in words. `onChange` reports it. */

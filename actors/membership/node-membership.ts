@@ -157,6 +157,10 @@ export class NodeMembership implements Membership {
     return this.#liveness.isPartitioned || this.#localTable.isMissing || this.fence !== null
   }
 
+  get isIsolated(): boolean {
+    return this.#unreached.isMinority
+  }
+
   get isAdmitted(): boolean {
     return this.#life.hasTag('admitted')
   }

@@ -12,6 +12,8 @@ import type { NodeId } from '../../src/model/ids.ts'
 export class UnreachedNodes {
   /** Null until this node can send requests to the others. */
   others: FindOthers | null = null
+  /** Whether this node reached less than half of the hive when it last polled, and no node that is connected to NATS. */
+  isMinority = false
   readonly #clock: Clock
   readonly #logger: Logger
   /** For each node, when the first of its consecutive failed requests was sent. */
@@ -36,6 +38,7 @@ export class UnreachedNodes {
 
   /** To be called with every heartbeat. */
   async poll(membership: Pick<Membership, 'isPartitioned' | 'table'>): Promise<void> {
+    this.isMinority &&= membership.isPartitioned
     if (this.#isPolling || this.others === null || !membership.isPartitioned) return
     this.#isPolling = true
     const startMs = this.#clock.monotonicMs()
@@ -44,6 +47,7 @@ export class UnreachedNodes {
     if (!membership.isPartitioned) return
     const nodes = membership.table.nodes.filter(({ state }) => state !== 'left')
     const mayTakeOver = hearing === 0 && 2 * unresponsive.length <= nodes.length
+    this.isMinority = hearing === 0 && !mayTakeOver
     for (const { number, name } of nodes) {
       if (hearing > 0 || !unresponsive.includes(number)) this.hear(number)
       else if (!this.#failingSinceMs.has(number)) this.#failingSinceMs.set(number, startMs)

@@ -117,8 +117,9 @@ export class Notifier<R> {
     const relabelled = relabelAlerts(alerts, this.#externalLabels, this.#relabel)
     if (relabelled.length === 0) return
     this.#deps.own?.(relabelled)
+    const valid = relabelled.filter(({ hasExpired }) => hasExpired !== true)
     for (const entry of this.#entries.values()) {
-      const own = entry.relabelAlerts === null ? relabelled : relabelAlerts(relabelled, emptyLabels, entry.relabelAlerts)
+      const own = entry.relabelAlerts === null ? valid : relabelAlerts(valid, emptyLabels, entry.relabelAlerts)
       if (own.length > 0) for (const alertmanager of entry.alertmanagers.values()) alertmanager.add(own)
     }
   }

@@ -2,16 +2,14 @@
 import { assign, fromPromise, setup } from 'xstate'
 import { slotBefore } from '../../src/rules/slots.ts'
 
-/** The rule group that the machine controls; GroupState in src/rules is one. `evaluate` and `restore` reject only because of bugs. */
+/** The rule group that the machine controls; GroupState in src/rules is one. `evaluate` rejects only because of bugs. */
 export interface GroupWork {
-  readonly shouldRestore: boolean
   /**
    * Whether an evaluation since the last `lastSlot` call was quick or could not read samples. If so, a late group is not simply too slow,
    * and may catch up.
    */
   readonly canCatchUp: boolean
   evaluate(slotMs: number): Promise<void>
-  restore(): Promise<void>
   /** The last slot since `sinceMs` that another node has evaluated; null if this is unknown. Rejects if the storage is unavailable. */
   lastSlot(sinceMs: number): Promise<number | null>
   /** Counts slots that were skipped, for example because an evaluation took too long. */
@@ -58,10 +56,6 @@ function latestSlot({ nowMs, intervalMs, phaseMs }: RuleGroupInput): number {
   return slotBefore(nowMs(), intervalMs, phaseMs)
 }
 
-/**
- * Number of evaluations before the `for` state is restored. By then, scrapes and earlier rules have written the samples that alerts need.
- */
-const evaluationsBeforeRestore = 2
 /** How far back missed slots are evaluated. */
 const catchUpMsMax = 60_000
 const lookupsMax = 6
@@ -75,9 +69,9 @@ const lookupRetryMs = 1_000
  * If the wall clock is set back by more than an interval, the group continues with the slots of the new time.
  *
  *   lookingBack, if another node had the group ──▶ waiting ──slots have passed──▶ lookingBack
- *   waiting ──slot──▶ evaluating ──done──▶ waiting          evaluating ──second time, if requested──▶ restoring ──done──▶ waiting
+ *   waiting ──slot──▶ evaluating ──done──▶ waiting
  *   waiting ──evaluate──▶ answering: one additional evaluation ──done──▶ waiting
- *   stop: at once from lookingBack and waiting; from evaluating, answering and restoring when they are done ──▶ stopped (final)
+ *   stop: at once from lookingBack and waiting; from evaluating and answering when they are done ──▶ stopped (final)
  */
 export const ruleGroup = setup({
   types: {
@@ -87,7 +81,6 @@ export const ruleGroup = setup({
   },
   actors: {
     evaluate: fromPromise<void, { work: GroupWork; slotMs: number }>(({ input }) => input.work.evaluate(input.slotMs)),
-    restore: fromPromise<void, GroupWork>(({ input }) => input.restore()),
     lastSlot: fromPromise<number | null, { work: GroupWork; sinceMs: number }>(({ input }) => input.work.lastSlot(input.sinceMs)),
   },
   delays: {
@@ -126,7 +119,6 @@ export const ruleGroup = setup({
       context.slotMs >= context.levelMs &&
       latestSlot(context) - context.slotMs > context.intervalMs,
     stopping: ({ context }) => context.stopping,
-    restoreNow: ({ context }) => context.work.shouldRestore && context.evaluations >= evaluationsBeforeRestore,
   },
 }).createMachine({
   id: 'rule-group',
@@ -177,7 +169,7 @@ export const ruleGroup = setup({
       invoke: {
         src: 'evaluate',
         input: ({ context: { work, slotMs } }) => ({ work, slotMs }),
-        onDone: [{ guard: 'stopping', target: 'stopped' }, { guard: 'restoreNow', target: 'restoring' }, { target: 'waiting' }],
+        onDone: [{ guard: 'stopping', target: 'stopped' }, { target: 'waiting' }],
       },
     },
     answering: {
@@ -186,14 +178,6 @@ export const ruleGroup = setup({
       invoke: {
         src: 'evaluate',
         input: ({ context: { work, slotMs, nowMs } }) => ({ work, slotMs: Math.max(nowMs(), slotMs + 1) }),
-        onDone: [{ guard: 'stopping', target: 'stopped' }, { target: 'waiting' }],
-      },
-    },
-    restoring: {
-      on: { stop: { actions: 'endEarly' } },
-      invoke: {
-        src: 'restore',
-        input: ({ context: { work } }) => work,
         onDone: [{ guard: 'stopping', target: 'stopped' }, { target: 'waiting' }],
       },
     },

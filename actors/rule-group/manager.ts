@@ -13,10 +13,11 @@ import { AlertMemory } from '../../src/rules/alert-memory.ts'
 import { readExpression, type Expression } from '../../src/rules/expression.ts'
 import { EvaluationPlaces } from '../../src/rules/group-queries.ts'
 import { GroupState, groupKey } from '../../src/rules/group.ts'
-import { ruleSettings, type RuleEnvironment } from '../../src/rules/environment.ts'
+import { ruleSettings, type RuleEnvironment, type RuleStore, type StoredAlerts } from '../../src/rules/environment.ts'
+import type { GapEffects } from '../../src/rules/gap-effects.ts'
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/rules/options.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/rules/querying.ts'
-import type { Resumption } from '../../src/rules/resume.ts'
+import { addressesOf } from '../../src/rules/records.ts'
 import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
 import { groupPhaseMs, pathEndings, resourceFilePrefix, sharedFile } from '../../src/rules/slots.ts'
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
@@ -26,7 +27,6 @@ import type { WorkShare } from '../membership/membership.ts'
 import type { Pauses } from '../runtime/pauses.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
-import type { FiringAlerts } from './firing-alerts.ts'
 import { ruleGroup } from './machine.ts'
 import { outgoing } from './outgoing-alert.ts'
 import { onIncomplete, onUnavailable, withRetries } from '../../src/rules/retries.ts'
@@ -51,10 +51,11 @@ export type RuleManagerDependencies = Readonly<{
   features: PromqlFeatures
   /** Which groups belong to this node; default: all. */
   share?: WorkShare
-  /** The alerts of all nodes; given together with `share`. */
-  firing?: FiringAlerts
+  store: RuleStore
+  /** Default: samples have no gaps. */
+  gaps?: GapEffects
   /** Given if the process has an Alertmanager. */
-  resumption?: Omit<Resumption, 'startedMs' | 'ruleKey'>
+  ownAlertmanager?: StoredAlerts
   /** Groups that users have paused; default: none. */
   pauses?: Pauses
 }>
@@ -92,18 +93,16 @@ export class RuleManager {
   readonly #changes = new Serial()
   /** The latest options, with the groups of all nodes. */
   #options: RuleManagerOptions | null = null
-  /** The configured groups, including those of other nodes. */
-  #byName = new Map<string, RuleGroup[]>()
+  /** How many groups, including those of other nodes, have each name and ending of a path. By groupKey. */
+  readonly #namesakes = new Map<string, number>()
   readonly #unshare: (() => void) | undefined
   #expiring: Timer | null = null
-  /** On the monotonic clock. */
-  #startedMs: number | null = null
+  #isStarted = false
   #stopped = false
 
   constructor(deps: RuleManagerDependencies) {
     this.#deps = deps
-    const { query, batches, selectLast, appender, clock, logger, tracer, flags, features, share } = deps
-    const startedMs = (): number => clock.nowMs() - (clock.monotonicMs() - this.#startedMs!)
+    const { query, batches, selectLast, appender, clock, logger, tracer, flags, features, share, store, gaps, ownAlertmanager } = deps
     this.#environment = {
       query,
       ...(batches && { batch: batches.query, batchCostMax: batches.costMax }),
@@ -115,7 +114,10 @@ export class RuleManager {
       logger,
       flags,
       features,
-      startedMs,
+      store,
+      gaps,
+      ownAlertmanager,
+      nameOf: (group) => this.#nameOf(group),
       nowMs: () => clock.nowMs(),
       monotonicMs: () => clock.monotonicMs(),
       metrics: new RuleMetrics(deps.metrics),
@@ -126,14 +128,8 @@ export class RuleManager {
       slices: () => this.#pauses(),
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
-      onAlertsSent: (group, rule, alerts) => deps.firing?.publish(this.#ruleKey(group, rule), alerts),
       notify: (expr, alerts, rule) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl, rule))),
-      resumption: deps.resumption && { ...deps.resumption, startedMs, ruleKey: (group, rule) => this.#ruleKey(group, rule) },
     }
-    if (deps.firing !== undefined)
-      deps.firing.onRecall = () => {
-        for (const group of this.#groups.values()) if (group.actor !== null && group.state.shouldRestore) this.#inherit(group)
-      }
     this.#unshare = deps.share?.onChange(() => {
       this.#release((group) => !deps.share!.isOwn(groupItem(group)))
       // The expressions have been parsed before, so this cannot fail
@@ -151,12 +147,12 @@ export class RuleManager {
 
   /** Starts the evaluation. To be called when the storage can be read. */
   start(): void {
-    this.#startedMs = this.#deps.clock.monotonicMs()
+    this.#isStarted = true
     for (const group of this.#groups.values()) this.#run(group)
-    if (this.#deps.share !== undefined && this.#expiring === null) this.#sendExpiringLater()
+    if (this.#expiring === null) this.#sendExpiringLater()
   }
 
-  /** Periodically resends alerts that are about to expire, because in a hive an evaluation may wait for other nodes for that long. */
+  /** Periodically resends alerts that are about to expire, because an evaluation may wait for other nodes or its slot for that long. */
   #sendExpiringLater(): void {
     const { clock } = this.#deps
     const startMs = clock.monotonicMs()
@@ -173,7 +169,6 @@ export class RuleManager {
     this.#stopped = true
     this.#unshare?.()
     this.#expiring?.cancel()
-    this.#deps.firing?.stop()
     for (const timer of this.#leaving) timer.cancel()
     this.#leaving.clear()
     for (const { state } of this.#groups.values()) state.cancel()
@@ -232,15 +227,14 @@ export class RuleManager {
     return file.startsWith(resourceFilePrefix) ? file : this.#shortestEnding(name, file)
   }
 
-  /** Names a rule in the same way on all nodes. */
-  #ruleKey({ name, file }: RuleGroup, rule: string): string {
-    return `${groupKey({ file: this.#shortestEnding(name, file), name })};${rule}`
+  /** Names a group in the same way on all nodes. */
+  #nameOf({ name, file }: RuleGroup): string {
+    return groupKey({ file: this.#shortestEnding(name, file), name })
   }
 
   /** The shortest end of a path that distinguishes the groups with this name, because nodes may use different directories. */
   #shortestEnding(name: string, file: string): string {
-    const namesakes = (this.#byName.get(name) ?? []).map((group) => pathEndings(group.file))
-    return pathEndings(file).find((ending) => namesakes.filter((endings) => endings.includes(ending)).length <= 1) ?? file
+    return pathEndings(file).find((ending) => (this.#namesakes.get(groupKey({ file: ending, name })) ?? 0) <= 1) ?? file
   }
 
   /** Returns a function for long loops to await, which yields to the event loop every few milliseconds. */
@@ -268,7 +262,7 @@ export class RuleManager {
       // The group continues after the last evaluation of another node, or of this node before its restart
       const isTakenOver = share !== undefined && (this.#options === null || before.has(key)) && !this.#groups.has(key)
       const running = this.#groups.get(key)
-      const shouldRestore = this.#options === null || flags.restoreNewRuleGroups || isTakenOver || running?.state.shouldRestore === true
+      const mayHaveRun = this.#options === null || flags.restoreNewRuleGroups || isTakenOver
       // Rules of an unchanged file are the same objects
       const definition =
         running?.state.options === group && running.state.intervalMs === intervalMs ? running.definition : definitionOf(group, intervalMs)
@@ -283,11 +277,11 @@ export class RuleManager {
       wanted.set(key, {
         definition,
         isTakenOver,
-        state: isSame ? null : new GroupState(group, intervalMs, shouldRestore, this.#environment, expressions),
+        state: isSame ? null : new GroupState(group, intervalMs, mayHaveRun, this.#environment, expressions),
       })
     }
+    if (options !== this.#options) this.#configure(options)
     this.#options = options
-    this.#byName = Map.groupBy(options.groups, ({ name }) => name)
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
     this.#release((group) => configured.has(groupKey(group)) && !wanted.has(groupKey(group)))
     const leaving = [...this.#groups].filter(([key]) => wanted.get(key)?.state !== null)
@@ -295,7 +289,7 @@ export class RuleManager {
     await Promise.all(leaving.map(([, group]) => this.#end(group)))
     for (const [key, { state }] of leaving) {
       const successor = wanted.get(key)?.state
-      if (successor !== undefined && successor !== null) successor.copyState(state)
+      if (successor !== undefined && successor !== null) successor.replace(state)
       else if (!configured.has(key)) this.#endSeriesLater(state)
       this.#groups.delete(key)
       if (successor === undefined) this.#environment.metrics.removeGroup(key)
@@ -303,10 +297,32 @@ export class RuleManager {
     for (const [key, { state, ...group }] of wanted) {
       if (state === null) continue
       await pause()
+      state.load()
       const running: Running = { ...group, state, replacedSlotMs: slotsMs.get(key), actor: null }
       this.#groups.set(key, running)
-      if (this.#startedMs !== null) this.#run(running)
+      if (this.#isStarted) this.#run(running)
     }
+  }
+
+  /** Passes the rules of all groups to the parts that must know those of other nodes too. */
+  #configure({ groups, ...defaults }: RuleManagerOptions): void {
+    const { store, gaps } = this.#deps
+    this.#namesakes.clear()
+    for (const { name, file } of groups)
+      for (const key of pathEndings(file).map((ending) => groupKey({ file: ending, name })))
+        this.#namesakes.set(key, (this.#namesakes.get(key) ?? 0) + 1)
+    store.records.configure(groups.flatMap((group) => addressesOf(group, this.#nameOf(group))))
+    gaps?.configure(
+      groups.flatMap((group) => {
+        const [intervalMs, queryOffsetMs] = [group.intervalMs ?? defaults.intervalMs, group.queryOffsetMs ?? defaults.queryOffsetMs]
+        const schedule = { intervalMs, queryOffsetMs, phaseMs: this.#phaseMs(group, intervalMs) }
+        return group.rules.filter(({ kind }) => kind === 'record').map((options) => ({ options, ...schedule }))
+      }),
+    )
+  }
+
+  #phaseMs({ file, name }: RuleGroup, intervalMs: number): number {
+    return groupPhaseMs(this.#deps.share === undefined ? file : sharedFile(file), name, intervalMs)
   }
 
   /**
@@ -321,7 +337,9 @@ export class RuleManager {
       const ending = this.#end(group).then(() => {
         timer.cancel()
         this.#released.delete(ending)
-        if (!this.#groups.has(key)) this.#environment.metrics.removeGroup(key)
+        if (this.#groups.has(key)) return
+        group.state.release()
+        this.#environment.metrics.removeGroup(key)
       })
       this.#released.add(ending)
     }
@@ -331,18 +349,17 @@ export class RuleManager {
     if (group.actor !== null) return
     const { clock, runtime, share } = this.#deps
     const { intervalMs, options, key } = group.state
-    const phaseMs = groupPhaseMs(share === undefined ? options.file : sharedFile(options.file), options.name, intervalMs)
+    const phaseMs = this.#phaseMs(options, intervalMs)
     const missedFromMs = share?.missedFromMs?.(groupItem(options)) ?? Infinity
     const isShared = share !== undefined
     const takenOverMs = group.isTakenOver ? Math.min(clock.nowMs() - takeoverMs, missedFromMs) : null
-    this.#inherit(group)
     group.actor = runtime.start({
       id: key,
       kind: 'rule-group',
       machine: ruleGroup,
       input: (failed) => {
         if (failed !== null) {
-          group.state = group.state.successor(this.#environment, !failed.again)
+          group.state = group.state.successor(this.#environment)
           // If a user requested the evaluation that failed, that request must not be left waiting.
           failed.snapshot.context.onEvaluated?.()
         }
@@ -364,16 +381,12 @@ export class RuleManager {
     })
   }
 
-  #inherit({ state, isTakenOver }: Running): void {
-    if (isTakenOver) state.inherit((rule) => this.#deps.firing?.of(this.#ruleKey(state.options, rule)) ?? [])
-  }
-
   async #end(group: Running): Promise<void> {
     await group.actor?.stop(Infinity)
     group.state.close()
   }
 
-  /** Writes staleness markers for a removed group, but only after two intervals, because a renamed group may continue its series. */
+  /** Writes staleness markers for a removed group, but only after two intervals, because another rule may continue its series. */
   #endSeriesLater(state: GroupState): void {
     const { clock } = this.#deps
     const stoppedMs = clock.nowMs()

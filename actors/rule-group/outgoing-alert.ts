@@ -1,16 +1,17 @@
 import { escapeQuery } from '../../src/base/escapes.ts'
 import type { OutgoingAlert } from '../../src/notifier/alert.ts'
-import type { Alert } from '../../src/rules/alerting-rule.ts'
+import type { SentAlert } from '../../src/rules/alerting-rule.ts'
 
 /** Converts an alert of a rule to what Alertmanagers get. @param expr the rule's expression. @param rule see AlertOrigin. */
-export function outgoing(alert: Alert, expr: string, externalUrl: string, rule?: string): OutgoingAlert {
-  const { labels, activeAtMs, firedAtMs, seenAtMs = firedAtMs ?? activeAtMs } = alert
+export function outgoing(alert: SentAlert, expr: string, externalUrl: string, rule?: string): OutgoingAlert {
+  const { labels, activeAtMs, firedAtMs, seenAtMs, hasExpired } = alert
   return {
     labels,
     annotations: alert.annotations,
     startsAtMs: firedAtMs ?? activeAtMs,
     endsAtMs: alert.resolvedAtMs ?? alert.validUntilMs ?? activeAtMs,
     generatorUrl: `${externalUrl}/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`,
+    ...(hasExpired && { hasExpired }),
     ...(rule !== undefined && { origin: { rule, labels, activeAtMs, seenAtMs } }),
   }
 }

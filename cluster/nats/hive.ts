@@ -2,7 +2,7 @@
 import type { NatsOptions } from './options.ts'
 import type { MetricFamily } from '../../src/base/metrics.ts'
 import { DiscardPolicy } from '@nats-io/jetstream'
-import type { Bus, SentName, SharedLog, Table, VersionedValue } from '../ports.ts'
+import type { Bus, SharedLog, Table, VersionedValue } from '../ports.ts'
 import { natsBus } from './bus.ts'
 import { lastMessage } from './last-message.ts'
 import { NatsLink } from './link.ts'
@@ -16,7 +16,7 @@ import { natsTable } from './table.ts'
 /** The streams that belong to one hive. */
 export interface HiveStreams {
   readonly log: SharedLog
-  sent(name: SentName): VersionedValue
+  sent(shard: number): VersionedValue
   /** Deletes the streams from NATS. */
   remove(): Promise<void>
 }
@@ -67,11 +67,11 @@ async function openStreams(link: NatsLink, names: HiveNames, counts: NatsCounts)
   const config = { subjects: [names.sentSubject('*')], discard: DiscardPolicy.Old, max_msgs_per_subject: 1 }
   return {
     log: await openNatsLog(link, names, counts),
-    sent: (name) =>
+    sent: (shard) =>
       lastMessage(link, streams, {
-        what: name === 'alerts' ? 'which alerts fire' : 'how far remote write has come',
+        what: 'how far remote write has come',
         stream: names.sentStream,
-        subject: names.sentSubject(name),
+        subject: names.sentSubject(shard),
         config,
         isShared: true,
       }),

@@ -3,7 +3,6 @@
 //   promhive.<hive>.table            the table, stored in the stream promhive-<hive>-table
 //   promhive.<hive>.news.table       a node has changed the table
 //   promhive.<hive>.sent.<shard>     progress of remote write in a shard, stored in the stream promhive-<hive>-sent
-//   promhive.<hive>.sent.alerts      firing alerts, stored in the same stream
 //   promhive.<hive>.full             JetStream has rejected a write of a node for lack of storage
 //   promhive.<hive>.bus.<subject>    messages between nodes
 //   promhive.<hive>.reply.…          responses of other nodes
@@ -14,7 +13,6 @@
 // In the names of logs and of `sent`, the hive's id follows its name, so that two hives of one name never share records. Hives that release
 // 0.1 founded have no id there. The table has none either: it is where nodes find their hive.
 import { PromhiveError } from '../../src/base/errors.ts'
-import type { SentName } from '../ports.ts'
 import type { ShardId } from '../../src/model/ids.ts'
 
 export interface HiveNames {
@@ -28,7 +26,7 @@ export interface HiveNames {
   readonly tableSubject: string
   readonly tableStream: string
   /** `*` stands for all names. */
-  sentSubject(name: SentName | '*'): string
+  sentSubject(shard: number | '*'): string
   readonly sentStream: string
   readonly fullSubject: string
   readonly bus: string
@@ -56,7 +54,7 @@ export function hiveNames(hive: string, scope = ''): HiveNames {
     },
     tableSubject: `${root}.table`,
     tableStream: `promhive-${hive}-table`,
-    sentSubject: (name) => `${subjects}.sent.${name}`,
+    sentSubject: (shard) => `${subjects}.sent.${shard}`,
     sentStream: `${streams}-sent`,
     fullSubject: `${root}.full`,
     bus: `${root}.bus`,

@@ -7,7 +7,7 @@ import type { Wire } from './wire.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { embeddedBus } from '../embedded/bus.ts'
-import type { Bus, SentName, SharedLog, Table, VersionedValue } from '../ports.ts'
+import type { Bus, SharedLog, Table, VersionedValue } from '../ports.ts'
 import { simulatedBus, type BusFaults } from './bus.ts'
 import { reconnectingBus } from './reconnecting-bus.ts'
 import { simulatedSharedLog } from './shared-log.ts'
@@ -53,7 +53,7 @@ export interface SimulatedConnection {
   readonly log: SharedLog
   readonly table: Table
   /** The stored progress of remote write in a shard, or the firing alerts. */
-  sent(name: SentName): VersionedValue
+  sent(shard: number): VersionedValue
   /** The streams of one hive. `log` and `sent` are those of the first hive that asks; faults of single streams concern only these. */
   streamsOf(scope: string): Pick<SimulatedConnection, 'log' | 'sent'>
   /** Ends the connection like a crash: messages in transit are lost. */
@@ -64,12 +64,12 @@ export interface SimulatedConnection {
 class Store {
   readonly streams = new Map<number, Stream>()
   readonly table = tableStream()
-  readonly sent = new Map<SentName, Stream>()
+  readonly sent = new Map<number, Stream>()
   /** The streams of further hives of the same name. */
   readonly others = new Map<string, Store>()
 
   readonly stream = (shard: number): Stream => made(this.streams, shard)
-  readonly sentOf = (name: SentName): Stream => made(this.sent, name)
+  readonly sentOf = (shard: number): Stream => made(this.sent, shard)
   get all(): Stream[] {
     return [...this.streams.values(), this.table, ...this.sent.values(), ...[...this.others.values()].flatMap(({ all }) => all)]
   }
@@ -141,7 +141,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     const store = stores[moved.has(node) ? 1 : 0]
     const streamsIn = ({ stream, streams, sentOf }: Store): Pick<SimulatedConnection, 'log' | 'sent'> => ({
       log: simulatedSharedLog(route, stream, connected(node) ? streams : new Map()),
-      sent: (name) => simulatedTable(route, sentOf(name)),
+      sent: (shard) => simulatedTable(route, sentOf(shard)),
     })
     const connection = {
       store,

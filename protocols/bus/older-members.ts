@@ -14,7 +14,8 @@ export const recordFormats = {
   origins: 3,
   isolation: 3,
   writtenMetadata: 3,
-  newest: 3,
+  ruleRecords: 4,
+  newest: 4,
 } as const
 
 function membersWithout({ nodes }: ClusterTable, format: number): ClusterNode[] {

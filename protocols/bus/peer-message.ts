@@ -52,6 +52,8 @@ export type PeerRequest =
       }>)
   | HintRequest
   | GossipRequest
+  /** Passes the records of rules in the same way (rule-records.ts). */
+  | (Omit<GossipRequest, 'kind'> & Readonly<{ kind: 'rules' }>)
   | RepairRequest
   | PushgatewayRequest
   /** An admin command for the whole hive, which each node runs on its own data. */

@@ -10,6 +10,8 @@ export type OutgoingAlert = Readonly<{
   /** When the alert was resolved or, for a firing alert, when it expires without further messages. */
   endsAtMs: number
   generatorUrl: string
+  /** Separate Alertmanagers have resolved it by timeout, and must not get it again until its rule has confirmed it. */
+  hasExpired?: boolean
   /** For the embedded Alertmanager. */
   origin?: AlertOrigin | undefined
 }>

@@ -1,9 +1,9 @@
 import { PromhiveError } from '../base/errors.ts'
 import { alertLimits } from '../base/limits.ts'
-import type { ResumedAlert } from '../model/alerts/origin.ts'
 import type { Labels } from '../model/labels.ts'
 import { labelPairs, labelsKey, labelValue, metricNameLabel } from '../model/labels.ts'
 import { metadataLabels } from '../model/metadata.ts'
+import type { Alert } from '../../protocols/bus/rule-records.ts'
 import { valueLabelWarning } from '../../protocols/http/value-label.ts'
 import { AlertMemory, annotationBytesOf, bytesPerCharacter, labelBytesOf, type AlertAccount } from './alert-memory.ts'
 import { AlertTexts, compileTexts, type TextEvaluation, type Texts } from './alert-texts.ts'
@@ -21,49 +21,19 @@ import { mergePairs, overrideLabels } from '../model/label-changes.ts'
  *                 not in the result: forgotten   not in the result ▼
  *                                                           inactive: kept and sent as resolved for 15 minutes
  *
+ * A result can also leave an alert unknown: when samples cannot be read, or a downtime has left a gap in them. An unknown alert keeps its
+ * state. It neither resolves nor comes closer to firing, and does not count against the limit.
+ *
  * If the rule lacks memory, it forgets resolved alerts that were sent, then shortens annotations, and only then drops new alerts.
  *
  * Source: prometheus rules/alerting.go.
  */
 
-export type AlertState = 'inactive' | 'pending' | 'firing'
+export type { Alert }
+export type AlertState = Alert['state']
 
-/** Times are ms since the epoch; null = not set. Only the rule changes it. */
-export type Alert = {
-  state: AlertState
-  readonly labels: Labels
-  annotations: Labels
-  /** The value at the last evaluation that returned it; 0 for a histogram. */
-  value: number
-  activeAtMs: number
-  firedAtMs: number | null
-  resolvedAtMs: number | null
-  lastSentAtMs: number | null
-  validUntilMs: number | null
-  keepFiringSinceMs: number | null
-  /** The last evaluation that returned it after the first one. */
-  seenAtMs?: number
-  /** Of a resumed alert: until then, it keeps firing although results lack it (resume.ts). */
-  heldUntilMs?: number
-  /**
-   * Taken over from series that another node wrote, while the samples of the alert could not be read:
-   * this node has not evaluated the alert itself.
-   */
-  isAssumed?: boolean
-  /** Another node has shared the alert with this one, with its times. */
-  isInherited?: boolean
-  /**
-   * Of a pending alert: the resolved one that it replaced.
-   * If this one never fires, the end of that one is sent again, as an Alertmanager may have missed it.
-   */
-  replaced?: Alert | undefined
-}
-
-/** A firing alert, as a node of a hive shares it with the others. */
-export type SentAlert = Readonly<Pick<Alert, 'labels' | 'annotations' | 'value' | 'activeAtMs' | 'firedAtMs' | 'validUntilMs'>>
-
-/** A pending or firing alert in ALERTS_FOR_STATE. `lastMs` is the time of its last sample. */
-export type StoredAlert = Readonly<{ labels: Labels; activeAtMs: number; lastMs: number }>
+/** `hasExpired`: the alert is unknown, and separate Alertmanagers have resolved it by timeout. Sending it there would page again. */
+export type SentAlert = Readonly<Alert & { hasExpired?: boolean }>
 
 /** How long a resolved alert is kept and sent again, so that Alertmanagers hear of the resolution even if one message is lost. */
 export const resolvedRetentionMs = 15 * 60_000
@@ -74,10 +44,10 @@ export type AlertEvaluation = TextEvaluation &
     queryOffsetMs: number
     /** Whether each element of an incomplete result would also be in the complete one (partial-data.ts). */
     isSureWhereSeen: boolean
-    /** Whether the rule may move to another node of a hive. */
-    isShared?: boolean
-    /** Whether the slot is from before this node's start, and thus possibly from a downtime of the whole hive. */
-    isBeforeStart?: boolean
+    /** How gaps in the samples affect the result (gap-effects.ts). Default: there are none. */
+    gaps?: Readonly<{ unknownUnlessSeenAfterMs: () => number; mayCauseAlerts: () => boolean }> | undefined
+    /** The time that this evaluation stands for. Default: all since the last one. */
+    intervalMs?: number
     /** 0 = none. */
     limit: number
   }>
@@ -90,8 +60,6 @@ export class AlertingRule {
   readonly options: AlertingRuleOptions
   /** The labels of the group, the rule and the owner. */
   readonly labels: RulePairs
-  /** False until `for` state has been restored. Until then ALERTS_FOR_STATE is not written, because the restoration reads it. */
-  restored: boolean
   /** Alerts by the labelsKey of their labels. */
   readonly active = new Map<string, Alert>()
   readonly memory: AlertAccount
@@ -99,19 +67,16 @@ export class AlertingRule {
   readonly labelWarning: string
   /** Of the last evaluation. */
   omissions = noOmissions
+  /** The slot that the alerts are from. */
+  slotMs = -Infinity
+  /** Grows when an alert begins, changes its state or ends. */
+  changes = 0
   readonly #labelTexts: Texts
   readonly #annotationTexts: Texts
 
-  constructor(
-    options: AlertingRuleOptions,
-    groupLabels: RulePairs,
-    restored: boolean,
-    owner: Labels = [],
-    memory = new AlertMemory().open(),
-  ) {
+  constructor(options: AlertingRuleOptions, groupLabels: RulePairs, owner: Labels = [], memory = new AlertMemory().open()) {
     this.options = options
     this.labels = mergePairs(groupLabels, options.labels, owner)
-    this.restored = restored
     this.memory = memory
     this.labelWarning = valueLabelWarning(labelPairs(this.labels))
     // The name of a tenant is never a template
@@ -120,87 +85,90 @@ export class AlertingRule {
   }
 
   /**
-   * Updates every alert from the result. If the result lacks samples, alerts that are not in it stay as they are, and new alerts begin only
-   * if more samples could not change that.
-   * @returns the samples of ALERTS and ALERTS_FOR_STATE.
+   * Updates every alert from the result. If the result lacks samples, new alerts begin only if more samples could not change that.
    * Throws PromhiveError PROMQL_EXECUTION where two elements end up with the same labels (nothing changes then),
    * or over `limit` (all alerts are dropped).
    */
-  async evaluate(vector: QueryVector, evaluation: AlertEvaluation): Promise<RuleSamples> {
-    const { timeMs, limit, isSureWhereSeen } = evaluation
+  async evaluate(vector: QueryVector, evaluation: AlertEvaluation): Promise<void> {
+    const { timeMs, limit, isSureWhereSeen, gaps, intervalMs = Infinity } = evaluation
     const isPartial = vector.lacks !== undefined
     const { found, omissions } = await this.#alertsOf(isPartial && !isSureWhereSeen ? { ...vector, labels: [] } : vector, evaluation)
     this.omissions = omissions
+    const elapsedMs = Math.max(0, Math.min(intervalMs, timeMs - this.slotMs))
+    this.slotMs = timeMs
+    if (found.size + this.active.size === 0 && omissions.dropped === 0) return
+    const isDoubtful = found.size > 0 && gaps?.mayCauseAlerts() === true
+    const unknownMs = isPartial || isDoubtful ? Infinity : (gaps?.unknownUnlessSeenAfterMs() ?? -Infinity)
     for (const [key, alert] of found) {
       const known = this.active.get(key)
-      if (known !== undefined && known.state !== 'inactive') {
-        // The next result may lack the alert only because nothing was scraped, which must not resolve it.
-        // `keep_firing_for` bridges that gap, but applies only to alerts that are not assumed
-        if (evaluation.isBeforeStart !== true || this.options.keepFiringForMs > 0) known.isAssumed = false
-        known.seenAtMs = timeMs
-        known.value = alert.value
-        known.annotations = alert.annotations
-      } else this.active.set(key, known === undefined ? alert : { ...alert, replaced: known })
+      if (isDoubtful && known?.state !== 'firing') found.delete(key)
+      else if (known !== undefined && known.state !== 'inactive') {
+        Object.assign(known, { seenAtMs: timeMs, value: alert.value, annotations: alert.annotations })
+        if ((known.validUntilMs ?? Infinity) <= timeMs) known.lastSentAtMs = null
+      } else {
+        this.active.set(key, known === undefined ? alert : { ...alert, replaced: known })
+        this.changes++
+      }
     }
-    const live: Alert[] = []
+    let count = omissions.dropped
     for (const [key, alert] of this.active) {
-      if (found.has(key)) alert.keepFiringSinceMs = null
-      else if ((isPartial || timeMs <= (alert.heldUntilMs ?? -Infinity)) && alert.state !== 'inactive') {
-        live.push(alert)
+      if (found.has(key)) {
+        if (alert.keepFiringSinceMs !== null) this.changes++
+        alert.keepFiringSinceMs = null
+      } else if (alert.state !== 'inactive' && alert.seenAtMs <= unknownMs) {
+        this.#postpone(alert, elapsedMs, timeMs)
         continue
-      } else if (alert.isAssumed === true) {
-        // no end is sent, because another rule may have the same alert: Alertmanagers end it by timeout.
-        // A slot from before it fired says nothing
-        if (timeMs >= (alert.firedAtMs ?? 0)) this.active.delete(key)
-        continue
-      } else if (
-        alert.state === 'pending' &&
-        alert.replaced !== undefined &&
-        timeMs - alert.replaced.resolvedAtMs! <= resolvedRetentionMs
-      ) {
-        this.active.set(key, alert.replaced)
-        continue
-      } else if (!this.#isKeptFiring(alert, timeMs)) {
-        if (alert.state === 'pending' || (alert.resolvedAtMs !== null && timeMs - alert.resolvedAtMs > resolvedRetentionMs)) {
-          this.active.delete(key)
-        }
-        if (alert.state !== 'inactive') {
-          alert.state = 'inactive'
-          alert.resolvedAtMs = timeMs
-        }
+      } else if (!this.#keepsFiring(alert, timeMs)) {
+        this.#end(key, alert, timeMs)
         continue
       }
-      // A slot that is evaluated late may be from before a resumed alert fired
-      if (alert.heldUntilMs === undefined || timeMs >= (alert.firedAtMs ?? 0)) this.#age(alert, timeMs)
-      live.push(alert)
+      this.#age(alert, timeMs)
+      count++
     }
-    const count = live.length + omissions.dropped
     if (limit > 0 && count > limit) {
       this.active.clear()
       throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${count} alerts`, { alert: this.options.name })
     }
-    if (evaluation.isShared !== true) return this.restored ? this.#samples(live) : noSamples
-    // A new owner may repeat slots from before a resumed alert fired
-    const begun = live.filter(({ heldUntilMs, firedAtMs }) => heldUntilMs === undefined || timeMs >= (firedAtMs ?? 0))
-    // if the rule moves again before it is restored, the next node must know which alerts were sent, to send their ends
-    return this.restored ? this.#samples(begun) : firingSamples(begun)
   }
 
-  /** Keeps pending and firing alerts as they are, in place of an evaluation. Returns the series that show them. */
-  keep(timeMs: number): RuleSamples {
-    const live: Alert[] = []
-    for (const [key, alert] of this.active) {
-      if (alert.state !== 'inactive') live.push(alert)
-      else if (alert.resolvedAtMs !== null && timeMs - alert.resolvedAtMs > resolvedRetentionMs) this.active.delete(key)
+  /**
+   * Takes over the alerts of a record. The rule may have alerts already, if two nodes have evaluated it at the same time.
+   * @param slotMs the slot that they are from.
+   */
+  load(alerts: readonly Alert[], slotMs: number): void {
+    const loaded = new Map(alerts.map((alert) => [labelsKey(alert.labels), alert]))
+    // A pending alert leaves no trace when it ends, so only the later slot can tell
+    for (const [key, { state }] of this.active) if (state === 'pending' && slotMs > this.slotMs && !loaded.has(key)) this.active.delete(key)
+    for (const [key, alert] of loaded) {
+      const known = this.active.get(key)
+      const isNewer = known === undefined ? alert.state !== 'pending' || slotMs >= this.slotMs : supersedes(alert, known)
+      // A record is written before its alerts are sent, so they may never have been
+      if (isNewer) this.active.set(key, { ...alert, lastSentAtMs: null })
     }
-    return this.restored ? this.#samples(live) : noSamples
+    this.slotMs = Math.max(this.slotMs, slotMs)
+    this.settleMemory()
   }
 
-  /** Takes over alerts that fired in the given slot and have ended since. @param ended when each alert ended, by key. */
-  async addEnded(vector: QueryVector, evaluation: AlertEvaluation, ended: ReadonlyMap<string, number>): Promise<void> {
-    for (const [key, alert] of await this.alertsIn(vector, evaluation)) {
-      const resolvedAtMs = ended.get(key)
-      if (resolvedAtMs !== undefined && !this.active.has(key)) this.active.set(key, { ...alert, state: 'inactive', resolvedAtMs })
+  /**
+   * Takes a downtime since the last evaluation out of the waits of the alerts.
+   * @param toleranceMs after a longer one, alerts begin again, except for those that an Alertmanager still has.
+   * @param graceMs a pending alert with at least this `for` waits at least this long from now.
+   * @param isKept whether an embedded Alertmanager has kept all firing alerts.
+   */
+  skipDowntime(
+    downMs: number,
+    timeMs: number,
+    { intervalMs, toleranceMs, graceMs, isKept }: Readonly<{ intervalMs: number; toleranceMs: number; graceMs: number; isKept: boolean }>,
+  ): void {
+    const { forMs } = this.options
+    for (const [key, alert] of this.active) {
+      const isLost = alert.state === 'pending' || (alert.state === 'firing' && !isKept && (alert.validUntilMs ?? 0) <= timeMs)
+      if (isLost && downMs > toleranceMs) this.active.delete(key)
+      // Only whole slots are left out, so a restart between two of them delays nothing
+      this.#postpone(alert, downMs - (downMs % intervalMs), timeMs)
+      if (alert.state === 'pending' && graceMs > 0 && forMs >= graceMs)
+        alert.activeAtMs = Math.max(alert.activeAtMs, timeMs + graceMs - forMs)
+      this.changes++
     }
   }
 
@@ -209,70 +177,19 @@ export class AlertingRule {
     return (await this.#alertsOf(vector, evaluation)).found
   }
 
-  /** Continues alerts that are known to be this rule's, unless it has them or has seen them end. */
-  resume(alerts: readonly ResumedAlert[], holdOf: (alert: ResumedAlert) => number): void {
-    const rest = {
-      state: 'firing',
-      resolvedAtMs: null,
-      lastSentAtMs: null,
-      validUntilMs: null,
-      keepFiringSinceMs: null,
-      isInherited: true,
-    } as const
-    for (const alert of alerts) {
-      const { labels, annotations, activeAtMs, firedAtMs, seenAtMs } = alert
-      const key = labelsKey(labels)
-      const known = this.active.get(key)
-      if (known?.state === 'firing' && known.isAssumed !== true) continue
-      if (((known?.replaced ?? known)?.resolvedAtMs ?? -Infinity) > seenAtMs) continue
-      const heldUntilMs = Math.max(seenAtMs, holdOf(alert))
-      this.active.set(key, { ...rest, labels, annotations, value: known?.value ?? NaN, activeAtMs, firedAtMs, seenAtMs, heldUntilMs })
-    }
+  /** Makes `for` and `keep_firing_for` last longer. */
+  #postpone(alert: Alert, byMs: number, timeMs: number): void {
+    if (alert.state === 'pending') alert.activeAtMs = Math.min(timeMs, alert.activeAtMs + byMs)
+    else if (alert.state === 'firing' && alert.keepFiringSinceMs !== null) alert.keepFiringSinceMs += byMs
   }
 
-  /** Continues the alerts that another node has sent for this rule. Those that a complete evaluation does not find are dropped. */
-  inherit(alerts: readonly SentAlert[]): void {
-    const rest = { resolvedAtMs: null, lastSentAtMs: null, keepFiringSinceMs: null, isAssumed: true, isInherited: true }
-    for (const alert of alerts) {
-      const key = labelsKey(alert.labels)
-      // if this node has sent the alert or its end already, it knows better
-      if ((this.active.get(key)?.state ?? 'pending') === 'pending') this.active.set(key, { ...alert, ...rest, state: 'firing' })
-    }
-  }
-
-  /**
-   * Continues an alert of the previous owner, just before a complete evaluation. That forgets it, unless the result has it.
-   * @param ownAtMs a slot in which it was certainly this rule's alert. If it had fired by then, its end is sent at once.
-   * @param sentAtMs if not null, it counts as sent in this slot.
-   */
-  continueStored({ labels, activeAtMs }: StoredAlert, ownAtMs: number, sentAtMs: number | null): void {
-    const key = labelsKey(labels)
-    const known = this.active.get(key)
-    if (known === undefined)
-      this.active.set(key, { ...pendingAlert(labels, [], NaN, activeAtMs), lastSentAtMs: sentAtMs, validUntilMs: sentAtMs })
-    else if (known.state === 'pending') known.activeAtMs = Math.min(known.activeAtMs, activeAtMs)
-    else if ((known.firedAtMs ?? Infinity) <= ownAtMs) known.isAssumed = false
-  }
-
-  /** Continues an alert that fired on another node, while its samples cannot be read. @param firedMs when it is known to have fired. */
-  async continueFiring(labels: Labels, firedMs: number, evaluation: AlertEvaluation): Promise<void> {
-    const vector = { labels: [labels], values: Float64Array.of(NaN), warnings: [] }
-    const activeAtMs = firedMs - this.options.forMs
-    for (const alert of (await this.alertsIn(vector, evaluation)).values())
-      this.active.set(labelsKey(labels), { ...alert, labels, state: 'firing', activeAtMs, firedAtMs: firedMs, isAssumed: true })
-  }
-
-  /**
-   * Lets a pending alert fire that fired on another node at `firedMs`, at most `gapMsMax` before this node found it.
-   * As a pending one it would not be sent again, and neither would its end.
-   */
-  hasFired(key: string, firedMs: number, gapMsMax: number): void {
-    const alert = this.active.get(key)
-    if (alert?.state !== 'pending' || alert.activeAtMs - firedMs > gapMsMax) return
-    alert.state = 'firing'
-    alert.firedAtMs = firedMs
-    alert.replaced = undefined
-    alert.activeAtMs = Math.min(alert.activeAtMs, firedMs - this.options.forMs)
+  /** Resolves or forgets an alert that is absent. */
+  #end(key: string, alert: Alert, timeMs: number): void {
+    const resolved = alert.state === 'pending' ? alert.replaced : alert
+    if (alert.state !== 'inactive') this.changes++
+    if (alert.state === 'firing') Object.assign(alert, { state: 'inactive', resolvedAtMs: timeMs })
+    else if (resolved === undefined || timeMs - resolved.resolvedAtMs! > resolvedRetentionMs) this.active.delete(key)
+    else this.active.set(key, resolved)
   }
 
   /**
@@ -284,19 +201,25 @@ export class AlertingRule {
       alert.state = 'firing'
       alert.firedAtMs = timeMs
       alert.replaced = undefined
+      this.changes++
     } else if (alert.state === 'firing' && !isDue) {
       alert.state = 'pending'
       alert.firedAtMs = null
       alert.lastSentAtMs = null
       alert.keepFiringSinceMs = null
+      this.changes++
     }
   }
 
-  #isKeptFiring(alert: Alert, timeMs: number): boolean {
+  /** Applies `keep_firing_for` to an alert that is absent. Returns whether it still fires. */
+  #keepsFiring(alert: Alert, timeMs: number): boolean {
     const { keepFiringForMs } = this.options
     if (alert.state !== 'firing' || keepFiringForMs === 0) return false
+    if (alert.keepFiringSinceMs === null) this.changes++
     alert.keepFiringSinceMs ??= timeMs
-    return timeMs - alert.keepFiringSinceMs < keepFiringForMs
+    if (timeMs - alert.keepFiringSinceMs >= keepFiringForMs) return false
+    alert.seenAtMs = timeMs
+    return true
   }
 
   async #alertsOf(vector: QueryVector, evaluation: AlertEvaluation): Promise<{ found: Map<string, Alert>; omissions: Omissions }> {
@@ -385,18 +308,12 @@ export class AlertingRule {
     this.memory.use(bytes)
   }
 
-  #samples(live: readonly Alert[]): RuleSamples {
-    const labels: Labels[] = []
-    const values = new Float64Array(live.length * 2)
-    live.forEach((alert, i) => {
-      labels.push(
-        overrideLabels(alert.labels, [metricNameLabel, 'ALERTS', 'alertstate', alert.state]),
-        overrideLabels(alert.labels, [metricNameLabel, 'ALERTS_FOR_STATE']),
-      )
-      values[i * 2] = 1
-      values[i * 2 + 1] = Math.floor(alert.activeAtMs / 1000)
-    })
-    return { labels, values, histograms: null }
+  /** The samples of ALERTS and ALERTS_FOR_STATE. */
+  samples(): RuleSamples {
+    const live = [...this.active.values()].filter(({ state }) => state !== 'inactive')
+    const values = new Float64Array(live.length * 2).fill(1)
+    live.forEach(({ activeAtMs }, i) => (values[i * 2 + 1] = Math.floor(activeAtMs / 1000)))
+    return { labels: live.flatMap(seriesOf), values, histograms: null }
   }
 
   /**
@@ -404,50 +321,39 @@ export class AlertingRule {
    * @param nowMs later than `timeMs` when a missed slot is evaluated late.
    *   The alert is valid from this time on, or Alertmanagers would take it for resolved.
    */
-  takeUnsent(timeMs: number, resendDelayMs: number, intervalMs: number, nowMs = timeMs): Alert[] {
-    const out: Alert[] = []
+  takeUnsent(timeMs: number, resendDelayMs: number, intervalMs: number, nowMs = timeMs): SentAlert[] {
+    const out: SentAlert[] = []
     for (const alert of this.active.values()) {
       if (!needsSending(alert, timeMs, resendDelayMs)) continue
       alert.lastSentAtMs = timeMs
       // this leaves room for two evaluations or transmissions that fail
-      alert.validUntilMs = Math.max(timeMs, nowMs) + 4 * Math.max(resendDelayMs, intervalMs)
-      out.push({ ...alert })
+      const validUntilMs = Math.max(timeMs, nowMs) + 4 * Math.max(resendDelayMs, intervalMs)
+      const hasExpired = alert.state === 'firing' && alert.seenAtMs < timeMs && (alert.validUntilMs ?? Infinity) <= nowMs
+      if (!hasExpired) alert.validUntilMs = validUntilMs
+      out.push({ ...alert, validUntilMs, ...(hasExpired && { hasExpired }) })
     }
     return out
   }
 
   /** Returns the firing alerts that Alertmanagers will soon take for resolved, and extends their validity. */
-  takeExpiring(nowMs: number, resendDelayMs: number, intervalMs: number): Alert[] {
+  takeExpiring(nowMs: number, resendDelayMs: number, intervalMs: number): SentAlert[] {
     const stepMs = Math.max(resendDelayMs, intervalMs)
-    const out: Alert[] = []
+    const out: SentAlert[] = []
     for (const alert of this.active.values()) {
-      // of a restored alert, only the last time is known at which another node found it firing
-      const leftMs = (alert.validUntilMs ?? (alert.firedAtMs ?? 0) + 4 * stepMs) - nowMs
+      const leftMs = (alert.validUntilMs ?? nowMs) - nowMs
       // evaluations that are in time send an alert again when at least two steps are left
-      if (alert.state !== 'firing' || leftMs <= 0 || (alert.validUntilMs !== null && leftMs > 1.5 * stepMs)) continue
+      if (alert.state !== 'firing' || leftMs <= 0 || leftMs > 1.5 * stepMs) continue
       alert.validUntilMs = nowMs + 4 * stepMs
       out.push({ ...alert })
     }
     return out
   }
 
-  /** Moves all times of the alerts along when the wall clock was set, so that their durations stay the same. */
+  /** Moves all times along when the wall clock was set, so that durations stay the same. Alertmanagers get the new times at once. */
   clockWasSet(byMs: number): void {
-    for (const alert of this.active.values().flatMap((one) => (one.replaced === undefined ? [one] : [one, one.replaced]))) {
-      alert.activeAtMs += byMs
-      for (const time of [
-        'firedAtMs',
-        'resolvedAtMs',
-        'lastSentAtMs',
-        'validUntilMs',
-        'keepFiringSinceMs',
-        'seenAtMs',
-        'heldUntilMs',
-      ] as const) {
-        const before = alert[time] ?? null
-        if (before !== null) alert[time] = before + byMs
-      }
-    }
+    this.slotMs += byMs
+    for (const alert of this.active.values()) Object.assign(alert, shifted(alert, byMs), { lastSentAtMs: null })
+    this.changes += this.active.size
   }
 
   /** The most urgent state of all alerts. */
@@ -461,13 +367,14 @@ export class AlertingRule {
   }
 }
 
-function pendingAlert(labels: Labels, annotations: Labels, value: number, activeAtMs: number): Alert {
+export function pendingAlert(labels: Labels, annotations: Labels, value: number, activeAtMs: number): Alert {
   return {
     state: 'pending',
     labels,
     annotations,
     value,
     activeAtMs,
+    seenAtMs: activeAtMs,
     firedAtMs: null,
     resolvedAtMs: null,
     lastSentAtMs: null,
@@ -476,13 +383,31 @@ function pendingAlert(labels: Labels, annotations: Labels, value: number, active
   }
 }
 
-function firingSamples(alerts: readonly Alert[]): RuleSamples {
-  const firing = alerts.filter(({ state }) => state === 'firing')
-  const labels = firing.map((alert) => overrideLabels(alert.labels, [metricNameLabel, 'ALERTS', 'alertstate', alert.state]))
-  return { labels, values: new Float64Array(labels.length).fill(1), histograms: null }
+/** The labels of an alert's series in ALERTS and ALERTS_FOR_STATE. */
+export function seriesOf({ labels, state }: Alert): Labels[] {
+  return [
+    overrideLabels(labels, [metricNameLabel, 'ALERTS', 'alertstate', state]),
+    overrideLabels(labels, [metricNameLabel, 'ALERTS_FOR_STATE']),
+  ]
 }
 
-const noSamples: RuleSamples = { labels: [], values: new Float64Array(0), histograms: null }
+/** A copy of an alert with all its times moved. */
+export function shifted(alert: Alert, byMs: number): Alert {
+  const copy = { ...alert, replaced: alert.replaced && shifted(alert.replaced, byMs) }
+  for (const time of ['activeAtMs', 'seenAtMs', 'firedAtMs', 'resolvedAtMs', 'lastSentAtMs', 'validUntilMs', 'keepFiringSinceMs'] as const)
+    if (copy[time] !== null) copy[time] += byMs
+  return copy
+}
+
+/** Of two states that different nodes have for an alert, whether the first is the current one. */
+function supersedes(alert: Alert, other: Alert): boolean {
+  const resolvedAtMs = (one: Alert): number => (one.replaced ?? one).resolvedAtMs ?? -Infinity
+  if (resolvedAtMs(alert) > other.seenAtMs && resolvedAtMs(alert) > resolvedAtMs(other)) return true
+  if (resolvedAtMs(other) > alert.seenAtMs) return false
+  // A node that has not heard of the alert begins with a pending one
+  if (alert.state !== other.state && [alert.state, other.state].includes('firing')) return alert.state === 'firing'
+  return alert.seenAtMs > other.seenAtMs
+}
 
 /** Pending alerts are not sent, resolved ones are sent at once, and firing ones are sent again after the delay. */
 export function needsSending(alert: Alert, timeMs: number, resendDelayMs: number): boolean {

@@ -1,21 +1,47 @@
 // What rule groups need of the server or tool that runs them.
 import type { Logger } from '../base/logger.ts'
 import type { Tracer } from '../base/span.ts'
+import type { StoredAlert } from '../model/alerts/origin.ts'
 import type { Appender } from '../model/appender.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
 import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
 import type { AlertMemory } from './alert-memory.ts'
-import type { Alert, AlertEvaluation } from './alerting-rule.ts'
+import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
+import type { GapEffects } from './gap-effects.ts'
 import type { EvaluationPlaces } from './group-queries.ts'
 import type { After } from './group-writes.ts'
 import type { RuleFlags, RuleGroup } from './options.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from './querying.ts'
-import type { Resumption } from './resume.ts'
+import type { RuleRecords } from './records.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
+import type { Uptime } from './uptime.ts'
 
-/** Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression, and `rule` its key for resumption. */
-export type NotifyFunction = (expr: string, alerts: readonly Alert[], rule?: string) => void
+/** Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression, and `rule` names it (AlertOrigin). */
+export type NotifyFunction = (expr: string, alerts: readonly SentAlert[], rule: string) => void
+
+/** The state of rules that outlives their groups, and in a server also its process. */
+export interface RuleStore {
+  readonly records: RuleRecords
+  readonly uptime: Pick<Uptime, 'downtimes' | 'downMs' | 'receivedMs'>
+  /** Wall time at which this process started, or resumed after a freeze. */
+  readonly resumedMs: number
+  /** Whether this node is cut off from most of its hive, so that rules and targets may be left to nobody. */
+  readonly isIsolated: boolean
+  /** Resolves when the store has what other nodes have recorded; undefined if it has already. */
+  whenCurrent(): Promise<void> | undefined
+  /** Runs tasks in order, each when all records so far are durable. A slow or failing disk delays them only briefly. */
+  whenDurable(task: () => void): void
+  /** Notes that a program without records has evaluated rules until this time. */
+  noteEarlierWork(untilMs: number): void
+}
+
+/** What the embedded Alertmanager knows of the alerts of rules. */
+export type StoredAlerts = Readonly<{
+  firing: (rule: string) => readonly StoredAlert[]
+  /** Whether its directory is from a program that did not store alerts. */
+  lacksAlerts: boolean
+}>
 
 /** What the groups of one manager share. The settings change with the configuration. */
 export type RuleEnvironment = Readonly<{
@@ -30,11 +56,13 @@ export type RuleEnvironment = Readonly<{
   selectLast: SelectLastFunction
   appender: Appender
   notify: NotifyFunction
-  /** In a hive: receives the same alerts as `notify`. `rule` is the position in the group, and the name. */
-  onAlertsSent?: (group: RuleGroup, rule: string, alerts: readonly Alert[]) => void
-  resumption?: Resumption | undefined
-  /** Wall time at which this process began to scrape. Default: long ago. */
-  startedMs?: () => number
+  /** Default: rules keep no records. */
+  store?: RuleStore
+  /** Default: samples have no gaps. */
+  gaps?: GapEffects | undefined
+  ownAlertmanager?: StoredAlerts | undefined
+  /** Names a group in the same way on all nodes. Default: by its file and name. */
+  nameOf?: (group: RuleGroup) => string
   nowMs: () => number
   monotonicMs: () => number
   logger: Logger

@@ -1,8 +1,8 @@
 import { PromhiveError } from '../base/errors.ts'
-import type { DurationExpr, Expr, PromqlFeatures, VectorSelector } from '../promql/ast.ts'
+import type { Expr, PromqlFeatures, VectorSelector } from '../promql/ast.ts'
 import { parseExpr, printProblem } from '../promql/parse/parse.ts'
 import { printExpr } from '../promql/print.ts'
-import { childrenOf, nodesOf } from '../promql/walk.ts'
+import { nodesOf } from '../promql/walk.ts'
 
 /** A rule's expression: its syntax tree, and the text that is sent as a query and shown to users. */
 export type Expression = Readonly<{ expr: Expr; text: string }>
@@ -22,11 +22,4 @@ export function readExpression(text: string, features: PromqlFeatures): Expressi
 /** All selectors below a node, in the order of the text. */
 export function selectorsOf(expr: Expr): VectorSelector[] {
   return nodesOf(expr).filter((node) => node.kind === 'selector')
-}
-
-/** How far the ranges and offsets of an expression look back. Durations that are calculated count as unlimited. */
-export function reachMsOf(expr: Expr): number {
-  const msOf = (duration: DurationExpr | null): number => (duration === null ? 0 : duration.kind === 'constant' ? duration.ms : Infinity)
-  const ownMs = ('range' in expr ? msOf(expr.range) : 0) + ('offset' in expr ? msOf(expr.offset) : 0)
-  return ownMs + childrenOf(expr).reduce((ms, child) => Math.max(ms, reachMsOf(child)), 0)
 }

@@ -3,21 +3,22 @@ import { PromhiveError, messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Span } from '../base/span.ts'
 import { pathOf } from '../base/url-path.ts'
-import { resolvedRetentionMs, type Alert, type AlertEvaluation, type AlertingRule, type SentAlert } from './alerting-rule.ts'
+import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import type { Expression } from './expression.ts'
+import type { ScheduledRule } from './gap-effects.ts'
+import { clockSetMs, GroupRecords } from './group-records.ts'
+import { lastWrittenMs } from './last-slot.ts'
 import { endLeftSeries } from './left-series.ts'
-import { continueAlerts, moveSlotsMax } from './moved-alerts.ts'
+import { olderRecord } from './older-records.ts'
 import type { RuleGroup } from './options.ts'
 import type { QueryOrigin, QueryVector } from './querying.ts'
 import { recordSamples } from './recording-rule.ts'
-import { alertMatchers, lastWrittenMs, recordedMatchers, restoreEnded, restoreRule } from './restore.ts'
-import { alertsFromSeries, heldUntilMs, type Resumption } from './resume.ts'
-import { limitProblems, openRules, ruleIdentity, statusOf, type Rule } from './rule-state.ts'
+import { limitProblems, openRules, statusOf, type Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { writeStale, type WrittenSeries } from './written-series.ts'
-import { belongsTo, restrictedTo } from './owner.ts'
+import { restrictedTo } from './owner.ts'
 import { GroupQueries } from './group-queries.ts'
 import { GroupWrites } from './group-writes.ts'
 
@@ -26,17 +27,15 @@ export function groupKey(group: Readonly<{ file: string; name: string }>): strin
   return `${group.file};${group.name}`
 }
 
-/**
- * If the wall clock moves by more than this against the monotonic one, it was set, or the machine slept.
- * Time synchronization causes smaller moves.
- */
-const clockSetMs = 10_000
 /** How late samples of an older slot may be written after those of newer slots, when one node takes over from another. */
 const lateMsMax = 600_000
 
 /** One evaluation of a group. `samples` counts those of its rules. */
 type Evaluation = Readonly<{ slotMs: number; sampleMs: number; queries: GroupQueries; spans: Map<Rule, Span | null> }> & { samples: number }
 type RuleResult = Readonly<{ samples: RuleSamples; lacks: QueryVector['lacks'] }>
+
+/** A result that leaves all alerts unknown. */
+const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
 
 /**
  * The rules of one group with their state. `evaluate` runs one slot; the actor that owns this object decides when.
@@ -47,23 +46,24 @@ export class GroupState {
   readonly options: RuleGroup
   readonly intervalMs: number
   readonly key: string
-  /** Whether `for` state is to be restored after the second evaluation. */
-  shouldRestore: boolean
   /** See GroupWork in actors/rule-group/machine.ts. */
   canCatchUp = false
   readonly #environment: RuleEnvironment
   readonly #rules: readonly Rule[]
   readonly #writes: GroupWrites
+  readonly #records: GroupRecords
   readonly #logger: Logger
   #stale: WrittenSeries[] = []
   #evaluationMs = 0
   #lastEvaluationMs = 0
   /** By how much the wall clock was ahead of the monotonic one at the last evaluation; null before the first. */
   #clockLeadMs: number | null = null
-  /** The last slot for which a rule was evaluated. */
-  #slotMs = Infinity
-  /** The slot after which `restore` was first called. The wait from then on does not count as missed evaluations. */
-  #restoreSlotMs: number | null = null
+  /** Whether an earlier program may have evaluated the group, so that its rules may have alerts although they have no records. */
+  #mayHaveRun: boolean
+  /** The time of the first search for such alerts. Later samples are this group's own. */
+  #searchedMs: number | null = null
+  /** The rules for which that search is over. */
+  readonly #searched = new Set<Rule>()
   #stopped = false
   readonly #abort = new AbortController()
 
@@ -71,35 +71,37 @@ export class GroupState {
   constructor(
     options: RuleGroup,
     intervalMs: number,
-    shouldRestore: boolean,
+    mayHaveRun: boolean,
     environment: RuleEnvironment,
     expressions?: readonly Expression[],
   ) {
     this.options = options
     this.intervalMs = intervalMs
     this.key = groupKey(options)
-    this.shouldRestore = shouldRestore
+    this.#mayHaveRun = mayHaveRun
     this.#environment = restrictedTo(options.owner, environment)
     this.#logger = environment.logger.child({ file: options.file, group: options.name })
-    this.#rules = openRules(options, shouldRestore, environment, expressions)
-    for (const rule of this.#rules) rule.hasLeftSeries = shouldRestore && environment.isMoving !== undefined
+    this.#rules = openRules(options, environment, expressions)
+    this.#records = new GroupRecords(options, this.#rules, intervalMs, environment)
     this.#writes = new GroupWrites(environment.monotonicMs, environment.after)
     environment.metrics.addGroup(this.key, options.rules.length, intervalMs)
   }
 
   /** Runs every rule for the slot. Never rejects: a failure becomes the health of its rule. */
   async evaluate(slotMs: number): Promise<void> {
-    const { metrics, nowMs, monotonicMs } = this.#environment
-    if (this.#isPaused) return this.#keepAlerts(slotMs)
-    metrics.iterations.labels(this.key).inc()
+    const { metrics, nowMs, monotonicMs, store, pausedUntilMs } = this.#environment
+    await store?.whenCurrent()
     const startMs = nowMs()
     const started = monotonicMs()
     this.#followClock(startMs - started)
+    this.#records.load()
+    if (this.#mayHaveRun) await this.#loadOlderRecords()
+    if ((pausedUntilMs?.(this.options) ?? 0) > 0) return this.#keepAlerts(slotMs)
+    metrics.iterations.labels(this.key).inc()
     const samples = await this.#evaluateRules(slotMs)
     if (samples !== null) {
       metrics.groupSamples.labels(this.key).set(samples)
       await this.#writeStale(slotMs)
-      for (const rule of this.#rules) if (rule.lacksAlerts) await this.#restoreEnded(rule, nowMs()).catch(() => {})
     }
     this.#evaluationMs = monotonicMs() - started
     this.canCatchUp ||= this.#evaluationMs < this.intervalMs / 2
@@ -111,36 +113,54 @@ export class GroupState {
     metrics.groupLastRuleDurationSum.labels(this.key).set(this.#rules.reduce((sum, rule) => sum + rule.evaluationMs, 0) / 1000)
   }
 
-  /** After a start or a takeover, a paused group is evaluated until its alerts are known again. */
-  get #isPaused(): boolean {
-    return !this.shouldRestore && this.#lastEvaluationMs > 0 && (this.#environment.pausedUntilMs?.(this.options) ?? 0) > 0
+  /** Gives the rules their alerts. Every evaluation does so too, because another node may have written a record since. */
+  load(): void {
+    this.#clockLeadMs ??= this.#environment.nowMs() - this.#environment.monotonicMs()
+    this.#records.load()
   }
 
-  /**
-   * Takes the place of an evaluation while the group is paused.
-   * Alerts stay as they are, and are sent again, because Alertmanagers would take them for resolved.
-   */
-  async #keepAlerts(slotMs: number): Promise<void> {
-    const { appender, flags, nowMs } = this.#environment
+  /** Gives rules without a record the alerts that an earlier program had. Tries again until all samples can be read. Never rejects. */
+  async #loadOlderRecords(): Promise<void> {
+    const { store, ownAlertmanager, metrics, nowMs, monotonicMs } = this.#environment
+    const started = monotonicMs()
+    if (this.#searchedMs === null)
+      for (const rule of this.#rules) if (rule.alerting === null || this.#records.has(rule)) this.#searched.add(rule)
+    this.#searchedMs ??= nowMs()
     for (const rule of this.#rules) {
-      const { alerting, written } = rule
-      if (alerting === null || this.#stopped) continue
-      const samples = alerting.keep(slotMs)
-      this.#send(rule, alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, nowMs()))
+      if (this.#searched.has(rule) || this.#stopped) continue
+      const stored = ownAlertmanager?.firing(this.#nameOf(rule)) ?? []
       try {
-        await written.write(samples, slotMs - this.#queryOffsetMs(), appender, 0)
+        const record = await olderRecord(rule, this.#alertEvaluation(rule, this.#searchedMs), stored, this.#environment)
+        if (record.alerts.length > 0) store?.noteEarlierWork(record.slotMs)
+        this.#records.apply(rule, record)
+        if (record.isComplete) this.#searched.add(rule)
       } catch (thrown) {
-        this.#logger.warn(
-          { name: alerting.options.name, err: messageOf(thrown) },
-          'The state of alerts of a paused group cannot be written',
-        )
+        if (thrown instanceof PromhiveError && ['UNAVAILABLE', 'QUERY_CANCELED'].includes(thrown.code)) continue
+        this.#logger.error({ alertname: rule.options.name, err: messageOf(thrown) }, "Failed to restore 'for' state")
+        this.#searched.add(rule)
       }
+    }
+    this.#mayHaveRun = this.#searched.size < this.#rules.length
+    metrics.groupLastRestoreDuration.labels(this.key).set((monotonicMs() - started) / 1000)
+  }
+
+  /** Takes the place of an evaluation while the group is paused. Its alerts are unknown, and so stay as they are. */
+  async #keepAlerts(slotMs: number): Promise<void> {
+    for (const rule of this.#rules) {
+      if (rule.alerting === null || this.#stopped) continue
+      try {
+        const samples = await this.#updateAlerts(rule, noResult, slotMs)
+        if (samples !== null) await rule.written.write(samples, slotMs - this.#queryOffsetMs(), this.#environment.appender, 0)
+      } catch (thrown) {
+        this.#logger.warn({ name: rule.options.name, err: messageOf(thrown) }, 'The state of alerts of a paused group cannot be written')
+      }
+      this.#save(rule, slotMs)
     }
   }
 
   /**
-   * Keeps alerts firing while evaluations are late because they wait for samples.
-   * Those of a rule that fails for another reason expire, as on a lone node.
+   * Keeps alerts firing while evaluations are late, because they wait for samples or for the first slot after a start.
+   * Those of a rule that fails for another reason expire, as in Prometheus.
    */
   sendExpiring(): void {
     const { flags, nowMs } = this.#environment
@@ -148,42 +168,22 @@ export class GroupState {
       if (!rule.isBroken) this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.intervalMs) ?? [])
   }
 
-  /** Continues the alerts that another node has sent. @param firing gives those of a rule, which is named as for `onAlertsSent`. */
-  inherit(firing: (rule: string) => readonly SentAlert[]): void {
-    // Resources in different namespaces may have the same names
-    const isOwn = ({ labels }: SentAlert): boolean => belongsTo(this.options.owner, labels)
-    for (const rule of this.#rules) rule.alerting?.inherit(firing(this.#nameOf(rule)).filter(isOwn))
+  /** Names a rule for the embedded Alertmanager, as release 0.4 does. */
+  #nameOf({ options, labels, namesakes }: Rule): string {
+    return `${this.#environment.nameOf?.(this.options) ?? this.key};${JSON.stringify([options.name, labels, namesakes])}`
   }
 
-  #nameOf(rule: Rule): string {
-    return `${this.#rules.indexOf(rule)};${rule.options.name}`
-  }
-
-  /** Unlike the rule's position, this stays the same when the group is edited before a restart. */
-  #resumptionKey(rule: Rule): string | undefined {
-    return this.#environment.resumption?.ruleKey(this.options, JSON.stringify([rule.options.name, rule.labels, rule.namesakes]))
-  }
-
-  /** Called before every evaluation, because the only node that knows of an alert may return at any time. */
-  async #resume(rule: Rule, alerting: AlertingRule, resumption: Resumption, slotMs: number): Promise<void> {
-    let alerts = resumption.firing(this.#resumptionKey(rule)!)
-    if (resumption.lacksAlerts && rule.shouldResume) {
-      await this.#writes.settle()
-      const found = await alertsFromSeries(alerting, rule.query, this.#alertEvaluation(rule, slotMs), this.#environment).catch(() => null)
-      rule.shouldResume = found === null
-      alerts = alerts.concat(found ?? [])
-    }
-    // A time in the future is from a wrong clock, and must not keep an alert firing
-    const nowMs = this.#environment.nowMs()
-    alerts = alerts.map((alert) => (alert.seenAtMs > nowMs ? { ...alert, seenAtMs: 0 } : alert))
-    const timing = { intervalMs: this.intervalMs, reachMs: rule.reachMs, queryOffsetMs: this.#queryOffsetMs() }
-    alerting.resume(alerts, (alert) => heldUntilMs(alert, timing, resumption, this.#environment.flags))
-  }
-
-  #send(rule: Rule, alerts: readonly Alert[]): void {
+  #send(rule: Rule, alerts: readonly SentAlert[]): void {
     if (alerts.length === 0) return
-    this.#environment.notify(rule.query, alerts, this.#resumptionKey(rule))
-    this.#environment.onAlertsSent?.(this.options, this.#nameOf(rule), alerts)
+    const { notify, store } = this.#environment
+    const send = (): void => notify(rule.query, alerts, this.#nameOf(rule))
+    if (store === undefined) send()
+    else store.whenDurable(send)
+  }
+
+  /** An empty record would keep the next owner from searching for the alerts of an earlier program. */
+  #save(rule: Rule, slotMs: number): void {
+    if (!this.#mayHaveRun || this.#searched.has(rule) || rule.alerting?.active.size !== 0) this.#records.save(rule, slotMs)
   }
 
   #followClock(leadMs: number): void {
@@ -193,6 +193,7 @@ export class GroupState {
     this.#logger.warn({ seconds: byMs / 1000 }, 'The clock was set: the durations of alerts are not affected')
     for (const rule of this.#rules) {
       rule.lackedMs += byMs
+      rule.loadedMs += byMs
       rule.alerting?.clockWasSet(byMs)
     }
   }
@@ -217,20 +218,11 @@ export class GroupState {
     })
     const evaluation: Evaluation = { slotMs, sampleMs, queries, spans: new Map(), samples: 0 }
     this.#writes.patienceMs = this.intervalMs / 2
-    // Series of the previous owner end as soon as all rules with their name have run, so that later rules do not read them
-    const endedAfter = Map.groupBy(
-      this.#rules.filter(({ hasLeftSeries }) => hasLeftSeries),
-      ({ options }) => this.#rules.findLast((one) => one.options.name === options.name),
-    )
     let done = 0
     for (const rule of this.#rules) {
       const batchedMs = this.#stopped ? 0 : await queries.prepare(rule)
       if (this.#stopped) break
       await this.#evaluateRule(rule, evaluation, batchedMs)
-      for (const one of endedAfter.get(rule) ?? []) {
-        await this.#writes.settle()
-        await this.#endLeftSeries(one, slotMs).catch(() => {})
-      }
       done++
     }
     await Promise.all([this.#writes.settle(), queries.close()])
@@ -244,13 +236,13 @@ export class GroupState {
     const startMs = nowMs()
     const started = monotonicMs()
     metrics.evaluations.labels(this.key).inc()
-    this.#slotMs = slotMs
     const result = await this.#resultOf(rule, evaluation).catch((thrown: unknown) => this.#failed(rule, slotMs, thrown))
     rule.alerting?.settleMemory()
     rule.evaluationMs = batchedMs + monotonicMs() - started
     metrics.observeEvaluation(rule.evaluationMs / 1000)
     const end = (): void => {
       rule.lastEvaluationMs = startMs
+      this.#save(rule, slotMs)
       evaluation.spans.get(rule)?.end(rule.health === 'err' ? rule.lastError : null)
     }
     if (result === undefined) return end()
@@ -288,14 +280,22 @@ export class GroupState {
     if (code !== 'QUERY_CANCELED') this.#logger.warn(logFields, 'Evaluating rule failed')
   }
 
-  #alertEvaluation({ options, isSureWhereSeen }: Rule, slotMs: number): AlertEvaluation {
-    const { flags, settings, metrics, monotonicMs } = this.#environment
+  #scheduled({ options }: Rule): Omit<ScheduledRule, 'phaseMs'> {
+    return { options, intervalMs: this.intervalMs, queryOffsetMs: this.#queryOffsetMs() }
+  }
+
+  #alertEvaluation(rule: Rule, slotMs: number): AlertEvaluation & Readonly<{ intervalMs: number }> {
+    const { flags, settings, metrics, monotonicMs, gaps } = this.#environment
+    const { options, isSureWhereSeen } = rule
     return {
       timeMs: slotMs,
+      intervalMs: this.intervalMs,
       queryOffsetMs: this.#queryOffsetMs(),
       isSureWhereSeen,
-      isBeforeStart: this.#isBeforeStart(slotMs),
-      isShared: this.#environment.isMoving !== undefined,
+      gaps: gaps && {
+        unknownUnlessSeenAfterMs: () => gaps.unknownUnlessSeenAfterMs(this.#scheduled(rule), slotMs),
+        mayCauseAlerts: () => gaps.mayCauseAlerts(this.#scheduled(rule), slotMs),
+      },
       limit: this.options.limit,
       externalLabels: settings.externalLabels,
       externalUrl: flags.externalUrl,
@@ -314,9 +314,8 @@ export class GroupState {
     }
   }
 
-  /** Turns the result of the rule's query into samples, and sends its alerts. */
-  async #resultOf(rule: Rule, { slotMs, sampleMs, queries }: Evaluation): Promise<RuleResult> {
-    const { flags, isMoving, nowMs, resumption } = this.#environment
+  /** Turns the result of the rule's query into samples, and sends its alerts. Undefined if the rule has nothing to write in this slot. */
+  async #resultOf(rule: Rule, { slotMs, queries }: Evaluation): Promise<RuleResult | undefined> {
     const vector = await queries.take(rule)
     const { alerting } = rule
     const { lacks } = vector
@@ -327,18 +326,37 @@ export class GroupState {
       rule.metadata = samples.metadata ?? rule.metadata
       return { samples, lacks }
     }
-    if (lacks !== undefined) rule.lackedMs = slotMs
+    // Its alert would hide that other alerts cannot fire
+    if (rule.isHeartbeat && this.#environment.store?.isIsolated === true)
+      throw new PromhiveError(
+        'PROMQL_EXECUTION',
+        'an alert that reads no series is not sent while this node is cut off from most of its hive',
+      )
+    if (lacks !== undefined) rule.lackedMs = Math.max(rule.lackedMs, slotMs)
     // series that recording rules could not write a moment ago are still missing, so the result counts as incomplete for two more intervals
-    const seen = this.#lackedLately(rule, slotMs) ? { ...vector, lacks: lacks ?? [] } : vector
-    // This comes first, because a resumed alert may have to wait for its samples, while a continued one would end at once
-    if (resumption !== undefined) await this.#resume(rule, alerting, resumption, slotMs)
-    if (isMoving !== undefined && !alerting.restored && seen.lacks === undefined) {
-      const evaluation = { rules: this.#rules, slotMs, sampleMs, intervalMs: this.intervalMs, signal: this.#abort.signal }
-      await continueAlerts(rule, evaluation, this.#environment)
+    const samples = await this.#updateAlerts(rule, this.#lackedLately(rule, slotMs) ? { ...vector, lacks: lacks ?? [] } : vector, slotMs)
+    return samples === null ? undefined : { samples, lacks }
+  }
+
+  /** Applies a result to the rule's alerts, records them, and sends them. Returns their samples; null if the slot does not concern them. */
+  async #updateAlerts(rule: Rule, vector: QueryVector, slotMs: number): Promise<RuleSamples | null> {
+    const { flags, store, isMoving, ownAlertmanager, nowMs } = this.#environment
+    const { intervalMs } = this
+    const alerting = rule.alerting!
+    // A hive evaluates missed slots for the sake of recording rules. Alerts are already past some, and nothing was scraped in others
+    const wasDown = store !== undefined && slotMs < store.resumedMs && store.uptime.downMs(slotMs - 1, slotMs) > 0
+    const doneMs = store === undefined || alerting.slotMs > nowMs() + clockSetMs ? -Infinity : alerting.slotMs
+    if (wasDown || slotMs < doneMs) return null
+    if (slotMs > doneMs) {
+      const downMs = alerting.active.size === 0 ? 0 : (store?.uptime.downMs(alerting.slotMs, slotMs) ?? 0)
+      const settings = { toleranceMs: flags.outageToleranceMs, graceMs: flags.forGracePeriodMs, isKept: ownAlertmanager !== undefined }
+      if (downMs > 0) alerting.skipDowntime(downMs, slotMs, { ...settings, intervalMs })
+      await alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
     }
-    const samples = await alerting.evaluate(seen, this.#alertEvaluation(rule, slotMs))
-    this.#send(rule, alerting.takeUnsent(slotMs, flags.resendDelayMs, this.intervalMs, isMoving === undefined ? slotMs : nowMs()))
-    return { samples, lacks }
+    const unsent = alerting.takeUnsent(slotMs, flags.resendDelayMs, intervalMs, isMoving === undefined ? slotMs : nowMs())
+    if (unsent.length > 0) this.#save(rule, slotMs)
+    this.#send(rule, unsent)
+    return alerting.samples()
   }
 
   async #write(rule: Rule, { samples, lacks }: RuleResult, { slotMs, sampleMs }: Evaluation): Promise<void> {
@@ -353,6 +371,20 @@ export class GroupState {
     if ((rule.alerting?.omissions.dropped ?? 0) > 0) this.#environment.metrics.evaluationFailures.labels(this.key).inc()
     if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', `alerts stay as they are: ${lacks.join('; ')}`)
     rule.isBroken = false
+    if (rule.left.size > 0) await this.#endLeftSeries(rule, slotMs, sampleMs).catch(() => {})
+  }
+
+  /** Does nothing until the rule has had a complete result. Rejects as the storage does. */
+  async #endLeftSeries(rule: Rule, slotMs: number, sampleMs: number): Promise<void> {
+    const { selectLast: select, appender, gaps } = this.#environment
+    const left = rule.left.difference(new Set(rule.written.hashes()))
+    // A repeated slot may have another result, and the previous owner's sample then takes the place of this node's marker
+    if (slotMs > rule.loadedMs) rule.left = left
+    if (left.size === 0 || this.#stopped) return
+    // An alerting rule goes on writing the series of unknown alerts, but a recording rule may lack some because of a gap
+    if (rule.alerting === null && (gaps?.unknownUnlessSeenAfterMs(this.#scheduled(rule), slotMs) ?? -Infinity) > -Infinity) return
+    const later = await endLeftSeries(rule, left, { sampleMs, intervalMs: this.intervalMs, select, appender, signal: this.#abort.signal })
+    rule.left = rule.left.difference(left).union(later)
   }
 
   /** Runs a rule's query alone. For an alerting rule, a storage that is unavailable gives an incomplete result. */
@@ -380,12 +412,6 @@ export class GroupState {
     return timeMs - lackedMs <= 2 * this.intervalMs
   }
 
-  /** A hive catches up with slots from before this node's start. If all nodes were down, their results are from outdated samples. */
-  #isBeforeStart(slotMs: number): boolean {
-    const { isMoving, startedMs } = this.#environment
-    return isMoving !== undefined && slotMs < (startedMs?.() ?? -Infinity)
-  }
-
   #queryOffsetMs(): number {
     return this.options.queryOffsetMs ?? this.#environment.settings.queryOffsetMs
   }
@@ -394,74 +420,12 @@ export class GroupState {
   async lastSlot(sinceMs: number): Promise<number | null> {
     const { selectLast, nowMs } = this.#environment
     const offsetMs = this.#queryOffsetMs()
-    const recording = this.#rules.flatMap(({ alerting, options, labels }) => (alerting === null ? [{ name: options.name, labels }] : []))
     const range = { sinceMs: sinceMs - this.intervalMs - offsetMs, untilMs: nowMs() + this.intervalMs }
     // Stays true if the selection rejects
     this.canCatchUp = true
-    const last = await lastWrittenMs(recording, range, selectLast, this.#abort.signal)
+    const last = await lastWrittenMs(this.#rules, range, selectLast, this.#abort.signal)
     this.canCatchUp = false
     return last === null ? null : last + offsetMs
-  }
-
-  /** Gives pending and firing alerts the times they had before the restart. If it is too early, `shouldRestore` stays. Never rejects. */
-  async restore(): Promise<void> {
-    const { flags, selectLast, nowMs, monotonicMs, metrics, isMoving } = this.#environment
-    this.#restoreSlotMs ??= this.#slotMs
-    // As after a restart of Prometheus, it takes two evaluations since the start
-    if (this.#isBeforeStart(this.#slotMs - this.intervalMs)) return
-    const started = monotonicMs()
-    const startMs = nowMs()
-    const recentMs = this.#restoreSlotMs - this.#queryOffsetMs() - moveSlotsMax * this.intervalMs
-    // An alert that began in the last slot was absent in the one before
-    const hasMoved = ({ activeAtMs }: Alert, lastMs: number): boolean =>
-      isMoving !== undefined && lastMs >= recentMs && activeAtMs < this.#slotMs
-    for (const rule of this.#rules) {
-      const { alerting } = rule
-      rule.hasLeftSeries = isMoving !== undefined
-      if (alerting === null) continue
-      try {
-        if (!alerting.restored) await restoreRule(alerting, startMs, { ...flags, hasMoved }, selectLast, this.#abort.signal)
-        if (isMoving !== undefined) await this.#restoreEnded(rule, startMs)
-      } catch (thrown) {
-        this.#logger.error({ alertname: alerting.options.name, err: messageOf(thrown) }, "Failed to restore 'for' state")
-      }
-    }
-    this.shouldRestore = false
-    if (isMoving !== undefined) this.sendExpiring()
-    metrics.groupLastRestoreDuration.labels(this.key).set((monotonicMs() - started) / 1000)
-  }
-
-  async #restoreEnded(rule: Rule, timeMs: number): Promise<void> {
-    const { intervalMs } = this
-    const isPartial = this.#lackedLately(rule, timeMs)
-    const resumes = this.#environment.resumption !== undefined
-    const evaluation = { ...this.#alertEvaluation(rule, timeMs), intervalMs, isPartial, evaluatedMs: this.#slotMs, resumes }
-    rule.lacksAlerts = true
-    rule.lacksAlerts = !(await restoreEnded(rule.alerting!, evaluation, rule.query, this.#environment.selectLast))
-  }
-
-  /** Does nothing until the rule, and all rules that may write the same series, have had a complete result. Rejects as the storage does. */
-  async #endLeftSeries(rule: Rule, slotMs: number): Promise<void> {
-    const { intervalMs } = this
-    const { alerting, options, labels } = rule
-    const alike = this.#rules.filter((one) => one.options.name === options.name)
-    const isComplete = (one: Rule): boolean =>
-      one.health === 'ok' && one.alerting?.restored !== false && !one.lacksAlerts && !this.#lackedLately(one, slotMs)
-    if (this.#stopped || !alike.every(isComplete)) return
-    const { selectLast: select, appender, isMoving } = this.#environment
-    const isWritten = (key: string): boolean => alike.some(({ written }) => written.has(key))
-    // After a downtime, the first results may lack series only because their targets have yet to be scraped
-    const reachMs = this.shouldRestore && alerting === null ? intervalMs : resolvedRetentionMs
-    const sampleMs = slotMs - this.#queryOffsetMs()
-    const evaluation = { sampleMs, intervalMs, reachMs, isWritten, select, appender, signal: this.#abort.signal }
-    const selections =
-      alerting === null
-        ? [recordedMatchers(options.name, labels)]
-        : ['ALERTS', 'ALERTS_FOR_STATE'].map((name) => alertMatchers(name, alerting))
-    // the previous node goes on writing for a moment
-    let isDone = isMoving?.(this.options) !== true
-    for (const matchers of selections) if (!(await endLeftSeries(matchers, evaluation))) isDone = false
-    rule.hasLeftSeries = !isDone
   }
 
   /** Starts no further rule. A rule that is running completes. */
@@ -469,9 +433,15 @@ export class GroupState {
     this.#stopped = true
   }
 
-  /** Returns the memory of the alerts, when the group has ended. */
+  /** Brings the records up to date, and returns the memory of the alerts, when the group has ended. */
   close(): void {
+    this.#records.close()
     for (const { alerting } of this.#rules) alerting?.memory.close()
+  }
+
+  /** To be called after `close` if the group has moved to another node. */
+  release(): void {
+    this.#records.release()
   }
 
   /** Like `stop`, and also cancels running queries. */
@@ -481,46 +451,42 @@ export class GroupState {
   }
 
   /**
-   * Takes over the written series, and if wanted the alerts, of the group that this one replaces, which must have stopped.
-   * Rules are matched by name and labels; if several are equal, they are matched in order.
+   * Replaces a group that has stopped, and takes over the handles of its series.
    * Series of removed rules get staleness markers at the next evaluation.
    */
-  copyState(from: GroupState, withAlerts = true): void {
+  replace(from: GroupState): void {
     from.close()
     this.#evaluationMs = from.#evaluationMs
     this.#lastEvaluationMs = from.#lastEvaluationMs
     this.#clockLeadMs = from.#clockLeadMs
-    if (from.shouldRestore) this.#restoreSlotMs = from.#restoreSlotMs
-    const before = Map.groupBy(from.#rules, ruleIdentity)
-    for (const rule of this.#rules) {
-      const old = before.get(ruleIdentity(rule))?.shift()
-      if (old === undefined) continue
-      rule.written.adopt(old.written)
-      rule.lackedMs = old.lackedMs
-      rule.hasLeftSeries = old.hasLeftSeries
-      rule.lacksAlerts = old.lacksAlerts && rule.alerting !== null
-      if (withAlerts && rule.alerting !== null && old.alerting !== null)
-        for (const [key, alert] of old.alerting.active) rule.alerting.active.set(key, alert)
-      rule.alerting?.settleMemory()
-    }
-    this.#stale = [...from.#stale, ...[...before.values()].flat().flatMap((rule) => rule.written.takeAll())]
+    this.#mayHaveRun ||= from.#mayHaveRun
+    this.#records.load()
+    for (const [rule, old] of this.#records.pairs(from.#records)) rule.written.adopt(old.written)
+    this.#stale = [...from.#stale, ...from.#takeEndedSeries()]
     from.#stale = []
   }
 
-  /**
-   * Creates a replacement for this group after a failure. With `withAlerts`, it continues with the current alerts.
-   * Without, because the alerts may have caused the failure, it restores them from ALERTS_FOR_STATE as after a restart of the program.
-   */
-  successor(environment: RuleEnvironment, withAlerts: boolean): GroupState {
-    const next = new GroupState(this.options, this.intervalMs, this.shouldRestore || !withAlerts, environment)
-    next.copyState(this, withAlerts)
+  /** Creates a replacement for this group after a failure. */
+  successor(environment: RuleEnvironment): GroupState {
+    const next = new GroupState(this.options, this.intervalMs, false, environment)
+    next.replace(this)
     return next
   }
 
-  /** Ends all series of a group that is no longer configured, at the time when it stopped. Never rejects. */
+  /** Ends the series of a group that is no longer configured, at the time when it stopped. Never rejects. */
   async writeStaleForAll(stoppedMs: number): Promise<void> {
-    for (const rule of this.#rules) appendAll(this.#stale, rule.written.takeAll())
+    appendAll(this.#stale, this.#takeEndedSeries())
     await this.#writeStale(stoppedMs)
+  }
+
+  /** The series of the rules that were removed. A rule that has only moved to another group continues or ends its series there. */
+  #takeEndedSeries(): WrittenSeries[] {
+    return this.#rules.flatMap((rule) => {
+      const series = rule.written.takeAll()
+      if (series.length === 0 || !this.#records.isContinued(rule)) return series
+      for (const { handle } of series) this.#environment.appender.release(handle)
+      return []
+    })
   }
 
   async #writeStale(timeMs: number): Promise<void> {

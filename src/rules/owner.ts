@@ -1,5 +1,5 @@
 // Restricts what a rule group with an owner reads, also in templates. src/query/scoped-queryable.ts applies the scope.
-import { labelPairs, labelValue, type Labels } from '../model/labels.ts'
+import { labelPairs, type Labels } from '../model/labels.ts'
 import { equals } from '../model/matcher.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from './querying.ts'
 
@@ -20,8 +20,4 @@ export function restrictedTo<T extends Reads>(owner: Labels | undefined, reads: 
     ...(batch && { batch: (exprs, timeMs, signal, origin) => batch(exprs, timeMs, signal, origin, scope) }),
   }
   return { ...reads, ...restricted }
-}
-
-export function belongsTo(owner: Labels | undefined, labels: Labels): boolean {
-  return owner === undefined || [...labelPairs(owner)].every(([name, value]) => labelValue(labels, name) === value)
 }

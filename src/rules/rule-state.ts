@@ -8,7 +8,7 @@ import type { PromqlFeatures } from '../promql/ast.ts'
 import type { AlertMemory } from './alert-memory.ts'
 import { AlertingRule } from './alerting-rule.ts'
 import { lastDependencies } from './dependencies.ts'
-import { reachMsOf, readExpression, type Expression } from './expression.ts'
+import { readExpression, selectorsOf, type Expression } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { isSureWhereSeen } from './partial-data.ts'
 import { keepsSeries, type MetadataRule } from './recorded-metadata.ts'
@@ -24,7 +24,8 @@ export type Rule = {
   /** The text of the expression. Its syntax tree is not kept, because it would take ten times as much memory. */
   readonly query: string
   readonly isSureWhereSeen: boolean
-  readonly reachMs: number
+  /** Whether it is an alerting rule that reads no series, such as `vector(1)`. Its alert shows that alerting works. */
+  readonly isHeartbeat: boolean
   /** How many earlier rules of the group have the same name and labels. */
   readonly namesakes: number
   /** The index of the last earlier rule whose series this one may read; −1 if there is none. */
@@ -32,17 +33,15 @@ export type Rule = {
   /** These two are those of its last query; see QueryVector. */
   cost: number
   canBatch: boolean
-  /** Whether the alerts of an earlier process are yet to be resumed. */
-  shouldResume: boolean
   readonly about: MetadataRule
   /** Metadata of the samples that were written last. */
   metadata: Metadata | null
   /** Slot of the last evaluation that lacked samples. */
   lackedMs: number
-  /** Whether the alerts that another node left could not all be read, so that this is tried again. */
-  lacksAlerts: boolean
-  /** Whether the previous owner's series may need staleness markers. */
-  hasLeftSeries: boolean
+  /** The hashes of the series that its record lists, and that this process has neither written nor ended. */
+  left: ReadonlySet<number>
+  /** When it last loaded a record. Another node may have written the slots until then. */
+  loadedMs: number
   /** Whether the last evaluation failed, for another reason than missing samples. */
   isBroken: boolean
   written: WrittenSeriesSet
@@ -52,10 +51,11 @@ export type Rule = {
   lastEvaluationMs: number
 }
 
+const noSeries: ReadonlySet<number> = new Set()
+
 /** Creates the rules of a group. The syntax trees of their expressions are not kept. */
 export function openRules(
   options: RuleGroup,
-  shouldRestore: boolean,
   { features, flags, alertMemory }: Readonly<{ features: PromqlFeatures; flags: RuleFlags; alertMemory?: AlertMemory }>,
   expressions: readonly Expression[] = options.rules.map(({ expr }) => readExpression(expr, features)),
 ): readonly Rule[] {
@@ -63,8 +63,7 @@ export function openRules(
   const dependencies = lastDependencies(options.rules.map(({ kind, name }, i) => ({ kind, name, expr: expressions[i]!.expr })))
   const counts = new Map<string, number>()
   return options.rules.map((rule, i): Rule => {
-    const alerting =
-      rule.kind === 'alert' ? new AlertingRule(rule, options.labels, !shouldRestore, options.owner, alertMemory?.open(tenant)) : null
+    const alerting = rule.kind === 'alert' ? new AlertingRule(rule, options.labels, options.owner, alertMemory?.open(tenant)) : null
     const { expr, text } = expressions[i]!
     const labels = alerting?.labels ?? mergePairs(options.labels, rule.labels, options.owner ?? [])
     const identity = ruleIdentity({ options: rule, labels })
@@ -77,12 +76,11 @@ export function openRules(
       shownLabels: options.owner === undefined ? labels : mergePairs(options.labels, rule.labels),
       query: text === rule.expr ? rule.expr : text,
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
-      reachMs: reachMsOf(expr),
+      isHeartbeat: alerting !== null && selectorsOf(expr).length === 0,
       namesakes,
       lastDependency: dependencies[i]!,
       cost: 0,
       canBatch: false,
-      shouldResume: shouldRestore,
       about: {
         given: rule.kind === 'record' ? (rule.metadata ?? null) : null,
         keepsSeries: flags.autoRecordingMetadata ? keepsSeries(expr) : null,
@@ -90,8 +88,8 @@ export function openRules(
       },
       metadata: null,
       lackedMs: -Infinity,
-      lacksAlerts: false,
-      hasLeftSeries: false,
+      left: noSeries,
+      loadedMs: -Infinity,
       isBroken: false,
       written: seriesSetOf(options, alerting),
       health: 'unknown',
@@ -125,7 +123,7 @@ export function limitProblems({ alerting }: Rule, refused: string): Readonly<{ m
   return { message: problems.filter(Boolean).join('; '), isFailure }
 }
 
-export function ruleIdentity(rule: Pick<Rule, 'options' | 'labels'>): string {
+function ruleIdentity(rule: Pick<Rule, 'options' | 'labels'>): string {
   return labelsKey([rule.options.name, ...rule.labels])
 }
 
@@ -151,7 +149,7 @@ export function statusOf(rule: Rule): RuleStatus {
   return {
     kind: 'alerting',
     ...shared,
-    state: rule.lastEvaluationMs === 0 ? 'unknown' : alerting.state(),
+    state: rule.lastEvaluationMs === 0 && alerts.length === 0 ? 'unknown' : alerting.state(),
     holdMs: alerting.options.forMs,
     keepFiringMs: alerting.options.keepFiringForMs,
     annotations: alerting.options.annotations,

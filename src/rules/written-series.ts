@@ -3,6 +3,7 @@ import { checkHistogram } from '../model/histogram-check.ts'
 import type { Labels } from '../model/labels.ts'
 import { labelsKey } from '../model/labels.ts'
 import { staleNaN } from '../model/staleness.ts'
+import { hashOf } from './records.ts'
 import type { RuleSamples, TimedSamples } from './samples.ts'
 
 /**
@@ -10,7 +11,8 @@ import type { RuleSamples, TimedSamples } from './samples.ts'
  * Handles are opened once per series and released when it ends.
  */
 
-export type WrittenSeries = Readonly<{ labels: Labels; handle: SeriesHandle }>
+/** `hash` is set when it is first needed. */
+export type WrittenSeries = Readonly<{ labels: Labels; handle: SeriesHandle }> & { hash?: number }
 
 export type WriteOutcome = Readonly<{
   /** Why samples were refused; '' if none was. The other samples are written. */
@@ -24,6 +26,8 @@ export class WrittenSeriesSet {
   unsynced = new Set<readonly TimedSamples[]>()
   /** Whether the last write that has ended did not store all its samples. */
   wasRefused = false
+  /** Grows when a series begins or ends. */
+  changes = 0
   #series = new Map<string, WrittenSeries>()
   /** How many series were opened in the hour that began at `startMs`. */
   #hour = { startMs: -Infinity, opened: 0 }
@@ -54,9 +58,9 @@ export class WrittenSeriesSet {
     return all
   }
 
-  /** @param key the labelsKey of a series. */
-  has(key: string): boolean {
-    return this.#series.has(key)
+  /** Identifies the series in the rule's record. */
+  hashes(): number[] {
+    return Array.from(this.#series.values(), (series) => (series.hash ??= hashOf(series.labels)))
   }
 
   /**
@@ -108,6 +112,7 @@ export class WrittenSeriesSet {
     for (const [key, series] of this.#series) if (!next.has(key)) gone.set(key, series)
     if (next.size + gone.size === 0) return { refused }
     this.#series = next
+    this.changes += opened.length + gone.size
     const markers = { labels: Array.from(gone.values(), ({ labels }) => labels), values: new Float64Array(gone.size).fill(staleNaN) }
     const unsynced = [{ ...samples, timeMs }, { ...markers, histograms: null, timeMs }] // prettier-ignore
     this.unsynced.add(unsynced)

@@ -79,8 +79,6 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
     expect(await b.sent(1).write(Uint8Array.of(7), version)).toBeGreaterThan(version)
     expect((await a.sent(1).read())!.value).toEqual(Uint8Array.of(7))
     expect((await a.sent(2).read())!.value).toEqual(Uint8Array.of(9))
-    await b.sent('alerts').write(Uint8Array.of(5), 0)
-    expect((await a.sent('alerts').read())!.value).toEqual(Uint8Array.of(5))
     await closed([a, b])
   })
 

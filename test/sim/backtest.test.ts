@@ -1,6 +1,7 @@
 // A backtest equals what really happened. Rules run live in virtual time with the rule manager, the notifier's relabelling and an
 // Alertmanager that posts to webhooks. Afterwards some of them are backtested over the same storage.
 import { expect, it } from 'vitest'
+import { memoryRuleStore } from '../support/rules.ts'
 import { RuleManager } from '../../actors/rule-group/manager.ts'
 import { ActorRuntime } from '../../actors/runtime/runtime.ts'
 import { NotificationMetrics } from '../../src/alerting/notifying/notification-metrics.ts'
@@ -139,6 +140,7 @@ async function live(server, storage, random) {
     metrics,
     features,
     flags: defaultRuleFlags,
+    store: memoryRuleStore(),
     query: (expr, ms) =>
       server.source(expr, instantAt(ms), 0).then(
         (found) => vectorsOf(found, ms, 0, 1)[0],
@@ -167,8 +169,6 @@ async function live(server, storage, random) {
       ),
   })
   const settings = { intervalMs: global.evaluationIntervalMs, queryOffsetMs: 0, externalLabels: global.externalLabels }
-  // Groups that a reload adds are not restored, so they write ALERTS from their first evaluation on
-  await manager.apply({ ...settings, groups: [] })
   await manager.apply({ ...settings, groups: server.groups })
   manager.start()
   await clock.advance(endMs - startMs)

@@ -141,11 +141,10 @@ it('does the same for the same seed, and the right thing for any', async () => {
     const first = await life(seed)
     expect((await life(seed)).lines).toEqual(first.lines)
     expect(first.problems).toEqual([])
-    // nothing but the one host: before the crash, after it (`for` is shorter than --rules.alert.for-grace-period),
-    // and the second time it was down
+    // nothing but the one host: one alert from before the crash until after it, and one for the second time it was down
     expect(first.alerts.filter((line) => !line.startsWith('HostDown shaky:80 '))).toEqual([])
     const firing = [...new Set(first.alerts.filter((line) => line.includes('firing')))]
-    expect(firing.length, firing.join('\n')).toBe(3)
+    expect(firing.length, firing.join('\n')).toBe(2)
     expect(first.alerts.some((line) => line.includes('resolved'))).toBe(true)
     expect(first.lines.join('\n')).toMatch(/hosts:up:sum/)
   }

@@ -3,6 +3,34 @@ import type { Labels } from '../../src/model/labels.ts'
 import { labelsFromObject, printSeries } from '../../src/model/labels.ts'
 import { isStaleAt } from '../../src/model/staleness.ts'
 import type { QueryVector } from '../../src/rules/querying.ts'
+import { silentLogger } from '../../src/base/logger.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { Disk } from '../../src/ports/disk.ts'
+import type { RuleStore } from '../../src/rules/environment.ts'
+import { RuleRecords } from '../../src/rules/records.ts'
+import { DurableRuleStore } from '../../src/server/rules/rule-store.ts'
+
+/** The store of a lone server that has just started. */
+export function startedRuleStore(clock: Clock, disk: Disk): DurableRuleStore {
+  const deps = { clock, disk, logger: silentLogger, dataDirectory: '/data', hive: null, hasReceivers: false, hasTargets: () => true }
+  const store = new DurableRuleStore(deps)
+  store.start()
+  return store
+}
+
+/** A store in memory, of a server that has never been down. */
+export function memoryRuleStore(records = new RuleRecords()): RuleStore {
+  const uptime = { downtimes: () => [], downMs: () => 0, receivedMs: -Infinity }
+  return {
+    records,
+    uptime,
+    resumedMs: -Infinity,
+    isIsolated: false,
+    whenCurrent: () => undefined,
+    whenDurable: (task) => task(),
+    noteEarlierWork: () => {},
+  }
+}
 
 /** Remembers what is appended, as text: `time series value`. */
 export class RecordingAppender implements Appender {

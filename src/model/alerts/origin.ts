@@ -1,15 +1,18 @@
 import type { Labels } from '../labels.ts'
 
-/** The state of an alert in its rule. The embedded Alertmanager keeps it, so that the rule can resume the alert in another process. */
+/**
+ * The state of an alert in its rule, for the embedded Alertmanager. That orders updates by `seenAtMs`, and stops repeating an alert that
+ * the rule no longer confirms. Release 0.4 has no other record of an alert, and continues it from these fields.
+ */
 export type AlertOrigin = Readonly<{
   /** Names the rule in the same way on all nodes. */
   rule: string
   /** The labels before external labels and relabelling. */
   labels: Labels
   activeAtMs: number
-  /** The last evaluation whose result had the alert. */
+  /** The last evaluation that confirmed the alert. */
   seenAtMs: number
 }>
 
-/** A firing alert that a rule has sent earlier, perhaps in another process. */
-export type ResumedAlert = Omit<AlertOrigin, 'rule'> & Readonly<{ annotations: Labels; firedAtMs: number }>
+/** A firing alert of a rule, as the embedded Alertmanager has stored it. */
+export type StoredAlert = Omit<AlertOrigin, 'rule'> & Readonly<{ annotations: Labels; firedAtMs: number }>

@@ -3,24 +3,31 @@ import { hasEnded } from '../../alerting/alerts/versions.ts'
 import type { Logger } from '../../base/logger.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { OutgoingAlert } from '../../notifier/alert.ts'
-import type { FiringRecord } from '../../rules/resume.ts'
+import type { StoredAlerts } from '../../rules/environment.ts'
 import type { Alertmanager } from './alertmanager.ts'
 import type { EmbeddedPeer } from './embedded-peer.ts'
 
-export type OwnAlertmanager = FiringRecord &
+export type OwnAlertmanager = StoredAlerts &
   Pick<EmbeddedPeer, 'rulesStarted'> &
   Readonly<{ take: (alerts: readonly OutgoingAlert[]) => void }>
 
 export function ownAlertmanager(alertmanager: Alertmanager, peer: EmbeddedPeer, lacksAlerts: boolean, logger: Logger): OwnAlertmanager {
+  const isFiring = ({ labels }: OutgoingAlert): boolean => {
+    const known = alertmanager.store.get(alertmanager.store.identityOf(labels))
+    return known !== undefined && !hasEnded(known)
+  }
   return {
     lacksAlerts,
     rulesStarted: (intervalMs) => peer.rulesStarted(intervalMs),
     take(alerts) {
-      const posted = alerts.map(({ startsAtMs, endsAtMs, ...rest }) => ({
-        ...rest,
-        startsAt: momentOf(startsAtMs),
-        endsAt: momentOf(endsAtMs),
-      }))
+      // An alert that its rule has not confirmed for long may have ended, so it can only keep one firing
+      const posted = alerts
+        .filter((alert) => alert.hasExpired !== true || isFiring(alert))
+        .map(({ startsAtMs, endsAtMs, hasExpired: _, ...rest }) => ({
+          ...rest,
+          startsAt: momentOf(startsAtMs),
+          endsAt: momentOf(endsAtMs),
+        }))
       for (const problem of alertmanager.post(posted)) logger.warn({ err: problem }, 'An alert is rejected')
     },
     firing: (rule) =>

@@ -13,7 +13,7 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import { compileRelabel } from '../../relabel/relabel.ts'
 import { readExpression } from '../../rules/expression.ts'
 import type { RuleGroup } from '../../rules/options.ts'
-import { alertMatchers } from '../../rules/restore.ts'
+import { writtenMatchers } from '../../rules/left-series.ts'
 import { groupPhaseMs, sharedFile, slotBefore } from '../../rules/slots.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import { BacktestRefusal, type Allowance } from './allowance.ts'
@@ -125,7 +125,7 @@ async function notificationsOf(
     warnings.push(`Notifications are not shown for ${sent.length - own.length} of the alerts, which lack the labels ${scope!.text}`)
   if (own.length === 0) return { origin: routing.origin, receivers: [], first: [] }
 
-  const replaced = replays.map(({ alerting }) => alertMatchers('', alerting))
+  const replaced = replays.map(({ alerting }) => writtenMatchers(alerting, ''))
   const isReplaced = (labels: Labels): boolean => replaced.some((all) => all.every(({ name, value }) => labelValue(labels, name) === value))
   const { resendDelayMs, source } = server
   const query = { startMs, endMs, own, isReplaced, routing, intervalMs: server.config.global.evaluationIntervalMs, resendDelayMs }

@@ -74,8 +74,7 @@ export class RuleReplay {
     this.#settings = settings
     this.#source = source
     this.#allowance = allowance
-    // A rule that is not restored makes no samples of ALERTS, which nobody would read here
-    this.alerting = new AlertingRule({ ...rule.options, annotations: [] }, rule.group.labels, false)
+    this.alerting = new AlertingRule({ ...rule.options, annotations: [] }, rule.group.labels)
     this.#evaluation = {
       queryOffsetMs: rule.queryOffsetMs,
       isSureWhereSeen: false,
@@ -178,7 +177,7 @@ export class RuleReplay {
       values: values.filter((value) => wanted.has(value)),
       warnings: [],
     }
-    const whole = new AlertingRule(this.#rule.options, this.#rule.group.labels, false)
+    const whole = new AlertingRule(this.#rule.options, this.#rule.group.labels)
     await whole.evaluate(vector, { ...this.#evaluation, timeMs: slotMs })
     for (const alert of fired.slice(0, describedMax - this.#described)) {
       const annotations = whole.active.get(labelsKey(alert.labels))?.annotations ?? []

@@ -14,7 +14,7 @@ import type { Random } from '../../ports/random.ts'
 import { parseNatsAddresses } from '../../../cluster/nats/address.ts'
 import { credentialsOfFile } from '../../../cluster/nats/credentials.ts'
 import { openNatsHive, type NatsHive } from '../../../cluster/nats/hive.ts'
-import type { Bus, SentName, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
+import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { scopeOf } from '../../../protocols/bus/cluster-table.ts'
 import { isSealed } from '../../../cluster/replication/replicas/sealed-blocks.ts'
 import { readIdentity } from '../../../actors/membership/identity.ts'
@@ -45,7 +45,7 @@ export interface Hive {
   readonly serve: NatsHive['serve']
   readonly log: SharedLog
   /** The shared progress of remote write in a shard. */
-  sent(name: SentName): VersionedValue
+  sent(shard: number): VersionedValue
   readonly membership: NodeMembership
   /** Why JetStream currently rejects writes for lack of storage; null if it does not. */
   natsFull(): string | null
@@ -117,7 +117,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       bus: membership.bus,
       serve: nats.serve,
       log: streams.log,
-      sent: (name) => streams.sent(name),
+      sent: (shard) => streams.sent(shard),
       membership,
       natsFull: () => nats.link.fullStorage.reason,
       metrics: () => [...clusterMetrics(membership), ...nats.metrics()],

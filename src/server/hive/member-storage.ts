@@ -37,6 +37,9 @@ import { placeSealed } from '../../../cluster/replication/replicas/sealed-blocks
 import { isAlone, openMemberLog, type LocalRecords } from './member-log.ts'
 import { startMemberParts, type MemberParts, type MemberStorageDependencies } from './member-parts.ts'
 
+/** The kinds of requests that exchange the state of embedded Alertmanagers, and that of rules. */
+type GossipKind = 'gossip' | 'rules'
+
 export class MemberStorage implements HivePart {
   readonly id: string
   readonly held: readonly ShardId[]
@@ -59,7 +62,7 @@ export class MemberStorage implements HivePart {
   #records: LocalRecords | null = null
   /** Replicas that were too old at the start. */
   readonly #outdated = new Set<number>()
-  #respondToGossip: Parameters<GossipHive['serve']>[0] | null = null
+  readonly #gossipHandlers: Partial<Record<GossipKind, Parameters<GossipHive['serve']>[0]>> = {}
   #remoteWrite: HiveRemoteWrite | null = null
   readonly #split = Promise.withResolvers<void>()
   readonly whenSplit = this.#split.promise
@@ -342,7 +345,19 @@ export class MemberStorage implements HivePart {
 
   /** For the embedded Alertmanager, which works while the storage is still opening. */
   get gossip(): GossipHive {
-    return { membership: this.#deps.membership, request: this.requestPeer, serve: (handler) => void (this.#respondToGossip = handler) }
+    return this.#gossipOf('gossip')
+  }
+
+  get ruleGossip(): GossipHive {
+    return this.#gossipOf('rules')
+  }
+
+  #gossipOf(kind: GossipKind): GossipHive {
+    return {
+      membership: this.#deps.membership,
+      request: (node, request, timeoutMs) => this.requestPeer(node, { ...request, kind }, timeoutMs),
+      serve: (handler) => void (this.#gossipHandlers[kind] = handler),
+    }
   }
 
   /** The path and handler for requests of other nodes. */
@@ -356,7 +371,9 @@ export class MemberStorage implements HivePart {
   /** Answers another node, which must send the hive's secret. */
   respond(secret: string, body: Uint8Array, gone: Cancellation): ReturnType<typeof respondToPeer> {
     return respondToPeer(this.#deps, secret, body, (request) =>
-      request.kind === 'gossip' ? this.#respondToGossip?.(request) : this.#parts?.responder.respond(request, gone),
+      request.kind === 'gossip' || request.kind === 'rules'
+        ? this.#gossipHandlers[request.kind]?.({ ...request, kind: 'gossip' })
+        : this.#parts?.responder.respond(request, gone),
     )
   }
 

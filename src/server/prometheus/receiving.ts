@@ -14,6 +14,8 @@ export class Receiving {
   readonly appender = new DeferredAppender()
   readonly metadata = new WrittenMetadata()
   readonly pairs: ApiBackend['pairs']
+  /** Called for each batch of received samples. */
+  onSamples: () => void = () => {}
   readonly #allRead: (format: number) => boolean
 
   /** @param hive null for a lone node. @param headBytes the memory for series. */
@@ -34,8 +36,11 @@ export class Receiving {
   start(storage: Appender): void {
     this.appender.become({
       ...storage,
-      // An older node ignores origins, so its replica would differ from the others
-      append: (batch) => storage.append(this.#allRead(recordFormats.origins) ? batch : { ...batch, origin: origin.plain }),
+      append: (batch) => {
+        this.onSamples()
+        // An older node ignores origins, so its replica would differ from the others
+        return storage.append(this.#allRead(recordFormats.origins) ? batch : { ...batch, origin: origin.plain })
+      },
     })
   }
 }

@@ -29,8 +29,11 @@ import { Notifier } from '../../../actors/notifier/notifier.ts'
 import type { ActiveQueries } from '../../query/active-queries.ts'
 import type { QueryLog } from '../../query/query-log.ts'
 import { QueryService } from '../../query/query-service.ts'
-import type { Bus, SentName, VersionedValue } from '../../../cluster/ports.ts'
-import type { FiringAlerts } from '../../../actors/rule-group/firing-alerts.ts'
+import type { Bus } from '../../../cluster/ports.ts'
+import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
+import { unresponsiveMs } from '../../../actors/membership/timers.ts'
+import { GapEffects } from '../../rules/gap-effects.ts'
+import type { RuleStore } from '../../rules/environment.ts'
 import { RuleManager } from '../../../actors/rule-group/manager.ts'
 import type { Pauses } from '../../../actors/runtime/pauses.ts'
 import type { ActorRuntime } from '../../../actors/runtime/runtime.ts'
@@ -82,7 +85,7 @@ export type RolePorts = Readonly<{
    * The hive with which this node shares targets and rule groups; null if it is alone.
    * `work` replaces that of the membership, for the simulator.
    */
-  hive: Readonly<{ membership: Membership; work?: WorkShare; bus: Bus; sent: (name: SentName) => VersionedValue }> | null
+  hive: Readonly<{ membership: Membership; work?: WorkShare; bus: Bus; gossip: GossipHive }> | null
   /** Queries samples in a bucket; default: there is no bucket. */
   history?: HistoryQueries
   /** Null if this process has no Alertmanager. */
@@ -179,13 +182,13 @@ function workOf({ hive }: RolePorts, pauses: Pauses): Readonly<{ pauses: Pauses;
 }
 
 export function createRules(
-  { settings: { flags, features, promql, externalUrl, memory }, storage, ports, runtime, loaded }: RoleContext,
+  { settings: { flags, given, features, promql, externalUrl, memory }, storage, ports, runtime, loaded }: RoleContext,
   {
     queries,
     notifier,
     pauses,
-    firing,
-  }: Readonly<{ queries: QueryService; notifier: Notifier<RelabelRule>; pauses: Pauses; firing: FiringAlerts | null }>,
+    store,
+  }: Readonly<{ queries: QueryService; notifier: Notifier<RelabelRule>; pauses: Pauses; store: RuleStore }>,
 ): RuleManager {
   const { clock, metrics, logger } = ports
   const query: QueryFunction = (...request) => queries.ruleQuery(...request)
@@ -194,13 +197,16 @@ export function createRules(
     metrics,
     runtime,
     ...workOf(ports, pauses),
-    ...(firing !== null && { firing }),
-    ...(ports.ownAlertmanager && {
-      resumption: {
-        ...ports.ownAlertmanager,
-        longestScrapeIntervalMs: () => loaded().config.scrapeJobs.reduce((ms, { options }) => Math.max(ms, options.intervalMs), 0),
-      },
+    store,
+    gaps: new GapEffects({
+      uptime: store.uptime,
+      scrapeInterval: (job) => scrapeIntervalOf(loaded(), job),
+      takeoverMs: ports.hive === null ? 0 : unresponsiveMs,
+      lookbackMs: flags['query.lookback-delta'],
+      toleranceMs: flags['rules.alert.for-outage-tolerance'],
+      features: promql,
     }),
+    ...(ports.ownAlertmanager && { ownAlertmanager: ports.ownAlertmanager }),
     query: flags['web.enable-remote-write-receiver'] ? withRetries(query, onDuplicates, clock) : query,
     batches: { query: (...request) => queries.ruleBatch(...request), costMax: batchCostMax(memory.queryBytes) },
     selectLast: (...request) => queries.selectLast(...request),
@@ -213,7 +219,8 @@ export function createRules(
       externalUrl,
       resendDelayMs: flags['rules.alert.resend-delay'],
       outageToleranceMs: flags['rules.alert.for-outage-tolerance'],
-      forGracePeriodMs: flags['rules.alert.for-grace-period'],
+      // Prometheus' default would delay a page by up to ten minutes after each restart, and lose it if the outage ends meanwhile
+      forGracePeriodMs: given.has('rules.alert.for-grace-period') ? flags['rules.alert.for-grace-period'] : 0,
       maxConcurrentEvals: flags['rules.max-concurrent-evals'],
       concurrentEvals: features.has('concurrent-rule-eval'),
       // Resources of prometheus-operator arrive after the start, and their alerts must continue then
@@ -223,6 +230,15 @@ export function createRules(
     },
     features: promql,
   })
+}
+
+function scrapeIntervalOf({ config }: Loaded, job: string): Readonly<{ intervalMs: number; isKnown: boolean }> {
+  let intervalMs = 0
+  for (const { options } of config.scrapeJobs) {
+    if (options.jobName === job) return { intervalMs: options.intervalMs, isKnown: true }
+    intervalMs = Math.max(intervalMs, options.intervalMs)
+  }
+  return { intervalMs, isKnown: false }
 }
 
 export function createScrapes({ settings, storage, ports, runtime, loaded }: RoleContext, pauses: Pauses): ScrapeManager {

@@ -18,8 +18,6 @@ import { ActiveQueries } from '../../query/active-queries.ts'
 import { QueryLog } from '../../query/query-log.ts'
 import type { QueryService } from '../../query/query-service.ts'
 import { assignGroups } from '../../../actors/rule-group/control.ts'
-import { FiringAlerts } from '../../../actors/rule-group/firing-alerts.ts'
-import { StoredAlerts } from '../../../actors/rule-group/stored-alerts.ts'
 import type { RuleManager } from '../../../actors/rule-group/manager.ts'
 import { assignDeadlineMs, ControlPlane } from '../../../actors/runtime/control.ts'
 import { Pauses } from '../../../actors/runtime/pauses.ts'
@@ -41,6 +39,7 @@ import {
   type RolePorts,
 } from './role-parts.ts'
 import type { Discovered } from '../hive/setup-warnings.ts'
+import { DurableRuleStore } from '../rules/rule-store.ts'
 import type { Settings } from './settings.ts'
 import type { RequestOwn } from '../hive/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -58,7 +57,7 @@ export class Roles {
   readonly #activeQueries: ActiveQueries
   readonly #notifier: Notifier<RelabelRule>
   readonly #rules: RuleManager
-  readonly #storedAlerts: StoredAlerts | null
+  readonly ruleStore: DurableRuleStore
   readonly #scrapes: ScrapeManager
   readonly #scrapeDiscovery: DiscoveryManager
   readonly #notifyDiscovery: DiscoveryManager
@@ -97,10 +96,14 @@ export class Roles {
     this.#notifier = createNotifier(context)
     this.#pauses = new Pauses({ disk, clock, dataDirectory: settings.dataDirectory, logger })
     this.#membership = hive?.membership ?? null
-    const firing = hive === null ? null : new FiringAlerts(hive.bus, clock)
-    this.#storedAlerts =
-      hive === null || firing === null ? null : new StoredAlerts({ firing, value: hive.sent('alerts'), membership: hive.membership, clock })
-    this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, firing })
+    const store = (this.ruleStore = new DurableRuleStore({
+      ...ports,
+      logger: logger.child({ component: 'rule manager' }),
+      dataDirectory: settings.dataDirectory,
+      hasReceivers: settings.flags['web.enable-remote-write-receiver'] || settings.flags['web.enable-otlp-receiver'],
+      hasTargets: () => this.#scrapeDiscovery.unseen().length === 0,
+    }))
+    this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, store })
     this.#scrapes = createScrapes(context, this.#pauses)
     const requestOwn: RequestOwn = (channel, request) => this.control.request(channel, request)
     this.#remoteWrite = createRemoteWrite(context, requestOwn, (channel, request) => (this.requestEveryone ?? requestOwn)(channel, request))
@@ -202,6 +205,7 @@ export class Roles {
 
   /** Starts the evaluation of rules. */
   start(): void {
+    this.ruleStore.start()
     this.#rules.start()
     this.#ownAlertmanager?.rulesStarted(this.#loaded.config.global.evaluationIntervalMs)
   }
@@ -210,9 +214,10 @@ export class Roles {
     this.#membership?.endWork?.()
     this.#scrapeDiscovery.stop()
     this.#notifyDiscovery.stop()
+    this.ruleStore.endWork()
     await this.#scrapes.stop()
-    this.#storedAlerts?.stop()
     await this.#rules.stop()
+    await this.ruleStore.close()
     await Promise.all([this.#notifier.stop(), this.#remoteWrite.stop()])
     const late = await this.runtime.stop(stopDeadlineMs)
     if (late.length > 0) this.#logger.warn({ actors: late }, 'Actors had to be cut short')

@@ -311,10 +311,11 @@ export class Server {
       hostname: hostname(),
       metrics,
       logger,
-      hive: member?.hive ?? null,
+      hive: member && { ...member.hive, gossip: member.storage.ruleGossip },
       ...(history !== null && { history: history.queries }),
       ownAlertmanager: alertmanager?.own() ?? null,
     })
+    this.#receiving.onSamples = () => roles.ruleStore.noteReceived()
     const { workers, appender } = storage
     limitThreadCaches(this.#settings.memory, workers.count)
     const orderOthers = member === null ? null : member.storage.order.bind(member.storage)

@@ -416,7 +416,7 @@ export class HiveWorld {
     const roles = new Roles(settings, storage, loaded, {
       ...deps,
       hostname: name,
-      hive: { membership, work: this.#mistake.work(membership.work), bus: wired.bus, sent: (one) => wired.sent(one) },
+      hive: { membership, work: this.#mistake.work(membership.work), bus: wired.bus, gossip: member.ruleGossip },
       metrics: new MetricsRegistry(),
       resolver: { resolve: async () => [] },
       sockets: this.wire.sockets(name),

@@ -77,25 +77,17 @@ it.each([
 })
 
 it.each([
-  // whether `for` states are to be restored, path, calls
-  [false, 'waiting 1000 evaluating done waiting 1000 evaluating done waiting stop stopped', 'evaluate evaluate'],
-  [true, 'waiting 1000 evaluating done waiting 1000 evaluating done restoring done waiting', 'evaluate evaluate restore'],
-  [false, 'waiting 1000 evaluating 2500 evaluating done waiting 0 evaluating', 'evaluate missed evaluate'],
-  [false, 'waiting 1000 evaluating stop evaluating done stopped', 'evaluate stop'],
+  // path, calls
+  ['waiting 1000 evaluating done waiting 1000 evaluating done waiting stop stopped', 'evaluate evaluate'],
+  ['waiting 1000 evaluating 2500 evaluating done waiting 0 evaluating', 'evaluate missed evaluate'],
+  ['waiting 1000 evaluating stop evaluating done stopped', 'evaluate stop'],
   // an evaluation that somebody asked for moves no slot
-  [true, 'waiting 400 waiting evaluate answering done waiting 600 evaluating done waiting', 'evaluate evaluate'],
-  [false, 'waiting evaluate answering stop answering done stopped', 'evaluate stop'],
-  [
-    true,
-    'waiting 1000 evaluating done waiting 1000 evaluating done restoring stop restoring done stopped',
-    'evaluate evaluate restore stop',
-  ],
-])('a rule group that restores: %s: %s', async (shouldRestore, path, calls) => {
+  ['waiting 400 waiting evaluate answering done waiting 600 evaluating done waiting', 'evaluate evaluate'],
+  ['waiting evaluate answering stop answering done stopped', 'evaluate stop'],
+])('a rule group: %s', async (path, calls) => {
   const world = rig()
   const work = {
-    shouldRestore,
     evaluate: () => world.work('evaluate'),
-    restore: () => world.work('restore'),
     missed: () => world.call('missed'),
     stop: () => world.call('stop'),
   }
@@ -108,7 +100,6 @@ it('a rule group of another node begins behind the last slot that was written', 
   const world = rig()
   let tries = 0
   const work = {
-    shouldRestore: false,
     evaluate: (slotMs) => world.work(`evaluate ${slotMs}`),
     lastSlot: async () => {
       if (tries++ === 0) throw new Error('nobody answers')

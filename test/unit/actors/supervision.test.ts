@@ -15,7 +15,7 @@ import { defaultRuleFlags, type RuleGroup } from '../../../src/rules/options.ts'
 import { groupPhaseMs } from '../../../src/rules/slots.ts'
 import { defaultScrapeFeatures, defaultScrapeOptions } from '../../support/default-options.ts'
 import { MemoryAppender } from '../../support/memory-appender.ts'
-import { RecordingAppender, vectorOf } from '../../support/rules.ts'
+import { memoryRuleStore, RecordingAppender, vectorOf } from '../../support/rules.ts'
 import { testRuntime } from '../../support/runtime.ts'
 
 async function restarts(metrics: MetricsRegistry): Promise<Record<string, number>> {
@@ -250,6 +250,7 @@ describe('rule groups', () => {
       selectLast: () => Promise.resolve({ labels: [], times: new Float64Array(0), values: new Float64Array(0) }),
       appender,
       send: () => {},
+      store: memoryRuleStore(),
       clock,
       logger,
       metrics,

@@ -7,8 +7,9 @@ import { EvaluationPlaces } from '../../../src/rules/group-queries.ts'
 import { GroupState } from '../../../src/rules/group.ts'
 import { ruleSettings } from '../../../src/rules/environment.ts'
 import { defaultRuleFlags } from '../../../src/rules/options.ts'
+import { addressesOf } from '../../../src/rules/records.ts'
 import { RuleMetrics } from '../../../src/rules/rule-metrics.ts'
-import { RecordingAppender, vectorOf } from '../../support/rules.ts'
+import { memoryRuleStore, RecordingAppender, vectorOf } from '../../support/rules.ts'
 
 const minute = 60_000
 const one = vectorOf([{ a: '1' }, 1])
@@ -20,6 +21,7 @@ function rigOf(rules) {
   let result = none
   const environment = {
     query: async () => result,
+    store: memoryRuleStore(),
     appender: new RecordingAppender(),
     notify: (_, alerts) => rig.sent.push(...alerts),
     nowMs: () => rig.startMs + elapsedMs,
@@ -31,11 +33,13 @@ function rigOf(rules) {
     settings: ruleSettings([], 0),
     places: new EvaluationPlaces(1),
   }
+  const options = { name: 'g', file: 'f', queryOffsetMs: null, limit: 0, labels: [], rules }
+  environment.store.records.configure(addressesOf(options, 'g'))
   const rig = {
     environment,
     startMs: 1000 * minute,
     sent: [],
-    group: new GroupState({ name: 'g', file: 'f', queryOffsetMs: null, limit: 0, labels: [], rules }, minute, false, environment),
+    group: new GroupState(options, minute, false, environment),
     /** Evaluates one slot for each result of the rules' queries. */
     async evaluate(...results) {
       for (result of results) await rig.group.evaluate(rig.startMs + (elapsedMs += minute))
@@ -53,7 +57,7 @@ it('counts the samples of rules that run concurrently', async () => {
 it('a replaced group does not resolve alerts for two intervals after samples were missing', async () => {
   const rig = rigOf([alert])
   await rig.evaluate(one, { ...none, lacks: ['a shard is down'] })
-  rig.group = rig.group.successor(rig.environment, true)
+  rig.group = rig.group.successor(rig.environment)
   await rig.evaluate(none, none, none)
   expect(rig.sent.map(({ state }) => state)).toEqual(['firing', 'firing', 'firing', 'firing', 'inactive'])
 })

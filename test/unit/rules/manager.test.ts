@@ -1,6 +1,4 @@
 import { expect, it } from 'vitest'
-import { FiringAlerts } from '../../../actors/rule-group/firing-alerts.ts'
-import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { RuleManager } from '../../../actors/rule-group/manager.ts'
 import { Pauses } from '../../../actors/runtime/pauses.ts'
 import type { OutgoingAlert } from '../../../src/notifier/alert.ts'
@@ -9,7 +7,6 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import type { Labels } from '../../../src/model/labels.ts'
 import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
-import { staleNaN } from '../../../src/model/staleness.ts'
 import type { SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { allFeatures } from '../../../src/promql/parse/parse.ts'
@@ -17,7 +14,7 @@ import type { AlertingRuleOptions, RuleFlags, RuleGroup, RuleManagerOptions, Rul
 import { defaultRuleFlags } from '../../../src/rules/options.ts'
 import type { LastSamples, QueryVector } from '../../../src/rules/querying.ts'
 import { groupPhaseMs } from '../../../src/rules/slots.ts'
-import { RecordingAppender, vectorOf } from '../../support/rules.ts'
+import { RecordingAppender, startedRuleStore, vectorOf } from '../../support/rules.ts'
 import { testRuntime } from '../../support/runtime.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 
@@ -52,9 +49,10 @@ type Setup = {
   failures: string[]
 }
 
-function setUp(flags: Partial<RuleFlags> = {}, logger = silentLogger, share?, disk = new MemoryDisk(), firing?): Setup {
+function setUp(flags: Partial<RuleFlags> = {}, logger = silentLogger, share?, disk = new MemoryDisk(), nowMs = startMs): Setup {
   const failures: string[] = []
-  const clock = simulatedClock(startMs)
+  const clock = simulatedClock(nowMs)
+  const store = startedRuleStore(clock, disk)
   const appender = new RecordingAppender()
   const answers = new Map<string, QueryVector | Error>()
   const asked: [string, number][] = []
@@ -85,10 +83,10 @@ function setUp(flags: Partial<RuleFlags> = {}, logger = silentLogger, share?, di
     flags: { ...defaultRuleFlags, externalUrl: 'http://prom', ...flags },
     features: allFeatures,
     share,
-    firing,
+    store,
     pauses: new Pauses({ disk, clock, dataDirectory: '/data', logger }),
   })
-  return { clock, appender, answers, asked, sent, manager, registry, slow, last, failures }
+  return { clock, appender, answers, asked, sent, manager, registry, slow, last, failures, store }
 }
 
 async function metric(registry: MetricsRegistry, name: string): Promise<Record<string, number>> {
@@ -216,18 +214,17 @@ it('a paused group keeps its alerts as they are, also over a restart', async () 
   expect(appender.take().filter((line) => line.includes('ALERTS{') && line.endsWith(' 1'))).toHaveLength(9)
   await manager.stop()
 
-  // a restart: evaluated until the alerts are known, and then paused again
-  const again = setUp(flags, silentLogger, undefined, disk)
-  again.clock.jumpWall(clock.nowMs() - again.clock.nowMs() - 80_000)
-  again.answers.set('up == 0', vectorOf([{ job: 'a' }, 0]))
+  // a restart: its alerts are in its record
+  const again = setUp(flags, silentLogger, undefined, disk, clock.nowMs())
   await again.manager.apply(options(group('g', [alert('Down', 'up == 0')])))
+  again.manager.pause({ ...order, untilMs: clock.nowMs() + 80_000, orderedMs: clock.nowMs() })
   again.manager.start()
   await again.clock.advance(70_000)
-  expect(again.asked).toHaveLength(2)
+  expect(again.asked).toEqual([])
   expect(again.manager.groups()[0].rules[0].alerts).toMatchObject([{ state: 'firing' }])
   again.answers.set('up == 0', vectorOf())
   await again.clock.advance(40_000)
-  expect(again.asked.length).toBeGreaterThan(2)
+  expect(again.asked.length).toBeGreaterThan(1)
   expect(again.sent.at(-1)[0].endsAtMs).toBeLessThanOrEqual(again.clock.nowMs())
   await again.manager.stop()
 })
@@ -295,7 +292,7 @@ it('shows failures of queries, limits and appends as the health of the rule', as
   await manager.stop()
 })
 
-it('restores `for` state after the second evaluation of a first start', async () => {
+it('continues the alerts of Prometheus in the first evaluation', async () => {
   const { clock, appender, answers, manager, last } = setUp()
   answers.set('up == 0', vectorOf([{ job: 'a' }, 0]))
   const downAtMs = Math.floor((firstMs - 60_000) / 1000) * 1000
@@ -311,14 +308,11 @@ it('restores `for` state after the second evaluation of a first start', async ()
     return rule.kind === 'alerting' ? rule.state : ''
   }
   expect(state()).toBe('unknown')
-  await clock.advance(20_000)
-  expect(state()).toBe('pending')
-  expect(appender.take()).toEqual([]) // nothing that would hide what is to be restored
   await clock.advance(10_000)
   expect(state()).toBe('firing')
   expect(appender.take()).toEqual([
-    `${firstMs + 20_000} ALERTS{alertname="Down", alertstate="firing", job="a"} 1`,
-    `${firstMs + 20_000} ALERTS_FOR_STATE{alertname="Down", job="a"} ${downAtMs / 1000 - 1800}`,
+    `${firstMs} ALERTS{alertname="Down", alertstate="firing", job="a"} 1`,
+    `${firstMs} ALERTS_FOR_STATE{alertname="Down", job="a"} ${downAtMs / 1000 - 1800}`,
   ])
   await manager.stop()
 })
@@ -335,7 +329,6 @@ it('restores `for` state of a group that a reload changes before it was restored
   const down = alert('Down', 'up == 0', { forMs: 3_600_000 })
   manager.start()
   await manager.apply(options(group('g', [down])))
-  await clock.advance(10_000)
   await manager.apply(options(group('g', [down, record('r', 'up')])))
   await clock.advance(30_000)
   expect(manager.groups()[0]!.rules[0]).toMatchObject({ state: 'firing' })
@@ -362,7 +355,9 @@ it('hands groups over to other nodes, and takes theirs over with the state of th
   changed()
   await clock.advance(1)
   // the slot that passed while the other node may have been dead is made up for at its own time
-  expect(asked.map(([, timeMs]) => clock.nowMs() - timeMs)).toEqual([expect.toSatisfy((agoMs) => agoMs > 0 && agoMs < 18_000)])
+  expect(asked.filter(([, timeMs]) => timeMs !== downAtMs).map(([, timeMs]) => clock.nowMs() - timeMs)).toEqual([
+    expect.toSatisfy((agoMs) => agoMs > 0 && agoMs < 18_000),
+  ])
   await clock.advance(40_000)
   expect(manager.groups()[0]!.rules[0]).toMatchObject({ state: 'firing' })
   expect(appender.take().length).toBeGreaterThan(0)
@@ -388,26 +383,73 @@ it('evaluates a group of a hive at the same times wherever a node keeps its file
   expect(times[1]).toEqual(times[0])
 })
 
-it('goes on telling the end of alerts that another node has told of', async () => {
-  const share = { isOwn: () => true, onChange: () => () => {} }
-  const { clock, answers, asked, manager, last, sent } = setUp({}, silentLogger, share)
-  const endedMs = firstMs - 60_000
-  Object.assign(last, {
-    labels: ['a', 'b'].map((job) => labelsFromObject({ __name__: 'ALERTS', alertname: 'Down', alertstate: 'firing', job })),
-    times: Float64Array.of(endedMs, endedMs - 10_000),
-    values: Float64Array.of(staleNaN, 1),
-  })
+it('goes on sending the end of alerts after a restart', async () => {
+  const disk = new MemoryDisk()
+  const groups = options(group('g', [alert('Down', 'up == 0', { annotations: ['summary', '{{ $labels.job }} is down'] })]))
+  const { clock, answers, manager } = setUp({}, silentLogger, undefined, disk)
+  answers.set('up == 0', vectorOf([{ job: 'a' }, 0], [{ job: 'b' }, 0]))
+  await manager.apply(groups)
   manager.start()
-  await manager.apply(options(group('g', [alert('Down', 'up == 0', { annotations: ['summary', '{{ $labels.job }} is down'] })])))
-  const both = vectorOf([{ job: 'a' }, 0], [{ job: 'b' }, 0])
-  answers.get = () => (asked.at(-1)![1] < endedMs ? both : undefined)
-  await clock.advance(30_000)
-  expect(asked).toContainEqual(['up == 0', endedMs - 10_000])
-  expect(sent.flat()).toMatchObject([
-    { annotations: ['summary', 'a is down'], endsAtMs: endedMs },
-    { annotations: ['summary', 'b is down'], endsAtMs: expect.toSatisfy((endsAtMs) => endsAtMs > endedMs) },
+  await clock.advance(10_000)
+  answers.set('up == 0', vectorOf([{ job: 'b' }, 0]))
+  await clock.advance(10_000)
+  const again = setUp({}, silentLogger, undefined, disk, clock.nowMs())
+  await again.manager.apply(groups)
+  again.manager.start()
+  await again.clock.advance(10_000)
+  expect(again.sent.flat()).toMatchObject([
+    { annotations: ['summary', 'a is down'], endsAtMs: firstMs + 10_000 },
+    { annotations: ['summary', 'b is down'], endsAtMs: firstMs + 20_000 },
   ])
-  await manager.stop()
+})
+
+it.each([
+  ['group is renamed', (rule) => [group('new', [rule])]],
+  ['file is renamed', (rule) => [group('g', [rule], { file: '/new.yml' })]],
+  ['group is renamed and its expression edited', (rule) => [group('new', [{ ...rule, expr: 'b' }])]],
+  ['group loses it to another one', (rule) => [group('g', [record('r', 'x')]), group('h', [rule])]],
+  ['group gets a rule of its name before it', (rule) => [group('g', [{ ...rule, expr: 'x' }, rule])]],
+  ['group gets a namesake', (rule) => [group('g', [{ ...rule, expr: 'x' }], { file: '/stage/rules.yml' }), group('g', [rule])]],
+])('a rule keeps its alert and its series when its %s', async (_, changed) => {
+  const { clock, appender, answers, manager, sent } = setUp()
+  for (const expr of 'ab') answers.set(expr, vectorOf([{ job: 'a' }, 0]))
+  const rule = alert('Down', 'a', { forMs: 600_000 })
+  await manager.apply(options(group('g', [rule])))
+  manager.start()
+  await clock.advance(630_000)
+  appender.take()
+  await manager.apply(options(...changed(rule)))
+  await clock.advance(300_000)
+  expect(appender.take().filter((line) => /stale|pending/.test(line))).toEqual([])
+  expect(new Set(sent.flat().map(({ startsAtMs }) => startsAtMs))).toEqual(new Set([firstMs + 600_000]))
+  expect(sent.flat().filter(({ origin, endsAtMs }) => endsAtMs < origin.seenAtMs + 60_000)).toEqual([])
+  expect([sent.at(-1)[0].endsAtMs > clock.nowMs(), appender.open_.size]).toEqual([true, 2])
+})
+
+it('a rule that returns long after it was removed begins again', async () => {
+  const { clock, answers, manager } = setUp()
+  answers.set('a', vectorOf([{ job: 'a' }, 0]))
+  const groups = options(group('g', [alert('Down', 'a', { forMs: 60_000 })]))
+  manager.start()
+  for (const next of [groups, options()]) {
+    await manager.apply(next)
+    await clock.advance(300_000)
+  }
+  await manager.apply(groups)
+  await clock.advance(10_000)
+  expect(manager.groups()[0].rules[0].state).toBe('pending')
+})
+
+it('sends an alert only when its record is on the disk', async () => {
+  const disk = new MemoryDisk()
+  const { clock, answers, manager, sent } = setUp({}, silentLogger, undefined, disk)
+  answers.set('a', vectorOf([{ job: 'the-job' }, 0]))
+  const stored = []
+  sent.push = () => stored.push(Buffer.from(disk.read('/data/rule-state/records')).includes('the-job'))
+  await manager.apply(options(group('g', [alert('Down', 'a')])))
+  manager.start()
+  await clock.advance(10_000)
+  expect(stored).toEqual([true])
 })
 
 it('sends alerts with external time, and resolved ones with the time they ended', async () => {
@@ -493,16 +535,16 @@ it.each([
   expect(paused()).toEqual(teams.filter((team) => team !== 'shop').map(fileOf))
 })
 
-it('a group that is taken over inherits no alerts from its namesake in another namespace', async () => {
-  const clock = simulatedClock(startMs)
-  const firing = new FiringAlerts(embeddedBus(clock), clock)
-  const node = () => setUp({}, silentLogger, { isOwn: () => true, onChange: () => () => {} }, new MemoryDisk(), firing)
+it('a group gets no alerts from its namesake in another namespace', async () => {
+  const disk = new MemoryDisk()
+  const node = (nowMs) => setUp({}, silentLogger, undefined, disk, nowMs)
   const groups = ['bank', 'shop'].map((team) => group('g', [alert('Down', team)], { file: `prometheusRule/${team}/alerts` }))
-  const [first, second] = [node(), node()]
+  const first = node(startMs)
   first.answers.set('shop', vectorOf([{ job: 'shop' }, 1]))
   await first.manager.apply(options(...groups))
   first.manager.start()
   await first.clock.advance(180_000)
+  const second = node(first.clock.nowMs())
   await second.manager.apply(options(...groups))
   second.manager.start()
   expect(second.manager.groups().map(({ rules }) => rules[0].alerts.length)).toEqual([0, 1])

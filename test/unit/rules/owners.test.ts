@@ -81,7 +81,7 @@ it('leaves out saved groups that are invalid or cannot be restricted, and tells 
   expect(sharedChecksumOf(complete({ documents }), {})).not.toBe('abc')
 })
 
-it.each(['shop', '{{ 1 }}'])('a group of the tenant %s reads, writes, restores and inherits only its own', async (tenant) => {
+it.each(['shop', '{{ 1 }}'])('a group of the tenant %s reads, writes and restores only its own', async (tenant) => {
   const [reads, appender] = [[], new RecordingAppender()]
   const group = new GroupState({ ...complete({}).groups[0], owner: ['team', tenant] }, 1_000, true, {
     query: async (_expr, _timeMs, _signal, _origin, scope) => (reads.push(scope), vectorOf([{ team: 'bank' }, 1])),
@@ -96,9 +96,6 @@ it.each(['shop', '{{ 1 }}'])('a group of the tenant %s reads, writes, restores a
     features: allFeatures,
     settings: ruleSettings([], 0),
   })
-  group.inherit(() => ['bank', tenant].map((team) => ({ labels: ['alertname', 'A', 'team', team], annotations: [], activeAtMs: 0 })))
-  expect(group.status().rules[1].alerts.map(({ labels }) => labels[3])).toEqual([tenant])
-  await group.restore()
   await group.evaluate(0)
   expect(reads).toEqual(Array(4).fill(expect.arrayContaining([equals('team', tenant)])))
   expect(appender.lines).toEqual(Array(3).fill(expect.stringContaining(`team="${tenant}"`)))

@@ -43,7 +43,7 @@ it.each([
 
 it('alerts neither end nor begin by what is missing, and are sent again', async () => {
   const options = { name: 'Down', expr: '', forMs: 0, keepFiringForMs: 0, labels: [], annotations: [] }
-  const rule = new AlertingRule(options, [], true)
+  const rule = new AlertingRule(options, [])
   let timeMs = 0
   const states = () => [...rule.active.values()].map(({ labels, state }) => `${labels.at(-1)} ${state}`)
   const evaluate = async (seen: readonly string[], lacks?: readonly string[], isSure = true) => {

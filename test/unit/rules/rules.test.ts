@@ -10,7 +10,8 @@ import type { AlertingRuleOptions } from '../../../src/rules/options.ts'
 import type { QueryVector } from '../../../src/rules/querying.ts'
 import { keepsSeries } from '../../../src/rules/recorded-metadata.ts'
 import { recordSamples } from '../../../src/rules/recording-rule.ts'
-import { applyForState, forStateMatchers, restoreRule, restoredActiveAt } from '../../../src/rules/restore.ts'
+import { writtenMatchers } from '../../../src/rules/left-series.ts'
+import { olderRecord } from '../../../src/rules/older-records.ts'
 import { overrideLabels } from '../../../src/model/label-changes.ts'
 import { groupPhaseMs, slotBefore } from '../../../src/rules/slots.ts'
 import { xxhash64 } from '../../../src/base/xxhash64.ts'
@@ -84,7 +85,7 @@ it('refuses samples that become the same, and too many', () => {
   expect(recordSamples('r', [], vector, 2).labels).toHaveLength(2)
 })
 
-function alert(options: Partial<AlertingRuleOptions> = {}, restored = true): AlertingRule {
+function alert(options: Partial<AlertingRuleOptions> = {}): AlertingRule {
   const full: AlertingRuleOptions = {
     kind: 'alert',
     name: 'Down',
@@ -96,7 +97,7 @@ function alert(options: Partial<AlertingRuleOptions> = {}, restored = true): Ale
     position,
     ...options,
   }
-  return new AlertingRule(full, [], restored)
+  return new AlertingRule(full, [])
 }
 
 function evaluation(timeMs: number, more: Partial<AlertEvaluation> = {}): AlertEvaluation {
@@ -161,7 +162,8 @@ it('goes back to pending where the hold time has grown', async () => {
 
 it('writes ALERTS and ALERTS_FOR_STATE with expanded labels', async () => {
   const rule = alert({ labels: ['gone', '{{ $labels.nope }}', 'severity', '{{ if eq $value 0.0 }}page{{ end }}'], forMs: minute })
-  const samples = await rule.evaluate(down, evaluation(90_500))
+  await rule.evaluate(down, evaluation(90_500))
+  const samples = rule.samples()
   expect(samples.labels.map((labels, i) => `${printSeries(labels)} ${samples.values[i]}`)).toEqual([
     'ALERTS{alertname="Down", alertstate="pending", job="a", severity="page"} 1',
     'ALERTS_FOR_STATE{alertname="Down", job="a", severity="page"} 90',
@@ -171,23 +173,16 @@ it('writes ALERTS and ALERTS_FOR_STATE with expanded labels', async () => {
 it('describes alerts without the type and unit of their metric, and finds what older versions wrote with them', async () => {
   const rule = alert({ labels: ['__type__', 'gauge', 'severity', 'page'], forMs: 60 * minute })
   const typed = vectorOf([{ __name__: 'up', __type__: 'gauge', __unit__: 'ratio', job: 'a' }, 0])
-  const samples = await rule.evaluate(typed, evaluation(10 * minute))
-  expect(samples.labels.map(printSeries)).toEqual([
+  await rule.evaluate(typed, evaluation(10 * minute))
+  expect(rule.samples().labels.map(printSeries)).toEqual([
     'ALERTS{alertname="Down", alertstate="pending", job="a", severity="page"}',
     'ALERTS_FOR_STATE{alertname="Down", job="a", severity="page"}',
   ])
-  expect(forStateMatchers(rule).map(({ name }) => name)).toEqual(['__name__', 'alertname', 'severity'])
-  const [alone] = rule.active.values()
+  expect(writtenMatchers(rule, 'ALERTS').map(({ name }) => name)).toEqual(['__name__', 'alertname', 'severity'])
   const written = (labels) => labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job: 'a', severity: 'page', ...labels })
   const series = { labels: [written({}), written({ __type__: 'gauge' })], times: Float64Array.of(9 * minute, 9 * minute) }
-  applyForState(rule, { ...series, values: Float64Array.of(120, staleNaN) }, 10 * minute, 0)
-  expect(alone.activeAtMs).toBe(3 * minute)
-})
-
-it('writes nothing before `for` state was restored', async () => {
-  const rule = alert({}, false)
-  expect((await rule.evaluate(down, evaluation(0))).labels).toEqual([])
-  expect(rule.state()).toBe('firing')
+  const { alerts } = await olderOf(rule, { ...series, values: Float64Array.of(120, staleNaN) }, typed, 10 * minute)
+  expect(alerts).toMatchObject([{ state: 'pending', activeAtMs: 2 * minute, seenAtMs: 9 * minute }])
 })
 
 it('expands annotations, asks queries, and says where a template is at fault', async () => {
@@ -241,13 +236,6 @@ it('refuses equal label sets and too many alerts', async () => {
   expect(limited.active.size).toBe(0)
 })
 
-it('in a hive, writes ALERTS of firing alerts even before that, for the node that may have the rule next', async () => {
-  const rule = alert({ forMs: minute }, false)
-  const written = async (timeMs) => (await rule.evaluate(down, evaluation(timeMs, { isShared: true }))).labels.map(printSeries)
-  expect(await written(0)).toEqual([])
-  expect(await written(minute)).toEqual(['ALERTS{alertname="Down", alertstate="firing", job="a"}'])
-})
-
 it('sends the end of an alert again after it was pending once more', async () => {
   const rule = alert({ forMs: minute })
   const sent = []
@@ -273,61 +261,62 @@ it('sends firing alerts again after the delay and resolved ones at once', async 
 })
 
 it.each([
-  // active, down, now, for, grace → active
-  ['was firing', 0, 600_000, 900_000, 600_000, 600_000, 0],
-  ['was firing, with a short `for`', 0, 60_000, 900_000, 30_000, 600_000, 0],
-  ['was pending, with a short `for`', 0, 20_000, 900_000, 30_000, 600_000, null],
-  ['less than the grace period was missing', 0, 900_000, 1_000_000, 1_200_000, 600_000, 1_000_000 + 600_000 - 1_200_000],
-  ['more was missing: the pause does not count', 0, 300_000, 1_000_000, 1_200_000, 600_000, 700_000],
-  ['exactly the grace period was missing', 0, 600_000, 1_000_000, 1_200_000, 600_000, 400_000],
-])('restores: %s', (_, activeAtMs, downAtMs, nowMs, forMs, graceMs, want) => {
-  expect(restoredActiveAt(activeAtMs, downAtMs, nowMs, forMs, graceMs)).toBe(want)
-})
-
-it('restores by labels, leaves stale series alone, and asks only for what the rule wrote', async () => {
-  const rule = alert({ forMs: 20 * minute, labels: ['severity', 'page', 'who', '{{ $labels.job }}'] }, false)
-  const both = vectorOf([{ job: 'a' }, 0], [{ job: 'b' }, 0])
-  await rule.evaluate(both, evaluation(60 * minute))
-  expect(forStateMatchers(rule)).toEqual([
-    { name: '__name__', kind: '=', value: 'ALERTS_FOR_STATE' },
-    { name: 'alertname', kind: '=', value: 'Down' },
-    { name: 'severity', kind: '=', value: 'page' },
-  ])
-  const series = (job: string): Record<string, string> => ({
-    __name__: 'ALERTS_FOR_STATE',
-    alertname: 'Down',
-    job,
-    severity: 'page',
-    who: job,
+  // for, grace, tolerance → active since. The alert begins at 0, and the server is down from minute 5 to 15
+  ['was firing', 5, 10, 60, 0],
+  ['was firing, and its Alertmanager has forgotten it', 5, 10, 9, undefined],
+  ['was pending', 6, 0, 60, 10],
+  ['was pending, with a `for` below the grace period', 6, 10, 60, 10],
+  ['less than the grace period was missing', 12, 10, 60, 13],
+  ['more was missing', 20, 10, 60, 10],
+  ['was pending, and the downtime is beyond the tolerance', 20, 10, 9, undefined],
+])('after a downtime: %s', async (_, forMinutes, grace, tolerance, want) => {
+  const rule = alert({ forMs: forMinutes * minute })
+  for (const at of [0, 5]) await rule.evaluate(down, evaluation(at * minute))
+  rule.takeUnsent(5 * minute, minute, minute)
+  rule.skipDowntime(10 * minute, 15 * minute, {
+    intervalMs: minute,
+    graceMs: grace * minute,
+    toleranceMs: tolerance * minute,
+    isKept: false,
   })
-  const found = {
-    labels: [labelsFromObject(series('a')), labelsFromObject(series('b'))],
-    times: Float64Array.of(50 * minute, 50 * minute),
-    values: Float64Array.of(49 * 60, staleNaN),
-  }
-  const ranges: number[][] = []
-  await restoreRule(
-    rule,
-    60 * minute,
-    { outageToleranceMs: 60 * minute, forGracePeriodMs: 10 * minute },
-    (_, startMs, endMs) => {
-      ranges.push([startMs, endMs])
-      return Promise.resolve(found)
-    },
-    new AbortController().signal,
-  )
-  expect(ranges).toEqual([[0, 60 * minute]])
-  expect([...rule.active.values()].map(({ activeAtMs }) => activeAtMs / minute)).toEqual([59, 60])
-  expect(rule.restored).toBe(true)
-  applyForState(rule, { labels: [], times: new Float64Array(0), values: new Float64Array(0) }, 0, 0)
+  expect([...rule.active.values()].map(({ activeAtMs }) => activeAtMs / minute)[0]).toBe(want)
 })
 
-it('is restored even after a failure', async () => {
-  const options = { outageToleranceMs: minute, forGracePeriodMs: 10 * minute }
-  const { signal } = new AbortController()
-  const long = alert({ forMs: 30 * minute }, false)
-  await expect(restoreRule(long, 0, options, () => Promise.reject(new Error('gone')), signal)).rejects.toThrow('gone')
-  expect(long.restored).toBe(true)
+/** The first record of a rule whose expression has always had this result. */
+function olderOf(rule, series, result, nowMs, selections = []) {
+  const selectLast = async (...selection) => (selections.push(selection.slice(0, 3)), series)
+  const environment = { selectLast, flags: { outageToleranceMs: 60 * minute, resendDelayMs: minute } }
+  const at = { ...evaluation(nowMs, { query: async () => result }), intervalMs: minute }
+  return olderRecord({ options: rule.options, labels: rule.labels, alerting: rule }, at, [], environment)
+}
+
+it('builds a first record from the series that have not ended, and that the expression has returned', async () => {
+  const rule = alert({ forMs: 20 * minute, labels: ['severity', 'page', 'who', '{{ $labels.job }}'] })
+  const series = (job) => labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job, severity: 'page', who: job })
+  const found = {
+    labels: ['pending', 'firing', 'ended', 'of another rule'].map(series),
+    times: new Float64Array(4).fill(50 * minute),
+    values: Float64Array.of(49 * 60, 30 * 60, staleNaN, 0),
+  }
+  const result = vectorOf(...['pending', 'firing', 'ended'].map((job) => [{ job }, 0]))
+  const selections = []
+  expect(await olderOf(rule, found, result, 60 * minute, selections)).toMatchObject({
+    slotMs: 50 * minute,
+    alerts: [
+      { state: 'pending', activeAtMs: 49 * minute },
+      { state: 'firing', firedAtMs: 50 * minute },
+    ],
+  })
+  const matchers = Object.entries({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', severity: 'page' })
+  expect(selections).toEqual([[matchers.map(([name, value]) => ({ name, kind: '=', value })), 0, 60 * minute]])
+})
+
+it('does not count unknown alerts against the limit', async () => {
+  const rule = alert()
+  await rule.evaluate(vectorOf([{ job: 'a' }, 0], [{ job: 'b' }, 0]), evaluation(0, { limit: 2 }))
+  const gaps = { unknownUnlessSeenAfterMs: () => minute, mayCauseAlerts: () => false }
+  await rule.evaluate(vectorOf([{ job: 'c' }, 0]), evaluation(minute, { limit: 2, gaps }))
+  expect([...rule.active.values()].map(({ state }) => state)).toEqual(['firing', 'firing', 'firing'])
 })
 
 const dependent = (kind: 'record' | 'alert', name: string, expr: string) => ({ kind, name, expr: readExpression(expr, allFeatures).expr })

@@ -1,5 +1,5 @@
 // A rule group moves from node to node. All nodes read and write one storage.
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { labelsFromObject, labelsToObject, printSeries } from '../../../src/model/labels.ts'
@@ -10,14 +10,17 @@ import { GroupState } from '../../../src/rules/group.ts'
 import { ruleSettings } from '../../../src/rules/environment.ts'
 import { defaultRuleFlags } from '../../../src/rules/options.ts'
 import { RuleMetrics } from '../../../src/rules/rule-metrics.ts'
-import { RecordingAppender, vectorOf } from '../../support/rules.ts'
+import { addressesOf, RuleRecords } from '../../../src/rules/records.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { memoryRuleStore, RecordingAppender, vectorOf } from '../../support/rules.ts'
 
 const intervalMs = 10_000
 const alert = (expr, forMs = 0) => ({ kind: 'alert', name: 'Down', expr, forMs, keepFiringForMs: 0, labels: [], annotations: [] })
 
 /** @param holds whether an expression has a result in a slot. Slots are counted from 0. */
-function hive(rules, holds, resumption) {
+function hive(rules, holds, ownAlertmanager) {
   const stored = []
+  const ended: string[] = []
   const store = (labels, timeMs, value) => stored.push({ labels, timeMs, value })
   const lastSamples = (endMs) => {
     const samples = stored.filter(({ timeMs }) => timeMs <= endMs).sort((a, b) => a.timeMs - b.timeMs)
@@ -26,12 +29,20 @@ function hive(rules, holds, resumption) {
   const appender = new RecordingAppender()
   const append = appender.append.bind(appender)
   appender.append = (batch) => {
-    batch.handles.forEach((handle, i) => store(appender.open_.get(handle), batch.timeMs, batch.values[i]))
+    batch.handles.forEach((handle, i) => {
+      const labels = appender.open_.get(handle)
+      // As in the storage, the first sample of a time stays
+      if (stored.some((one) => one.timeMs >= batch.timeMs && printSeries(one.labels) === printSeries(labels))) return
+      store(labels, batch.timeMs, batch.values[i])
+      if (Number.isNaN(batch.values[i])) ended.push(`${batch.timeMs} ${printSeries(labels)} stale`)
+    })
     return append(batch)
   }
   const away = { samples: false, alerts: false }
   const lacksIf = (isAway) => (isAway ? { lacks: ['partial response'] } : {})
-  const move = { isUnderWay: false, startedMs: -Infinity, atMs: 0, inherited: [] }
+  const move = { atMs: 0, down: [0, 0], hasOlderNodes: false }
+  const records = new RuleRecords({ publish: () => {}, isShared: true, hasOlderNodes: () => move.hasOlderNodes })
+  const downMs = (fromMs, toMs) => Math.max(0, Math.min(toMs, move.down[1]) - Math.max(fromMs, move.down[0]))
   let slot = 0
   let sent = []
   const environment = {
@@ -46,39 +57,48 @@ function hive(rules, holds, resumption) {
       return { labels: found.map(({ labels }) => labels), times: column('timeMs'), values: column('value'), ...lacksIf(away.alerts) }
     },
     appender,
-    notify: (_, alerts) => sent.push(...alerts.map(({ state }) => state)),
-    startedMs: () => move.startedMs,
+    notify: (_, alerts) => sent.push(...alerts.map(({ state, hasExpired }) => (hasExpired ? 'expired' : state))),
+    store: { ...memoryRuleStore(records), resumedMs: Infinity, uptime: { downMs } },
     nowMs: () => Math.max(move.atMs, slot * intervalMs),
     monotonicMs: () => environment.nowMs(),
     logger: silentLogger,
     metrics: new RuleMetrics(new MetricsRegistry()),
-    flags: defaultRuleFlags,
+    flags: { ...defaultRuleFlags, forGracePeriodMs: 0 },
     features: allFeatures,
     settings: ruleSettings([], 0),
-    resumption,
-    isMoving: () => move.isUnderWay,
+    ownAlertmanager,
+    isMoving: () => false,
     places: new EvaluationPlaces(0),
   }
   const options = { name: 'g', file: 'rules.yml', intervalMs, queryOffsetMs: null, limit: 0, labels: [], rules }
+  records.configure(addressesOf(options, 'g'))
   let group
   /** The node that has the group evaluates more slots. @returns the states of the alerts that it sent. */
   async function goOn(slots) {
     sent = []
-    for (let i = 0; i < slots; i++, slot++) {
-      await group.evaluate(slot * intervalMs)
-      if (group.shouldRestore && i >= 1) await group.restore()
-    }
+    for (let i = 0; i < slots; i++, slot++) await group.evaluate(slot * intervalMs)
     return sent
   }
   /** @param back how many slots of the previous node this one evaluates again. */
   function takeOver(slots, back = 0) {
+    // The previous node has crashed, so its group is not closed
+    group?.release()
+    move.atMs = Math.max(move.atMs, (slot - 1) * intervalMs)
     slot -= back
     group = new GroupState(options, intervalMs, true, environment)
-    group.inherit(() => move.inherited)
     return goOn(slots)
   }
-  const markers = () => appender.take().filter((line) => line.endsWith(' stale')).sort() // prettier-ignore
-  return { takeOver, goOn, markers, away, move, store, appender }
+  const markers = () => ended.splice(0).sort()
+  /** Another node has the group at the same time. */
+  const beside = () =>
+    new GroupState(options, intervalMs, true, { ...environment, notify: () => {}, query: async () => vectorOf([{ job: 'a' }, 0]) })
+  /** Lets slots pass in which only the timer runs. */
+  function wait(slots) {
+    sent = []
+    for (let i = 0; i < slots; i++, slot++) group.sendExpiring()
+    return sent
+  }
+  return { takeOver, goOn, wait, beside, markers, away, move, store, appender }
 }
 
 it('an alert that ended during a move does not fire again on a later node that lacks samples', async () => {
@@ -86,9 +106,7 @@ it('an alert that ended during a move does not fire again on a later node that l
   expect(await takeOver(4)).toEqual(['firing'])
   expect(await takeOver(4)).toEqual(['inactive'])
   away.samples = true
-  expect(await takeOver(4)).toEqual([])
-  // a node that can read everything still repeats the end
-  away.samples = false
+  // The end is repeated, in case an Alertmanager has missed it
   expect(await takeOver(4)).toEqual(['inactive'])
 })
 
@@ -97,8 +115,8 @@ it('series that ended during a move get their markers in the slot after their la
   const rules = [alert('a'), alert('b', 3_600_000), alert('stays'), recorded('a'), recorded('stays')]
   const { takeOver, markers, store } = hive(rules, (slot, expr) => slot < 4 || expr === 'stays')
   await takeOver(4)
-  // written by another group, or received from another server
-  store(labelsFromObject({ __name__: 'r', job: 'other' }), 31_234, 1)
+  // written by another group with the same slots
+  store(labelsFromObject({ __name__: 'r', job: 'other' }), 30_000, 1)
   await takeOver(6)
   expect(markers()).toEqual([
     '40000 ALERTS_FOR_STATE{alertname="Down", job="a"} stale',
@@ -119,13 +137,11 @@ it('so do series that only the previous node has seen, because a scrape came lat
 })
 
 it('and series that it writes while both nodes have the group', async () => {
-  const { takeOver, goOn, markers, move, store } = hive([alert('a')], () => false)
-  move.isUnderWay = true
+  const { takeOver, goOn, markers, beside } = hive([alert('a')], () => false)
   await takeOver(4)
-  store(labelsFromObject({ __name__: 'ALERTS', alertname: 'Down', alertstate: 'firing', job: 'a' }), 30_000, 1)
-  move.isUnderWay = false
-  await goOn(1)
-  expect(markers()).toEqual(['40000 ALERTS{alertname="Down", alertstate="firing", job="a"} stale'])
+  await beside().evaluate(30_000 + 1)
+  expect(await goOn(1)).toEqual(['inactive'])
+  expect(markers().map((line) => line.split('{')[0])).toEqual(['40000 ALERTS_FOR_STATE', '40000 ALERTS'])
 })
 
 it('no series ends while samples cannot be read', async () => {
@@ -139,131 +155,160 @@ it('no series ends while samples cannot be read', async () => {
   expect(markers()).toHaveLength(2)
 })
 
-it('the end of an alert is sent as soon as the series of alerts can be read', async () => {
+it('the end of an alert is sent although its series cannot be read, and they end when they can', async () => {
   const { takeOver, goOn, markers, away } = hive([alert('a')], (slot) => slot < 4)
   await takeOver(4)
   away.alerts = true
-  expect([await takeOver(6), markers()]).toEqual([[], []])
+  expect([await takeOver(6), markers()]).toEqual([['inactive'], []])
   away.alerts = false
-  expect(await goOn(2)).toEqual(['inactive'])
+  await goOn(1)
   expect(markers()).toHaveLength(2)
 })
 
-it('with an embedded Alertmanager, a rule does not send the alert of a rule with the same name in another group', async () => {
-  const { takeOver, store } = hive([alert('a')], () => false, { firing: () => [], lacksAlerts: false, ruleKey: (_, rule) => rule })
-  store(labelsFromObject({ __name__: 'ALERTS', alertname: 'Down', alertstate: 'firing', job: 'other' }), 11_234, 1)
-  expect(await takeOver(4)).toEqual([])
+it('an alert goes on firing at once on a node that can read nothing', async () => {
+  const { takeOver, away } = hive([alert('a', 3 * intervalMs)], () => true)
+  await takeOver(4)
+  away.samples = away.alerts = true
+  expect(await takeOver(1)).toEqual(['firing'])
 })
 
-it.each([
-  ['at once after a move', 0, ['40000 r{job="a"} stale']],
-  ['not before the restore after a downtime', 3, []],
-])('for later rules, recorded series end %s', async (_, skipped, wanted) => {
+it('for later rules, recorded series end at once', async () => {
   let seen
   const { takeOver, markers } = hive([{ kind: 'record', name: 'r', expr: 'a', labels: [] }, alert('r')], (slot, expr) => {
     if (expr === 'r') seen = markers()
     return expr === 'a' && slot < 4
   })
   await takeOver(4)
-  await takeOver(1, -skipped)
-  expect(seen).toEqual(wanted)
+  await takeOver(1)
+  expect(seen).toEqual(['40000 r{job="a"} stale'])
 })
 
-it.each([
-  ['goes on after a move', 0, -1, 30],
-  ['goes on after two quick moves', 3, -1, 30],
-  ['begins again after a downtime', 4, -1, 54],
-  ['begins again if the alert ended during the move', 0, 20, 51],
-])('the `for` of a pending alert %s', async (_, skipped, healthySlot, firingSlot) => {
-  const { takeOver, goOn } = hive([alert('a', 30 * intervalMs)], (slot) => slot !== healthySlot)
-  await takeOver(20)
-  expect(await takeOver(firingSlot - 20 - skipped, -skipped)).toEqual([])
-  expect(await goOn(1)).toEqual(['firing'])
-})
-
-it('a repeated slot does not store a resumed alert as firing before it fired', async () => {
-  const resumed = { labels: ['alertname', 'Down', 'job', 'a'], annotations: [], activeAtMs: 30_000, firedAtMs: 30_000, seenAtMs: 30_000 }
-  const resumption = { firing: () => [resumed], ruleKey: (_, rule) => rule, startedMs: () => 0, longestScrapeIntervalMs: () => 0 }
-  const { takeOver, appender } = hive([alert('a')], (slot) => slot >= 3, resumption)
+it('a repeated slot does not store an alert as firing before it fired', async () => {
+  const { takeOver, appender } = hive([alert('a')], (slot) => slot >= 3)
   await takeOver(4)
+  appender.take()
+  await takeOver(4, 4)
   expect(appender.take().map((line) => line.split('{')[0])).toEqual(['30000 ALERTS', '30000 ALERTS_FOR_STATE'])
 })
 
-it('a pending alert fires in the first slot after a move, and its series ends before later rules read it', async () => {
-  let seen
-  const { takeOver, markers } = hive([alert('a', 4 * intervalMs), { ...alert('ALERTS'), name: 'Over' }], (_, expr) => {
-    if (expr === 'ALERTS') seen = markers()
-    return expr === 'a'
+it('an alert is sent again while its group is late, but not while its rule is broken', async () => {
+  let isBroken = false
+  const { takeOver, goOn, wait } = hive([alert('a')], () => {
+    if (isBroken) throw new PromhiveError('PROMQL_EXECUTION', 'many-to-many matching not allowed')
+    return true
   })
-  expect([await takeOver(4), await takeOver(1)]).toEqual([[], ['firing']])
-  expect(seen).toEqual(['40000 ALERTS{alertname="Down", alertstate="pending", job="a"} stale'])
+  await takeOver(1)
+  expect(wait(60)).toEqual(Array(4).fill('firing'))
+  isBroken = true
+  await goOn(1)
+  expect(wait(60)).toEqual([])
 })
 
-it.each([
-  ['resolves and waits again after a move', -Infinity, ['inactive']],
-  ['goes on after a start, when its samples may be missing', 65_000, ['firing', 'firing']],
-])('a firing alert that only the first result lacks %s', async (_, startedMs, wanted) => {
-  const { takeOver, move } = hive([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
-  await takeOver(7)
-  const firing = { labels: ['alertname', 'Down', 'job', 'a'], annotations: [], activeAtMs: 0, firedAtMs: 50_000, validUntilMs: 290_000 }
-  Object.assign(move, { startedMs, inherited: [firing] })
-  expect(await takeOver(4)).toEqual(wanted)
-})
-
-it.each([0, intervalMs])('repeated slots do not page for an alert that has ended since (for: %d ms)', async (forMs) => {
-  const { takeOver, move } = hive([alert('a', forMs)], (slot) => slot < 6)
-  await takeOver(7)
-  move.atMs = 65_000
-  expect(await takeOver(5, 3)).toEqual(['inactive'])
-})
-
-it('nor for one that has ended and is pending again', async () => {
-  const { takeOver, move } = hive([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
-  await takeOver(9)
-  move.atMs = 85_000
-  expect(await takeOver(5, 3)).not.toContain('firing')
-})
-
-it('after a start, a pending alert does not fire on samples from before the downtime', async () => {
-  const { takeOver, move } = hive([alert('a', 6 * intervalMs)], (slot) => slot < 8)
+it('an unknown alert that has expired in separate Alertmanagers goes there again only when it is confirmed', async () => {
+  const { takeOver, goOn, away, move } = hive([alert('a', 2 * intervalMs)], () => true)
   await takeOver(4)
-  move.startedMs = 65_000
-  expect(await takeOver(4, -3)).toEqual([])
-})
-
-const fired = { labels: ['alertname', 'Down', 'job', 'a'], annotations: [], activeAtMs: 0, firedAtMs: 20_000, validUntilMs: 260_000 }
-
-it.each([
-  ['a move', { inherited: [fired] }, []],
-  ['a start', { inherited: [fired], startedMs: 45_000 }, []],
-  ['a move to a node that has not heard of it', {}, []],
-  ['a move with another rule of its name', { inherited: [fired] }, [alert('b')]],
-])('keep_firing_for keeps a flapping alert firing after %s', async (_, how, others) => {
-  const rule = { ...alert('a', 2 * intervalMs), keepFiringForMs: 4 * intervalMs }
-  const { takeOver, goOn, move } = hive([rule, ...others], (slot, expr) => expr === 'a' && (slot < 4 || slot % 2 === 0))
-  await takeOver(5)
-  Object.assign(move, how)
-  expect(await takeOver(7)).not.toContain('inactive')
-  expect(await goOn(7)).toEqual(['firing'])
-})
-
-it('a resumed alert still waits for its samples if its group moves again after the start', async () => {
-  let firing = []
-  const resumption = { firing: () => firing, ruleKey: (_, rule) => rule, startedMs: () => 35_000, longestScrapeIntervalMs: () => 0 }
-  const { takeOver, move } = hive([alert('a', 2 * intervalMs)], (slot) => slot < 4 || slot > 9, resumption)
-  await takeOver(4)
-  firing = [{ ...fired, seenAtMs: 30_000 }]
-  Object.assign(move, { startedMs: 35_000, inherited: [fired] })
-  expect([await takeOver(4), await takeOver(4)]).toEqual([['firing'], ['firing']])
+  move.down = [35_000, 635_000]
+  away.samples = true
+  expect(await takeOver(1, -60)).toEqual(['expired'])
+  away.samples = false
+  expect(await goOn(1)).toEqual(['firing'])
 })
 
 it.each([
-  ['goes on if the slots of a downtime are evaluated late', 0, ['firing']],
-  ['begins again if four of them are missed', 4, []],
-])('the wait of a pending alert %s', async (_, missed, wanted) => {
+  ['evaluated late', 0],
+  ['missed', 4],
+])('slots of a downtime that are %s do not count towards `for`', async (_, missed) => {
   const { takeOver, goOn, move } = hive([alert('a', 12 * intervalMs)], () => true)
   await takeOver(4)
-  move.startedMs = move.atMs = 85_000
-  expect(await takeOver(8 - missed, -missed)).toEqual([])
-  expect(await goOn(1)).toEqual(wanted)
+  Object.assign(move, { down: [35_000, 75_000], atMs: 75_000 })
+  expect(await takeOver(12 - missed, -missed)).toEqual([])
+  expect(await goOn(1)).toEqual(['firing'])
+})
+
+it('nor do slots whose samples cannot be read', async () => {
+  const { takeOver, goOn, away } = hive([alert('a', 8 * intervalMs)], () => true)
+  await takeOver(4)
+  away.samples = true
+  await goOn(10)
+  away.samples = false
+  // The first two results still count as incomplete, but have the alert
+  expect([await goOn(4), await goOn(1)]).toEqual([[], ['firing']])
+})
+
+it('a slot of a downtime begins no alert', async () => {
+  const { takeOver, move } = hive([alert('a')], (slot) => slot >= 4 && slot < 8)
+  await takeOver(4)
+  Object.assign(move, { down: [35_000, 75_000], atMs: 75_000 })
+  expect(await takeOver(8)).toEqual([])
+})
+
+describe.each([false, true])('with nodes that write no records: %s', (hasOlderNodes) => {
+  const mixed = (...setup) => {
+    const world = hive(...setup)
+    world.move.hasOlderNodes = hasOlderNodes
+    return world
+  }
+
+  it.each([
+    ['goes on after a move', 0, -1, 30],
+    ['goes on after two quick moves', 3, -1, 30],
+    ['begins again if the alert ended during the move', 0, 20, 51],
+  ])('the `for` of a pending alert %s', async (_, skipped, healthySlot, firingSlot) => {
+    const { takeOver, goOn } = mixed([alert('a', 30 * intervalMs)], (slot) => slot !== healthySlot)
+    await takeOver(20)
+    expect(await takeOver(firingSlot - 20 - skipped, -skipped)).toEqual([])
+    expect(await goOn(1)).toEqual(['firing'])
+  })
+
+  it('a rule does not send the alert of a rule with the same name in another group', async () => {
+    const { takeOver, store } = mixed([alert('a')], () => false)
+    await takeOver(2)
+    store(labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job: 'other' }), 10_000, 0)
+    expect(await takeOver(4)).toEqual([])
+  })
+
+  it('a pending alert fires in the first slot after a move, and its series ends before later rules read it', async () => {
+    let seen
+    const { takeOver, markers } = mixed([alert('a', 4 * intervalMs), { ...alert('ALERTS'), name: 'Over' }], (_, expr) => {
+      if (expr === 'ALERTS') seen = markers()
+      return expr === 'a'
+    })
+    expect([await takeOver(4), await takeOver(1)]).toEqual([[], ['firing']])
+    expect(seen).toEqual(['40000 ALERTS{alertname="Down", alertstate="pending", job="a"} stale'])
+  })
+
+  it('a firing alert that only the first result lacks resolves and waits again', async () => {
+    const { takeOver } = mixed([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
+    await takeOver(7)
+    expect(await takeOver(4)).toEqual(['inactive'])
+  })
+
+  it.each([0, intervalMs])('repeated slots do not page for an alert that has ended since (for: %d ms)', async (forMs) => {
+    const { takeOver } = mixed([alert('a', forMs)], (slot) => slot < 6)
+    await takeOver(7)
+    expect(await takeOver(5, 3)).toEqual(hasOlderNodes ? [] : ['inactive'])
+  })
+
+  it('nor for one that has ended and is pending again', async () => {
+    const { takeOver } = mixed([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
+    await takeOver(9)
+    expect(await takeOver(5, 3)).not.toContain('firing')
+  })
+
+  it.each([[[]], [[alert('b')]]])('keep_firing_for keeps a flapping alert firing beside %j', async (others) => {
+    const rule = { ...alert('a', 2 * intervalMs), keepFiringForMs: 4 * intervalMs }
+    const { takeOver, goOn } = mixed([rule, ...others], (slot, expr) => expr === 'a' && (slot < 4 || slot % 2 === 0))
+    await takeOver(6)
+    expect(await takeOver(7)).not.toContain('inactive')
+    expect(await goOn(7)).toEqual(['firing'])
+  })
+})
+
+it('without a record or readable samples, an alert continues from the embedded Alertmanager of release 0.4', async () => {
+  const stored = { labels: ['alertname', 'Down', 'job', 'a'], annotations: [], activeAtMs: 0, firedAtMs: 20_000, seenAtMs: 30_000 }
+  const { takeOver, goOn, away } = hive([alert('a', 2 * intervalMs)], () => false, { firing: () => [stored], lacksAlerts: false })
+  away.samples = away.alerts = true
+  expect(await takeOver(1, -4)).toEqual(['firing'])
+  away.samples = away.alerts = false
+  expect(await goOn(4)).toEqual(['inactive'])
 })

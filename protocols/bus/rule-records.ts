@@ -1,0 +1,103 @@
+// The entries of the file rule-state/records, which the nodes of a hive also send each other.
+//
+//   length as a varint │ CRC-32C, little-endian │ MessagePack of a StateEntry
+//
+// Entries may come in any order and more than once, so the files of several nodes can be concatenated.
+import { crc32c } from '../../src/base/crc32c.ts'
+import type { Labels } from '../../src/model/labels.ts'
+import { encodeDelimited } from '../alertmanager/delimited.ts'
+import { msgpackCodec } from '../msgpack.ts'
+
+/** Times are ms since the epoch; null = not set. */
+export type Alert = {
+  state: 'inactive' | 'pending' | 'firing'
+  readonly labels: Labels
+  annotations: Labels
+  /** The value at the last evaluation that returned it; 0 for a histogram. */
+  value: number
+  /** When it began. Time that does not count towards `for` is added to this. */
+  activeAtMs: number
+  /** The last evaluation that confirmed it. */
+  seenAtMs: number
+  firedAtMs: number | null
+  resolvedAtMs: number | null
+  lastSentAtMs: number | null
+  /** When Alertmanagers resolve it, unless it is sent again. */
+  validUntilMs: number | null
+  keepFiringSinceMs: number | null
+  /**
+   * Of a pending alert: the resolved one that it replaced.
+   * If this one never fires, the end of that one is sent again, as an Alertmanager may have missed it.
+   */
+  replaced?: Alert | undefined
+}
+
+/** What a rule needs to continue in another process or under another configuration. */
+export type RuleRecord = Readonly<{
+  /** The last slot that the record includes. */
+  slotMs: number
+  /** While the rule has alerts, its record is written at least this often. */
+  refreshMs: number
+  /** The last slot whose samples could not all be read. */
+  lackedMs: number
+  /** Pending, firing and recently resolved alerts. */
+  alerts: readonly Alert[]
+  /** The hashes of the series that the rule has written and not ended. */
+  series: Float64Array
+}>
+
+/** Says which rule of a configuration a record belongs to. */
+export type RuleAddress = Readonly<{
+  /** The rule's tenant, kind, name and labels. */
+  identity: string
+  /** Its file, its group, and its position among rules of that group with the same identity. */
+  place: string
+  exprHash: number
+}>
+
+export type RecordEntry = RuleAddress &
+  Readonly<{
+    kind: 'record'
+    /** Unique for an identity. It stays the same when the rule is edited, or moved to another group. */
+    id: number
+    /** Of two entries with the same id, the higher version wins. It is the record's slot, or one more than the version before. */
+    version: number
+    /** A packed RuleRecord. Only the node that evaluates the rule unpacks it. */
+    body: Uint8Array
+  }>
+
+export type Period = readonly [startMs: number, endMs: number]
+export type UptimeEntry = Readonly<{
+  kind: 'uptime'
+  /** When some server was scraping, in order. */
+  periods: readonly Period[]
+  /** When samples last came by remote write or OTLP. */
+  receivedMs: number
+  /** Whether the sender was scraping when it wrote this. */
+  isWorking: boolean
+}>
+
+export type StateEntry = RecordEntry | UptimeEntry
+
+const codec = msgpackCodec()
+const checksumBytes = 4
+
+export const packRecord = (record: RuleRecord): Uint8Array => new Uint8Array(codec.pack(record))
+export const unpackRecord = (body: Uint8Array): RuleRecord => codec.unpack(body) as RuleRecord
+
+export function encodeEntry(entry: StateEntry): Uint8Array {
+  const packed = codec.pack(entry)
+  const checksum = Buffer.alloc(checksumBytes)
+  checksum.writeUInt32LE(crc32c(packed))
+  return encodeDelimited(Buffer.concat([checksum, packed]))
+}
+
+/** @param message without its length. Throws if it is damaged. */
+export function decodeEntry(message: Uint8Array): StateEntry {
+  const packed = message.subarray(checksumBytes)
+  if (packed.length === 0 || new DataView(message.buffer, message.byteOffset).getUint32(0, true) !== crc32c(packed))
+    throw new Error('the checksum of an entry is wrong')
+  const entry = codec.unpack(packed) as StateEntry
+  // A view would keep the whole file or message in memory
+  return entry.kind === 'record' ? { ...entry, body: new Uint8Array(entry.body) } : entry
+}

@@ -1,0 +1,138 @@
+// Loads the rules of a running group from their records (records.ts), and writes the records when the rules change.
+import { unpackRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
+import { shifted } from './alerting-rule.ts'
+import type { RuleEnvironment } from './environment.ts'
+import type { RuleGroup } from './options.ts'
+import { addressesOf } from './records.ts'
+import type { Rule } from './rule-state.ts'
+
+/**
+ * If the wall clock moves by more than this against the monotonic one, it was set, or the machine slept.
+ * Time synchronization causes smaller moves.
+ */
+export const clockSetMs = 10_000
+/** Four default resend delays, after which Alertmanagers let an alert expire. */
+const outdatedMsMin = 240_000
+
+/** What a rule has last loaded or written. */
+type Saved = Readonly<{ entry: RecordEntry; changes: number; slotMs: number }>
+
+/** A number that changes with everything that must be recorded at once. */
+const changesOf = ({ alerting, written }: Rule): number => (alerting?.changes ?? 0) + written.changes
+
+export class GroupRecords {
+  readonly #group: RuleGroup
+  readonly #rules: readonly Rule[]
+  readonly #environment: RuleEnvironment
+  /** Records with alerts are written at least this often, so that they show how long their alerts are valid. */
+  readonly #refreshMs: number
+  readonly #saved = new Map<Rule, Saved>()
+  /** The group's name changes if a reload adds a group with the same name and base name of its file. */
+  #addresses: Readonly<{ name: string; ofRules: ReadonlyMap<Rule, RuleAddress> }> | null = null
+  #isClosed = false
+
+  constructor(group: RuleGroup, rules: readonly Rule[], intervalMs: number, environment: RuleEnvironment) {
+    this.#group = group
+    this.#rules = rules
+    this.#environment = environment
+    this.#refreshMs = Math.max(environment.flags.resendDelayMs, intervalMs)
+  }
+
+  has(rule: Rule): boolean {
+    return this.#saved.has(rule)
+  }
+
+  /** Applies the records that the rules have neither loaded nor written. */
+  load(): void {
+    const { store, nameOf } = this.#environment
+    if (store === undefined) return
+    const name = nameOf?.(this.#group) ?? this.#group.name
+    if (name !== this.#addresses?.name) {
+      this.#addresses = { name, ofRules: new Map(addressesOf(this.#group, name).map((address, i) => [this.#rules[i]!, address])) }
+      // The added group may have been given some of the records
+      this.#saved.clear()
+    }
+    for (const rule of this.#rules) this.#load(rule)
+  }
+
+  #load(rule: Rule): void {
+    const [address, saved] = [this.#addresses!.ofRules.get(rule)!, this.#saved.get(rule)]
+    const entry = this.#environment.store!.records.find(address, this.#idOf(rule))
+    if (entry === undefined || entry === saved?.entry) return
+    const record = unpackRecord(entry.body)
+    if (rule.alerting !== null && this.#isOutdated({ slotMs: rule.alerting.slotMs, refreshMs: this.#refreshMs }))
+      rule.alerting.active.clear()
+    this.apply(rule, record.alerts.length > 0 && this.#isOutdated(record) ? { ...record, alerts: [] } : record)
+    // If the rule had a state of its own, the record lacks that
+    const isSame = changesOf(rule) === 0 && saved === undefined && entry.place === address.place && entry.exprHash === address.exprHash
+    this.#saved.set(rule, { entry, changes: isSame ? changesOf(rule) : -1, slotMs: record.slotMs })
+  }
+
+  apply(rule: Rule, { slotMs, lackedMs, alerts, series }: Omit<RuleRecord, 'refreshMs'>): void {
+    // A time in the future is from before the clock was set back, and must not hold back evaluations
+    const aheadMs = slotMs - this.#environment.nowMs()
+    const byMs = aheadMs > clockSetMs ? -aheadMs : 0
+    rule.alerting?.load(byMs === 0 ? alerts : alerts.map((alert) => shifted(alert, byMs)), slotMs + byMs)
+    rule.lackedMs = Math.max(rule.lackedMs, lackedMs + byMs)
+    rule.loadedMs = this.#environment.nowMs()
+    if (series.length > 0) rule.left = rule.left.union(new Set(series))
+  }
+
+  /** Whether servers have run for long since this slot without recording these alerts: the rule was removed, or their node was frozen. */
+  #isOutdated({ slotMs, refreshMs }: Pick<RuleRecord, 'slotMs' | 'refreshMs'>): boolean {
+    const { store, nowMs } = this.#environment
+    return nowMs() - slotMs - store!.uptime.downMs(slotMs, nowMs()) > Math.max(4 * refreshMs, outdatedMsMin)
+  }
+
+  /** Writes the rule's record if the rule has changed. */
+  save(rule: Rule, slotMs: number): void {
+    const saved = this.#saved.get(rule)
+    const isDue = saved !== undefined && (rule.alerting?.active.size ?? 0) > 0 && Math.abs(slotMs - saved.slotMs) >= this.#refreshMs
+    if (saved?.changes !== changesOf(rule) || isDue) this.#write(rule, slotMs)
+  }
+
+  #write(rule: Rule, slotMs: number): void {
+    const { store } = this.#environment
+    const address = this.#addresses?.ofRules.get(rule)
+    if (store === undefined || address === undefined || this.#isClosed) return
+    const { alerting, written, left, lackedMs } = rule
+    const series = Float64Array.from(left.size === 0 ? written.hashes() : left.union(new Set(written.hashes())))
+    const alerts = [...(alerting?.active.values() ?? [])]
+    const record = { slotMs: alerting?.slotMs ?? slotMs, refreshMs: this.#refreshMs, lackedMs, alerts, series }
+    const entry = store.records.write(address, this.#idOf(rule), record)
+    this.#saved.set(rule, { entry, changes: changesOf(rule), slotMs })
+  }
+
+  /** Writes the latest times of alerts, and nothing after that. */
+  close(): void {
+    if (this.#isClosed) return
+    // A node that was frozen must not replace what the others have recorded since
+    for (const rule of this.#saved.keys()) this.#load(rule)
+    for (const [rule, { changes, slotMs }] of this.#saved) {
+      const hasNews = (rule.alerting?.active.size ?? 0) > 0 && rule.alerting!.slotMs !== slotMs
+      if (hasNews || changes !== changesOf(rule)) this.#write(rule, rule.alerting?.slotMs ?? slotMs)
+    }
+    this.#isClosed = true
+  }
+
+  release(): void {
+    for (const { entry } of this.#saved.values()) this.#environment.store!.records.release(entry, entry.id)
+  }
+
+  /** Whether a rule of the current configuration has taken over this rule's record. */
+  isContinued(rule: Rule): boolean {
+    const entry = this.#saved.get(rule)?.entry
+    return entry !== undefined && this.#environment.store!.records.isContinued(entry, entry.id)
+  }
+
+  /** Each rule of this group with the rule of another group that had its record. */
+  pairs(other: GroupRecords): (readonly [Rule, Rule])[] {
+    const keyOf = ({ entry }: Saved): string => `${entry.id};${entry.identity}`
+    const before = new Map(Array.from(other.#saved, ([rule, saved]) => [keyOf(saved), rule]))
+    return [...this.#saved].flatMap(([rule, saved]) => (before.has(keyOf(saved)) ? [[rule, before.get(keyOf(saved))!] as const] : []))
+  }
+
+  #idOf(rule: Rule): number | null {
+    return this.#saved.get(rule)?.entry.id ?? null
+  }
+}

@@ -1,0 +1,190 @@
+// The records of all rules, also of those that other nodes of a hive evaluate. A record is the only way in which a rule gets its alerts
+// back, after a restart, a reload, a move or a restore.
+//
+// A record belongs to the rule with its tenant, name and labels. Expression, file and group only break ties, so a rule keeps its alerts
+// when it is edited or moved. The node that evaluates a rule writes its record. If two nodes do, the higher version wins here, and the
+// rule merges that one into its own alerts.
+import { packRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
+import { labelsHash } from '../base/xxhash64.ts'
+import { mergePairs } from '../model/label-changes.ts'
+import type { RuleGroup, RuleOptions } from './options.ts'
+
+export type RecordsDependencies = Readonly<{
+  /** Stores an entry, and sends it to the other nodes. */
+  publish: (entry: RecordEntry) => void
+  /** Whether other nodes evaluate rules too, possibly with another configuration. */
+  isShared: boolean
+  /** Whether a node of an older release may evaluate rules. It writes no records, so only those of running rules are up to date. */
+  hasOlderNodes: () => boolean
+}>
+
+/** The rules and records with one identity. */
+type Namesakes = {
+  rules: RuleAddress[]
+  /** The places of the rules in the previous configuration. */
+  formerPlaces: ReadonlySet<string>
+  readonly entries: Map<number, RecordEntry>
+  /** The id of each rule's record, by place; null if it must be determined again. */
+  ids: Map<string, number> | null
+}
+
+/** Above this size, a record has no annotations. The next evaluation that returns an alert expands them again. */
+const annotatedBytesMax = 8 << 20
+/** Half of what nodes accept in one request. */
+const publishedBytesMax = 32 << 20
+
+/** A hash that a number holds exactly. */
+export const hashOf = (texts: readonly string[]): number => Number(labelsHash(texts) >> 11n)
+
+export function identityOf({ owner = [], labels }: RuleGroup, rule: RuleOptions): string {
+  return JSON.stringify([owner, rule.kind, rule.name, mergePairs(labels, rule.labels)])
+}
+
+/** @param name of the group, the same on all nodes. */
+export function addressesOf(group: RuleGroup, name: string): RuleAddress[] {
+  const counts = new Map<string, number>()
+  return group.rules.map((rule) => {
+    const identity = identityOf(group, rule)
+    const position = counts.get(identity) ?? 0
+    counts.set(identity, position + 1)
+    return { identity, place: `${name};${position}`, exprHash: hashOf([rule.expr]) }
+  })
+}
+
+export class RuleRecords {
+  readonly #deps: RecordsDependencies
+  readonly #byIdentity = new Map<string, Namesakes>()
+  /** Entries that this node has written beside older nodes. They are published when the last of those has been upgraded. */
+  readonly #unpublished = new Set<RecordEntry>()
+
+  constructor(deps: RecordsDependencies = { publish: () => {}, isShared: false, hasOlderNodes: () => false }) {
+    this.#deps = deps
+  }
+
+  /** Sets the rules of all groups, including those of other nodes. */
+  configure(rules: readonly RuleAddress[]): void {
+    for (const namesakes of this.#byIdentity.values())
+      Object.assign(namesakes, { formerPlaces: new Set(namesakes.rules.map(({ place }) => place)), rules: [], ids: null })
+    for (const rule of rules) this.#namesakes(rule).rules.push(rule)
+  }
+
+  get hasRules(): boolean {
+    return this.#byIdentity.values().some(({ rules }) => rules.length > 0)
+  }
+
+  /** @param id of the rule's record, if it knows that already. */
+  find(rule: RuleAddress, id: number | null): RecordEntry | undefined {
+    const namesakes = this.#namesakes(rule)
+    const entry = namesakes.entries.get(id ?? this.#ids(namesakes).get(rule.place) ?? NaN)
+    return entry !== undefined && (this.#unpublished.has(entry) || !this.#deps.hasOlderNodes()) ? entry : undefined
+  }
+
+  /** Whether a rule of the current configuration has this record. */
+  isContinued(rule: RuleAddress, id: number | null): boolean {
+    return this.#ids(this.#namesakes(rule))
+      .values()
+      .some((one) => one === id)
+  }
+
+  /** @param id null for the first record of a rule. */
+  write(rule: RuleAddress, id: number | null, record: RuleRecord): RecordEntry {
+    const namesakes = this.#namesakes(rule)
+    id ??= this.#newId(namesakes, rule)
+    let body = packRecord(record)
+    if (body.length > annotatedBytesMax)
+      body = packRecord({ ...record, alerts: record.alerts.map((alert) => ({ ...alert, annotations: [], replaced: undefined })) })
+    const version = Math.max(record.slotMs, (namesakes.entries.get(id)?.version ?? 0) + 1)
+    const entry: RecordEntry = { kind: 'record', ...rule, id, version, body }
+    this.#put(namesakes, entry)
+    if (this.#deps.hasOlderNodes()) this.#unpublished.add(entry)
+    else if (body.length <= publishedBytesMax) this.#deps.publish(entry)
+    return entry
+  }
+
+  /** To be called when a rule has moved to another node. */
+  release(rule: RuleAddress, id: number | null): void {
+    const { entries } = this.#namesakes(rule)
+    const entry = entries.get(id ?? NaN)
+    if (entry !== undefined && this.#unpublished.delete(entry)) entries.delete(entry.id)
+  }
+
+  /** Takes an entry from the disk or from another node. Returns whether it is newer than the known one. */
+  merge(entry: RecordEntry): boolean {
+    const namesakes = this.#namesakes(entry)
+    const known = namesakes.entries.get(entry.id)
+    if (known !== undefined && (entry.version - known.version || Buffer.compare(entry.body, known.body)) <= 0) return false
+    if (known?.place !== entry.place || known.exprHash !== entry.exprHash) namesakes.ids = null
+    this.#put(namesakes, entry)
+    return true
+  }
+
+  /** The entries that belong on the disk and on other nodes. */
+  published(): RecordEntry[] {
+    const all = this.#byIdentity.values().flatMap(({ entries }) => entries.values())
+    return all.filter((entry) => !this.#unpublished.has(entry) && entry.body.length <= publishedBytesMax).toArray()
+  }
+
+  /** To be called regularly. */
+  publishAfterUpgrade(): void {
+    if (this.#unpublished.size === 0 || this.#deps.hasOlderNodes()) return
+    for (const entry of this.#unpublished) if (entry.body.length <= publishedBytesMax) this.#deps.publish(entry)
+    this.#unpublished.clear()
+  }
+
+  /** Forgets the records of removed rules that were last written before this time. Each node does so itself, without deletion markers. */
+  sweep(beforeMs: number): void {
+    for (const [identity, namesakes] of this.#byIdentity) {
+      const used = new Set(this.#ids(namesakes).values())
+      for (const entry of namesakes.entries.values()) {
+        if (used.has(entry.id) || entry.version >= beforeMs) continue
+        namesakes.entries.delete(entry.id)
+        this.#unpublished.delete(entry)
+      }
+      if (namesakes.entries.size + namesakes.rules.length === 0) this.#byIdentity.delete(identity)
+    }
+  }
+
+  #namesakes({ identity }: RuleAddress): Namesakes {
+    let namesakes = this.#byIdentity.get(identity)
+    if (namesakes === undefined)
+      this.#byIdentity.set(identity, (namesakes = { rules: [], formerPlaces: new Set(), entries: new Map(), ids: null }))
+    return namesakes
+  }
+
+  #put({ entries }: Namesakes, entry: RecordEntry): void {
+    this.#unpublished.delete(entries.get(entry.id) ?? entry)
+    entries.set(entry.id, entry)
+  }
+
+  /** Nodes that begin a record for the same rule choose the same id. */
+  #newId(namesakes: Namesakes, { place, exprHash }: RuleAddress): number {
+    const ids = this.#ids(namesakes)
+    let id = ids.get(place) ?? hashOf([place, String(exprHash)])
+    while (!ids.has(place) && namesakes.entries.has(id)) id--
+    ids.set(place, id)
+    return id
+  }
+
+  /** Pairs rules and records, the most similar ones first. No record goes to two rules, because one would resolve the other's alerts. */
+  #ids(namesakes: Namesakes): Map<string, number> {
+    if (namesakes.ids !== null) return namesakes.ids
+    const ids = (namesakes.ids = new Map<string, number>())
+    const free = new Set([...namesakes.entries.values()].sort((a, b) => b.version - a.version || a.id - b.id))
+    const pairBy = (keyOf: (address: RuleAddress) => unknown): void => {
+      const candidates = Map.groupBy(free, keyOf)
+      for (const rule of namesakes.rules) {
+        const entry = ids.has(rule.place) ? undefined : candidates.get(keyOf(rule))?.shift()
+        if (entry === undefined) continue
+        ids.set(rule.place, entry.id)
+        free.delete(entry)
+      }
+    }
+    pairBy(({ place, exprHash }) => `${exprHash};${place}`)
+    pairBy(({ exprHash }) => exprHash)
+    pairBy(({ place }) => place)
+    // In a hive, a record of an unknown place may belong to a rule that only other nodes have
+    for (const entry of free) if (this.#deps.isShared && !namesakes.formerPlaces.has(entry.place)) free.delete(entry)
+    pairBy(() => '')
+    return ids
+  }
+}

@@ -1,0 +1,226 @@
+// Keeps the records of rules and the uptime in a file, and on every node of a hive. Nodes exchange them in the same way as the state of
+// their embedded Alertmanagers, so a rule can continue without NATS, and without any replica of its series.
+import { HivePeer, type GossipHive } from '../../../cluster/gossip/hive-peer.ts'
+import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import type { GossipResponse } from '../../../protocols/bus/peer-message.ts'
+import { decodeEntry, encodeEntry } from '../../../protocols/bus/rule-records.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { StateFile } from '../../alerting/state-file.ts'
+import type { GossipedState } from '../../alerting/state-options.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { RuleStore } from '../../rules/environment.ts'
+import { RuleRecords } from '../../rules/records.ts'
+import { Uptime, uptimeEveryMs } from '../../rules/uptime.ts'
+
+export type RuleStoreDependencies = Readonly<{
+  clock: Clock
+  disk: Disk
+  logger: Logger
+  dataDirectory: string
+  hive: Readonly<{ membership: Pick<Membership, 'table' | 'isIsolated'>; gossip: GossipHive }> | null
+  /** Whether remote write or OTLP is accepted. */
+  hasReceivers: boolean
+  /** Whether service discovery has reported for all jobs. */
+  hasTargets: () => boolean
+}>
+
+const pollEveryMs = 1_000
+/** If no poll ran for this long, the process was frozen or its clock was set. */
+const stallMs = 7_000
+/** How long rules wait for nodes that do not respond. */
+const exchangeMsMax = 3_000
+/** How long alerts wait for the disk. */
+const syncMsMax = 1_000
+/** After this long, a discovery that has not reported counts as one without targets. */
+const discoveryMsMax = 30_000
+const sweepEveryMs = 3_600_000
+const absent: GossipResponse = { name: '', parts: [] }
+
+export class DurableRuleStore implements RuleStore, GossipedState {
+  readonly key = 'rul'
+  broadcast: (data: Uint8Array) => void = () => {}
+  readonly records: RuleRecords
+  readonly uptime: Uptime
+  resumedMs = Infinity
+  readonly #deps: RuleStoreDependencies
+  readonly #path: string
+  /** Null while there is nothing to store, so that a server without rules has no file. */
+  #file: StateFile | null = null
+  #peer: HivePeer | null = null
+  #timer: Timer | null = null
+  /** `discovering` until the targets are known. */
+  #state: 'discovering' | 'working' | 'ended' = 'discovering'
+  /** The last poll, by both clocks, because the monotonic one stops while a machine sleeps. */
+  #polled = { wallMs: -Infinity, monotonicMs: -Infinity }
+  /** These are on the monotonic clock. */
+  #startedMs = 0
+  #publishedMs = -Infinity
+  #sweptMs = 0
+  #exchanging: Promise<void> | undefined
+  /** The last write of a record, until it has ended. */
+  #writing: Promise<unknown> | null = null
+  /** The last task of `whenDurable`, until it has run. */
+  #waiting: Promise<void> | null = null
+
+  /** Reads the file. If the disk fails, the state is kept in memory until it works again. */
+  constructor(deps: RuleStoreDependencies) {
+    const { clock, disk, hive, dataDirectory } = (this.#deps = deps)
+    this.#path = `${dataDirectory}/rule-state/records`
+    this.uptime = new Uptime(clock)
+    this.records = new RuleRecords({
+      publish: (entry) => {
+        const writing = (this.#writing = this.#publish(encodeEntry(entry)))
+        void writing.then(() => (this.#writing = this.#writing === writing ? null : this.#writing))
+      },
+      isShared: hive !== null,
+      hasOlderNodes: () => hive !== null && !allRead(hive.membership.table, recordFormats.ruleRecords),
+    })
+    if (disk.exists(this.#path)) this.#open()
+  }
+
+  /** To be called when scraping and rules start. */
+  start(): void {
+    const { clock, hive } = this.#deps
+    this.#startedMs = this.#sweptMs = clock.monotonicMs()
+    if (hive !== null) {
+      const { membership, gossip } = hive
+      const request: GossipHive['request'] = async (node, ...rest) =>
+        (nodeOf(membership.table, node)?.reads ?? 1) < recordFormats.ruleRecords ? absent : gossip.request(node, ...rest)
+      this.#peer = new HivePeer(this.key, { ...gossip, request }, [this], clock)
+    }
+    this.#poll()
+  }
+
+  get isIsolated(): boolean {
+    return this.#deps.hive?.membership.isIsolated === true
+  }
+
+  get #isWorking(): boolean {
+    return this.#state === 'working' && !this.isIsolated && this.#peer?.isMember !== false
+  }
+
+  whenCurrent(): Promise<void> | undefined {
+    // After a stall, an evaluation may be due before the next poll
+    if (this.#timer !== null && (this.#hasStalled() || this.#state === 'discovering')) this.#poll()
+    return this.#exchanging
+  }
+
+  whenDurable(task: () => void): void {
+    if (this.#writing === null && this.#waiting === null) return task()
+    const timeout = Promise.withResolvers<void>()
+    const timer = this.#deps.clock.after(syncMsMax, timeout.resolve)
+    const waiting = (this.#waiting = Promise.all([this.#waiting, Promise.race([this.#writing, timeout.promise])])
+      .then(task)
+      .catch((thrown: unknown) =>
+        this.#deps.logger.error({ err: thrown instanceof Error ? thrown.stack : thrown }, 'BUG: cannot send alerts'),
+      )
+      .finally(() => {
+        timer.cancel()
+        if (this.#waiting === waiting) this.#waiting = null
+      }))
+  }
+
+  noteEarlierWork(untilMs: number): void {
+    // That program has not recorded whether samples came
+    if (this.uptime.noteEarlierWork(untilMs) && this.#deps.hasReceivers) this.uptime.receivedMs = Math.max(this.uptime.receivedMs, untilMs)
+  }
+
+  noteReceived(): void {
+    this.uptime.receivedMs = this.#deps.clock.nowMs()
+  }
+
+  encode(sinceMs = -Infinity): Uint8Array {
+    return Buffer.concat(this.#entries(sinceMs))
+  }
+
+  merge(data: Uint8Array): void {
+    splitDelimited(data, ({ whole, message }) => {
+      const entry = decodeEntry(message)
+      if (entry.kind === 'record' && this.records.merge(entry)) void this.#open().append(new Uint8Array(whole))
+      if (entry.kind !== 'uptime') return
+      this.uptime.merge(entry)
+      if (entry.isWorking) this.uptime.extend(entry.periods.at(-1)?.[1])
+    })
+  }
+
+  /** To be called when scraping stops. */
+  endWork(): void {
+    if (this.#isWorking) this.uptime.extend()
+    this.#state = 'ended'
+  }
+
+  /** To be called when the rules have stopped. Resolves when their last alerts have been passed on. */
+  async close(): Promise<void> {
+    this.#timer?.cancel()
+    this.#timer = null
+    this.#publishUptime()
+    await Promise.all([this.#waiting, this.#peer?.close()])
+    await this.#file?.compact().catch(() => {})
+    await this.#file?.close()
+  }
+
+  #entries(sinceMs: number): Uint8Array[] {
+    return [this.uptime.entry(this.#isWorking), ...this.records.published().filter(({ version }) => version >= sinceMs)].map(encodeEntry)
+  }
+
+  #open(): StateFile {
+    const { clock, logger, disk } = this.#deps
+    const read = (message: Uint8Array): void => {
+      const entry = decodeEntry(message)
+      if (entry.kind === 'record') this.records.merge(entry)
+      else this.uptime.merge(entry)
+    }
+    return (this.#file ??= new StateFile(
+      { clock, logger, disk, path: this.#path },
+      ({ message }) => read(message),
+      () => this.#entries(-Infinity),
+    ))
+  }
+
+  #publish(bytes: Uint8Array): Promise<boolean> {
+    this.broadcast(bytes)
+    return this.#open().append(bytes)
+  }
+
+  #publishUptime(): void {
+    this.#publishedMs = this.#deps.clock.monotonicMs()
+    if (this.records.hasRules) void this.#publish(encodeEntry(this.uptime.entry(this.#isWorking)))
+  }
+
+  #hasStalled(): boolean {
+    const { clock } = this.#deps
+    return Math.max(Math.abs(clock.nowMs() - this.#polled.wallMs), clock.monotonicMs() - this.#polled.monotonicMs) > stallMs
+  }
+
+  #poll(): void {
+    const { clock, hasTargets } = this.#deps
+    const hasStalled = this.#hasStalled()
+    const { wallMs, monotonicMs } = (this.#polled = { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() })
+    this.#timer?.cancel()
+    this.#timer = clock.after(pollEveryMs, () => this.#poll())
+    if (this.#state === 'discovering' && (hasTargets() || monotonicMs - this.#startedMs >= discoveryMsMax)) this.#state = 'working'
+    if (this.#isWorking) this.uptime.extend()
+    if (hasStalled) this.resumedMs = wallMs
+    if (hasStalled && this.#peer !== null) this.#exchanging ??= this.#exchange(this.#peer)
+    this.#peer?.poll()
+    this.records.publishAfterUpgrade()
+    if (monotonicMs - this.#publishedMs >= uptimeEveryMs - pollEveryMs / 2) this.#publishUptime()
+    if (monotonicMs - this.#sweptMs < sweepEveryMs) return
+    this.#sweptMs = monotonicMs
+    this.records.sweep(wallMs - sweepEveryMs)
+  }
+
+  /** Fetches what the other nodes have recorded while this one was down or frozen. */
+  async #exchange(peer: HivePeer): Promise<void> {
+    const { clock } = this.#deps
+    const untilMs = clock.monotonicMs() + exchangeMsMax
+    peer.reconnect()
+    do await clock.sleep(20)
+    while (!peer.hasTriedAll && clock.monotonicMs() < untilMs)
+    this.#exchanging = undefined
+  }
+}
