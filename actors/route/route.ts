@@ -21,7 +21,7 @@ export type RouteDependencies = Readonly<{
   pipeline: Pick<Pipeline, 'flush' | 'chooseKey' | 'lastNotifiedMs' | 'untilUnmutedMs'>
   decisions: Decisions
   events: EventRecorder | null
-  /** No notification is sent before this time (--dispatch.start-delay). */
+  /** No notification is sent before this time on the monotonic clock (--dispatch.start-delay). */
   startMs: number
 }>
 
@@ -96,7 +96,7 @@ export class RouteActor implements RouteWork {
     const { clock, startMs } = this.#deps
     const { group } = entry
     const monotonicMs = clock.monotonicMs()
-    const firstDueMs = (): number => monotonicMs + Math.max(this.#firstDueMs(group, alerts, nowMs), startMs) - nowMs
+    const firstDueMs = (): number => Math.max(this.#firstDueMs(group, alerts, nowMs, monotonicMs), startMs)
     const old = this.#before?.entryOf(group)
     if (old !== undefined && old.group.dueMs !== Infinity) {
       const { flushedMs } = old
@@ -135,16 +135,16 @@ export class RouteActor implements RouteWork {
   }
 
   /**
-   * Returns the time of a new group's first flush: `group_wait` after the start of its first alert, which all peers know. If this time has
-   * passed, the group may be older than this process or configuration. Then it continues with its earlier schedule, so that peers stay
-   * synchronized and nobody is notified early.
+   * Returns the monotonic time of a new group's first flush: `group_wait` after the start of its first alert, which all peers know. If this
+   * time has passed, the group may be older than this process or configuration. Then it continues with its earlier schedule, so that peers
+   * stay synchronized and nobody is notified early.
    */
-  #firstDueMs(group: AlertGroup, alerts: readonly Alert[], nowMs: number): number {
+  #firstDueMs(group: AlertGroup, alerts: readonly Alert[], nowMs: number, monotonicMs: number): number {
     const startsAtMs = alerts.reduce((first, { startsAt }) => Math.min(first, startsAt.ms), nowMs)
-    const dueMs = startsAtMs + this.route.groupWaitMs
-    if (dueMs >= nowMs) return dueMs
+    const waitMs = startsAtMs + this.route.groupWaitMs - nowMs
+    if (waitMs >= 0) return monotonicMs + waitMs
     const notifiedMs = this.#deps.pipeline.lastNotifiedMs(group)
-    return notifiedMs === null ? nowMs : nextFlushMs(notifiedMs, this.route.groupIntervalMs, nowMs)
+    return notifiedMs === null ? monotonicMs : nextFlushMs(notifiedMs, this.route.groupIntervalMs, monotonicMs)
   }
 
   /**

@@ -1,17 +1,20 @@
 // The notification log: which alerts each receiver was notified of, by group. Peers share the log, so that only one of them notifies; the
 // newest entry wins on all peers.
 // Entries are kept as the bytes that go to files and peers, and decoded when they are looked up.
+//
+// The wall times of an entry are converted to the monotonic clock when it arrives, so a later clock step changes neither when a
+// notification is repeated nor when the entry expires. A timestamp in the future counts as the time of arrival.
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, encodeNotification, notificationKey } from '../../protocols/alertmanager/notification.ts'
 import { msToNs, nsToMs } from '../../protocols/alertmanager/timestamp.ts'
 import { messageOf } from '../base/errors.ts'
 import { Maintenance } from './maintenance.ts'
-import type { Notification, NotificationLog, NotifiedReceiver } from './shared-state.ts'
+import type { LoggedNotification, Notification, NotificationLog, NotifiedReceiver } from './shared-state.ts'
 import { StateFile } from './state-file.ts'
 import { stateMetrics, type StateMetrics } from './state-metrics.ts'
 import type { GossipedState, StateOptions } from './state-options.ts'
 
-type Entry = Readonly<{ bytes: Uint8Array; sentAtNs: bigint; expiresAtMs: number }>
+type Entry = Readonly<{ bytes: Uint8Array; sentAtNs: bigint; sentMonotonicMs: number; expiresMonotonicMs: number }>
 
 const futureMsMax = 86_400_000
 
@@ -51,7 +54,7 @@ export class NotificationStore implements NotificationLog, GossipedState {
     return this.#options.retentionMs
   }
 
-  lookUp(groupKey: string, receiver: NotifiedReceiver): (Notification & Readonly<{ sentAtMs: number }>) | null {
+  lookUp(groupKey: string, receiver: NotifiedReceiver): LoggedNotification | null {
     const { clock } = this.#options
     const startMs = clock.monotonicMs()
     this.#metrics.queries.inc()
@@ -59,30 +62,42 @@ export class NotificationStore implements NotificationLog, GossipedState {
     if (entry === undefined) return null
     let message = entry.bytes
     splitDelimited(entry.bytes, (delimited) => (message = delimited.message))
-    const { sentAtNs, expiresAtNs: _, ...notification } = decodeNotification(message)
+    const { sentAtNs, expiresAtNs, ...notification } = decodeNotification(message)
     this.#metrics.querySeconds.observe((clock.monotonicMs() - startMs) / 1000)
-    return { ...notification, sentAtMs: this.#isFuture(sentAtNs) ? 0 : nsToMs(sentAtNs) }
+    return { ...notification, sentAtMs: nsToMs(sentAtNs), sentMonotonicMs: entry.sentMonotonicMs, expiresAtMs: nsToMs(expiresAtNs) }
   }
 
-  async record(notification: Notification, keepMs: number, sentAtMs?: number): Promise<void> {
+  record(notification: Notification, keepMs: number): Promise<void> {
     const { clock } = this.#options
-    const nowMs = clock.nowMs()
-    const key = notificationKey(notification.groupKey, notification.receiver)
-    // always newer than the last entry, even if the clock has not advanced or a peer's clock is ahead
-    const lastNs = this.#entries.get(key)?.sentAtNs ?? 0n
-    const stampNs = msToNs(sentAtMs ?? nowMs)
-    const sentAtNs = lastNs < stampNs || this.#isFuture(lastNs) ? stampNs : lastNs + 1n
-    const expiresAtMs = nowMs + keepMs
-    const bytes = encodeNotification({ ...notification, sentAtNs, expiresAtNs: msToNs(expiresAtMs) })
-    this.#entries.set(key, { bytes, sentAtNs, expiresAtMs })
+    const last = this.#entries.get(notificationKey(notification.groupKey, notification.receiver))
+    // Always newer than the last entry, even if the clock has not advanced, was set back, or a peer's clock is ahead
+    const leastMs = last === undefined || this.#isFarAhead(last.sentAtNs) ? 0 : nsToMs(last.sentAtNs) + 1
+    return this.#write(notification, keepMs, msToNs(Math.max(leastMs, clock.nowMs())), this.#monotonicMs())
+  }
+
+  amend(notification: Notification, keepMs: number): Promise<void> {
+    const last = this.#entries.get(notificationKey(notification.groupKey, notification.receiver))
+    if (last === undefined) return this.record(notification, keepMs)
+    return this.#write(notification, keepMs, last.sentAtNs + 1n, last.sentMonotonicMs)
+  }
+
+  async #write(notification: Notification, keepMs: number, sentAtNs: bigint, sentMonotonicMs: number): Promise<void> {
+    const bytes = encodeNotification({ ...notification, sentAtNs, expiresAtNs: msToNs(this.#options.clock.nowMs() + keepMs) })
+    const entry = { bytes, sentAtNs, sentMonotonicMs, expiresMonotonicMs: this.#monotonicMs() + keepMs }
+    this.#entries.set(notificationKey(notification.groupKey, notification.receiver), entry)
     this.broadcast(bytes)
     if ((await this.#file?.append(bytes)) === false) this.#metrics.maintenanceErrors.inc()
   }
 
+  /** In whole milliseconds like wall time, so that differences are exact. */
+  #monotonicMs(): number {
+    return Math.floor(this.#options.clock.monotonicMs())
+  }
+
   encode(): Uint8Array {
-    const nowMs = this.#options.clock.nowMs()
+    const nowMs = this.#monotonicMs()
     const parts: Uint8Array[] = []
-    for (const { bytes, expiresAtMs } of this.#entries.values()) if (expiresAtMs > nowMs) parts.push(bytes)
+    for (const { bytes, expiresMonotonicMs } of this.#entries.values()) if (expiresMonotonicMs > nowMs) parts.push(bytes)
     return Buffer.concat(parts)
   }
 
@@ -105,29 +120,34 @@ export class NotificationStore implements NotificationLog, GossipedState {
   }
 
   /**
-   * Whether a wrong clock has dated an entry in the future. Such an entry counts as the oldest, or it would hold back repeated
-   * notifications until that time.
+   * Whether a wrong clock has dated an entry far in the future. Such an entry counts as the oldest, or all later timestamps would have to
+   * follow it, and each restart would postpone the next repeat.
    */
-  #isFuture(sentAtNs: bigint): boolean {
+  #isFarAhead(sentAtNs: bigint): boolean {
     return nsToMs(sentAtNs) > this.#options.clock.nowMs() + futureMsMax
   }
 
   #replaces(sentAtNs: bigint, knownNs: bigint): boolean {
-    const isKnownFuture = this.#isFuture(knownNs)
-    return this.#isFuture(sentAtNs) === isKnownFuture ? sentAtNs > knownNs : isKnownFuture
+    const isKnownAhead = this.#isFarAhead(knownNs)
+    return this.#isFarAhead(sentAtNs) === isKnownAhead ? sentAtNs > knownNs : isKnownAhead
   }
 
   /** Stores an entry if it is newer than the known one and has not expired. @returns the stored bytes, or null */
   #keep(message: Uint8Array, whole: Uint8Array, mayBeExpired = false): Uint8Array | null {
     const { groupKey, receiver, sentAtNs, expiresAtNs } = decodeNotification(message, true)
-    const expiresAtMs = nsToMs(expiresAtNs)
-    if (!mayBeExpired && expiresAtMs <= this.#options.clock.nowMs()) return null
+    const [nowMs, monotonicMs] = [this.#options.clock.nowMs(), this.#monotonicMs()]
+    const leftMs = nsToMs(expiresAtNs) - nowMs
+    if (!mayBeExpired && leftMs <= 0) return null
     const key = notificationKey(groupKey, receiver)
     const before = this.#entries.get(key)
     if (before !== undefined && !this.#replaces(sentAtNs, before.sentAtNs)) return null
     // `slice` would not copy a Buffer, and the entry would keep the peer's whole message in memory
     const bytes = new Uint8Array(whole)
-    this.#entries.set(key, { bytes, sentAtNs, expiresAtMs })
+    const ageMs = this.#isFarAhead(sentAtNs) ? nowMs : Math.max(0, nowMs - nsToMs(sentAtNs))
+    // An amendment adds a nanosecond to the timestamp, and a notification at least a millisecond
+    const isAmended = before !== undefined && nsToMs(before.sentAtNs) === nsToMs(sentAtNs)
+    const sentMonotonicMs = isAmended ? before.sentMonotonicMs : monotonicMs - ageMs
+    this.#entries.set(key, { bytes, sentAtNs, sentMonotonicMs, expiresMonotonicMs: monotonicMs + leftMs })
     return bytes
   }
 
@@ -136,9 +156,8 @@ export class NotificationStore implements NotificationLog, GossipedState {
    * group. So expired entries are kept for one more maintenance interval.
    */
   #collect(): void {
-    const { clock, maintenanceMs } = this.#options
-    const endedMs = clock.nowMs() - maintenanceMs
-    for (const [key, { expiresAtMs }] of this.#entries) if (expiresAtMs <= endedMs) this.#entries.delete(key)
+    const endedMs = this.#monotonicMs() - this.#options.maintenanceMs
+    for (const [key, { expiresMonotonicMs }] of this.#entries) if (expiresMonotonicMs <= endedMs) this.#entries.delete(key)
   }
 
   /** Rewrites the file and closes it. */

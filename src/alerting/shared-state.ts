@@ -46,24 +46,36 @@ export interface Silences {
   onChange(listener: (silence: Silence) => void): () => void
 }
 
-export function silenceState(silence: Readonly<{ startsAtMs: number; endsAtMs: number }>, nowMs: number): SilenceState {
-  if (nowMs < silence.startsAtMs) return 'pending'
-  return nowMs < silence.endsAtMs ? 'active' : 'expired'
+/** A silence that had begun at its last update, or that this update expired, stays so if the clock is set back. */
+export function silenceState(silence: Pick<Silence, 'startsAtMs' | 'endsAtMs' | 'updatedAtMs'>, nowMs: number): SilenceState {
+  const { startsAtMs, endsAtMs, updatedAtMs } = silence
+  if (nowMs >= endsAtMs || endsAtMs === updatedAtMs) return 'expired'
+  return nowMs >= startsAtMs || updatedAtMs >= startsAtMs ? 'active' : 'pending'
 }
 
 // Notification log ------------------------------------------------------------------------------------------------------------------------
 
+export type LoggedNotification = Notification &
+  Readonly<{
+    /** The timestamp by which peers order entries. The clock that wrote it may have been wrong. */
+    sentAtMs: number
+    /** When it was sent, on this process' monotonic clock. Never in the future. */
+    sentMonotonicMs: number
+    expiresAtMs: number
+  }>
+
 export interface NotificationLog {
   /** How long entries are kept, unless flushes are even less frequent: `--data.retention`. */
   readonly retentionMs: number
-  lookUp(groupKey: string, receiver: NotifiedReceiver): (Notification & Readonly<{ sentAtMs: number }>) | null
+  lookUp(groupKey: string, receiver: NotifiedReceiver): LoggedNotification | null
   /**
    * Records a notification that was just sent. `lookUp` and the other peers see the entry at once; resolves when it is durable.
    * Never rejects: the notification has been sent, and disk errors are logged and counted.
    * @param keepMs see logKeepMs
-   * @param sentAtMs given to correct the entry with this time, when nothing was sent
    */
-  record(notification: Notification, keepMs: number, sentAtMs?: number): Promise<void>
+  record(notification: Notification, keepMs: number): Promise<void>
+  /** Like `record` when nothing was sent: an existing entry keeps its time. */
+  amend(notification: Notification, keepMs: number): Promise<void>
 }
 
 // Peer ------------------------------------------------------------------------------------------------------------------------------------

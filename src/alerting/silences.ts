@@ -190,10 +190,9 @@ export class SilenceStore implements Silences, GossipedState {
     if (version === undefined || this.#isForgotten(version)) throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
     const { mesh } = version
     const nowMs = this.#options.clock.nowMs()
-    const state = silenceState(mesh.silence, nowMs)
-    if (state === 'expired') return
+    if (silenceState(mesh.silence, nowMs) === 'expired') return
     const endsAtNs = msToNs(nowMs)
-    await this.#change(this.#stamped({ ...mesh, endsAtNs, startsAtNs: state === 'pending' ? endsAtNs : mesh.startsAtNs }))
+    await this.#change(this.#stamped({ ...mesh, endsAtNs, startsAtNs: mesh.startsAtNs > endsAtNs ? endsAtNs : mesh.startsAtNs }, nowMs))
   }
 
   #next(draft: SilenceDraft, id: string, startsAtNs: bigint, unknown: Uint8Array): MeshSilence {
@@ -220,8 +219,8 @@ export class SilenceStore implements Silences, GossipedState {
   /**
    * Gives a silence an update time that is newer than the known version's, even if the clock has not advanced or a peer's clock is ahead.
    */
-  #stamped(mesh: MeshSilence): MeshSilence {
-    const nowNs = msToNs(this.#options.clock.nowMs())
+  #stamped(mesh: MeshSilence, nowMs = this.#options.clock.nowMs()): MeshSilence {
+    const nowNs = msToNs(nowMs)
     const lastNs = this.#versions.get(mesh.silence.id)?.mesh.updatedAtNs ?? 0n
     const updatedAtNs = lastNs < nowNs ? nowNs : lastNs + 1n
     const times = { startsAtMs: nsToMs(mesh.startsAtNs), endsAtMs: nsToMs(mesh.endsAtNs), updatedAtMs: nsToMs(updatedAtNs) }

@@ -8,7 +8,7 @@ import { reasonToNotify, type LastNotification } from './reason.ts'
 export type Outcome = 'settled' | 'earlier' | 'failed'
 
 /** Firing alerts that a receiver may have accepted although its response was lost. Their resolution must be sent too. */
-export type Unsure = Readonly<{ hashes: ReadonlySet<bigint>; atMs: number }>
+export type Unsure = Readonly<{ hashes: ReadonlySet<bigint>; monotonicMs: number }>
 
 export type DecisionView = Readonly<{
   /** The state of the group before this peer waited for its turn; the same as `snapshot` if it did not wait. */
@@ -35,7 +35,7 @@ export type Decision =
 
 export function decide(view: DecisionView): Decision {
   const { first, snapshot, entry, attempts, sendResolved } = view
-  const byOther = entry !== null && entry.sentAtMs > first.atMs
+  const byOther = entry !== null && entry.sentMonotonicMs > first.monotonicMs
   const end = (outcome: Outcome, why: string): Decision => ({ kind: 'end', outcome, why, byOther })
   const reason = reasonOf(view, snapshot)
   if (reason === 'none')
@@ -50,9 +50,9 @@ export function decide(view: DecisionView): Decision {
 
 function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionView, snapshot: GroupSnapshot): NotificationReason {
   const { firing, resolved } = hashesOf(snapshot)
-  const reason = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, nowMs: snapshot.atMs })
+  const reason = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, monotonicMs: snapshot.monotonicMs })
   // a later notification has replaced the one whose response was lost
-  if (reason !== 'none' || unsure === undefined || (entry !== null && entry.sentAtMs >= unsure.atMs)) return reason
+  if (reason !== 'none' || unsure === undefined || (entry !== null && entry.sentMonotonicMs >= unsure.monotonicMs)) return reason
   if (!resolved.some((hash) => unsure.hashes.has(hash))) return reason
   return firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'
 }

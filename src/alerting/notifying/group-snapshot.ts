@@ -20,6 +20,8 @@ export type Muting = Readonly<{
 
 export type GroupSnapshot = Readonly<{
   atMs: number
+  /** The same moment on the monotonic clock, in whole milliseconds. */
+  monotonicMs: number
   /**
    * Alerts to notify of, in their order. Whether one is resolved is decided only here,
    * so that it does not change while notifications are sent.
@@ -41,7 +43,12 @@ export function mutedHashes({ inhibited, silenced, muted }: GroupSnapshot): BigU
   return BigUint64Array.from([...inhibited, ...silenced].map(({ alert }) => alert.hash).concat(muted.map(({ hash }) => hash))).sort()
 }
 
-export function snapshotOf(group: AlertGroup, { inhibitor, intervals, silences }: Muting, nowMs: number): GroupSnapshot {
+export function snapshotOf(
+  group: AlertGroup,
+  { inhibitor, intervals, silences }: Muting,
+  nowMs: number,
+  monotonicMs: number,
+): GroupSnapshot {
   const alerts = [...group.alerts()].sort(compareAlerts)
   const inhibited: { alert: AlertIdentity; by: Inhibition }[] = []
   const silenced: { alert: AlertIdentity; by: readonly string[] }[] = []
@@ -61,6 +68,7 @@ export function snapshotOf(group: AlertGroup, { inhibitor, intervals, silences }
   }
   return {
     atMs: nowMs,
+    monotonicMs: Math.floor(monotonicMs),
     notifiable,
     resolved: alerts.filter((alert) => isResolved(alert, nowMs)),
     inhibited,

@@ -232,7 +232,8 @@ export class IntegrationNotifier {
     const { firing } = hashesOf(snapshot)
     const key = unsureKey(group, name)
     const before = this.#unsure.get(key)?.hashes ?? []
-    if (firing.length > 0) this.#unsure.set(key, { hashes: new Set([...before, ...firing]), atMs: this.#deps.clock.nowMs() })
+    const monotonicMs = Math.floor(this.#deps.clock.monotonicMs())
+    if (firing.length > 0) this.#unsure.set(key, { hashes: new Set([...before, ...firing]), monotonicMs })
   }
 
   #notification(

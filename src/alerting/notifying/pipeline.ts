@@ -55,14 +55,14 @@ export class Pipeline {
   }
 
   /**
-   * When receivers were last notified of firing alerts of the group; null if the notification log has no entry,
-   * or the group was resolved since.
+   * When receivers were last notified of firing alerts of the group, on the monotonic clock; null if the notification log has
+   * no entry, or the group was resolved since.
    */
   lastNotifiedMs(group: AlertGroup, key = group.key): number | null {
     let last: number | null = null
     for (const receiver of this.#receiversOf(group)) {
       const entry = this.#deps.log.lookUp(key, nameOf(group, receiver))
-      if (entry !== null && entry.firing.length > 0) last = Math.max(last ?? 0, entry.sentAtMs)
+      if (entry !== null && entry.firing.length > 0) last = Math.max(last ?? -Infinity, entry.sentMonotonicMs)
     }
     return last
   }
@@ -151,7 +151,7 @@ export class Pipeline {
       const entry = log.lookUp(group.key, nameOf(group, receiver))
       if (entry === null || !entry.firing.some((hash) => gone.has(hash))) continue
       const firing = entry.firing.filter((hash) => !gone.has(hash))
-      await log.record({ ...entry, firing }, logKeepMs(group.route, log.retentionMs), entry.sentAtMs)
+      await log.amend({ ...entry, firing }, logKeepMs(group.route, log.retentionMs))
     }
   }
 
@@ -163,7 +163,7 @@ export class Pipeline {
       const entry = log.lookUp(group.key, name)
       if (String(entry?.muted ?? '') === String(muted)) continue
       const nothing = { groupKey: group.key, receiver: name, firing: new BigUint64Array(), resolved: new BigUint64Array(), data: {} }
-      await log.record({ ...(entry ?? nothing), muted }, logKeepMs(group.route, log.retentionMs), entry?.sentAtMs)
+      await log.amend({ ...(entry ?? nothing), muted }, logKeepMs(group.route, log.retentionMs))
     }
   }
 
@@ -174,7 +174,7 @@ export class Pipeline {
   /** Takes a snapshot of the group, and records which alerts are muted and why. */
   #snapshot(group: AlertGroup): GroupSnapshot {
     const { clock, decisions } = this.#deps
-    const snapshot = snapshotOf(group, this.#options, clock.nowMs())
+    const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs())
     const noteEach = (kind: 'inhibited' | 'silenced', pairs: readonly (readonly [AlertIdentity, string])[]): void => {
       for (const [why, same] of Map.groupBy(pairs, (pair) => pair[1])) {
         decisions.note(group.key, kind, snapshot.atMs, same.map(([alert]) => alert), why) // prettier-ignore

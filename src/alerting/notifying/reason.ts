@@ -25,13 +25,13 @@ export function logKeepMs(route: Intervals, retentionMs: number): number {
 }
 
 /** The part of a log entry that the comparison needs. */
-export type LastNotification = Readonly<{ firing: BigUint64Array; resolved: BigUint64Array; sentAtMs: number }>
+export type LastNotification = Readonly<{ firing: BigUint64Array; resolved: BigUint64Array; sentMonotonicMs: number }>
 
 export function reasonToNotify(
   last: LastNotification | null,
   firing: readonly bigint[],
   resolved: readonly bigint[],
-  options: Readonly<{ sendResolved: boolean; repeatIntervalMs: number; nowMs: number }>,
+  options: Readonly<{ sendResolved: boolean; repeatIntervalMs: number; monotonicMs: number }>,
 ): NotificationReason {
   if (last === null) return firing.length > 0 ? 'first notification' : 'none'
   if (!isSubset(firing, last.firing)) return last.firing.length === 0 ? 'first notification' : 'new alerts added'
@@ -42,7 +42,7 @@ export function reasonToNotify(
   // or there would be no notification when they fire again
   if (firing.length === 0) return isEnd ? 'all alerts resolved' : 'none'
   if (options.sendResolved && isEnd) return 'some alerts resolved'
-  return last.sentAtMs < options.nowMs - options.repeatIntervalMs ? 'repeat interval elapsed' : 'none'
+  return last.sentMonotonicMs < options.monotonicMs - options.repeatIntervalMs ? 'repeat interval elapsed' : 'none'
 }
 
 function isSubset(hashes: readonly bigint[], of: BigUint64Array): boolean {

@@ -123,6 +123,7 @@ export class Alertmanager {
   readonly store: AlertStore
   readonly decisions = new Decisions()
   readonly startedMs: number
+  readonly #startedMonotonicMs: number
   readonly #deps: AlertmanagerDependencies
   readonly #metrics: AlertmanagerMetrics
   readonly #running = new Map<ConfigOwner, Running>()
@@ -141,6 +142,7 @@ export class Alertmanager {
     this.silences = deps.events === null ? deps.silences : recordedSilences(deps.silences, deps.events)
     this.peer = deps.peer
     this.startedMs = deps.clock.nowMs()
+    this.#startedMonotonicMs = deps.clock.monotonicMs()
     this.store = new AlertStore({ perNameMax: options.alertsPerNameMax, bytesMax: options.alertsBytesMax ?? Infinity })
     this.#metrics = new AlertmanagerMetrics(deps.metrics, {
       alertsPerNameMax: options.alertsPerNameMax,
@@ -246,7 +248,7 @@ export class Alertmanager {
     const alerts = this.retained(before?.dispatcher.all() ?? [])
     for (const alert of alerts) inhibitor.add(alert)
     before?.pipeline.leave()
-    const startMs = this.startedMs + startDelayMs
+    const startMs = this.#startedMonotonicMs + startDelayMs
     const dispatcher = new Dispatcher(tree, { runtime, clock, pipeline, decisions, events, startMs }, before?.dispatcher ?? null)
     dispatcher.add(alerts)
     dispatcher.forgetBefore()

@@ -24,12 +24,16 @@ import { VirtualClock } from '../virtual-clock.ts'
 export function memoryLog(clock: VirtualClock): NotificationLog {
   const entries = new Map<string, ReturnType<NotificationLog['lookUp']>>()
   const nameOf = (groupKey: string, receiver: object): string => groupKey + JSON.stringify(receiver)
+  const write = async (notification: Parameters<NotificationLog['record']>[0], keepMs: number, sentAtMs = clock.nowMs()) => {
+    const times = { sentAtMs, sentMonotonicMs: sentAtMs, expiresAtMs: clock.nowMs() + keepMs }
+    entries.set(nameOf(notification.groupKey, notification.receiver), { ...notification, ...times })
+  }
   return {
     retentionMs: 432_000_000,
     lookUp: (groupKey, receiver) => entries.get(nameOf(groupKey, receiver)) ?? null,
-    async record(notification, _keepMs, sentAtMs = clock.nowMs()) {
-      entries.set(nameOf(notification.groupKey, notification.receiver), { ...notification, sentAtMs })
-    },
+    record: write,
+    amend: (notification, keepMs) =>
+      write(notification, keepMs, entries.get(nameOf(notification.groupKey, notification.receiver))?.sentAtMs),
   }
 }
 

@@ -6,12 +6,13 @@ const atMs = 1_000_000
 /** Alerts by number: positive ones fire, negative ones have ended. */
 const snapshot = (alerts, ms = atMs) => ({
   atMs: ms,
+  monotonicMs: ms,
   notifiable: alerts.map((alert) => ({ identity: { hash: BigInt(Math.abs(alert)) }, endsAt: { ms: alert > 0 ? ms + 1 : ms - 1 } })),
 })
-const log = (alerts, sentAtMs = 0) => ({
+const log = (alerts, sentMonotonicMs = 0) => ({
   firing: BigUint64Array.from(alerts.filter((alert) => alert > 0).map(BigInt)),
   resolved: BigUint64Array.from(alerts.filter((alert) => alert < 0).map((alert) => BigInt(-alert))),
-  sentAtMs,
+  sentMonotonicMs,
 })
 const later = atMs + 5
 
@@ -31,9 +32,9 @@ it.each([
   [[1], [-1], { sendResolved: false }, 'record: all alerts resolved'],
   [[1], [1], { repeatIntervalMs: 10 }, 'send: repeat interval elapsed'],
   // the answer to a notification of alert 2 was lost
-  [[1], [1, -2], { unsure: { hashes: new Set([2n]), atMs: 10 } }, 'send: some alerts resolved'],
-  [null, [-2], { unsure: { hashes: new Set([2n]), atMs: 10 } }, 'send: all alerts resolved'],
-  [null, [-3], { unsure: { hashes: new Set([2n]), atMs: 10 } }, 'settled'],
+  [[1], [1, -2], { unsure: { hashes: new Set([2n]), monotonicMs: 10 } }, 'send: some alerts resolved'],
+  [null, [-2], { unsure: { hashes: new Set([2n]), monotonicMs: 10 } }, 'send: all alerts resolved'],
+  [null, [-3], { unsure: { hashes: new Set([2n]), monotonicMs: 10 } }, 'settled'],
 ])('log %j, alerts %j, %o: %s', (entry, alerts, differences, expected) => {
   const now = snapshot(alerts)
   const view = { first: now, snapshot: now, entry: entry && log(entry), attempts: 0, sendResolved: true, repeatIntervalMs: 10 * atMs }

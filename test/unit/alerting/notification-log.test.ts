@@ -15,6 +15,8 @@ it('knows the last notification until it is over, and a little longer', async ()
     ...notification('g', [2n ** 64n - 1n, 3n]),
     data: { ts: 'a', n: 7n, x: 1 },
     sentAtMs: 1e12,
+    sentMonotonicMs: 0,
+    expiresAtMs: 1e12 + 2 * hourMs,
   })
   expect(log.lookUp('g', { ...receiver, index: 1 })).toBe(null)
   await log.record(notification('g', [5n]), 2 * hourMs)
@@ -96,7 +98,11 @@ it('an entry of a clock that was a year ahead does not hold back later notificat
   const future = here.encode()
   there.merge(future, false)
   clock.jumpWall(-yearMs)
-  expect(here.lookUp('g', receiver)).toMatchObject({ firing: BigUint64Array.of(1n), sentAtMs: 0 })
+  // The process that sent it knows its age. For one that reads it later, it is as old as can be.
+  expect(here.lookUp('g', receiver)).toMatchObject({ firing: BigUint64Array.of(1n), sentMonotonicMs: 0 })
+  const later = openNotifications(clock)
+  later.merge(future, false)
+  expect(later.lookUp('g', receiver)).toMatchObject({ firing: BigUint64Array.of(1n), sentMonotonicMs: -1e12 })
   await here.record(notification('g', [2n]), hourMs)
   there.merge(here.encode(), false)
   here.merge(future, false)
