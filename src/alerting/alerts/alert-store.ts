@@ -79,7 +79,7 @@ export class AlertStore {
     const before = this.#alerts.get(alert.identity.key)
     if (before !== undefined) return this.#update(before, merge(before, withKnownTexts(before, alert), nowMs))
     if (!this.#hasRoomForName(this.#nameOf(alert), nowMs)) return 'name'
-    if (!this.#hasMemoryFor(alert) && nowMs - this.#sweptMs >= sweepEveryMs) this.sweep(nowMs)
+    if (!this.#hasMemoryFor(alert) && Math.abs(nowMs - this.#sweptMs) >= sweepEveryMs) this.sweep(nowMs)
     if (!this.#hasMemoryFor(alert)) return 'memory'
     this.#add(alert)
     return alert
@@ -137,9 +137,9 @@ export class AlertStore {
   }
 
   /** Forgets resolved alerts. */
-  sweep(nowMs: number): void {
+  sweep(nowMs: number, isOver: (alert: Alert, atMs: number) => boolean = isResolved): void {
     this.#sweptMs = nowMs
-    for (const [key, alert] of this.#alerts) if (isResolved(alert, nowMs)) this.#forget(key, alert)
+    for (const [key, alert] of this.#alerts) if (isOver(alert, nowMs)) this.#forget(key, alert)
   }
 
   #forget(key: string, alert: Alert): void {

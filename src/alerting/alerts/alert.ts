@@ -16,6 +16,8 @@ export type Alert = Readonly<{
   endsByTimeout: boolean
   updatedAtMs: number
   generatorUrl: string
+  /** Read it with `confirmedUntilMs`. Absent in alerts of release 0.4.0, and where nothing can have extended `endsAt`. */
+  confirmedUntilMs?: number
   /** Only in an embedded Alertmanager: see versions.ts. */
   version?: number
   /** Only for alerts of the server's own rules. */
@@ -74,6 +76,20 @@ let scratch = new Uint8Array(1024)
 
 export function isResolved({ endsAt }: Alert, atMs: number): boolean {
   return endsAt.ms <= atMs
+}
+
+/** When the alert would expire if only confirmations extended it: posts, or evaluations of its rule whose result had it. */
+export function confirmedUntilMs({ confirmedUntilMs: recordedMs, endsAt, updatedAtMs, origin }: Alert): number {
+  if (recordedMs !== undefined) return Math.min(recordedMs, endsAt.ms)
+  return origin === undefined ? endsAt.ms : endsAt.ms - Math.max(0, updatedAtMs - origin.seenAtMs)
+}
+
+/**
+ * Whether nobody knows if the alert still fires. A held alert is not resolved, but it is not repeated either, so that a heartbeat stops
+ * when its rule is no longer evaluated.
+ */
+export function isHeld(alert: Alert, atMs: number): boolean {
+  return !isResolved(alert, atMs) && confirmedUntilMs(alert) <= atMs
 }
 
 function compareMoments(a: Moment, b: Moment): number {

@@ -2,7 +2,8 @@
 // neither, because its senders outlive its restarts and post to all peers.
 //
 // An alert expires when its sender stops repeating it. That says nothing about the alert if the sender could not be heard, because this
-// process was down, suspended or partitioned. Then the alert is renewed instead. A renewal is local: it has no new version.
+// process was down, suspended or partitioned. Then the alert is renewed instead. A renewal is local: it has no new version. It is no
+// confirmation either, so the alert is held (alert.ts) from the time at which it would have expired.
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import type { Labels } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
@@ -10,12 +11,15 @@ import { StateFile } from '../state-file.ts'
 import type { GossipedState, StateOptions } from '../state-options.ts'
 import { decodeAlert, encodeAlert } from './alert-encoding.ts'
 import type { AlertStore } from './alert-store.ts'
-import { isResolved, type Alert } from './alert.ts'
-import { hasEnded, isNewer, versionOf } from './versions.ts'
+import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
+import { afterClockStep, postedGraceMsMax, stepMsMin } from './clock-steps.ts'
+import { hasEnded, isNewer, maySweep, versionOf } from './versions.ts'
 
 /** The Alertmanager that has the alerts in memory. */
 export type AlertHolder = Readonly<{
   store: Pick<AlertStore, 'all' | 'get' | 'identityOf'>
+  /** The wall time to which the times of the stored alerts refer. */
+  nowMs(): number
   /** Also has resolved alerts that have left the store, but are yet to be notified. */
   retained(): Iterable<Alert>
   /** Stores and routes alerts as they are. Returns those that fit the limits. */
@@ -35,14 +39,11 @@ export type DurableAlertsOptions = Pick<StateOptions, 'clock' | 'logger'> &
 export const resolvedKeptMs = 15 * 60_000
 /** Senders repeat an alert before half of its lifetime is over, so one with this share left needs no renewal. */
 const sufficientShare = 0.6
-/** A much later end of a posted alert is meant as its real end. */
-const postedRenewalMsMax = 3_600_000
 
 export class DurableAlerts implements GossipedState {
   readonly key = 'alr'
   broadcast: (data: Uint8Array) => void = () => {}
   readonly #holder: AlertHolder
-  readonly #clock: StateOptions['clock']
   readonly #sweepUntilMs: () => number
   readonly #file: StateFile
   /** Alerts that were read from the file and are yet to be routed. If the disk fails at the start, they arrive later. */
@@ -50,7 +51,6 @@ export class DurableAlerts implements GossipedState {
 
   constructor(holder: AlertHolder, { clock, logger, file, wasDrained, sweepUntilMs }: DurableAlertsOptions) {
     this.#holder = holder
-    this.#clock = clock
     this.#sweepUntilMs = sweepUntilMs
     this.#file = new StateFile(
       { ...file, clock, logger },
@@ -84,7 +84,7 @@ export class DurableAlerts implements GossipedState {
     splitDelimited(data, ({ message }) => this.#collect(message, received))
     // Nodes sweep at different times, and would otherwise give each other old resolutions for ever
     const sweptMs = this.#sweepUntilMs()
-    const isSwept = (alert: Alert): boolean => hasEnded(alert) && isResolved(alert, sweptMs) && !this.#holder.store.get(alert.identity)
+    const isSwept = (alert: Alert): boolean => hasEnded(alert) && maySweep(alert, sweptMs) && !this.#holder.store.get(alert.identity)
     const stored = this.#adopt([...received.values()].filter((alert) => !isSwept(alert)))
     if (stored.length > 0) void this.#file.append(Buffer.concat(stored.map(encodeAlert)))
   }
@@ -97,11 +97,13 @@ export class DurableAlerts implements GossipedState {
 
   /** Stores the newer ones of alerts from another process. They keep their state, whatever their age and the clock of that process. */
   #adopt(alerts: readonly Alert[]): readonly Alert[] {
-    const nowMs = this.#clock.nowMs()
+    const nowMs = this.#holder.nowMs()
     const adopted: Alert[] = []
-    for (const alert of alerts) {
-      const known = this.#holder.store.get(alert.identity)
-      if (known !== undefined && !isNewer(alert, known)) continue
+    for (const received of alerts) {
+      const known = this.#holder.store.get(received.identity)
+      if (known !== undefined && !isNewer(received, known)) continue
+      const aheadMs = received.updatedAtMs - nowMs
+      const alert = aheadMs < stepMsMin ? received : afterClockStep(received, -aheadMs, nowMs)
       if (!hasEnded(alert)) adopted.push(renewed(alert, nowMs) ?? alert)
       else adopted.push(isResolved(alert, nowMs) ? alert : { ...alert, endsAt: momentOf(nowMs) })
     }
@@ -110,14 +112,14 @@ export class DurableAlerts implements GossipedState {
 
   /** Gives senders the time to repeat their alerts. */
   renew(): void {
-    const nowMs = this.#clock.nowMs()
+    const nowMs = this.#holder.nowMs()
     this.#holder.replace([...this.#holder.store.all()].flatMap((alert) => (hasEnded(alert) ? [] : (renewed(alert, nowMs) ?? []))))
   }
 
   /** Records which alerts have expired, so that no process renews them. */
   endExpired(): void {
     this.#routeLoaded()
-    const nowMs = this.#clock.nowMs()
+    const nowMs = this.#holder.nowMs()
     const expired: Alert[] = []
     for (const alert of this.#holder.store.all())
       if (isResolved(alert, nowMs) && !hasEnded(alert)) expired.push({ ...alert, updatedAtMs: nowMs })
@@ -137,8 +139,8 @@ export class DurableAlerts implements GossipedState {
 
 /** The alert with its lifetime starting now; null if enough of it is left. */
 function renewed(alert: Alert, nowMs: number): Alert | null {
-  const lifetimeMs = Math.min(alert.endsAt.ms - alert.updatedAtMs, alert.origin === undefined ? postedRenewalMsMax : Infinity)
+  const lifetimeMs = Math.min(alert.endsAt.ms - alert.updatedAtMs, alert.origin === undefined ? postedGraceMsMax : Infinity)
   return alert.endsAt.ms - nowMs >= sufficientShare * lifetimeMs
     ? null
-    : { ...alert, updatedAtMs: nowMs, endsAt: momentOf(nowMs + lifetimeMs) }
+    : { ...alert, updatedAtMs: nowMs, endsAt: momentOf(nowMs + lifetimeMs), confirmedUntilMs: confirmedUntilMs(alert) }
 }

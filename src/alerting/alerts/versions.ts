@@ -1,7 +1,7 @@
 // Orders the updates of an alert, so that all nodes of a hive keep the same one in whichever order they arrive.
 // A version is the time at which the sender observed the alert's state, or one more than the previous version if that is later.
 import { labelsEqual } from '../../model/labels.ts'
-import type { Alert } from './alert.ts'
+import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
 
 /** Whether the alert was over at its last update. Otherwise `endsAt` is only the time at which it expires without further updates. */
 export const hasEnded = ({ endsAt, updatedAtMs }: Alert): boolean => endsAt.ms <= updatedAtMs
@@ -26,11 +26,27 @@ export function nextVersion(before: Alert | undefined, update: Alert): Alert | n
   if (update.origin !== undefined && before.origin !== undefined && isChange && isOlder) return null
   // Senders repeat resolutions, and post each update to all nodes
   const isRepeated = !isChange && before.endsAt.ms === update.endsAt.ms && labelsEqual(before.annotations, update.annotations)
-  const isKnown = isRepeated && (update.origin === undefined || before.origin !== undefined)
+  const confirmedMs = confirmedAfter(before, update)
+  const isConfirmed = !hasEnded(update) && confirmedMs > confirmedUntilMs(before)
+  const isKnown = isRepeated && !isConfirmed && (update.origin === undefined || before.origin !== undefined)
   const version = isKnown ? versionOf(before) : Math.max(observedMs, versionOf(before) + 1)
   // A node that keeps an alert from expiring before it has evaluated the rule does not know when the alert was last seen
-  return { ...update, version, origin: isOlder ? (before.origin ?? update.origin) : (update.origin ?? before.origin) }
+  const origin = isOlder ? (before.origin ?? update.origin) : (update.origin ?? before.origin)
+  return { ...update, version, origin, confirmedUntilMs: confirmedMs }
 }
+
+/** A rule that does not know the state of an alert repeats it with the same `seenAtMs`. That confirms nothing, whatever the clock says. */
+function confirmedAfter(before: Alert, update: Alert): number {
+  if (hasEnded(before) || hasEnded(update)) return confirmedUntilMs(update)
+  const isUnconfirmed = update.origin !== undefined && update.origin.seenAtMs === before.origin?.seenAtMs
+  return Math.max(confirmedUntilMs(before), isUnconfirmed ? -Infinity : confirmedUntilMs(update))
+}
+
+/**
+ * Whether the alert was resolved until this time, and can be forgotten. A version from before the clock was set back must be remembered:
+ * the next incident would get a lower one, and lose against the resolution on another node.
+ */
+export const maySweep = (alert: Alert, untilMs: number): boolean => isResolved(alert, untilMs) && (alert.version ?? -Infinity) <= untilMs
 
 /** An alert keeps its version when it expires, so that any update from its sender replaces the expiry. */
 export function isNewer(alert: Alert, known: Alert): boolean {

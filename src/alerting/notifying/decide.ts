@@ -1,5 +1,5 @@
 // Decides about the next notification to a receiver of a group, from the group's alerts and the notification log.
-import { isResolved } from '../alerts/alert.ts'
+import { isHeld, isResolved } from '../alerts/alert.ts'
 import type { NotificationReason } from '../notification.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 import { reasonToNotify, type LastNotification } from './reason.ts'
@@ -32,27 +32,35 @@ export type Decision =
   | Readonly<{ kind: 'record'; reason: Exclude<NotificationReason, 'none'> }>
   /** `byOther`: another peer has notified the receiver since this one's first snapshot. */
   | Readonly<{ kind: 'end'; outcome: Outcome; why: string; byOther: boolean }>
+  /** Only a repeat is due, and all firing alerts are held. */
+  | Readonly<{ kind: 'hold' }>
 
 export function decide(view: DecisionView): Decision {
   const { first, snapshot, entry, attempts, sendResolved } = view
   const byOther = entry !== null && entry.sentMonotonicMs > first.monotonicMs
   const end = (outcome: Outcome, why: string): Decision => ({ kind: 'end', outcome, why, byOther })
   const reason = reasonOf(view, snapshot)
+  if (reason === 'held') return { kind: 'hold' }
   if (reason === 'none')
     return end('settled', entry === null ? 'resolved before anyone was told' : 'nothing new since the last notification')
   // The first snapshot may be outdated. Only a first attempt with alerts that the other peer did not know continues.
   if (byOther && (attempts > 0 || view.isBackup === true || reason === 'all alerts resolved'))
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
-  if (first !== snapshot && reasonOf(view, first) === 'none')
-    return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')
+  const firstReason = first === snapshot ? reason : reasonOf(view, first)
+  if (firstReason === 'none') return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')
+  if (firstReason === 'held') return end('earlier', 'changes since this peer began to wait follow at the next flush')
   return { kind: !sendResolved && hashesOf(snapshot).firing.length === 0 ? 'record' : 'send', reason }
 }
 
-function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionView, snapshot: GroupSnapshot): NotificationReason {
+function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionView, snapshot: GroupSnapshot): NotificationReason | 'held' {
   const { firing, resolved } = hashesOf(snapshot)
-  const reason = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, monotonicMs: snapshot.monotonicMs })
+  const { notifiable, atMs, monotonicMs } = snapshot
+  const due = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, monotonicMs })
+  const isHeldBack = due === 'repeat interval elapsed' && notifiable.every((alert) => isResolved(alert, atMs) || isHeld(alert, atMs))
+  if (due !== 'none' && !isHeldBack) return due
+  const reason = isHeldBack ? 'held' : 'none'
   // a later notification has replaced the one whose response was lost
-  if (reason !== 'none' || unsure === undefined || (entry !== null && entry.sentMonotonicMs >= unsure.monotonicMs)) return reason
+  if (unsure === undefined || (entry !== null && entry.sentMonotonicMs >= unsure.monotonicMs)) return reason
   if (!resolved.some((hash) => unsure.hashes.has(hash))) return reason
   return firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'
 }

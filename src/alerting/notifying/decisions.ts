@@ -9,6 +9,8 @@ export type DecisionKind =
   | 'sent'
   /** The receiver was already notified, by this peer or another. */
   | 'deduplicated'
+  /** A repeat is due, but no sender confirms that the alerts still fire. */
+  | 'held'
   | 'silenced'
   | 'inhibited'
   /** By time intervals. */

@@ -11,13 +11,14 @@ import { isResolved, type Alert } from '../alerts/alert.ts'
 import { notified } from '../events/event-data.ts'
 import type { FailureReason, Notification, NotificationReason, NotifiedAlert, Receiver, ReceiverData, SendResult } from '../notification.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
-import type { NotifiedReceiver } from '../shared-state.ts'
+import type { LoggedNotification, NotifiedReceiver } from '../shared-state.ts'
 import { decide, hashesOf, type Outcome, type Unsure } from './decide.ts'
+import type { DecisionKind } from './decisions.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
 import { mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
 import { turnMs, type PipelineDependencies } from './dependencies.ts'
-import { logKeepMs, repeatMs } from './reason.ts'
+import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
 
 /** Attempts to notify a receiver continue for at least this time, even if `group_interval` is shorter. */
 const flushMsMin = 10_000
@@ -31,6 +32,7 @@ const staleMs = 1_000
 type Problem = Readonly<{ message: string; reason: FailureReason }>
 const tooLate: Problem = { message: 'the receiver had no time for it', reason: 'contextDeadlineExceeded' }
 const rateLimited: Problem = { message: 'the receiver wants to be left alone for now', reason: 'rateLimited' }
+const unconfirmed = 'not repeated, because no sender or rule confirms that the alerts still fire'
 const failed = 'Notify for alerts failed'
 /** First wait between attempts. Waits grow, and vary randomly by half. @see github.com/cenkalti/backoff ExponentialBackOff */
 const firstRetryMs = 500
@@ -103,11 +105,17 @@ export class IntegrationNotifier {
         const unsure = this.#unsure.get(unsureKey(group, name))
         const settings = { sendResolved: receiver.sendResolved, repeatIntervalMs, isBackup: first !== second && peer.sharesAlerts === true }
         const decision = decide({ first, snapshot, entry, unsure, attempts, ...settings })
+        if (decision.kind === 'hold') {
+          this.#note(group, name, snapshot, 'held', unconfirmed)
+          await this.#keepInLog(group, entry)
+          return 'settled'
+        }
         if (decision.kind === 'end') {
           if (decision.outcome === 'settled') this.#unsure.delete(unsureKey(group, name))
           // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would sometimes get duplicates.
           if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(turnMs(this.#deps))
           this.#note(group, name, snapshot, 'deduplicated', decision.why)
+          if (decision.outcome === 'settled') await this.#keepInLog(group, entry)
           return decision.outcome
         }
         if (!isCounted) metrics.attempted(receiver, name.groupName)
@@ -185,10 +193,20 @@ export class IntegrationNotifier {
     return 'failed'
   }
 
-  #note(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot, kind: 'sent' | 'deduplicated' | 'failed', why: string): void {
+  #note(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot, kind: DecisionKind, why: string): void {
     const { clock, decisions } = this.#deps
     const alerts = snapshot.notifiable.map(({ identity }) => identity)
     decisions.note(group.key, kind, clock.nowMs(), alerts, why, labelOf(name))
+  }
+
+  /**
+   * Extends an entry of firing alerts that would expire before a repeat replaces it, because the alerts are held or the clock has stepped
+   * ahead. Without the entry, they would be notified as new, or their resolution would be lost.
+   */
+  async #keepInLog({ route }: AlertGroup, entry: LoggedNotification | null): Promise<void> {
+    const { clock, log } = this.#deps
+    if (entry === null || entry.firing.length === 0 || entry.expiresAtMs - clock.nowMs() >= nextFlushMsMax(route)) return
+    await log.amend(entry, logKeepMs(route, log.retentionMs))
   }
 
   #recordInLog({ key, route }: AlertGroup, receiver: NotifiedReceiver, snapshot: GroupSnapshot, data: ReceiverData): Promise<void> {

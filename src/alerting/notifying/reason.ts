@@ -20,8 +20,12 @@ const lateMsMax = 600_000
  * until the first flush after the repeat interval, or the end of the alerts would not be sent.
  */
 export function logKeepMs(route: Intervals, retentionMs: number): number {
-  const leastMs = repeatMs(route, retentionMs) + 2 * route.groupIntervalMs + lateMsMax
-  return Math.max(leastMs, Math.min(2 * route.repeatIntervalMs, retentionMs))
+  return Math.max(repeatMs(route, retentionMs) + nextFlushMsMax(route), Math.min(2 * route.repeatIntervalMs, retentionMs))
+}
+
+/** The time within which a group is certainly flushed again. */
+export function nextFlushMsMax({ groupIntervalMs }: Pick<Intervals, 'groupIntervalMs'>): number {
+  return 2 * groupIntervalMs + lateMsMax
 }
 
 /** The part of a log entry that the comparison needs. */

@@ -13,8 +13,9 @@ import type { MetricsRegistry } from '../../base/metrics.ts'
 import type { Rng } from '../../base/rng.ts'
 import { AlertStore } from '../../alerting/alerts/alert-store.ts'
 import { compareAlerts, isResolved, type Alert, type AlertIdentity } from '../../alerting/alerts/alert.ts'
+import { afterClockStep, ClockSteps } from '../../alerting/alerts/clock-steps.ts'
 import { checkAlert, completeAlert, type PostedAlert } from '../../alerting/alerts/posted-alert.ts'
-import { isNewer, nextVersion } from '../../alerting/alerts/versions.ts'
+import { isNewer, maySweep, nextVersion } from '../../alerting/alerts/versions.ts'
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import { Inhibitor, type Inhibition } from '../../alerting/muting/inhibition.ts'
 import { TimeIntervals } from '../../alerting/muting/time-intervals.ts'
@@ -125,6 +126,8 @@ export class Alertmanager {
   readonly startedMs: number
   readonly #startedMonotonicMs: number
   readonly #deps: AlertmanagerDependencies
+  readonly #steps: ClockSteps
+  readonly #pipelineClock: Clock
   readonly #metrics: AlertmanagerMetrics
   readonly #running = new Map<ConfigOwner, Running>()
   /** Also has replaced routes, whose groups a response may still be listing. */
@@ -138,7 +141,16 @@ export class Alertmanager {
 
   constructor(options: AlertmanagerOptions, deps: AlertmanagerDependencies) {
     this.options = options
+    // The pipeline must not compare alerts with a clock that has stepped before their times have followed
+    const { clock } = deps
+    this.#pipelineClock = {
+      nowMs: () => this.nowMs(),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (delayMs, task) => clock.after(delayMs, task),
+      sleep: (delayMs) => clock.sleep(delayMs),
+    }
     this.#deps = deps
+    this.#steps = new ClockSteps(clock)
     this.silences = deps.events === null ? deps.silences : recordedSilences(deps.silences, deps.events)
     this.peer = deps.peer
     this.startedMs = deps.clock.nowMs()
@@ -147,7 +159,7 @@ export class Alertmanager {
     this.#metrics = new AlertmanagerMetrics(deps.metrics, {
       alertsPerNameMax: options.alertsPerNameMax,
       groups: () => this.#allGroups(),
-      nowMs: () => deps.clock.nowMs(),
+      nowMs: () => this.nowMs(),
       groupKeys: options.groupKeysInMetrics,
       alertNames: options.alertNamesInMetrics,
     })
@@ -165,6 +177,15 @@ export class Alertmanager {
   }
   get tenancy(): Tenancy {
     return this.#tenancy
+  }
+
+  /** The wall time. If the clock has stepped, the times of all alerts are moved first. */
+  nowMs(): number {
+    const { nowMs, stepMs } = this.#steps.read()
+    if (stepMs === 0) return nowMs
+    const moved = this.retained().map((alert) => afterClockStep(alert, stepMs, nowMs))
+    this.replace(moved.filter((alert) => alert !== this.store.get(alert.identity)))
+    return nowMs
   }
 
   routes(): Route[] {
@@ -240,8 +261,9 @@ export class Alertmanager {
     const inhibitor = new Inhibitor(inhibitRules)
     const intervals = new TimeIntervals(config.timeIntervals)
     const decisions = this.decisions
+    const shared = { random, logger, log, peer, peerTimeoutMs, decisions, events, externalUrl, mutedInLog }
     const pipeline = new Pipeline(
-      { clock, random, logger, metrics: notificationMetrics, log, peer, peerTimeoutMs, decisions, events, externalUrl, mutedInLog },
+      { ...shared, clock: this.#pipelineClock, metrics: notificationMetrics },
       { inhibitor: { inhibitionOf: (alert, nowMs) => this.#inhibitionOf(alert, nowMs) }, intervals, silences: this.silences, ...opened },
       before?.pipeline,
     )
@@ -312,7 +334,7 @@ export class Alertmanager {
 
   /** Stores and routes versions of alerts that need no merging, such as those of another node. Returns the ones that fit the limits. */
   replace(alerts: readonly Alert[]): readonly Alert[] {
-    const nowMs = this.#deps.clock.nowMs()
+    const nowMs = this.nowMs()
     const request = new PostRequest()
     for (const alert of alerts) {
       const before = this.store.get(alert.identity)
@@ -333,10 +355,10 @@ export class Alertmanager {
 
   #accept(posted: PostedAlert, request: PostRequest): void {
     const { problems, overflow, superseded } = request
-    const { clock, logger, events, durability } = this.#deps
+    const { logger, events, durability } = this.#deps
     const own = this.#running.get(this.#tenantOf(posted.labels))?.config.saved
     const resolveTimeoutMs = own?.resolveTimeoutMs ?? this.config.resolveTimeoutMs
-    const nowMs = clock.nowMs()
+    const nowMs = this.nowMs()
     const alert = completeAlert(posted, { nowMs, resolveTimeoutMs, identityOf: (labels) => this.store.identityOf(labels) })
     this.#metrics.received(isResolved(alert, nowMs))
     const problem = checkAlert(alert, this.options.matcherMode)
@@ -388,7 +410,7 @@ export class Alertmanager {
 
   /** Alerts that are not resolved. */
   *alerts(): Generator<Alert> {
-    const nowMs = this.#deps.clock.nowMs()
+    const nowMs = this.nowMs()
     for (const alert of this.store.all()) if (alert.endsAt.ms >= nowMs) yield alert
   }
   groups(): AlertGroup[] {
@@ -403,7 +425,7 @@ export class Alertmanager {
   }
   /** The labels of the group's route, evaluated for its present alerts. */
   routeLabels(group: AlertGroup): Labels {
-    const nowMs = this.#deps.clock.nowMs()
+    const nowMs = this.nowMs()
     if (Object.keys(group.route.labels).length === 0) return []
     return this.#partsOfRoute.get(group.route)!.routeLabels(
       group,
@@ -412,14 +434,14 @@ export class Alertmanager {
   }
   /** Names of the time intervals that mute a group now. */
   mutedBy({ route }: AlertGroup): readonly string[] {
-    return mutingIntervals(route, this.#partsOfRoute.get(route)!.intervals, this.#deps.clock.nowMs())
+    return mutingIntervals(route, this.#partsOfRoute.get(route)!.intervals, this.nowMs())
   }
   untilDueMs(group: AlertGroup): number {
     return group.dueMs - this.#deps.clock.monotonicMs()
   }
   /** The silences and alerts that suppress an alert now. */
   suppressionOf(alert: AlertIdentity): Readonly<{ silencedBy: readonly string[]; inhibitedBy: readonly string[] }> {
-    const nowMs = this.#deps.clock.nowMs()
+    const nowMs = this.nowMs()
     const inhibition = this.#inhibitionOf(alert, nowMs)
     const silencedBy = silencesOf(alert.labels, this.silences, nowMs)
     if (inhibition === null && silencedBy.length === 0) return notSuppressed
@@ -429,8 +451,8 @@ export class Alertmanager {
   #sweepLater(): void {
     const { clock, durability } = this.#deps
     this.#sweeper = clock.after(this.options.sweepIntervalMs, () => {
-      const nowMs = clock.nowMs()
-      this.store.sweep(durability?.sweepUntilMs() ?? nowMs)
+      const nowMs = this.nowMs()
+      this.store.sweep(durability?.sweepUntilMs() ?? nowMs, maySweep)
       durability?.onSwept()
       for (const { inhibitor } of this.#running.values()) inhibitor.sweep(nowMs)
       this.#sweepLater()

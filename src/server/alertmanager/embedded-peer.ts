@@ -47,9 +47,10 @@ export class EmbeddedPeer implements Peer {
   #alerts: DurableAlerts | null = null
   #hive: HivePeer | null = null
   #timer: Timer | null = null
-  /** Wall time, because the monotonic clock stops while a machine sleeps. */
+  /** On the wall clock too, because the monotonic clock stops while a machine sleeps. */
   #polledMs: number
   /** On the monotonic clock. */
+  #polledMonotonicMs: number
   #settlingSinceMs: number
   #notBeforeMs: number
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
@@ -62,7 +63,7 @@ export class EmbeddedPeer implements Peer {
     this.#deps = deps
     this.name = gossip.name || (hive === null ? '' : newName(clock.nowMs(), random))
     this.#polledMs = clock.nowMs()
-    this.#settlingSinceMs = clock.monotonicMs()
+    this.#polledMonotonicMs = this.#settlingSinceMs = clock.monotonicMs()
     this.#notBeforeMs = deps.lacksAlerts ? Infinity : 0
   }
 
@@ -93,7 +94,8 @@ export class EmbeddedPeer implements Peer {
   }
 
   #hasStalled(): boolean {
-    return this.#deps.clock.nowMs() - this.#polledMs > stallMs
+    const { clock } = this.#deps
+    return Math.max(clock.nowMs() - this.#polledMs, clock.monotonicMs() - this.#polledMonotonicMs) > stallMs
   }
 
   #poll(): void {
@@ -102,6 +104,7 @@ export class EmbeddedPeer implements Peer {
     const [alerts, hive, nowMs] = [this.#alerts!, this.#hive, clock.monotonicMs()]
     const hasStalled = this.#hasStalled()
     this.#polledMs = clock.nowMs()
+    this.#polledMonotonicMs = nowMs
     this.#timer.cancel()
     this.#timer = clock.after(pollEveryMs, () => this.#poll())
     if (!hasStalled) alerts.endExpired()

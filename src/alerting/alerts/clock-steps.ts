@@ -1,0 +1,58 @@
+// Alerts have wall times, because senders and receivers read them. When the wall clock steps, the stored times are moved with it. Otherwise
+// a step ahead would resolve firing alerts, and a step back would make resolved alerts fire again.
+import { momentOf } from '../../model/moment.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
+import { hasEnded } from './versions.ts'
+
+/** Smaller differences are drift or skew, which the lifetime of an alert absorbs. */
+export const stepMsMin = 1_000
+/** How long a posted alert is kept at most for a sender that may be unable to repeat it. A much later end is meant as its real end. */
+export const postedGraceMsMax = 3_600_000
+
+/** Detects steps of the wall clock. A machine that has slept looks like a step ahead, because the monotonic clock stops meanwhile. */
+export class ClockSteps {
+  readonly #clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
+  #offsetMs: number
+
+  constructor(clock: Pick<Clock, 'nowMs' | 'monotonicMs'>) {
+    this.#clock = clock
+    this.#offsetMs = clock.nowMs() - clock.monotonicMs()
+  }
+
+  /** The wall time, and the step since the last call; 0 if there was none. */
+  read(): Readonly<{ nowMs: number; stepMs: number }> {
+    const nowMs = this.#clock.nowMs()
+    const offsetMs = nowMs - this.#clock.monotonicMs()
+    const stepMs = Math.round(offsetMs - this.#offsetMs)
+    this.#offsetMs = offsetMs
+    return { nowMs, stepMs: Math.abs(stepMs) < stepMsMin ? 0 : stepMs }
+  }
+}
+
+/** The alert in the same state, after the clock has stepped by `stepMs` to `nowMs`. Its version and origin do not change. */
+export function afterClockStep(alert: Alert, stepMs: number, nowMs: number): Alert {
+  const wasResolved = hasEnded(alert) || isResolved(alert, nowMs - stepMs)
+  if (wasResolved && isResolved(alert, nowMs)) return alert
+  const { startsAt, endsAt, updatedAtMs } = alert
+  const hasSendersEnd = !wasResolved && alert.origin === undefined && !alert.endsByTimeout
+  const endsAtMs = hasSendersEnd ? sendersEndMs(endsAt.ms, stepMs, nowMs) : endsAt.ms + stepMs
+  return {
+    ...alert,
+    startsAt: startsAt.ms < endsAtMs ? startsAt : momentOf(endsAtMs),
+    endsAt: momentOf(endsAtMs),
+    // The end is now a guess, which the sender's next update replaces even if it is earlier
+    endsByTimeout: true,
+    updatedAtMs: updatedAtMs + stepMs,
+    confirmedUntilMs: confirmedUntilMs(alert) + stepMs,
+  }
+}
+
+/**
+ * The sender's clock may or may not have stepped too, so the later of both ends applies, within the grace period. After a step back,
+ * Prometheus repeats no alert until its clock has caught up.
+ */
+function sendersEndMs(endsAtMs: number, stepMs: number, nowMs: number): number {
+  const movedMs = endsAtMs + stepMs
+  return stepMs < 0 ? Math.min(endsAtMs, movedMs + postedGraceMsMax) : Math.max(endsAtMs, Math.min(movedMs, nowMs + postedGraceMsMax))
+}

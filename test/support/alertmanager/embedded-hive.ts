@@ -1,0 +1,119 @@
+// Embedded Alertmanagers without the rest of their servers, in virtual time. test/sim/embedded-alertmanager.test.ts has whole nodes.
+import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
+import type { ClusterTable, NodeState } from '../../../protocols/bus/cluster-table.ts'
+import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
+import { silentLogger as logger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { utc } from '../../../src/base/time-zone.ts'
+import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import { parseAlertmanagerFlags } from '../../../src/config/alertmanager/alertmanager-flags.ts'
+import { momentOf } from '../../../src/model/moment.ts'
+import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
+import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { openAlertmanager, type OpenAlertmanager } from '../../../src/server/alertmanager/assemble.ts'
+import { alertmanagerSettings } from '../../../src/server/alertmanager/settings.ts'
+import { Machine } from '../../../src/server/simulation/machine.ts'
+
+export type TestNode = OpenAlertmanager & {
+  number: number
+  state: NodeState
+  address: string
+  disk: SimulatedDisk
+  machine: Machine
+  respond?: Parameters<GossipHive['serve']>[0]
+  /** The table that this node believes instead of the current one. */
+  staleTable?: ClusterTable
+}
+
+export const configOf = (routes = '', timing = 'group_interval: 1m'): AlertmanagerConfig =>
+  parseAlertmanagerConfig(
+    `route: {receiver: r, group_wait: 1s, ${timing}, routes: [${routes}]}
+receivers: [{name: r, webhook_configs: [{url: 'http://pager/', max_alerts: 1}]}]`,
+    '',
+  ).config!
+const copy = <T>(message: T): T => decodePeerMessage(encodePeerMessage(message)) as T
+
+export const [firing, resolved] = [['firing {}:{}'], ['resolved {}:{}']]
+
+/** @param options `isEmbedded: false` starts `promhive alertmanager` without a cluster instead. */
+export async function hiveOf(count: number, { config = configOf(), isEmbedded = true } = {}) {
+  const [clock, random] = [simulatedClock(1_800_000_000_000, promisesOnly()), simulatedRandom(1)]
+  const network = simulatedNetwork(clock, random)
+  /** A page counts when its request arrives, and the response follows after `takesMs`. */
+  const pager = { pages: [] as string[], accepts: (_from: string): unknown => true, refusal: 400, takesMs: (_from: string) => 0 }
+  network.serve('pager', async ({ body, from }) => {
+    const isAccepted = pager.accepts(from)
+    const { status, groupKey } = JSON.parse(Buffer.from(body!).toString())
+    if (isAccepted) pager.pages.push(`${status} ${groupKey}`)
+    if (pager.takesMs(from) > 0) await clock.sleep(pager.takesMs(from))
+    return { status: isAccepted ? 200 : pager.refusal }
+  })
+  const { flags, features } = parseAlertmanagerFlags(['--cluster.listen-address=', '--storage.path=/data'], { name: '', version: '' })
+  const nodes = Array.from(
+    { length: count },
+    (_, number) => ({ number, state: 'member', address: `http://n${number}:1`, disk: simulatedDisk(random) }) as TestNode,
+  )
+  const table = { nodes, revision: 1 }
+  const notices = new Map<string, readonly string[]>()
+  const start = async (node: TestNode, wasDrained = false): Promise<void> => {
+    const machine = (node.machine = new Machine(clock, node.disk))
+    const hive = {
+      membership: {
+        number: node.number,
+        get table() {
+          return node.staleTable ?? table
+        },
+        isPartitioned: false,
+        fence: null,
+        wasDrained,
+        isAlive: (other: number) => nodes[other]!.respond !== undefined,
+        sinceHeartbeatMs: () => 0,
+      },
+      request: async (to, request) => copy(nodes[to]!.respond!(copy(request))),
+      serve: (handler) => (node.respond = handler),
+    } as GossipHive
+    const receivers = { http: machine.http(network.http(`n${node.number}`)), environment: {}, localZone: utc }
+    const ports = { clock: machine.clock, disk: machine.disk, random, logger, metrics: new MetricsRegistry(), receivers }
+    const host = {
+      embedded: isEmbedded ? { hive } : undefined,
+      notices: { add: (text: string, details: string[]) => notices.set(text, details), remove: (text: string) => notices.delete(text) },
+    }
+    Object.assign(node, await openAlertmanager(alertmanagerSettings(flags, features), config, { ...ports, ...host }))
+    node.own?.rulesStarted(0)
+    await clock.advance(10)
+  }
+  for (const node of nodes) await start(node)
+  await clock.advance(2_000)
+  const pagesWithin = async (seconds: number): Promise<string[]> => (await clock.advance(seconds * 1000), pager.pages.splice(0))
+  return {
+    clock,
+    table,
+    nodes,
+    pager,
+    notices,
+    start,
+    crash: (node: TestNode) => (node.machine.die(), node.disk.crash(), delete node.respond),
+    /** Posts an alert that ends in so many seconds. */
+    post: ({ alertmanager, machine }: TestNode, seconds: number, name = 'Down', annotations: string[] = []) => {
+      const endsAt = momentOf(machine.clock.nowMs() + seconds * 1000)
+      return alertmanager.post([{ labels: ['alertname', name], annotations, startsAt: null, endsAt, generatorUrl: '' }])
+    },
+    /** Sends an alert as a rule does. By default, the rule has just seen it. */
+    send: ({ own, machine }: TestNode, seconds = 240, seenAtMs = machine.clock.nowMs()) => {
+      const [labels, endsAtMs] = [['alertname', 'Down'], machine.clock.nowMs() + seconds * 1000]
+      const origin = { rule: 'r', labels, activeAtMs: 1, seenAtMs }
+      own!.take([{ labels, annotations: [], startsAtMs: 1, endsAtMs, generatorUrl: '', origin }])
+    },
+    pagesWithin,
+    /** The pages of some minutes, at the start of each of which a sender repeats its alerts. */
+    async pagesWhile(minutes: number, repeat: () => void): Promise<string[]> {
+      for (let i = 0; i < minutes; i++) {
+        repeat()
+        await clock.advance(60_000)
+      }
+      return pagesWithin(0)
+    },
+  }
+}
