@@ -21,9 +21,11 @@ import { Reconnector } from './reconnect.ts'
 import { openTlsWire } from './tls-wire.ts'
 import { openPlainWire } from './wire.ts'
 
-/** A state that peers replicate. src/alerting has two: the silences and the notification log. */
+/** A state that peers replicate. src/alerting has several, such as the silences and the notification log. */
 export interface SharedState {
   readonly key: string
+  /** Left out of the full state, in which Prometheus' Alertmanager would warn of a key that it does not know. */
+  readonly isTransient?: boolean
   /** Set by `openPeer`. */
   broadcast: (data: Uint8Array) => void
   /** @param sinceMs entries that have not changed since then may be left out. */
@@ -168,7 +170,7 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
       payload: {
         encode() {
           const all = fittingState(
-            states.map((state) => ({ key: state.key, data: state.encode() })),
+            states.filter(({ isTransient }) => isTransient !== true).map((state) => ({ key: state.key, data: state.encode() })),
             stateBytesMax,
             random,
           )

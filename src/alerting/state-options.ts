@@ -25,6 +25,8 @@ export type StateOptions = Readonly<{
 export interface GossipedState {
   /** Names the state in messages. */
   readonly key: string
+  /** Whether the state consists only of changes, and is left out of exchanges of all states. */
+  readonly isTransient?: boolean
   /** Sends a change to the other peers. cluster/gossip/ sets this function. */
   broadcast: (data: Uint8Array) => void
   /** The whole state, for a peer that requests it. */

@@ -6,6 +6,7 @@ import type { EventRecorder } from '../events/recorder.ts'
 import type { NotificationLog, Peer } from '../shared-state.ts'
 import type { Decisions } from './decisions.ts'
 import type { NotificationMetrics } from './notification-metrics.ts'
+import type { RunningSends } from './running-sends.ts'
 
 export type PipelineDependencies = Readonly<{
   clock: Clock
@@ -16,6 +17,8 @@ export type PipelineDependencies = Readonly<{
   peer: Pick<Peer, 'position' | 'turns' | 'sharesAlerts' | 'settled' | 'members'>
   /** How long this peer waits for each peer before it. */
   peerTimeoutMs: number
+  /** Absent without peers. */
+  sends?: RunningSends | undefined
   decisions: Decisions
   /** Entries of the notification log also name muted alerts. */
   mutedInLog?: boolean

@@ -1,9 +1,9 @@
 // Notifies one integration of a group. Before each attempt, the alerts are compared with the notification log again, because another peer
 // may have sent the notification.
 //
-//   changed? ─▶ gate of the receiver ─▶ send ─▶ notification log
-//     ▲                                  │ temporary failure
-//     └─── wait, longer each time ───────┘
+//   wait while a peer is sending ─▶ changed? ─▶ gate of the receiver ─▶ send ─▶ notification log
+//     ▲                                                                  │ temporary failure
+//     └─────────────────── wait, longer each time ───────────────────────┘
 import { assert } from '../../base/assert.ts'
 import { Cancel } from '../../base/cancel.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -19,6 +19,7 @@ import { Gate } from './gate.ts'
 import { mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
 import { turnMs, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
+import { sendMsMax } from './running-sends.ts'
 
 /** Attempts to notify a receiver continue for at least this time, even if `group_interval` is shorter. */
 const flushMsMin = 10_000
@@ -29,6 +30,7 @@ const flushMsMin = 10_000
 const attemptMsMin = 1_000
 /** After waiting this long for a receiver, the group is checked again before the notification is sent. */
 const staleMs = 1_000
+const shortTurnsPerTurn = 5
 type Problem = Readonly<{ message: string; reason: FailureReason }>
 const tooLate: Problem = { message: 'the receiver had no time for it', reason: 'contextDeadlineExceeded' }
 const rateLimited: Problem = { message: 'the receiver wants to be left alone for now', reason: 'rateLimited' }
@@ -49,7 +51,11 @@ type Round = {
   readonly name: NotifiedReceiver
   readonly gate: Gate
   /** No attempt lasts longer. */
-  readonly endMs: number
+  endMs: number
+  /** When the first attempt began; null before that. */
+  startedMs: number | null
+  /** Until when this round waits at most for each peer that it has seen sending. */
+  readonly waitsUntilMs: Map<string, number>
   snapshot: GroupSnapshot
   attempts: number
   /** Average wait before the next attempt. */
@@ -74,7 +80,7 @@ export class IntegrationNotifier {
 
   /** Releases the state of a group that has become empty. */
   forget(group: AlertGroup, receiver: Receiver): void {
-    this.#unsure.delete(unsureKey(group, nameOf(group, receiver)))
+    this.#unsure.delete(sendKey(group, nameOf(group, receiver)))
   }
 
   /**
@@ -93,16 +99,22 @@ export class IntegrationNotifier {
     const name = nameOf(group, receiver)
     const gate = this.#gateOf(receiver)
     const endMs = clock.monotonicMs() + Math.max(group.route.groupIntervalMs, flushMsMin)
-    const round: Round = { group, receiver, name, gate, endMs, snapshot: second, attempts: 0, retryMs: firstRetryMs, problem: tooLate }
+    const progress = { startedMs: null, waitsUntilMs: new Map<string, number>(), attempts: 0, retryMs: firstRetryMs, problem: tooLate }
+    const round: Round = { group, receiver, name, gate, endMs, snapshot: second, ...progress }
     const repeatIntervalMs = repeatMs(group.route, log.retentionMs)
     let isCounted = false
     let admission: 'outside' | 'inside' | 'refused' = 'outside'
     try {
       for (;;) {
+        if (admission === 'outside' && this.#untilPeersEndMs(round, 0) > 0) {
+          await this.#waitForPeers(round)
+          if (this.#ending.isLeaving) return 'failed'
+          round.snapshot = snapshotAgain()
+        }
         const { snapshot, attempts } = round
         // another peer may have notified the receiver while this one waited or between two attempts
         const entry = log.lookUp(group.key, name)
-        const unsure = this.#unsure.get(unsureKey(group, name))
+        const unsure = this.#unsure.get(sendKey(group, name))
         const settings = { sendResolved: receiver.sendResolved, repeatIntervalMs, isBackup: first !== second && peer.sharesAlerts === true }
         const decision = decide({ first, snapshot, entry, unsure, attempts, ...settings })
         if (decision.kind === 'hold') {
@@ -111,7 +123,7 @@ export class IntegrationNotifier {
           return 'settled'
         }
         if (decision.kind === 'end') {
-          if (decision.outcome === 'settled') this.#unsure.delete(unsureKey(group, name))
+          if (decision.outcome === 'settled') this.#unsure.delete(sendKey(group, name))
           // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would sometimes get duplicates.
           if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(turnMs(this.#deps))
           this.#note(group, name, snapshot, 'deduplicated', decision.why)
@@ -134,7 +146,7 @@ export class IntegrationNotifier {
         }
         if (admission === 'outside') {
           const sinceMs = clock.monotonicMs()
-          admission = (await gate.enter(endMs - attemptMsMin, attempts > 0)) ? 'inside' : 'refused'
+          admission = (await gate.enter(round.endMs - attemptMsMin, attempts > 0)) ? 'inside' : 'refused'
           const waitedMs = clock.monotonicMs() - sinceMs
           if (waitedMs >= staleMs) round.snapshot = snapshotAgain()
           if (waitedMs > 0 || admission === 'refused') continue
@@ -149,13 +161,40 @@ export class IntegrationNotifier {
     }
   }
 
+  /** The time until no other peer is sending this notification any more, plus `extraMs`. Not positive if that has passed. */
+  #untilPeersEndMs({ group, name, waitsUntilMs }: Round, extraMs: number): number {
+    const { clock, sends } = this.#deps
+    const nowMs = clock.monotonicMs()
+    let endMs = -Infinity
+    for (const [peer, leaseEndMs] of sends?.leasesOf(sendKey(group, name)) ?? []) {
+      if (leaseEndMs > nowMs && !waitsUntilMs.has(peer)) waitsUntilMs.set(peer, nowMs + sendMsMax)
+      endMs = Math.max(endMs, Math.min(leaseEndMs, waitsUntilMs.get(peer) ?? -Infinity))
+    }
+    return endMs + extraMs - nowMs
+  }
+
+  /** All waiting peers see a lease end at the same time, so they take short turns afterwards, in which the next one announces its request. */
+  async #waitForPeers(round: Round): Promise<void> {
+    const { clock, peer } = this.#deps
+    const [sinceMs, extraMs] = [clock.monotonicMs(), turnMs(this.#deps) / shortTurnsPerTurn]
+    this.#note(round.group, round.name, round.snapshot, 'waiting', 'another peer is still sending')
+    for (let waitMs; (waitMs = this.#untilPeersEndMs(round, extraMs)) > 0 && !this.#ending.isLeaving;)
+      await this.#ending.sleep(Math.ceil(waitMs))
+    await this.#ending.orLeaving(peer.settled)
+    round.endMs += clock.monotonicMs() - sinceMs
+  }
+
   /** Sends a notification through the gate of its receiver, and closes the gate if the receiver asks for a pause. */
   async #attempt(round: Round, reason: NotificationReason, data: ReceiverData): Promise<SendResult> {
-    const { clock, metrics } = this.#deps
+    const { clock, metrics, sends, peerTimeoutMs } = this.#deps
     const { group, receiver, name, gate, snapshot, endMs } = round
     assert(snapshot.notifiable.length > 0, 'a notification has no alerts')
     const startedMs = clock.monotonicMs()
-    const result = await this.#send(receiver, this.#notification(group, receiver, snapshot, reason, data), endMs)
+    round.startedMs ??= startedMs
+    const request = this.#send(receiver, this.#notification(group, receiver, snapshot, reason, data), endMs)
+    // A peer whose attempts have failed for a whole turn leaves the next one its chance
+    const hasTurn = startedMs - round.startedMs < peerTimeoutMs
+    const result = await (hasTurn && sends !== undefined ? sends.announce(sendKey(group, name), request) : request)
     round.attempts++
     metrics.requested(receiver, name.groupName, (clock.monotonicMs() - startedMs) / 1000, result.kind === 'failed')
     if (result.kind === 'failed' && asksForPause(result)) gate.close(result.waitMs ?? null)
@@ -226,7 +265,7 @@ export class IntegrationNotifier {
   async #sent({ group, receiver, name, snapshot, attempts }: Round, reason: NotificationReason, data: ReceiverData): Promise<Outcome> {
     const { events, logger } = this.#deps
     const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
-    this.#unsure.delete(unsureKey(group, name))
+    this.#unsure.delete(sendKey(group, name))
     await this.#recordInLog(group, name, snapshot, data)
     this.#note(group, name, snapshot, 'sent', reason)
     events?.record(
@@ -248,7 +287,7 @@ export class IntegrationNotifier {
   /** Notes that the response was lost, so that the receiver may have accepted these firing alerts. */
   #markUnsure(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot): void {
     const { firing } = hashesOf(snapshot)
-    const key = unsureKey(group, name)
+    const key = sendKey(group, name)
     const before = this.#unsure.get(key)?.hashes ?? []
     const monotonicMs = Math.floor(this.#deps.clock.monotonicMs())
     if (firing.length > 0) this.#unsure.set(key, { hashes: new Set([...before, ...firing]), monotonicMs })
@@ -315,7 +354,7 @@ export function nameOf({ route }: AlertGroup, { integration, index }: Receiver):
 function labelOf({ groupName, integration, index }: NotifiedReceiver): string {
   return `${groupName}/${integration}[${index}]`
 }
-function unsureKey({ key }: AlertGroup, name: NotifiedReceiver): string {
+function sendKey({ key }: AlertGroup, name: NotifiedReceiver): string {
   return `${labelOf(name)} ${key}`
 }
 

@@ -27,6 +27,7 @@ import { mutingIntervals, silencesOf } from '../../alerting/notifying/group-snap
 import type { NotificationMetrics } from '../../alerting/notifying/notification-metrics.ts'
 import { Pipeline, type PipelineOptions } from '../../alerting/notifying/pipeline.ts'
 import { notifiedAlert } from '../../alerting/notifying/integration-notifier.ts'
+import type { RunningSends } from '../../alerting/notifying/running-sends.ts'
 import type { Receiver } from '../../alerting/notification.ts'
 import type { AlertGroup } from '../../alerting/routing/alert-group.ts'
 import type { Route } from '../../alerting/routing/route.ts'
@@ -71,6 +72,8 @@ export type AlertmanagerDependencies = Readonly<{
   silences: Silences
   log: NotificationLog
   peer: Peer
+  /** Absent without peers. */
+  sends?: RunningSends | undefined
   /** Null if events are not recorded. */
   events: EventRecorder | null
   /** Throws if a receiver or a template file is invalid. */
@@ -241,7 +244,7 @@ export class Alertmanager {
   }
 
   #run(config: AlertmanagerConfig, owner: ConfigOwner): void {
-    const { clock, random, runtime, log, peer, notificationMetrics, events } = this.#deps
+    const { clock, random, runtime, log, peer, sends, notificationMetrics, events } = this.#deps
     const { externalUrl, mutedInLog = false, peerTimeoutMs, startDelayMs } = this.options
     const logger = owner === null ? this.#deps.logger : this.#deps.logger.child({ tenant: owner })
     const { tree, inhibitRules } = effectiveRouting(config, owner, this.#tenancy)
@@ -261,7 +264,7 @@ export class Alertmanager {
     const inhibitor = new Inhibitor(inhibitRules)
     const intervals = new TimeIntervals(config.timeIntervals)
     const decisions = this.decisions
-    const shared = { random, logger, log, peer, peerTimeoutMs, decisions, events, externalUrl, mutedInLog }
+    const shared = { random, logger, log, peer, sends, peerTimeoutMs, decisions, events, externalUrl, mutedInLog }
     const pipeline = new Pipeline(
       { ...shared, clock: this.#pipelineClock, metrics: notificationMetrics },
       { inhibitor: { inhibitionOf: (alert, nowMs) => this.#inhibitionOf(alert, nowMs) }, intervals, silences: this.silences, ...opened },

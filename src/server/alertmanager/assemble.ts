@@ -11,6 +11,7 @@ import { EventRecorder, type RecorderDependencies } from '../../alerting/events/
 import { loggedSilences } from '../../alerting/logged-silences.ts'
 import { DecisionsFile } from '../../alerting/notifying/decisions-file.ts'
 import { NotificationMetrics } from '../../alerting/notifying/notification-metrics.ts'
+import { RunningSends } from '../../alerting/notifying/running-sends.ts'
 import { sharedDecisions } from '../../alerting/notifying/shared-decisions.ts'
 import { isLabelName } from '../../alerting/matching/matchers.ts'
 import { NotificationStore } from '../../alerting/notification-log.ts'
@@ -95,9 +96,9 @@ export async function openAlertmanager(
   const silences = flags['log.silences']
     ? loggedSilences(silenceStore, logger.child({ component: 'silences' }), () => clock.nowMs())
     : silenceStore
-  metrics
-    .gauge('alertmanager_cluster_enabled', 'Indicates whether the clustering is enabled or not.')
-    .set(isClustered(settings) || embedded?.hive ? 1 : 0)
+  const hasPeers = isClustered(settings) || Boolean(embedded?.hive)
+  metrics.gauge('alertmanager_cluster_enabled', 'Indicates whether the clustering is enabled or not.').set(hasPeers ? 1 : 0)
+  const sends = new RunningSends(clock, (): string => peer.name)
   const gossip: Peer = isClustered(settings)
     ? await openPeer(gossipOptions(flags, ports.clusterTls), {
         sockets: ports.sockets,
@@ -105,7 +106,7 @@ export async function openAlertmanager(
         random,
         logger: logger.child({ component: 'cluster' }),
         metrics,
-        states: [log, silenceStore],
+        states: [log, silenceStore, sends],
       })
     : lonePeer
   const embeddedPeer = embedded && new EmbeddedPeer({ ...ports, ...embedded, gossip, lacksAlerts })
@@ -139,6 +140,7 @@ export async function openAlertmanager(
     silences,
     log,
     peer,
+    sends: hasPeers ? sends : undefined,
     events,
     tenancy,
     ...(embeddedPeer && {
@@ -163,7 +165,10 @@ export async function openAlertmanager(
   alertmanager.apply(config)
   const wasDrained = embedded?.hive?.membership.wasDrained === true
   const alerts = embedded && new DurableAlerts(alertmanager, { ...stateOptions('alerts'), wasDrained, sweepUntilMs })
-  embeddedPeer?.start(alerts!, embedded?.hive ? [silenceStore, log, sharedDecisions(alertmanager.decisions, alertmanager.store)] : [])
+  embeddedPeer?.start(
+    alerts!,
+    embedded?.hive ? [silenceStore, log, sends, sharedDecisions(alertmanager.decisions, alertmanager.store)] : [],
+  )
   events?.record(started(alertmanagerVersion, `(promhive ${buildInfo.version})`))
   return {
     alertmanager,

@@ -3,6 +3,7 @@
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
 import { openPeer, type GossipPeer } from '../../../cluster/gossip/peer.ts'
 import { NotificationMetrics } from '../../../src/alerting/notifying/notification-metrics.ts'
+import { RunningSends } from '../../../src/alerting/notifying/running-sends.ts'
 import type { Notification, Receiver } from '../../../src/alerting/notification.ts'
 import type { NotificationStore } from '../../../src/alerting/notification-log.ts'
 import type { SilenceStore } from '../../../src/alerting/silences.ts'
@@ -84,10 +85,11 @@ export class AlertmanagerCluster {
     const metrics = new MetricsRegistry()
     const silences = openSilences(clock, { disk: member.disk, random })
     const log = openNotifications(clock, member.disk)
+    const sends = new RunningSends(clock, (): string => peer.name)
     const peers = this.members.map(({ host }) => `${host}:9094`)
     const peer = await openPeer(
       { ...defaultGossipOptions, ...this.#options.gossip, peers },
-      { sockets: this.wire.sockets(member.host), clock, random, logger: silentLogger, metrics, states: [silences, log] },
+      { sockets: this.wire.sockets(member.host), clock, random, logger: silentLogger, metrics, states: [silences, log, sends] },
     )
     const { mistake } = this.#options
     if (mistake === 'the log is not shared') log.broadcast = log.merge = () => {}
@@ -114,6 +116,7 @@ export class AlertmanagerCluster {
         silences,
         log,
         peer,
+        sends,
         events: null,
         openReceivers: (_, used) => ({
           receivers: new Map(Array.from(used, (name) => [name, [receiver, this.#letterBox(member)]])),

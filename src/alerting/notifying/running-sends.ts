@@ -1,0 +1,92 @@
+// Tells peers which notifications this one is still sending. The notification log shows a notification only once the receiver has
+// responded, so without this the next peer would send it again whenever a receiver takes longer than the peer timeout.
+//
+//   a request is slow ─▶ announced every second ─▶ other peers wait until the announcements have stopped
+//
+// Announcements are leases: they are neither stored nor revoked, so a peer that dies holds nothing back. Peers that do not know this state
+// ignore it. A message is the JSON text [‹name of the peer›, [‹hash of receiver and group›, …]], preceded by its length.
+import { encodeDelimited, splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { utf8Bytes } from '../../base/bytes.ts'
+import { xxhash64 } from '../../base/xxhash64.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
+import type { GossipedState } from '../state-options.ts'
+
+const announceEveryMs = 1_000
+/** Quicker requests cost no message. */
+const slowMs = 500
+const leaseMs = 4 * announceEveryMs
+/** A request that takes longer probably hangs, perhaps only for its sender. It is no longer announced, nor waited for. */
+export const sendMsMax = 45_000
+/** Expired leases are removed after this time. */
+const leaseKeptMs = 60_000
+
+type Send = Readonly<{ key: string; sinceMs: number }>
+
+const hashOf = (key: string): string => xxhash64(utf8Bytes(key)).toString(36)
+
+export class RunningSends implements GossipedState {
+  readonly key = 'snd'
+  readonly isTransient = true
+  broadcast: (data: Uint8Array) => void = () => {}
+  readonly #clock: Clock
+  readonly #peerName: () => string
+  readonly #own = new Set<Send>()
+  /** When each lease ends on the monotonic clock, by hash and peer. The hash that was announced last is the last. */
+  readonly #leases = new Map<string, Map<string, number>>()
+  #timer: Timer | null = null
+
+  constructor(clock: Clock, peerName: () => string) {
+    this.#clock = clock
+    this.#peerName = peerName
+  }
+
+  /** Announces a request for as long as it runs. @param key identifies the receiver and the group. */
+  async announce<T>(key: string, request: Promise<T>): Promise<T> {
+    const send = { key, sinceMs: this.#clock.monotonicMs() }
+    this.#own.add(send)
+    this.#announceLater()
+    try {
+      return await request
+    } finally {
+      this.#own.delete(send)
+    }
+  }
+
+  #announceLater(): void {
+    this.#timer ??= this.#clock.after(announceEveryMs, () => {
+      this.#timer = null
+      const nowMs = this.#clock.monotonicMs()
+      const slow = [...this.#own].filter(({ sinceMs }) => nowMs - sinceMs >= slowMs && nowMs - sinceMs < sendMsMax)
+      const hashes = slow.map(({ key }) => hashOf(key))
+      if (hashes.length > 0) this.broadcast(encodeDelimited(utf8Bytes(JSON.stringify([this.#peerName(), hashes]))))
+      if (this.#own.size > 0) this.#announceLater()
+    })
+  }
+
+  /** The other peers that have announced this notification, with the ends of their leases on the monotonic clock. */
+  leasesOf(key: string): ReadonlyMap<string, number> {
+    return (this.#leases.size === 0 ? undefined : this.#leases.get(hashOf(key))) ?? noLeases
+  }
+
+  encode(): Uint8Array {
+    return new Uint8Array()
+  }
+
+  merge(data: Uint8Array): void {
+    const nowMs = this.#clock.monotonicMs()
+    splitDelimited(data, ({ message }) => {
+      const [peer, hashes] = JSON.parse(new TextDecoder().decode(message)) as [string, string[]]
+      for (const hash of hashes) {
+        const others = [...(this.#leases.get(hash) ?? [])].filter(([, untilMs]) => untilMs > nowMs - leaseKeptMs)
+        this.#leases.delete(hash)
+        this.#leases.set(hash, new Map([...others, [peer, nowMs + leaseMs]]))
+      }
+    })
+    for (const [hash, leases] of this.#leases) {
+      if (Math.max(...leases.values()) > nowMs - leaseKeptMs) break
+      this.#leases.delete(hash)
+    }
+  }
+}
+
+const noLeases: ReadonlyMap<string, number> = new Map()
