@@ -43,6 +43,11 @@ export class Dispatcher {
     return found.includes(true)
   }
 
+  /** Forgets all alerts. */
+  discard(): void {
+    for (const actor of this.#routes.values()) actor.discard()
+  }
+
   /** Releases the previous dispatcher's routes. To be called when all its alerts have been added to this one. */
   forgetBefore(): void {
     for (const actor of this.#routes.values()) actor.forgetBefore()

@@ -164,6 +164,12 @@ export class RouteActor implements RouteWork {
     return true
   }
 
+  /** Forgets all alerts. A group that is being flushed is removed when its flush ends. */
+  discard(): void {
+    for (const { group } of this.#groups.values()) group.forget([...group.alerts()])
+    for (let group; (group = this.#queue.take()) !== undefined;) this.#groups.delete(labelsKey(group.labels))
+  }
+
   /** Releases the route from before a reload. To be called when all alerts have been added again. */
   forgetBefore(): void {
     this.#before = null

@@ -4,6 +4,8 @@
 //   a state changes ─▶ pushed to every node          all states ◀── exchanged after a failure, and with one node every minute ──▶
 //
 // Names sort by the start of the process, so a node that restarts becomes the last to notify, and the first one rarely changes.
+//
+// State is accepted only from members. The others do not remember resolutions for a node that has left, so its alerts would fire again.
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { GossipPull, GossipRequest, GossipResponse } from '../../protocols/bus/peer-message.ts'
@@ -47,6 +49,10 @@ export class HivePeer {
   readonly #links = new Map<NodeId, HiveLink>()
   #pushPulls: number
   #pushPulledMs: number
+  /** Whether the states are those of a node that has left. */
+  #hadLeft: boolean
+  /** The newest revision of another node's table that lists this one as left. Without NATS, its own table may be much older. */
+  #leftInRevision = -Infinity
   #isClosed = false
 
   constructor(name: string, hive: GossipHive, states: readonly SharedState[], clock: Clock) {
@@ -54,13 +60,14 @@ export class HivePeer {
     this.#hive = hive
     this.#states = states
     this.#clock = clock
+    this.#hadLeft = hive.membership.wasDrained
     this.#pushPulls = hive.membership.number
     this.#pushPulledMs = clock.monotonicMs()
     for (const state of states) {
       const { key, broadcast: toOtherPeers } = state
       state.broadcast = (data) => {
         toOtherPeers(data)
-        for (const link of this.#links.values()) link.push({ key, data })
+        if (this.isMember) for (const link of this.#links.values()) link.push({ key, data })
       }
     }
     hive.serve((request) => this.#respond(request))
@@ -69,8 +76,21 @@ export class HivePeer {
 
   /** False once the node has been drained or superseded. The others then ignore it, so it must not notify. */
   get isMember(): boolean {
-    const { table, number, fence } = this.#hive.membership
-    return fence === null && nodeOf(table, number)?.state !== 'left'
+    return this.#hive.membership.fence === null && !this.#hasLeft && !this.#hadLeft
+  }
+
+  get #hasLeft(): boolean {
+    const { table, number } = this.#hive.membership
+    return nodeOf(table, number)?.state === 'left' || table.revision < this.#leftInRevision
+  }
+
+  /** Discards the states when this node leaves, and what it has collected meanwhile when it returns. */
+  #followMembership(): void {
+    if (this.#hasLeft === this.#hadLeft) return
+    this.#hadLeft = this.#hasLeft
+    for (const state of this.#states) state.discard?.()
+    // New links fetch the whole states
+    this.#links.clear()
   }
 
   /** Whether a node that cannot be reached may be evaluating rules, or its rules have yet to be taken over. */
@@ -133,7 +153,8 @@ export class HivePeer {
   }
 
   #followTable(): void {
-    const { membership, request } = this.#hive
+    this.#followMembership()
+    const { membership } = this.#hive
     const from = membership.number
     const others = membership.table.nodes.filter(({ number, state }) => number !== from && state !== 'left').map(({ number }) => number)
     for (const node of this.#links.keys()) if (!others.includes(node)) this.#links.delete(node)
@@ -141,35 +162,44 @@ export class HivePeer {
       if (this.#links.has(node)) continue
       const link = new HiveLink({
         clock: this.#clock,
-        request: async (parts, pull) =>
-          (await request(node, { kind: 'gossip', from, name: this.name, parts, pull }, requestTimeoutMs)) as GossipResponse,
-        // A node that was removed while it was down has alerts whose resolution the others have forgotten
-        ownState: (pull) => (this.isMember ? this.#ownState(pull) : []),
-        merge: (parts) => this.#merge(parts),
+        request: (parts, pull) => this.#request(node, { kind: 'gossip', from, name: this.name, parts, pull }),
+        ownState: (pull) => this.#ownState(pull),
+        merge: (parts) => this.#merge(node, parts),
       })
       this.#links.set(node, link)
     }
   }
 
+  async #request(node: NodeId, request: GossipRequest): Promise<GossipResponse> {
+    const response = (await this.#hive.request(node, request, requestTimeoutMs)) as GossipResponse
+    this.#leftInRevision = Math.max(this.#leftInRevision, response.leftInRevision ?? -Infinity)
+    if (!this.#isClosed && this.#hasLeft !== this.#hadLeft) this.#followTable()
+    return response
+  }
+
   #respond({ from, name, parts, pull }: GossipRequest): GossipResponse {
     if (this.#isClosed) throw new PromhiveError('UNAVAILABLE', 'the Alertmanager of this node has stopped')
-    this.#merge(parts)
-    if (!this.#links.has(from)) this.#followTable()
+    if (!this.#links.has(from) || this.#hasLeft !== this.#hadLeft) this.#followTable()
+    this.#merge(from, parts)
     const link = this.#links.get(from)
     // The sender is new or back, and needs the changes of this node from now on
     if (link?.state === 'up') link.name = name
     else void link?.flush()
-    return { name: this.name, parts: this.#ownState(pull) }
+    const { table } = this.#hive.membership
+    const hasLeft = nodeOf(table, from)?.state === 'left'
+    return { name: this.name, parts: this.#ownState(pull), ...(hasLeft && { leftInRevision: table.revision }) }
   }
 
   #ownState(pull: GossipPull): StatePart[] {
-    if (pull === 'none') return []
+    if (pull === 'none' || !this.isMember) return []
     const sinceMs = pull === 'all' ? -Infinity : this.#clock.nowMs() - recentMs
     return this.#states.map((state) => ({ key: state.key, data: state.encode(sinceMs) }))
   }
 
-  #merge(parts: readonly StatePart[]): void {
-    if (!this.#isClosed) for (const { key, data } of parts) this.#states.find((state) => state.key === key)?.merge(data, false)
+  /** Nothing is lost if the sender has joined and the table does not show it yet: the first request to it fetches its whole state. */
+  #merge(from: NodeId, parts: readonly StatePart[]): void {
+    if (this.#isClosed || (nodeOf(this.#hive.membership.table, from)?.state ?? 'left') === 'left') return
+    for (const { key, data } of parts) this.#states.find((state) => state.key === key)?.merge(data, false)
   }
 
   /** Sends the last changes. */

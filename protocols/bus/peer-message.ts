@@ -104,8 +104,11 @@ export type PeerView = Readonly<{
 export type GossipPull = 'none' | 'recent' | 'all'
 /** Passes changes between embedded Alertmanagers. */
 export type GossipRequest = Readonly<{ kind: 'gossip'; from: NodeId; name: string; parts: readonly StatePart[]; pull: GossipPull }>
-/** `name` is that of the peer; '' if the node has no Alertmanager. */
-export type GossipResponse = Readonly<{ name: string; parts: readonly StatePart[] }>
+/**
+ * `name` is that of the peer; '' if the node has no Alertmanager. `leftInRevision` is the revision of the responder's table, if that lists
+ * the requesting node as one that has left. Older versions do not send it.
+ */
+export type GossipResponse = Readonly<{ name: string; parts: readonly StatePart[]; leftInRevision?: number }>
 
 /** Identifies a record that its writer has spooled to disk while the log is unavailable. */
 export type SpooledId = Readonly<{ shard: ShardId; publisher: number; sequence: number }>

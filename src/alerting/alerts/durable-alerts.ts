@@ -24,13 +24,13 @@ export type AlertHolder = Readonly<{
   retained(): Iterable<Alert>
   /** Stores and routes alerts as they are. Returns those that fit the limits. */
   replace(alerts: readonly Alert[]): readonly Alert[]
+  /** Forgets all alerts without notifying anyone. */
+  discard(): void
 }>
 
 export type DurableAlertsOptions = Pick<StateOptions, 'clock' | 'logger'> &
   Readonly<{
     file: NonNullable<StateOptions['file']>
-    /** A drained node discards its file, because the others may have forgotten that these alerts were resolved. */
-    wasDrained: boolean
     /** Alerts that were resolved until this time may be swept. */
     sweepUntilMs: () => number
   }>
@@ -48,16 +48,18 @@ export class DurableAlerts implements GossipedState {
   readonly #file: StateFile
   /** Alerts that were read from the file and are yet to be routed. If the disk fails at the start, they arrive later. */
   readonly #loaded = new Map<string, Alert>()
+  #isFileValid = true
 
-  constructor(holder: AlertHolder, { clock, logger, file, wasDrained, sweepUntilMs }: DurableAlertsOptions) {
+  constructor(holder: AlertHolder, { clock, logger, file, sweepUntilMs }: DurableAlertsOptions) {
     this.#holder = holder
     this.#sweepUntilMs = sweepUntilMs
     this.#file = new StateFile(
       { ...file, clock, logger },
-      wasDrained ? () => {} : ({ message }) => this.#collect(message, this.#loaded),
+      ({ message }) => {
+        if (this.#isFileValid) this.#collect(message, this.#loaded)
+      },
       () => [...this.#loaded.values(), ...holder.retained()].map(encodeAlert),
     )
-    if (wasDrained) void this.compact()
     this.#routeLoaded()
   }
 
@@ -108,6 +110,14 @@ export class DurableAlerts implements GossipedState {
       else adopted.push(isResolved(alert, nowMs) ? alert : { ...alert, endsAt: momentOf(nowMs) })
     }
     return this.#holder.replace(adopted)
+  }
+
+  /** For a node that was drained, because the others may have forgotten that its alerts were resolved. */
+  discard(): void {
+    this.#isFileValid = false
+    this.#loaded.clear()
+    this.#holder.discard()
+    void this.compact()
   }
 
   /** Gives senders the time to repeat their alerts. */

@@ -356,6 +356,15 @@ export class Alertmanager {
     return request.changed
   }
 
+  /** Forgets all alerts without notifying anyone. */
+  discard(): void {
+    this.store.sweep(this.nowMs(), () => true)
+    for (const { inhibitor, dispatcher } of this.#running.values()) {
+      inhibitor.sweep(Infinity)
+      dispatcher.discard()
+    }
+  }
+
   #accept(posted: PostedAlert, request: PostRequest): void {
     const { problems, overflow, superseded } = request
     const { logger, events, durability } = this.#deps

@@ -163,8 +163,7 @@ export async function openAlertmanager(
     alertmanager.decisions,
   )
   alertmanager.apply(config)
-  const wasDrained = embedded?.hive?.membership.wasDrained === true
-  const alerts = embedded && new DurableAlerts(alertmanager, { ...stateOptions('alerts'), wasDrained, sweepUntilMs })
+  const alerts = embedded && new DurableAlerts(alertmanager, { ...stateOptions('alerts'), sweepUntilMs })
   embeddedPeer?.start(
     alerts!,
     embedded?.hive ? [silenceStore, log, sends, sharedDecisions(alertmanager.decisions, alertmanager.store)] : [],

@@ -116,6 +116,8 @@ export class EmbeddedPeer implements Peer {
       this.#reconnectedMs = this.#polledMs
       hive?.reconnect()
     }
+    // A node that is restored waits for the state of the others like one that starts
+    if (hive?.isMember === false) this.#settlingSinceMs = nowMs
     hive?.poll()
     this.#reportAbsent(hive?.addresses('absent') ?? [])
     const hasState = hive === null || (hive.isMember && (this.hasAllNodes || nowMs - this.#settlingSinceMs >= settleMsMax))
