@@ -8,7 +8,7 @@
 import { encodeDelimited, splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { xxhash64 } from '../../base/xxhash64.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Clock } from '../../ports/clock.ts'
 import type { GossipedState } from '../state-options.ts'
 
 const announceEveryMs = 1_000
@@ -33,7 +33,7 @@ export class RunningSends implements GossipedState {
   readonly #own = new Set<Send>()
   /** When each lease ends on the monotonic clock, by hash and peer. The hash that was announced last is the last. */
   readonly #leases = new Map<string, Map<string, number>>()
-  #timer: Timer | null = null
+  #isScheduled = false
 
   constructor(clock: Clock, peerName: () => string) {
     this.#clock = clock
@@ -53,8 +53,10 @@ export class RunningSends implements GossipedState {
   }
 
   #announceLater(): void {
-    this.#timer ??= this.#clock.after(announceEveryMs, () => {
-      this.#timer = null
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    this.#clock.after(announceEveryMs, () => {
+      this.#isScheduled = false
       const nowMs = this.#clock.monotonicMs()
       const slow = [...this.#own].filter(({ sinceMs }) => nowMs - sinceMs >= slowMs && nowMs - sinceMs < sendMsMax)
       const hashes = slow.map(({ key }) => hashOf(key))

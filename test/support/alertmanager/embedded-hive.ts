@@ -71,7 +71,7 @@ export async function hiveOf(count: number, { config = configOf(), isEmbedded = 
         isAlive: (other: number) => nodes[other]!.respond !== undefined,
         sinceHeartbeatMs: () => 0,
       },
-      request: async (to, request) => copy(await nodes[to]!.respond!(copy(request))),
+      request: async (to, request) => copy(await Promise.resolve(nodes[to]!.respond!(copy(request)))),
       serve: (handler) => (node.respond = handler),
     } as GossipHive
     const receivers = { http: machine.http(network.http(`n${node.number}`)), environment: {}, localZone: utc }
