@@ -173,7 +173,7 @@ export class IntegrationNotifier {
     return endMs + extraMs - nowMs
   }
 
-  /** All waiting peers see a lease end at the same time, so they take short turns afterwards, in which the next one announces its request. */
+  /** All waiting peers see a lease end at once, so they take short turns afterwards, in which the next one announces its request. */
   async #waitForPeers(round: Round): Promise<void> {
     const { clock, peer } = this.#deps
     const [sinceMs, extraMs] = [clock.monotonicMs(), turnMs(this.#deps) / shortTurnsPerTurn]

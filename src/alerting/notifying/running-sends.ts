@@ -85,7 +85,7 @@ export class RunningSends implements GossipedState {
       }
     })
     for (const [hash, leases] of this.#leases) {
-      if (Math.max(...leases.values()) > nowMs - leaseKeptMs) break
+      if (leases.values().some((untilMs) => untilMs > nowMs - leaseKeptMs)) break
       this.#leases.delete(hash)
     }
   }
