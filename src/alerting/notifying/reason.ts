@@ -20,18 +20,22 @@ const lateMsMax = 600_000
  * until the first flush after the repeat interval, or the end of the alerts would not be sent.
  */
 export function logKeepMs(route: Intervals, retentionMs: number): number {
-  const leastMs = repeatMs(route, retentionMs) + 2 * route.groupIntervalMs + lateMsMax
-  return Math.max(leastMs, Math.min(2 * route.repeatIntervalMs, retentionMs))
+  return Math.max(repeatMs(route, retentionMs) + nextFlushMsMax(route), Math.min(2 * route.repeatIntervalMs, retentionMs))
+}
+
+/** The time within which a group is certainly flushed again. */
+export function nextFlushMsMax({ groupIntervalMs }: Pick<Intervals, 'groupIntervalMs'>): number {
+  return 2 * groupIntervalMs + lateMsMax
 }
 
 /** The part of a log entry that the comparison needs. */
-export type LastNotification = Readonly<{ firing: BigUint64Array; resolved: BigUint64Array; sentAtMs: number }>
+export type LastNotification = Readonly<{ firing: BigUint64Array; resolved: BigUint64Array; sentMonotonicMs: number }>
 
 export function reasonToNotify(
   last: LastNotification | null,
   firing: readonly bigint[],
   resolved: readonly bigint[],
-  options: Readonly<{ sendResolved: boolean; repeatIntervalMs: number; nowMs: number }>,
+  options: Readonly<{ sendResolved: boolean; repeatIntervalMs: number; monotonicMs: number }>,
 ): NotificationReason {
   if (last === null) return firing.length > 0 ? 'first notification' : 'none'
   if (!isSubset(firing, last.firing)) return last.firing.length === 0 ? 'first notification' : 'new alerts added'
@@ -42,7 +46,7 @@ export function reasonToNotify(
   // or there would be no notification when they fire again
   if (firing.length === 0) return isEnd ? 'all alerts resolved' : 'none'
   if (options.sendResolved && isEnd) return 'some alerts resolved'
-  return last.sentAtMs < options.nowMs - options.repeatIntervalMs ? 'repeat interval elapsed' : 'none'
+  return last.sentMonotonicMs < options.monotonicMs - options.repeatIntervalMs ? 'repeat interval elapsed' : 'none'
 }
 
 function isSubset(hashes: readonly bigint[], of: BigUint64Array): boolean {
