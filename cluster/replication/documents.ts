@@ -6,6 +6,9 @@
 // Two saves wait for each other if they lock a common node; the second one then sees the first. If they share no node, because the hive is
 // partitioned, both succeed. Their histories are merged later: both versions are kept, and the page reports the conflict.
 //
+// Only members save. A drained node still follows the others, and cannot bring a deleted document back when it is restored, because a hive
+// keeps each deletion for ever. Versions are ordered by their parents; the time only chooses between those that conflict.
+//
 // Subjects are ‹kind›.‹node›.‹request›. Each response is a stream of pieces of bytes.
 import type { Bus } from '../ports.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
@@ -73,7 +76,10 @@ export class DocumentReplication implements Sharing {
       text: ({ uid, hash }) => folder.history.read(uid, hash),
       lock: (lock) => this.#grant(lock),
       unlock: (lock) => this.#release(lock),
-      pull: ({ uid, from }) => this.#pull(uid, from),
+      pull: ({ uid, from }) => {
+        this.#checkMember(from)
+        return this.#pull(uid, from)
+      },
     }
     this.#endings = Object.entries(handlers).map(([name, handler]) => this.#serve(name, handler as (request: unknown) => unknown))
     this.#endings.push(membership.onChange(() => this.#pollWithin(pollSoonMs)))
@@ -90,6 +96,7 @@ export class DocumentReplication implements Sharing {
   async exclusively<T>(uid: string, change: () => Promise<T>, lockName: string): Promise<T> {
     const { membership, random } = this.#deps
     const lock = { uid: lockName, token: randomId(random), holder: membership.number }
+    this.#checkMember(membership.number)
     const nodes = this.#liveNodes()
     try {
       const others: NodeId[] = []
@@ -198,6 +205,15 @@ export class DocumentReplication implements Sharing {
 
   #members(): readonly NodeId[] {
     return this.#deps.membership.table.nodes.flatMap(({ number, state }) => (state === 'left' ? [] : [number]))
+  }
+
+  /** Members do not poll a drained node, so a change that only it has stored would be lost. */
+  #checkMember(node: NodeId): void {
+    if (!this.#members().includes(node))
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot change the ${this.folder.kind.noun} on a node that was drained: use a member of the hive`,
+      )
   }
 
   #liveNodes(): readonly NodeId[] {

@@ -185,3 +185,33 @@ it('neither a returning node nor a backup brings back a deleted document whose t
   await Promise.all([save(stores[0], 'shop', 'a', 'new'), clock.advance(5_000)])
   expect(stores.map(texts)).toEqual([['new'], ['new']])
 })
+
+it.each([true, false])('a drained node acknowledges no save; it knows of the drain: %s', async (knows) => {
+  const { rng, clock, open } = world()
+  const nats = simulatedNats(clock, rng)
+  const tableWith = (state) => ({ nodes: [{ number: 1, state: 'member' }, { number: 2, state }] }) // prettier-ignore
+  // The member seems to be down to the node that knows, which used to save on its own disk alone
+  const join = (number, table) =>
+    open(`/${number}`, {
+      bus: nats.connect(`n${number}`).bus,
+      membership: { number, table, isAlive: () => !knows, onChange: () => () => {} },
+    })
+  const [member, drained] = [await join(1, tableWith('left')), await join(2, tableWith(knows ? 'left' : 'member'))]
+  await Promise.all([
+    expect(save(drained, 'shop', 'a', 'text')).rejects.toThrow(knows ? 'drained' : 'cannot confirm'),
+    clock.advance(60_000),
+  ])
+  expect(texts(member)).toEqual([])
+})
+
+it('the last change of a document wins after the clock was set back', async () => {
+  const { clock, disk, open } = world()
+  const store = await open('/1')
+  for (const [i, text] of ['first', 'second', null, 'third'].entries()) {
+    await save(store, 'shop', 'a', text)
+    copyState({ disk, dataDirectory: '/1', alertmanagerDirectory: '' }, `/parts/${i}`)
+    clock.jumpWall(-600_000)
+  }
+  mergeState(disk, ['/parts/1', '/parts/3', '/parts/0', '/parts/2'], '/backup')
+  expect([texts(store), texts(await open('/backup'))]).toEqual([['third'], ['third']])
+})
