@@ -123,14 +123,18 @@ export type HintRequest = Readonly<{
 /** Makes a node write the samples of some shards in [startMs, endMs) as blocks, which the caller fetches and uploads to the bucket. */
 export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly ShardId[]; total?: number; startMs: number; endMs: number }>
 
-/** Between embedded Pushgateways (src/pushgateway/replication.ts). `keys` identify groups. */
-export type PushgatewayRequest =
+/** For each node that was ever drained, the last revision of the table that listed it as `left`. See src/pushgateway/drains.ts. */
+export type Drains = readonly Readonly<{ node: NodeId; revision: number }>[]
+
+/** Between embedded Pushgateways (src/pushgateway/replication.ts). `keys` identify groups. Release 0.4 neither sets nor reads `drains`. */
+export type PushgatewayRequest = Readonly<{ kind: 'pushgateway'; drains?: Drains }> & PushgatewayStep
+export type PushgatewayStep =
   /** Requests the digest of each group, unless their sum is `total`. */
-  | Readonly<{ kind: 'pushgateway'; step: 'digests'; from: NodeId; total: number }>
+  | Readonly<{ step: 'digests'; from: NodeId; total: number }>
   /** Requests groups and their versions, in the format of the persistence file. */
-  | Readonly<{ kind: 'pushgateway'; step: 'read'; keys: readonly string[] }>
-  /** Makes the node read these groups from node `from`, and store them. */
-  | Readonly<{ kind: 'pushgateway'; step: 'pull'; from: NodeId; keys: readonly string[] }>
+  | Readonly<{ step: 'read'; keys: readonly string[] }>
+  /** Makes the node read these groups from node `from`, and store them. The response is null only if it has done so. */
+  | Readonly<{ step: 'pull'; from: NodeId; keys: readonly string[] }>
 
 export type AdminOrder =
   | Readonly<{ kind: 'cleanTombstones' }>

@@ -3,50 +3,58 @@
 //
 //   a change:  store it ─▶ let all reachable nodes pull the group ─▶ respond
 //   a poll:    compare digests with each node ─▶ pull the groups that differ ─▶ let it pull those that still differ
-import type { PushgatewayRequest } from '../../protocols/bus/peer-message.ts'
+//
+// A node that was drained (drains.ts) gives its groups to nobody until it is a member again and has reconciled them: it takes a member's
+// groups in place of its own, and keeps only the changes that it has acknowledged while it could not reach any member.
+import type { Drains, PushgatewayRequest, PushgatewayStep } from '../../protocols/bus/peer-message.ts'
 import { utf8Bytes } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
+import { smallest } from '../base/extremes.ts'
 import type { Logger } from '../base/logger.ts'
 import { Serial } from '../base/serial.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
+import type { DrainRecord, PushgatewayMembership } from './drains.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
 import { readGroups, writeGroups, type Persistence } from './persistence.ts'
 import type { PushStore } from './store.ts'
 import {
   initialVersions,
   lastChangeMs,
+  lastVersion,
   mergeGroups,
   noVersions,
   versionsAfter,
+  writtenBy,
   type GroupChange,
   type GroupVersions,
   type VersionedGroup,
 } from './versions.ts'
 
 export type PushgatewayPeers = Readonly<{
-  number: number
-  /** Whether this node was no member before its start, so that no tombstones were kept for it. */
-  wasDrained: boolean
-  /** The other members, including those that are down. */
-  others(): readonly Readonly<{ number: number; name: string }>[]
+  membership: PushgatewayMembership
   request(node: number, request: PushgatewayRequest, timeoutMs: number): Promise<unknown>
+  /** Adopts another node's table of the hive, if that is newer. */
+  learnTable(node: number): Promise<void>
 }>
 export type ReplicationDependencies = Readonly<{
   store: PushStore
   persistence: Persistence
+  record: DrainRecord
   peers: PushgatewayPeers
   clock: Clock
   logger: Logger
 }>
 /** `groups` is null if the digests are equal, the node runs no Pushgateway, or its groups may be outdated. */
-type Digests = Readonly<{ groups: readonly (readonly [key: string, digest: number])[] | null }>
+type Digests = Readonly<{ groups: readonly (readonly [key: string, digest: number])[] | null; drains?: Drains }>
+type Peer = Readonly<{ number: number; name: string }>
 
 const pollEveryMs = 5_000
 /** A node that hangs delays pushes by this much, and is then skipped until it responds to a poll. */
 const responseDeadlineMs = 3_000
 const transferDeadlineMs = 60_000
 const groupsPerTransfer = 100
+const groupsLogged = 20
 /** After this time, a tombstone is dropped as soon as all members have been compared with this node. */
 const tombstoneMs = 3_600_000
 
@@ -55,8 +63,11 @@ export class PushReplication {
   readonly #versions: Map<string, GroupVersions>
   readonly #digestCache = new WeakMap<GroupVersions, number>()
   readonly #unreachable = new Set<number>()
-  /** The keys of the replicated groups that a drained node has loaded, until it has reached another Pushgateway. */
-  #fromBeforeDrain: string[] = []
+  /** The lowest version of each change that is being offered to the other nodes. */
+  readonly #offering = new Set<Readonly<{ version: number }>>()
+  /** Counts the changes that were acknowledged although no member has stored them. */
+  #unsharedChanges = 0
+  #hasLoggedDrain = false
   #timer: Timer | null = null
   #isRunning = false
 
@@ -68,10 +79,9 @@ export class PushReplication {
   /** Call it once the persistence file is open. Resolves when this node has the groups of all nodes that respond. */
   start(): Promise<void> {
     const { store, peers } = this.#deps
-    if (peers.wasDrained) this.#fromBeforeDrain = [...this.#versions.keys()]
     for (const group of store.groups) {
       const key = groupKey(group.labels)
-      if (!this.#versions.has(key)) this.#versions.set(key, initialVersions(group, peers.number))
+      if (!this.#versions.has(key)) this.#versions.set(key, initialVersions(group, peers.membership.number))
     }
     this.#isRunning = true
     return this.#poll()
@@ -82,88 +92,127 @@ export class PushReplication {
     this.#timer?.cancel()
   }
 
+  /** Throws UNAVAILABLE on a drained node: its groups may be outdated, and no member would take its changes. */
+  checkMember(): void {
+    if (this.#isDrained) throw new PromhiveError('UNAVAILABLE', 'this node was drained: use the Pushgateway of a member of the hive')
+  }
+
   /**
    * Call it right after a change of the store, and before that is persisted, because it sets the versions.
-   * Resolves when all reachable nodes have the change. Never rejects.
+   * Resolves when all reachable nodes have the change. Rejects as `checkMember` throws, if no member has stored it.
    */
   async changed(groups: readonly GroupLabels[], change: GroupChange): Promise<void> {
-    const { peers, clock } = this.#deps
-    for (const labels of groups)
-      this.#versions.set(groupKey(labels), versionsAfter(this.#versionsOf(labels), change, clock.nowMs(), peers.number))
-    const reachable = peers.others().filter(({ number }) => !this.#unreachable.has(number))
-    await Promise.all(
-      reachable.map((node) => this.#attempt(node, () => this.#offer(node.number, groups.map(groupKey), responseDeadlineMs))),
-    )
+    const { peers, record, clock } = this.#deps
+    if (groups.length === 0) return
+    const changed = groups.map((labels) => versionsAfter(this.#versionsOf(labels), change, clock.nowMs(), peers.membership.number))
+    const keys = groups.map(groupKey)
+    for (const [i, key] of keys.entries()) this.#versions.set(key, changed[i]!)
+    const offer = { version: smallest(changed.map(lastVersion)) }
+    this.#offering.add(offer)
+    const reachable = this.#others().filter(({ number }) => !this.#unreachable.has(number))
+    const stored = await Promise.all(reachable.map((node) => this.#attempt(node, () => this.#offer(node.number, keys, responseDeadlineMs))))
+    this.#offering.delete(offer)
+    if (stored.includes(true)) return
+    this.checkMember()
+    this.#unsharedChanges++
+    record.unsharedFrom = Math.min(record.unsharedFrom ?? Infinity, offer.version)
   }
 
   async respond(request: PushgatewayRequest): Promise<Digests | Uint8Array | null> {
+    const { record, store } = this.#deps
     this.#checkRunning()
+    record.learn(request.drains)
     switch (request.step) {
       case 'digests': {
         // A node that has just started must be offered every change after this response
         this.#unreachable.delete(request.from)
         const digests = this.#digests()
-        return { groups: this.#fromBeforeDrain.length > 0 || totalOf(digests) === request.total ? null : [...digests] }
+        return { groups: record.isOutdated || totalOf(digests) === request.total ? null : [...digests], drains: record.drains }
       }
       case 'read': {
+        if (record.isOutdated) throw new PromhiveError('UNAVAILABLE', 'the node was drained, so its pushed metrics may be outdated')
         const versions = request.keys.flatMap((key) => this.#versions.get(key) ?? [])
-        const groups = versions.flatMap(({ labels }) => this.#deps.store.find(new Map(labels)) ?? [])
+        const groups = versions.flatMap(({ labels }) => store.find(new Map(labels)) ?? [])
         return writeGroups(groups, versions)
       }
       case 'pull':
+        // The response notifies the sender of a drain. Release 0.4 would take any response for a success, so it gets the error below
+        if (request.drains !== undefined && (this.#isDrained || record.isDrained(request.from)))
+          return { groups: null, drains: record.drains }
         await this.#pull(request.from, request.keys)
         return null
     }
   }
 
   async #poll(): Promise<void> {
-    const { peers, clock } = this.#deps
-    const expired = [...this.#versions].filter(([, versions]) => this.#isExpired(versions))
-    // No sum is negative, so a drained node gets a list from every Pushgateway
-    const total = this.#fromBeforeDrain.length > 0 ? -1 : totalOf(this.#digests())
-    const request = { kind: 'pushgateway', step: 'digests', from: peers.number, total } as const
-    // Transfers take turns, so that a new node fetches each group only once
-    const transfers = new Serial()
-    const compare = async (node: number): Promise<void> => {
-      const response = (await peers.request(node, request, responseDeadlineMs)) as Digests
-      this.#unreachable.delete(node)
-      if (response.groups === null) return
-      const theirs = new Map(response.groups)
-      await transfers.run(async () => {
-        await this.#dropOutdated(theirs)
-        await this.#pull(node, this.#differing(theirs))
-        await this.#offer(node, this.#differing(theirs), transferDeadlineMs)
-      })
+    const { record, logger, clock } = this.#deps
+    if (!this.#isDrained) await this.#compareWithAll()
+    if (this.#isDrained && !this.#hasLoggedDrain) {
+      logger.warn({}, 'This node was drained: its Pushgateway responds with status 503')
+      if (record.unsharedFrom !== undefined && this.#versions.size > 0)
+        logger.error({}, 'This drained node has acknowledged pushes that no member has: run promhive cluster restore to hand them over')
     }
-    const compared = await Promise.all(peers.others().map((node) => this.#attempt(node, () => compare(node.number))))
-    if (!compared.includes(false)) {
-      this.#fromBeforeDrain = []
-      for (const [key, versions] of expired) if (this.#versions.get(key) === versions) this.#versions.delete(key)
-    }
+    this.#hasLoggedDrain = this.#isDrained
     if (this.#isRunning) this.#timer = clock.after(pollEveryMs, () => void this.#poll())
   }
 
-  /** Drops the groups from before a drain that differ on a member, and are so old that their tombstones may be gone. */
-  async #dropOutdated(theirs: ReadonlyMap<string, number>): Promise<void> {
-    const { store, persistence } = this.#deps
-    this.#checkRunning()
-    const own = this.#digests()
-    const dropped = this.#fromBeforeDrain.splice(0).map(async (key) => {
-      const versions = this.#versions.get(key)!
-      if (own.get(key) === theirs.get(key) || !this.#isOld(versions)) return
-      const labels = new Map(versions.labels)
-      this.#versions.delete(key)
-      store.delete(labels)
-      await persistence.changed(labels, null).catch(() => {})
-    })
-    await Promise.all(dropped)
+  async #compareWithAll(): Promise<void> {
+    const { peers, record } = this.#deps
+    const { number: from, table } = peers.membership
+    const { revision } = table
+    const expired = [...this.#versions].filter(([, versions]) => this.#isExpired(versions))
+    const unsharedChanges = this.#unsharedChanges
+    // No sum is negative, so every current Pushgateway responds with its list
+    const total = record.isOutdated || record.unsharedFrom !== undefined ? -1 : totalOf(this.#digests())
+    // Transfers take turns, so that a new node fetches each group only once
+    const transfers = new Serial()
+    const compare = async (node: number): Promise<boolean> => {
+      const { groups, drains } = (await this.#request(node, { step: 'digests', from, total }, responseDeadlineMs)) as Digests
+      record.learn(drains)
+      this.#unreachable.delete(node)
+      if (groups === null) return true
+      // Release 0.4 reports no drains and accepts groups from any node, while this node's table may be from before a freeze
+      if (drains === undefined) await peers.learnTable(node)
+      const theirs = new Map(groups)
+      return transfers.run(async () => {
+        if (record.wasDrainedAfter(revision) || record.isDrained(node)) return false
+        if (record.isOutdated) await this.#reconcile(theirs, revision)
+        await this.#pull(node, this.#differing(theirs))
+        if (!(await this.#offer(node, this.#differing(theirs), transferDeadlineMs))) return false
+        if (unsharedChanges === this.#unsharedChanges) record.unsharedFrom = undefined
+        return true
+      })
+    }
+    const compared = await Promise.all(this.#others().map((node) => this.#attempt(node, () => compare(node.number))))
+    if (compared.includes(false)) return
+    // If this node is still outdated, the members have the same groups, or none of them has a current Pushgateway
+    record.markReconciled(revision)
+    for (const [key, versions] of expired) if (this.#versions.get(key) === versions) this.#versions.delete(key)
   }
 
-  /** Returns whether an exchange with a node has succeeded. */
-  async #attempt({ number, name }: Readonly<{ number: number; name: string }>, exchange: () => Promise<void>): Promise<boolean> {
+  /** Drops what differs from a member's groups, except the changes that only this node has. The next pull fetches the member's. */
+  async #reconcile(theirs: ReadonlyMap<string, number>, revision: number): Promise<void> {
+    const { store, peers, record, logger } = this.#deps
+    this.#checkRunning()
+    const keptFrom = smallest([record.unsharedFrom ?? Infinity, ...Array.from(this.#offering, ({ version }) => version)])
+    const reduced = this.#differing(theirs).flatMap((key) => {
+      const versions = this.#versions.get(key)
+      if (versions === undefined || versions.names.length === 0) return []
+      return writtenBy({ group: store.find(new Map(versions.labels)), versions }, peers.membership.number, keptFrom)
+    })
+    const gone = reduced.filter(({ group, versions }) => group === null && !theirs.has(groupKey(new Map(versions.labels))))
+    if (gone.length > 0) {
+      const first = gone.slice(0, groupsLogged).map(({ versions }) => Object.fromEntries(versions.labels))
+      logger.warn({ count: gone.length, first: JSON.stringify(first) }, 'This node was drained: it drops pushed groups that the hive lacks')
+    }
+    await Promise.all(reduced.map((one) => this.#set(one)))
+    record.markReconciled(revision)
+  }
+
+  /** Returns the result of an exchange with a node; false if it has failed. */
+  async #attempt({ number, name }: Peer, exchange: () => Promise<boolean>): Promise<boolean> {
     try {
-      await exchange()
-      return true
+      return await exchange()
     } catch (thrown) {
       if (this.#isRunning && !this.#unreachable.has(number))
         this.#deps.logger.warn({ node: name, err: messageOf(thrown) }, 'Cannot replicate pushed metrics to a node: it will catch up later')
@@ -172,16 +221,29 @@ export class PushReplication {
     }
   }
 
-  async #offer(node: number, all: readonly string[], deadlineMs: number): Promise<void> {
-    const { peers } = this.#deps
-    for (const keys of batchesOf(all))
-      await peers.request(node, { kind: 'pushgateway', step: 'pull', from: peers.number, keys }, deadlineMs)
+  #request(node: number, step: PushgatewayStep, deadlineMs: number): Promise<unknown> {
+    const { peers, record } = this.#deps
+    return peers.request(node, { kind: 'pushgateway', drains: record.drains, ...step }, deadlineMs)
+  }
+
+  /** Returns whether the node has stored the groups. It has not if it runs no Pushgateway, or if either node was drained. */
+  async #offer(node: number, all: readonly string[], deadlineMs: number): Promise<boolean> {
+    const { peers, record } = this.#deps
+    for (const keys of batchesOf(all)) {
+      const refusal = (await this.#request(node, { step: 'pull', from: peers.membership.number, keys }, deadlineMs)) as Digests | null
+      if (refusal === null) continue
+      record.learn(refusal.drains)
+      return false
+    }
+    return true
   }
 
   async #pull(node: number, all: readonly string[]): Promise<void> {
     for (const keys of batchesOf(all)) {
-      const bytes = await this.#deps.peers.request(node, { kind: 'pushgateway', step: 'read', keys }, transferDeadlineMs)
+      const bytes = await this.#request(node, { step: 'read', keys }, transferDeadlineMs)
       this.#checkRunning()
+      if (this.#deps.record.isDrained(node))
+        throw new PromhiveError('UNAVAILABLE', `cannot accept pushed metrics from node ${node}: it was drained`)
       const { groups, versions } = readGroups(bytes as Uint8Array)
       const byKey = new Map(groups.map((group) => [groupKey(group.labels), group]))
       await Promise.all(Array.from(versions, ([key, one]) => this.#merge({ group: byKey.get(key) ?? null, versions: one })))
@@ -189,16 +251,30 @@ export class PushReplication {
   }
 
   async #merge(other: VersionedGroup): Promise<void> {
-    const { store, persistence } = this.#deps
     const labels = new Map(other.versions.labels)
     const before = this.#versionsOf(labels)
-    const { group, versions } = mergeGroups({ group: store.find(labels), versions: before }, other)
-    if (JSON.stringify(versions) === JSON.stringify(before)) return
+    const merged = mergeGroups({ group: this.#deps.store.find(labels), versions: before }, other)
+    if (JSON.stringify(merged.versions) !== JSON.stringify(before)) await this.#set(merged)
+  }
+
+  async #set({ group, versions }: VersionedGroup): Promise<void> {
+    const { store, persistence } = this.#deps
+    const labels = new Map(versions.labels)
     this.#versions.set(groupKey(labels), versions)
     if (group === null) store.delete(labels)
     else store.restore(group)
     // A node with a full disk must still serve the newest groups. The next save retries, and reports the error
     await persistence.changed(labels, group).catch(() => {})
+  }
+
+  get #isDrained(): boolean {
+    return this.#deps.record.isDrained(this.#deps.peers.membership.number)
+  }
+
+  /** The other members, including those that are down. */
+  #others(): Peer[] {
+    const { number: own, table } = this.#deps.peers.membership
+    return table.nodes.filter(({ number, state }) => number !== own && state !== 'left')
   }
 
   #versionsOf(labels: GroupLabels): GroupVersions {
@@ -224,11 +300,7 @@ export class PushReplication {
   }
 
   #isExpired(versions: GroupVersions): boolean {
-    return versions.names.length === 0 && this.#isOld(versions)
-  }
-
-  #isOld(versions: GroupVersions): boolean {
-    return lastChangeMs(versions) + tombstoneMs < this.#deps.clock.nowMs()
+    return versions.names.length === 0 && lastChangeMs(versions) + tombstoneMs < this.#deps.clock.nowMs()
   }
 
   #checkRunning(): void {

@@ -20,8 +20,15 @@ export type GroupChange = Readonly<{ kind: 'added' | 'replaced'; names: readonly
 const nodeFactor = 1024
 const versionAt = (timeMs: number, node: number): number => Math.floor(timeMs) * nodeFactor + (node % nodeFactor)
 
-export function lastChangeMs({ names, replaced }: GroupVersions): number {
-  return Math.floor(names.reduce((most, [, version]) => Math.max(most, version), replaced) / nodeFactor)
+export const lastVersion = ({ names, replaced }: GroupVersions): number =>
+  names.reduce((most, [, version]) => Math.max(most, version), replaced)
+
+export const lastChangeMs = (versions: GroupVersions): number => Math.floor(lastVersion(versions) / nodeFactor)
+
+/** Reduces a group to the families and push times that a node has written with at least this version. */
+export function writtenBy({ group, versions }: VersionedGroup, node: number, versionMin: number): VersionedGroup {
+  const names = versions.names.filter(([, version]) => version % nodeFactor === node % nodeFactor && version >= versionMin)
+  return mergeGroups({ group, versions: { ...versions, names } }, { group: null, versions: noVersions(new Map(versions.labels)) })
 }
 
 /** Derives versions from the push times of a group that was not replicated so far. */

@@ -1,6 +1,8 @@
 // The embedded Pushgateways of a real hive serve the same groups, and the hive warns of what its nodes do not share.
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
-import { launcher, realHive } from '../support/hive/real-hive.ts'
+import { hourMs, launcher, realHive, waitMs } from '../support/hive/real-hive.ts'
 import { isLong } from '../support/long-tests.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
@@ -8,8 +10,8 @@ import { launcherOf } from '../support/releases.ts'
 
 const options = { timeout: 300_000 }
 
-async function gateways() {
-  const hive = await realHive(['--cluster.shards=2', '--pushgateway.web.enable-admin-api'])
+async function gateways(common = {}) {
+  const hive = await realHive(['--cluster.shards=2', '--pushgateway.web.enable-admin-api'], common)
   const addresses = {}
   const addressOf = async (name) => (addresses[name] ??= `127.0.0.1:${await freePort()}`)
   const send = async (name, method, path, body?) => fetch(`http://${await addressOf(name)}${path}`, { method, body })
@@ -73,6 +75,38 @@ it.skipIf(missing !== '')('the last change wins through a join, crashes and an o
   await send('c', 'PUT', '/api/v1/admin/wipe')
   await start('a')
   await expectOn('ac', [])
+})
+
+const preload = join(import.meta.dirname, '../support/hive/shifted-clock.cjs')
+const withShiftedClock = {
+  files: { shift: '0' },
+  wrap: (data) => ['env', `NODE_OPTIONS=--require ${preload}`, `CLOCK_SHIFT_FILE=${join(data, '../shift')}`],
+}
+
+it.skipIf(!isLong || natsMissing !== '')('a node that was drained while frozen brings no deleted group back', options, async () => {
+  const { hive, ready, send, start, push, expectOn } = await gateways(withShiftedClock)
+  const polls = () => sleep(12_000)
+  for (const name of 'ab') await start(name)
+  await hive.settled()
+  for (const job of ['deleted', 'kept']) await push('b', 'PUT', job, 'x 1\n')
+  await expectOn('ab', ['x@deleted 1', 'x@kept 1'])
+  process.kill(hive.servers.b.process.pid, 'SIGSTOP')
+  expect(await hive.tool('drain', 'b')).toMatchObject({ code: 0 })
+  await until('b has left', async () => (await hive.status()).nodes[1].state === 'left', waitMs, 250)
+  await push('a', 'DELETE', 'deleted')
+  for (const name of 'ab') hive.homes[name].write('shift', String(2 * hourMs))
+  await polls()
+
+  process.kill(hive.servers.b.process.pid, 'SIGCONT')
+  await polls()
+  await expectOn('a', ['x@kept 1'])
+  const requests = [['PUT', '/metrics/job/refused', 'x 1\n'], ['GET', '/metrics'], ['GET', '/-/ready'], ['GET', '/-/healthy']] // prettier-ignore
+  expect(await Promise.all(requests.map(async (request) => (await send('b', ...request)).status))).toEqual([503, 503, 503, 200])
+
+  expect(await hive.tool('restore', 'b')).toMatchObject({ code: 0 })
+  await ready('b')
+  await push('b', 'PUT', 'new', 'x 1\n')
+  await expectOn('ab', ['x@kept 1', 'x@new 1'])
 })
 
 it.skipIf(natsMissing !== '')('the log and the status warn of loopback targets and OTLP deltas', options, async () => {

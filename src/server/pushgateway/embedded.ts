@@ -1,8 +1,13 @@
 // The Pushgateway inside `promhive serve`. It has its own address, file and metrics. In a hive, its groups are replicated.
+import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
+import type { PeerView } from '../../../protocols/bus/peer-message.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { parsePushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
+import { nodeDisk } from '../../ports/node/disk.ts'
+import { DrainRecord } from '../../pushgateway/drains.ts'
 import type { AccessFile } from '../access/access-file.ts'
 import type { HiveNode } from '../hive/open.ts'
 import { PushgatewayServer } from './server.ts'
@@ -26,12 +31,15 @@ export function embeddedPushgateway(
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   if (member === null) return new PushgatewayServer(parsed.flags, logger, () => {}, access)
   const { membership } = member.hive
-  const server = new PushgatewayServer(parsed.flags, logger, () => {}, access, {
-    number: membership.number,
-    wasDrained: membership.wasDrained,
-    others: () => membership.table.nodes.filter(({ number, state }) => number !== membership.number && state !== 'left'),
-    request: member.storage.requestPeer,
-  })
-  member.storage.pushgateway = (request) => server.replication!.respond(request)
+  const request = member.storage.requestPeer
+  const learnTable = async (node: number): Promise<void> => {
+    const { revision } = membership.table
+    const { table } = (await request(node, { kind: 'look', shards: [], revision }, viewDeadlineMs)) as PeerView
+    if (table !== null) membership.learn(decodeTable(table))
+  }
+  // Revisions belong to one hive, and this directory is emptied when the node joins another
+  const record = new DrainRecord({ membership, disk: nodeDisk(), path: `${dataDirectory}/promhive/pushgateway.json`, logger })
+  const server = new PushgatewayServer(parsed.flags, logger, () => {}, access, { peers: { membership, request, learnTable }, record })
+  member.storage.pushgateway = (received) => server.replication!.respond(received)
   return server
 }

@@ -18,7 +18,7 @@ import type { Scope } from '../../model/scope.ts'
 import { withoutCredentials } from '../../model/net/url.ts'
 import { groupInScope, readGroupPath, type GroupLabels } from '../../pushgateway/grouping.ts'
 import { Persistence } from '../../pushgateway/persistence.ts'
-import { PushReplication, type PushgatewayPeers } from '../../pushgateway/replication.ts'
+import { PushReplication, type ReplicationDependencies } from '../../pushgateway/replication.ts'
 import { pushFailureName, PushStore, timesOf } from '../../pushgateway/store.ts'
 import type { GroupChange } from '../../pushgateway/versions.ts'
 import type { FamilyType } from '../../../protocols/exposition/families.ts'
@@ -49,7 +49,7 @@ export class PushgatewayServer {
     logger: Logger,
     onQuit: () => void,
     hostAccess: AccessFile | null = null,
-    peers: PushgatewayPeers | null = null,
+    hive: Pick<ReplicationDependencies, 'peers' | 'record'> | null = null,
   ) {
     this.#access = hostAccess
     this.#flags = flags
@@ -61,9 +61,9 @@ export class PushgatewayServer {
       () => this.#access?.current().scopeLabel ?? '',
     )
     const path = flags['persistence.file']
-    const persistence = path === '' ? null : new Persistence(this.#store, { disk: nodeDisk(), path, logger, isReplicated: peers !== null })
+    const persistence = path === '' ? null : new Persistence(this.#store, { disk: nodeDisk(), path, logger, isReplicated: hive !== null })
     this.#persistence = persistence
-    this.replication = peers && persistence && new PushReplication({ store: this.#store, persistence, peers, clock: this.#clock, logger })
+    this.replication = hive && persistence && new PushReplication({ ...hive, store: this.#store, persistence, clock: this.#clock, logger })
     this.#metrics.collect(processMetrics(this.#startMs, buildInfo, 'pushgateway'))
   }
 
@@ -95,7 +95,8 @@ export class PushgatewayServer {
         responseBytesMax: 0,
       },
       () =>
-        waitingFor(
+        whileCurrent(
+          this.replication,
           caughtUp,
           pushgatewaySurface(
             {
@@ -135,8 +136,7 @@ export class PushgatewayServer {
   /** Resolves when a change of the store is on the disk, and on all reachable nodes of a hive. */
   async #commit(groups: readonly GroupLabels[], change: GroupChange): Promise<void> {
     const replicated = this.replication?.changed(groups, change)
-    await Promise.all(groups.map(async (labels) => this.#persistence?.changed(labels, this.#store.find(labels))))
-    await replicated
+    await Promise.all([replicated, ...groups.map(async (labels) => this.#persistence?.changed(labels, this.#store.find(labels)))])
   }
 
   #backend(): PushgatewayBackend {
@@ -213,10 +213,20 @@ export class PushgatewayServer {
   }
 }
 
-/** Holds requests back until a node that has just started has caught up, so that it serves no outdated or deleted groups. */
-function waitingFor(caughtUp: Promise<void> | undefined, surface: Surface): Surface {
-  if (caughtUp === undefined) return surface
-  const routes = surface.routes.map((route): Route => ({ ...route, handler: (request) => caughtUp.then(() => route.handler(request)) }))
+/**
+ * Keeps a node of a hive from serving outdated or deleted groups: holds requests back until it has caught up after its start, and refuses
+ * them while it is drained. Then it is not ready either, so load balancers avoid it.
+ */
+function whileCurrent(replication: PushReplication | null, caughtUp: Promise<void> | undefined, surface: Surface): Surface {
+  if (replication === null) return surface
+  const routes = surface.routes.map((route): Route => ({
+    ...route,
+    async handler(request) {
+      await caughtUp
+      if (route.path !== '/-/healthy') replication.checkMember()
+      return route.handler(request)
+    },
+  }))
   return { ...surface, routes }
 }
 

@@ -6,6 +6,7 @@ import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { DrainRecord } from '../../../src/pushgateway/drains.ts'
 import { Persistence } from '../../../src/pushgateway/persistence.ts'
 import { PushReplication } from '../../../src/pushgateway/replication.ts'
 import { PushStore } from '../../../src/pushgateway/store.ts'
@@ -30,39 +31,65 @@ async function startHive(skewsMs = [0, 0, 0]) {
   const disks = numbers.map((number) => simulatedDisk(seededRng(number + 1)))
   const nodes = []
   const partitioned = new Set()
-  const drained = new Set()
+  const frozen = new Set()
+  const logged = []
+  const ownLogger = { ...logger, warn: (_, message) => logged.push(message), error: (_, message) => logged.push(message) }
+  let table = { revision: 1, nodes: numbers.map((number) => ({ number, name: String(number), state: 'member' })) }
+  /** The tables of nodes that receive no new ones. */
+  const staleTables = new Map()
+  const setState = (number, state) =>
+    void (table = { revision: table.revision + 1, nodes: table.nodes.with(number, { ...table.nodes[number], state }) })
   const single = newStore()
-  async function restart(number) {
+  async function restart(number, { withNats = true } = {}) {
     nodes[number]?.replication.stop()
     disks[number].crash()
+    const wasDrained = withNats && table.nodes[number].state === 'left'
+    if (wasDrained) setState(number, 'member')
+    if (withNats) staleTables.delete(number)
     const store = newStore()
     const persistence = new Persistence(store, { disk: disks[number], path: '/d/f', logger, isReplicated: true })
-    const peers = {
+    const membership = {
       number,
-      wasDrained: drained.delete(number),
-      others: () =>
-        numbers.filter((other) => other !== number && !drained.has(other)).map((other) => ({ number: other, name: String(other) })),
-      async request(other, request) {
-        if (partitioned.has(number) || partitioned.has(other)) throw new Error('unreachable')
-        return nodes[other].replication.respond(request)
+      wasDrained,
+      get table() {
+        return staleTables.get(number) ?? table
       },
     }
-    const ownClock = { ...clock, nowMs: () => clock.nowMs() + skewsMs[number] }
-    nodes[number] = { store, persistence, replication: new PushReplication({ store, persistence, peers, clock: ownClock, logger }) }
+    const peers = {
+      membership,
+      async request(other, request) {
+        if ([number, other].some((one) => partitioned.has(one) || frozen.has(one))) throw new Error('unreachable')
+        return nodes[other].replication.respond(request)
+      },
+      learnTable: async () => void staleTables.delete(number),
+    }
     await persistence.open()
-    await nodes[number].replication.start()
+    const record = new DrainRecord({ membership, disk: disks[number], path: '/d/drains', logger })
+    const ownClock = { ...clock, nowMs: () => clock.nowMs() + skewsMs[number] }
+    const replication = new PushReplication({ store, persistence, record, peers, clock: ownClock, logger: ownLogger })
+    nodes[number] = { store, persistence, replication }
+    await replication.start()
+  }
+  /** The node keeps its table when it wakes, until it is taken out of `staleTables`. */
+  function freeze(number) {
+    frozen.add(number)
+    staleTables.set(number, table)
   }
   async function request(number, kind, job, name = 'a') {
     await clock.advance(1)
     const { store, persistence, replication } = nodes[number]
     const labels = new Map([['job', job]])
-    for (const one of [store, single]) apply(one, labels, kind, name, clock.nowMs() + skewsMs[number])
+    const nowMs = clock.nowMs() + skewsMs[number]
+    replication.checkMember()
+    apply(store, labels, kind, name, nowMs)
     const change = kind === 'added' || kind === 'replaced' ? { kind, names: [name] } : { kind }
     await Promise.all([replication.changed([labels], change), persistence.changed(labels, store.find(labels))])
+    apply(single, labels, kind, name, nowMs)
   }
   for (const number of numbers) await restart(number)
-  const expectEqual = () => expect(nodes.map(({ store }) => exposition(store))).toEqual(nodes.map(() => exposition(single)))
-  return { clock, nodes, partitioned, drained, restart, request, expectEqual }
+  const expectEqual = (on = numbers) =>
+    expect(on.map((number) => exposition(nodes[number].store))).toEqual(on.map(() => exposition(single)))
+  return { clock, nodes, partitioned, frozen, staleTables, logged, freeze, setState, restart, request, expectEqual }
 }
 
 const pickerOf = (rng) => (items) => items[Math.floor(rng.next() * items.length)]
@@ -131,9 +158,9 @@ it('a node that returns fetches more groups than one transfer holds', async () =
 })
 
 it.each([true, false])('a drained node brings nothing deleted back; it reaches the others at its start: %s', async (reachesOthers) => {
-  const { clock, nodes, partitioned, drained, request, restart, expectEqual } = await startHive()
+  const { clock, nodes, partitioned, setState, request, restart, expectEqual } = await startHive()
   for (const job of ['deleted', 'reused', 'kept']) await request(0, 'added', job)
-  drained.add(2)
+  setState(2, 'left')
   nodes[2].replication.stop()
   for (const job of ['deleted', 'reused']) await request(0, 'deleted', job)
   clock.jumpWall(hourMs)
@@ -149,14 +176,123 @@ it.each([true, false])('a drained node brings nothing deleted back; it reaches t
   expectEqual()
 })
 
+/** Node 2 is frozen and drained. Then the others delete groups, and drop the tombstones. */
+async function withFrozenNode(skewsMs?) {
+  const hive = await startHive(skewsMs)
+  const { clock, nodes, request } = hive
+  for (const [number, job] of [[0, 'deleted'], [2, 'own'], [2, 'reused'], [2, 'kept']]) await request(number, 'added', job) // prettier-ignore
+  hive.freeze(2)
+  hive.setState(2, 'left')
+  for (const job of ['deleted', 'own', 'reused']) await request(0, 'deleted', job)
+  clock.jumpWall(2 * hourMs)
+  await clock.advance(20_000)
+  expect(nodes[0].persistence.versions.size).toBe(1)
+  await request(0, 'added', 'reused', 'b')
+  return hive
+}
+
+const returns = {
+  wakes: ({ frozen }) => frozen.clear(),
+  'receives the table': ({ staleTables }) => staleTables.clear(),
+  'is restored': ({ setState }) => setState(2, 'member'),
+  'restarts without NATS': ({ restart }) => restart(2, { withNats: false }),
+  'sees the members restart': ({ restart }) => restart(0).then(() => restart(1)),
+}
+
+it.each([
+  ['wakes', 'receives the table', 'is restored'],
+  ['wakes', 'is restored', 'receives the table'],
+  ['is restored', 'wakes', 'receives the table'],
+  ['is restored', 'sees the members restart', 'receives the table', 'wakes'],
+  ['restarts without NATS', 'wakes', 'restarts without NATS', 'is restored', 'receives the table'],
+  ['receives the table', 'is restored', 'restarts without NATS', 'wakes'],
+].map((steps) => [steps.join(', '), steps]))('a node that was drained while frozen brings nothing deleted back: it %s', async (_, steps) => {
+  const skewsMs = [0, 0, 0]
+  const hive = await withFrozenNode(skewsMs)
+  // By its clock, hardly any time has passed
+  skewsMs[2] = -2 * hourMs
+  for (const step of steps) {
+    await returns[step](hive)
+    await hive.clock.advance(11_000)
+    hive.expectEqual([0, 1])
+  }
+  hive.expectEqual()
+  await hive.request(2, 'added', 'later')
+  await hive.restart(2)
+  hive.expectEqual()
+}) // prettier-ignore
+
+it('a drained node refuses a push, also before its table shows the drain', async () => {
+  const { clock, nodes, frozen, staleTables, setState, request, expectEqual } = await withFrozenNode()
+  // Requests of the members make the node try them again
+  for (const from of [0, 1]) await nodes[2].replication.respond({ step: 'digests', from, total: 0 })
+  frozen.clear()
+  for (const job of ['first', 'second']) await expect(request(2, 'added', job)).rejects.toThrow('this node was drained')
+  setState(2, 'member')
+  staleTables.clear()
+  await clock.advance(10_000)
+  expectEqual()
+})
+
+it('a push that a partitioned node has acknowledged after its drain is reported, and survives until its return', async () => {
+  const { clock, frozen, logged, request, restart, expectEqual } = await withFrozenNode()
+  await request(2, 'added', 'reused', 'c')
+  await request(2, 'added', 'new')
+  clock.jumpWall(24 * hourMs)
+  frozen.clear()
+  await clock.advance(10_000)
+  expect(logged).toContainEqual(expect.stringContaining('acknowledged pushes that no member has'))
+  await restart(2)
+  await clock.advance(10_000)
+  expectEqual()
+})
+
+it('a push that was handed over after a partition does not outlive its deletion', async () => {
+  const { clock, partitioned, freeze, frozen, setState, request, restart, expectEqual } = await startHive()
+  partitioned.add(2)
+  await request(2, 'added', 'x')
+  partitioned.clear()
+  await clock.advance(10_000)
+  freeze(2)
+  setState(2, 'left')
+  await request(0, 'deleted', 'x')
+  clock.jumpWall(2 * hourMs)
+  await clock.advance(20_000)
+  frozen.clear()
+  await restart(2)
+  expectEqual()
+})
+
+it('members refuse the groups of a drained node of release 0.4', async () => {
+  const { nodes, frozen, expectEqual } = await withFrozenNode()
+  frozen.clear()
+  const keys = [...nodes[2].persistence.versions.keys()]
+  const read = await nodes[2].replication.respond({ step: 'read', keys })
+  nodes[2].replication.respond = async () => read
+  await expect(nodes[0].replication.respond({ step: 'pull', from: 2, keys })).rejects.toThrow('it was drained')
+  expectEqual([0, 1])
+})
+
+it('a node that wakes offers nothing to members of release 0.4 before it has their table', async () => {
+  const { clock, nodes, frozen } = await withFrozenNode()
+  const steps = new Set()
+  for (const { replication } of nodes.slice(0, 2)) {
+    replication.stop()
+    replication.respond = async ({ step }) => (steps.add(step), { groups: [] })
+  }
+  frozen.clear()
+  await clock.advance(10_000)
+  expect([...steps]).toEqual(['digests'])
+})
+
 it('a drained node keeps its groups if no other node runs a Pushgateway', async () => {
-  const { clock, nodes, drained, request, restart, expectEqual } = await startHive()
+  const { clock, nodes, setState, request, restart, expectEqual } = await startHive()
   for (const { replication } of nodes.slice(1)) {
     replication.stop()
     replication.respond = async () => ({ groups: null })
   }
   await request(0, 'added', 'x')
-  drained.add(0)
+  setState(0, 'left')
   clock.jumpWall(2 * hourMs)
   for (const number of numbers) await restart(number)
   expectEqual()

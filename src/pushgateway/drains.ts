@@ -1,0 +1,125 @@
+// Records which nodes were drained. Members keep no tombstones for such a node, so its groups may have been deleted without a trace.
+//
+//   current ──a table lists the node as left──▶ drained ──a later table lists it as a member──▶ outdated ──reconciled──▶ current
+//
+// Only a current node gives its groups to others. The table alone cannot decide this: a node that was drained and restored while it was
+// frozen never sees itself as left. So every node records the drains that it has seen, and sends them with its requests and responses.
+import type { Drains } from '../../protocols/bus/peer-message.ts'
+import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
+import { messageOf } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { count, list, object, withDefault } from '../base/shape.ts'
+import type { NodeId } from '../model/ids.ts'
+import type { Disk } from '../ports/disk.ts'
+import { readState, writeState } from '../ports/state-file.ts'
+
+export type PushgatewayMembership = Readonly<{
+  number: NodeId
+  /** Whether this node was no member before its start. Members of release 0.4 record no drains, so only the node itself may know. */
+  wasDrained: boolean
+  table: Readonly<{ revision: number; nodes: readonly Pick<ClusterNode, 'number' | 'name' | 'state'>[] }>
+}>
+export type DrainRecordDependencies = Readonly<{ membership: PushgatewayMembership; disk: Disk; path: string; logger: Logger }>
+
+const format = {
+  shape: object({
+    drains: list(object({ node: count, revision: count })),
+    reconciled: count,
+    unsharedFrom: withDefault<number | undefined>(count, undefined),
+  }),
+}
+
+export class DrainRecord {
+  readonly #deps: DrainRecordDependencies
+  readonly #drains = new Map<NodeId, number>()
+  /** This node's groups are not outdated by drains up to this revision of the table. */
+  #reconciled = 0
+  #unsharedFrom: number | undefined
+  #needsWrite = false
+  #hasWriteFailed = false
+
+  constructor(deps: DrainRecordDependencies) {
+    const { membership, disk, path, logger } = (this.#deps = deps)
+    const stored = readState(disk, path, format)
+    if (typeof stored === 'string') logger.warn({ file: path, err: stored }, 'The record of drained nodes is damaged: starting a new one')
+    if (stored !== null && typeof stored !== 'string') {
+      for (const { node, revision } of stored.drains) this.#drains.set(node, revision)
+      this.#reconciled = stored.reconciled
+      this.#unsharedFrom = stored.unsharedFrom
+    } else if (!membership.wasDrained) {
+      // The groups may be those of a single server or a backup
+      this.#unsharedFrom = 0
+    }
+    if (membership.wasDrained) this.learn([{ node: membership.number, revision: membership.table.revision - 1 }])
+  }
+
+  get drains(): Drains {
+    this.learn()
+    return this.#listed()
+  }
+
+  /** Adds the drains that another node knows, and those in this node's table. */
+  learn(drains: Drains = []): void {
+    const { nodes, revision: current } = this.#deps.membership.table
+    const listed = nodes.filter(({ state }) => state === 'left').map(({ number }) => ({ node: number, revision: current }))
+    for (const { node, revision } of [...drains, ...listed]) {
+      if (revision <= (this.#drains.get(node) ?? 0)) continue
+      this.#drains.set(node, revision)
+      this.#needsWrite = true
+    }
+    this.#write()
+  }
+
+  /** Whether a node is no member, by this node's table or a newer one. */
+  isDrained(node: NodeId): boolean {
+    this.learn()
+    return (this.#drains.get(node) ?? 0) >= this.#deps.membership.table.revision
+  }
+
+  /** Whether this node may have groups that were deleted while it was drained. */
+  get isOutdated(): boolean {
+    return this.wasDrainedAfter(this.#reconciled)
+  }
+
+  /** Whether this node was drained in a table that is at least as new as this revision. */
+  wasDrainedAfter(revision: number): boolean {
+    this.learn()
+    return (this.#drains.get(this.#deps.membership.number) ?? -1) >= revision
+  }
+
+  /** Records that this node has compared its groups with those that the members had at this revision of the table. */
+  markReconciled(revision: number): void {
+    if (!this.isOutdated) return
+    this.#reconciled = revision
+    this.#needsWrite = true
+    this.#write()
+  }
+
+  /** The lowest version of a change that this node has acknowledged although no member has stored it; undefined if there is none. */
+  get unsharedFrom(): number | undefined {
+    return this.#unsharedFrom
+  }
+
+  set unsharedFrom(version: number | undefined) {
+    this.#needsWrite ||= version !== this.#unsharedFrom
+    this.#unsharedFrom = version
+    this.#write()
+  }
+
+  #listed(): Drains {
+    return Array.from(this.#drains, ([node, revision]) => ({ node, revision }))
+  }
+
+  /** A node with a full disk must still serve the newest groups, so a failed write is only retried. */
+  #write(): void {
+    if (!this.#needsWrite) return
+    const { disk, path, logger } = this.#deps
+    try {
+      writeState(disk, path, format, { drains: [...this.#listed()], reconciled: this.#reconciled, unsharedFrom: this.#unsharedFrom })
+      this.#needsWrite = this.#hasWriteFailed = false
+    } catch (thrown) {
+      if (!this.#hasWriteFailed) logger.warn({ file: path, err: messageOf(thrown) }, 'Cannot write the record of drained nodes')
+      this.#hasWriteFailed = true
+    }
+  }
+}
