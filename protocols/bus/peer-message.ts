@@ -140,8 +140,11 @@ export type AdminOrder =
   | Readonly<{ kind: 'cleanTombstones' }>
   | Readonly<{ kind: 'verify'; action: VerificationAction }>
   | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean; origin?: StorageOrigin | null }>
-  /** `withState` asks for the files that are not blocks too. Release 0.2 neither sets nor reads it. */
-  | Readonly<{ kind: 'startBackup'; name: string; withState?: boolean; origin?: StorageOrigin | null }>
+  /**
+   * `withState` asks for the files that are not blocks too. Release 0.2 neither sets nor reads it.
+   * `stateFolders` names the folders that the sender can tell from blocks. Releases up to 0.4 neither set nor read it.
+   */
+  | Readonly<{ kind: 'startBackup'; name: string; withState?: boolean; stateFolders?: readonly string[]; origin?: StorageOrigin | null }>
   | Readonly<{ kind: 'endBackup'; name: string }>
   | Readonly<{ kind: 'readBackup'; name: string; path: string; position: number }>
 

@@ -18,7 +18,7 @@ import { readGob, type GobStruct, type GobValue } from '../../protocols/gob/gob-
 import { defineType, gobString, GobWriter } from '../../protocols/gob/gob-write.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
 import { pushFailureName, pushTimeName, timesOf, type Group, type PushStore, type TimedFamily } from './store.ts'
-import type { GroupVersions } from './versions.ts'
+import { initialVersions, type GroupVersions, type VersionedGroup } from './versions.ts'
 
 export type PersistenceDependencies = Readonly<{ disk: Disk; path: string; logger: Logger; isReplicated?: boolean }>
 
@@ -266,6 +266,14 @@ function timeBytes(ms: number): Uint8Array {
 function readTime(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   return (Number(view.getBigInt64(1)) - yearOneSeconds) * 1000 + view.getInt32(9) / 1e6
+}
+
+/** The groups and tombstones of a gob. The groups of a single server have no versions, and get them from their push times. */
+export function readVersionedGroups(bytes: Uint8Array): VersionedGroup[] {
+  const { groups, versions } = readGroups(bytes)
+  const byKey = new Map(groups.map((group) => [groupKey(group.labels), group]))
+  for (const [key, group] of byKey) if (!versions.has(key)) versions.set(key, initialVersions(group, 0))
+  return Array.from(versions, ([key, one]) => ({ group: byKey.get(key) ?? null, versions: one }))
 }
 
 export function readGroups(bytes: Uint8Array): Readonly<{ groups: Group[]; versions: Map<string, GroupVersions> }> {

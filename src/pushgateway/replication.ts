@@ -16,7 +16,7 @@ import { Serial } from '../base/serial.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { DrainRecord, PushgatewayMembership } from './drains.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
-import { readGroups, writeGroups, type Persistence } from './persistence.ts'
+import { readVersionedGroups, writeGroups, type Persistence } from './persistence.ts'
 import type { PushStore } from './store.ts'
 import {
   initialVersions,
@@ -90,6 +90,11 @@ export class PushReplication {
   stop(): void {
     this.#isRunning = false
     this.#timer?.cancel()
+  }
+
+  /** Whether this node may have groups that were deleted while it was drained. */
+  get isOutdated(): boolean {
+    return this.#deps.record.isOutdated
   }
 
   /** Throws UNAVAILABLE on a drained node: its groups may be outdated, and no member would take its changes. */
@@ -244,9 +249,7 @@ export class PushReplication {
       this.#checkRunning()
       if (this.#deps.record.isDrained(node))
         throw new PromhiveError('UNAVAILABLE', `cannot accept pushed metrics from node ${node}: it was drained`)
-      const { groups, versions } = readGroups(bytes as Uint8Array)
-      const byKey = new Map(groups.map((group) => [groupKey(group.labels), group]))
-      await Promise.all(Array.from(versions, ([key, one]) => this.#merge({ group: byKey.get(key) ?? null, versions: one })))
+      await Promise.all(readVersionedGroups(bytes as Uint8Array).map((other) => this.#merge(other)))
     }
   }
 

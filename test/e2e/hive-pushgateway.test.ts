@@ -7,11 +7,12 @@ import { isLong } from '../support/long-tests.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { launcherOf } from '../support/releases.ts'
+import { ServerHome } from '../support/server.ts'
 
 const options = { timeout: 300_000 }
 
 async function gateways(common = {}) {
-  const hive = await realHive(['--cluster.shards=2', '--pushgateway.web.enable-admin-api'], common)
+  const hive = await realHive(['--cluster.shards=2'], common)
   const addresses = {}
   const addressOf = async (name) => (addresses[name] ??= `127.0.0.1:${await freePort()}`)
   const send = async (name, method, path, body?) => fetch(`http://${await addressOf(name)}${path}`, { method, body })
@@ -22,8 +23,9 @@ async function gateways(common = {}) {
     addressOf,
     ready,
     send,
-    async start(name, more = {}) {
-      await hive.start(name, { flags: [`--pushgateway.web.listen-address=${await addressOf(name)}`], ...more })
+    async start(name, { flags = [], ...more } = {}) {
+      const own = [`--pushgateway.web.listen-address=${await addressOf(name)}`, '--pushgateway.web.enable-admin-api']
+      await hive.start(name, { flags: [...own, ...flags], ...more })
       await ready(name)
     },
     push: async (name, method, job, body?) => expect((await send(name, method, `/metrics/job/${job}`, body)).ok).toBe(true),
@@ -75,6 +77,41 @@ it.skipIf(missing !== '')('the last change wins through a join, crashes and an o
   await send('c', 'PUT', '/api/v1/admin/wipe')
   await start('a')
   await expectOn('ac', [])
+})
+
+it.skipIf(natsMissing !== '')('a backup gives the groups to a single server, and its backup gives them to a hive', options, async () => {
+  const directory = temporaryDirectory()
+  onTestFinished(directory.remove)
+  const { hive, addressOf, ready, start, push, expectOn } = await gateways()
+  const moveTo = async ({ dataDirectory }, { url }, name) => {
+    const backup = join(directory.path, name)
+    expect(await hive.tool('backup', backup, `--url=${url}`)).toMatchObject({ code: 0 })
+    expect(await hive.tool('restore-backup', backup, dataDirectory)).toMatchObject({ code: 0 })
+  }
+  // The node that coordinates the backup runs no Pushgateway
+  await hive.start('a')
+  await start('b', { flags: [`--pushgateway.persistence.file=${directory.path}/elsewhere`] })
+  await hive.settled()
+  for (const job of ['deleted', 'kept']) await push('b', 'PUT', job, 'x 1\n')
+  await push('b', 'DELETE', 'deleted')
+
+  const flags = ['--web.enable-admin-api', '--storage.workers=1', `--pushgateway.web.listen-address=${await addressOf('s')}`]
+  const home = new ServerHome({ config: '', flags, launcher })
+  await moveTo(home, hive.servers.a, 'of-hive')
+  const single = await home.start()
+  onTestFinished(() => single.stop('SIGKILL').then(() => home.remove()))
+  await ready('s')
+  await expectOn('bs', ['x@kept 1'])
+
+  await push('s', 'PUT', 'new', 'x 2\n')
+  const restored = await gateways()
+  await moveTo(
+    await restored.hive.prepare('a', { flags: [`--pushgateway.web.listen-address=${await restored.addressOf('a')}`] }),
+    single,
+    'of-single',
+  )
+  for (const name of 'ab') await restored.start(name)
+  await restored.expectOn('ab', ['x@kept 1', 'x@new 2'])
 })
 
 const preload = join(import.meta.dirname, '../support/hive/shifted-clock.cjs')

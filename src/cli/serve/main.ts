@@ -130,6 +130,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   const { Server } = await import('../../server/prometheus/server.ts')
   const { nodeProfiler } = await import('../../ports/node/profiler.ts')
   const profiler = nodeProfiler(compute, logger.child({ component: 'web' }))
+  const pushgateway = await pushgatewayOf(settings, { access, member }, logger)
   const ended = Promise.withResolvers<void>()
   const server = new Server(settings, logger, {
     loaded,
@@ -137,6 +138,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     opening,
     member,
     alertmanager,
+    pushedGroups: pushgateway?.groupsForBackup.bind(pushgateway),
     access,
     compute,
     profiler,
@@ -151,7 +153,6 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     void server.reload().catch(() => {})
     void alertmanager?.reload().catch(() => {})
   }
-  const pushgateway = await pushgatewayOf(settings, { access, member }, logger)
   process.off('SIGHUP', early).on('SIGHUP', reload)
   if (changed) reload()
   // The failure of this reload shows the mistake on pages and in metrics

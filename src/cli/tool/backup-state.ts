@@ -1,26 +1,42 @@
-// Merges the silences, notification logs and saved documents of all nodes for a backup. One node's would not do: it may have missed
-// changes, or run no Alertmanager.
-import { alertmanagerFiles, originFile } from '../../../protocols/http/backup-responses.ts'
+// Merges what the nodes store besides samples, for a backup. One node's state would not do: it may have missed changes, or run no
+// Alertmanager or Pushgateway.
+import { entryFiles, originFile, pushedGroupsFile } from '../../../protocols/http/backup-responses.ts'
 import { silentLogger } from '../../base/logger.ts'
 import { DocumentFolder, type DocumentKind } from '../../documents/folder.ts'
 import { documentKinds } from '../../documents/kinds.ts'
 import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
+import { groupKey } from '../../pushgateway/grouping.ts'
+import { readVersionedGroups, writeGroups } from '../../pushgateway/persistence.ts'
+import { mergeGroups, type VersionedGroup } from '../../pushgateway/versions.ts'
 
 /** @param parts the directories with the files of each node, which this may change. */
 export function mergeState(disk: Disk, parts: readonly string[], to: string): void {
   const existing = (path: string): string[] => parts.map((part) => `${part}/${path}`).filter((one) => disk.exists(one))
-  for (const name of alertmanagerFiles) {
-    const contents = existing(`alertmanager/${name}`).map((path) => disk.read(path))
-    if (contents.length === 0) continue
-    makeDurableDirectory(disk, `${to}/alertmanager`)
-    // The files are sequences of entries, and a start keeps the newest version of each
-    replaceFile(disk, `${to}/alertmanager/${name}`, Buffer.concat(contents))
+  const mergeFile = (file: string, merge: (contents: readonly Uint8Array[]) => Uint8Array): void => {
+    const contents = existing(file).map((path) => disk.read(path))
+    if (contents.length === 0) return
+    makeDurableDirectory(disk, directoryOf(`${to}/${file}`))
+    replaceFile(disk, `${to}/${file}`, merge(contents))
   }
+  for (const file of entryFiles) mergeFile(file, (contents) => Buffer.concat(contents))
+  mergeFile(pushedGroupsFile, mergePushedGroups)
   // All nodes have the same one
   const [origin] = existing(originFile)
   if (origin !== undefined) disk.rename(directoryOf(origin), directoryOf(`${to}/${originFile}`))
   for (const kind of Object.values(documentKinds)) mergeDocuments(disk, kind, existing(kind.directory), `${to}/${kind.directory}`)
+}
+
+/** The result has no versions and no tombstones, because these belong to the hive that was backed up. */
+function mergePushedGroups(contents: readonly Uint8Array[]): Uint8Array {
+  const merged = new Map<string, VersionedGroup>()
+  for (const one of contents.flatMap(readVersionedGroups)) {
+    const key = groupKey(new Map(one.versions.labels))
+    const known = merged.get(key)
+    merged.set(key, known === undefined ? one : mergeGroups(known, one))
+  }
+  const groups = [...merged.values()].flatMap(({ group }) => group ?? [])
+  return writeGroups(groups, [])
 }
 
 function mergeDocuments(disk: Disk, kind: DocumentKind, [first, ...others]: readonly string[], to: string): void {

@@ -5,7 +5,7 @@ import type { LogAppender } from '../../storage/main/appender.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
-import { stateFolders, type BackupFile } from '../../../protocols/http/backup-responses.ts'
+import { olderStateFolders, stateFolders, type BackupFile } from '../../../protocols/http/backup-responses.ts'
 import type { AdminBackend } from '../../api/prometheus/admin-routes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { quote } from '../../model/labels.ts'
@@ -41,6 +41,10 @@ export type AdminDependencies = Readonly<{
   onDeleted: () => void
   /** --alertmanager.storage.path; '' for the default. */
   alertmanagerDirectory: string
+  /** Returns the groups of the embedded Pushgateway for a backup, if there are any to add. */
+  pushedGroups?: (() => Promise<Uint8Array | undefined>) | undefined
+  /** Whether this node has left its hive. Its state may be outdated then, so a backup has only that of the members. */
+  isDrained?: (() => boolean) | undefined
   /** In a hive: resolves when this node's replicas have applied all acknowledged records. */
   catchUp?: (() => Promise<void>) | undefined
   /** Null without a bucket. */
@@ -100,7 +104,7 @@ export class Admin implements AdminBackend {
     const name = this.#newName()
     const origin = await originOf(this.#deps, this.#deps.holders)
     try {
-      const responses = [...(await this.#everywhere({ kind: 'startBackup', name, withState: true, origin }))]
+      const responses = [...(await this.#everywhere({ kind: 'startBackup', name, withState: true, stateFolders, origin }))]
       const parts = responses.flatMap(([node, all]) => {
         if (all instanceof Error) return []
         if (!Array.isArray(all)) throw new PromhiveError('UNAVAILABLE', `cannot start a backup: ${node} runs a version before 0.2.0`)
@@ -194,7 +198,10 @@ export class Admin implements AdminBackend {
       // The server that starts on a hive's snapshot has another number of shards, and so has a hive that imports a backup
       if (isBackup || this.#deps.orderOthers !== null)
         await takeSlices(makeForeign(disk, `${all}/${temporary}`, dataDirectory), this.#deps.clock)
-      if (isBackup && order.withState === true) copyState(this.#deps, `${all}/${temporary}`)
+      if (isBackup && order.withState === true && this.#deps.isDrained?.() !== true) {
+        const pushedGroups = await this.#deps.pushedGroups?.()
+        copyState({ ...this.#deps, pushedGroups }, `${all}/${temporary}`, order.stateFolders ?? olderStateFolders)
+      }
       if (order.origin) writeOrigin(disk, `${all}/${temporary}`, order.origin)
       disk.rename(`${all}/${temporary}`, `${all}/${name}`)
       disk.syncDirectory(all)

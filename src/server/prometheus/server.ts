@@ -35,7 +35,7 @@ import { decompressors } from '../storage/decompressors.ts'
 import type { EmbeddedAlertmanager } from '../alertmanager/embedded.ts'
 import { handleRouteChannels } from '../alertmanager/route-channels.ts'
 import { actorSubjects } from '../hive/actor-subjects.ts'
-import { Admin } from './admin.ts'
+import { Admin, type AdminDependencies } from './admin.ts'
 import { apiBackend, type BackendDependencies } from './backend.ts'
 import { DeletedSeries } from './deleted-series.ts'
 import { apiOptions } from './api-options.ts'
@@ -68,6 +68,7 @@ import { agentMetrics } from '../storage/agent-metrics.ts'
 import { limitMetrics, limitStatus } from '../storage/limit-status.ts'
 import { storageMetrics } from '../storage/storage-metrics.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { takeOver } from '../storage/takeover.ts'
 import { SavedGroups } from '../rules/saved-groups.ts'
@@ -85,6 +86,8 @@ export type ServerDependencies = Readonly<{
   member: HiveNode | null
   /** The embedded Alertmanager, which is started before the rules and stopped after them. */
   alertmanager: EmbeddedAlertmanager | null
+  /** Returns the groups of the embedded Pushgateway for a backup. */
+  pushedGroups: AdminDependencies['pushedGroups']
   /** Null without --web.access.file. */
   access: AccessFile | null
   compute: Compute
@@ -334,6 +337,8 @@ export class Server {
       random,
       dataDirectory,
       alertmanagerDirectory,
+      pushedGroups: this.#deps.pushedGroups,
+      isDrained: () => member !== null && nodeOf(member.hive.membership.table, member.hive.membership.number)?.state === 'left',
       catchUp,
       orderOthers,
       repair: member?.storage.repair,

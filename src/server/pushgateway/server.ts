@@ -17,7 +17,7 @@ import { labelsFrom } from '../../model/labels.ts'
 import type { Scope } from '../../model/scope.ts'
 import { withoutCredentials } from '../../model/net/url.ts'
 import { groupInScope, readGroupPath, type GroupLabels } from '../../pushgateway/grouping.ts'
-import { Persistence } from '../../pushgateway/persistence.ts'
+import { Persistence, writeGroups } from '../../pushgateway/persistence.ts'
 import { PushReplication, type ReplicationDependencies } from '../../pushgateway/replication.ts'
 import { pushFailureName, PushStore, timesOf } from '../../pushgateway/store.ts'
 import type { GroupChange } from '../../pushgateway/versions.ts'
@@ -40,6 +40,8 @@ export class PushgatewayServer {
   readonly #ownTypes = new Map<string, FamilyType>()
   readonly #store: PushStore
   readonly #persistence: Persistence | null
+  /** Resolves when the store has the groups of the persistence file. */
+  readonly #loaded = Promise.withResolvers<void>()
   #api: Api | null = null
   #timer: Timer | null = null
 
@@ -85,6 +87,7 @@ export class PushgatewayServer {
     await this.#persistence?.open()
     for (const err of this.#store.problems) this.#logger.warn({ err }, 'A stored metric is malformed and is not exposed')
     const caughtUp = this.replication?.start()
+    this.#loaded.resolve()
     const edgeTools = { clock: this.#clock, logger: this.#logger.child({ component: 'web' }) }
     this.#api = await startEdge(
       {
@@ -121,6 +124,16 @@ export class PushgatewayServer {
     )
     for (const { name, kind } of await this.#metrics.gather()) this.#ownTypes.set(name, kind.toUpperCase() as Uppercase<MetricKind>)
     this.#saveLater()
+  }
+
+  /**
+   * The groups and their versions at one moment; undefined if they are outdated by a drain. They come from memory, because the persistence
+   * file and its journal do not match while they are being merged.
+   */
+  async groupsForBackup(): Promise<Uint8Array | undefined> {
+    await this.#loaded.promise
+    if (this.replication?.isOutdated === true) return undefined
+    return writeGroups(this.#store.groups, [...(this.#persistence?.versions.values() ?? [])])
   }
 
   #saveLater(): void {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { orderOthers } from '../../../cluster/replication/peers/admin-orders.ts'
+import { stateFolders } from '../../../protocols/http/backup-responses.ts'
 import { distinctBlocks } from '../../../src/cli/tool/backup.ts'
 import { Admin } from '../../../src/server/prometheus/admin.ts'
 import { backupIdleMsMax, backupPieceBytes } from '../../../src/server/storage/backup-files.ts'
@@ -9,7 +10,7 @@ import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { KnownLosses } from '../../../src/storage/main/known-losses.ts'
 
-function adminOf(disk, workers, clock = simulatedClock()) {
+function adminOf(disk, workers, clock = simulatedClock(), more = {}) {
   const appender = { drain: () => Promise.resolve() }
   return new Admin({
     workers: { ...workers, losses: new KnownLosses() },
@@ -19,7 +20,9 @@ function adminOf(disk, workers, clock = simulatedClock()) {
     clock,
     random: simulatedRandom(1),
     dataDirectory: 'data',
+    alertmanagerDirectory: '',
     orderOthers: null,
+    ...more,
   })
 }
 
@@ -43,6 +46,22 @@ it('gives a snapshot its name when it is whole, and removes what is left of othe
   expect(seen[1]).toEqual([`${name}.tmp`])
   expect(disk.list('data/snapshots')).toEqual([name])
   expect(disk.list(`data/snapshots/${name}`)).toEqual(['01BLOCK'])
+})
+
+it.each([
+  ['this release', { stateFolders }, false, ['alertmanager/alerts', 'pushgateway/metrics', 'rule-state/records']],
+  ['release 0.4, which would take new folders for blocks', {}, false, ['alertmanager/alerts']],
+  ['a drained node', { stateFolders }, true, []],
+])('adds the state to a backup for %s', async (_, order, isDrained, paths) => {
+  const disk = simulatedDisk(seededRng(1))
+  for (const [folder, name] of [['alertmanager', 'alerts'], ['rule-state', 'records']]) {
+    disk.makeDirectory(`data/${folder}`)
+    disk.write(`data/${folder}/${name}`, Uint8Array.of(1, 7))
+  } // prettier-ignore
+  const more = { pushedGroups: async () => Uint8Array.of(1), isDrained: () => isDrained }
+  const admin = adminOf(disk, { snapshotTo: async () => [] }, simulatedClock(), more)
+  const files = await admin.obey({ kind: 'startBackup', name: 'n', withState: true, ...order })
+  expect(files.map(({ path }) => path)).toEqual(paths)
 })
 
 it('serves a backup in pieces for as long as it is read', async () => {

@@ -1,0 +1,58 @@
+// What a backup has besides samples, from the files of several nodes. Saved documents are in test/sim/saved-documents.test.ts.
+import { expect, it } from 'vitest'
+import { readPushedText } from '../../../protocols/exposition/families.ts'
+import { utf8Bytes } from '../../../src/base/bytes.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { mergeState } from '../../../src/cli/tool/backup-state.ts'
+import { restoreBackup } from '../../../src/cli/tool/restore-backup.ts'
+import { directoryOf } from '../../../src/ports/disk.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { readGroups, writeGroups } from '../../../src/pushgateway/persistence.ts'
+import { PushStore } from '../../../src/pushgateway/store.ts'
+import { noVersions, versionsAfter } from '../../../src/pushgateway/versions.ts'
+import { copyState } from '../../../src/server/storage/backup-state.ts'
+
+/** Backs up nodes with these sources, and restores them to /restored. */
+async function restore(disk, nodes) {
+  const parts = nodes.map((_, i) => `/parts/${i}`)
+  for (const [i, sources] of nodes.entries()) copyState({ disk, dataDirectory: `/${i}`, alertmanagerDirectory: '', ...sources }, parts[i])
+  mergeState(disk, parts, '/backup')
+  await restoreBackup('/backup', '/restored', { disk, progress() {} })
+}
+
+it.each([
+  ['alertmanager/alerts', '/elsewhere/alerts'],
+  ['rule-state/records', '/1/rule-state/records'],
+])('restores the complete entries of %s of all nodes that have the file', async (file, second) => {
+  const disk = simulatedDisk(seededRng(1))
+  for (const [path, bytes] of Object.entries({ [`/0/${file}`]: [1, 7, 5, 0], [second]: [2, 8, 9] })) {
+    disk.makeDirectory(directoryOf(path))
+    disk.write(path, Uint8Array.from(bytes))
+  }
+  await restore(disk, [{}, { alertmanagerDirectory: '/elsewhere' }, {}])
+  expect([...disk.read(`/restored/${file}`)]).toEqual([1, 7, 2, 8, 9])
+})
+
+/** The state of a node that has received only these changes: the time, the kind of change, the job, and the name of a metric. */
+function pushedTo(node, changes) {
+  const [store, versions] = [new PushStore(() => null, true), new Map()]
+  for (const [timeMs, kind, job, name] of changes) {
+    const labels = new Map([['job', job]])
+    if (kind === 'deleted') store.delete(labels)
+    else store.push(labels, readPushedText(utf8Bytes(`${name} 1\n`)), kind === 'replaced', timeMs)
+    versions.set(job, versionsAfter(versions.get(job) ?? noVersions(labels), name ? { kind, names: [name] } : { kind }, timeMs, node))
+  }
+  return { pushedGroups: writeGroups(store.groups, [...versions.values()]) }
+}
+
+it.each([false, true])('merges the pushed groups of nodes that have missed changes; in reverse: %s', async (isReversed) => {
+  const disk = simulatedDisk(seededRng(1))
+  const nodes = [
+    pushedTo(1, [[1, 'added', 'deleted', 'a'], [1, 'added', 'replaced', 'a'], [1, 'added', 'added', 'a']]),
+    pushedTo(2, [[2, 'deleted', 'deleted'], [2, 'replaced', 'replaced', 'b'], [2, 'added', 'added', 'b']]),
+  ] // prettier-ignore
+  await restore(disk, isReversed ? nodes.toReversed() : nodes)
+  const { groups } = readGroups(disk.read('/restored/pushgateway/metrics'))
+  const names = groups.map(({ labels, families }) => [labels.get('job'), [...families.keys()]])
+  expect(Object.fromEntries(names)).toEqual({ replaced: ['b'], added: ['a', 'b'] })
+})
