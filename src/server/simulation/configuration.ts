@@ -74,16 +74,14 @@ export function nodeConfiguration(isSending: boolean, work: Work = 'alerts', ver
   return configuration
 }
 
-/** @param files texts by path. The main file is /prometheus.yml. */
-export function configurationOf(files: Readonly<Record<string, string>>): NodeConfiguration {
-  const argv = [
-    '--config.file=/prometheus.yml',
-    '--storage.tsdb.path=/data',
-    '--cluster.nats=nats://simulated',
-    '--web.external-url=http://hive',
-    '--rules.alert.resend-delay=10s',
-    '--rules.alert.for-grace-period=5s',
-  ]
+const hiveFlags = ['--cluster.nats=nats://simulated', '--rules.alert.resend-delay=10s', '--rules.alert.for-grace-period=5s']
+
+/**
+ * @param files texts by path. The main file is /prometheus.yml.
+ * @param flags default: those of a hive whose alerts have short timers.
+ */
+export function configurationOf(files: Readonly<Record<string, string>>, flags: readonly string[] = hiveFlags): NodeConfiguration {
+  const argv = ['--config.file=/prometheus.yml', '--storage.tsdb.path=/data', '--web.external-url=http://hive', ...flags]
   const parsed = parseServeFlags(argv, { program: 'promhive', version: 'simulated' })
   if (parsed.kind !== 'flags') throw new Error(`BUG: flags of the simulation: ${JSON.stringify(parsed)}`)
   const settings = settingsOf(parsed)
@@ -102,26 +100,24 @@ export function teamConfiguration(): AlertmanagerConfig {
   return checked(parseSavedConfig(`alertmanager_config: ${JSON.stringify(alertmanagerText())}`, 'fallback', null))
 }
 
-export function alertmanagerConfiguration(
-  host: string,
-  isEmbedded: boolean,
-): Readonly<{ settings: AlertmanagerSettings; config: AlertmanagerConfig }> {
-  const parsed = parseAlertmanagerFlags(
-    [
-      '--storage.path=/alertmanager',
-      `--web.external-url=http://${host}`,
-      `--cluster.listen-address=${isEmbedded ? '' : `${host}:9094`}`,
-      ...alertmanagers.map((peer) => `--cluster.peer=${peer}:9094`),
-      '--cluster.peer-timeout=5s',
-      '--cluster.probe-interval=5s',
-      '--cluster.pushpull-interval=20s',
-      '--cluster.settle-timeout=5s',
-      '--cluster.reconnect-interval=5s',
-    ],
-    { name: 'alertmanager', version: 'simulated' },
-  )
+export type AlertmanagerConfiguration = Readonly<{ settings: AlertmanagerSettings; config: AlertmanagerConfig }>
+
+export function alertmanagerConfiguration(host: string, isEmbedded: boolean): AlertmanagerConfiguration {
+  return alertmanagerConfigurationOf(alertmanagerText(isEmbedded ? `{match: {${team.label}: '${team.name}'}, receiver: nobody}` : ''), [
+    `--web.external-url=http://${host}`,
+    `--cluster.listen-address=${isEmbedded ? '' : `${host}:9094`}`,
+    ...alertmanagers.map((peer) => `--cluster.peer=${peer}:9094`),
+    '--cluster.peer-timeout=5s',
+    '--cluster.probe-interval=5s',
+    '--cluster.pushpull-interval=20s',
+    '--cluster.settle-timeout=5s',
+    '--cluster.reconnect-interval=5s',
+  ])
+}
+
+export function alertmanagerConfigurationOf(text: string, flags: readonly string[]): AlertmanagerConfiguration {
+  const parsed = parseAlertmanagerFlags(['--storage.path=/alertmanager', ...flags], { name: 'alertmanager', version: 'simulated' })
   if (parsed.kind !== 'flags') throw new Error(`BUG: flags of the simulation: ${JSON.stringify(parsed)}`)
-  const text = alertmanagerText(isEmbedded ? `{match: {${team.label}: '${team.name}'}, receiver: nobody}` : '')
   return {
     settings: alertmanagerSettings(parsed.flags, parsed.features),
     config: checked(parseAlertmanagerConfig(text, 'alertmanager.yml')),

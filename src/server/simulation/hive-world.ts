@@ -27,6 +27,7 @@ import { simulatedRandom } from '../../ports/simulated/random.ts'
 import { simulatedWire, type SimulatedWire } from '../../ports/simulated/sockets.ts'
 import { openAlertmanager, type OpenAlertmanager } from '../alertmanager/assemble.ts'
 import { MemberStorage } from '../hive/member-storage.ts'
+import type { RolePorts } from '../prometheus/role-parts.ts'
 import { Roles } from '../prometheus/roles.ts'
 import { openStorage, type Storage } from '../storage/storage.ts'
 import type { StorageOptions } from '../storage/storage-options.ts'
@@ -52,6 +53,8 @@ export type HiveNode = Readonly<{
   roles: Roles
   alertmanager: OpenAlertmanager | null
 }>
+/** A running server that is not part of a hive. */
+export type LoneServer = Omit<HiveNode, 'membership' | 'member'> & Readonly<{ membership: null }>
 /** A machine on which a program should run. When the program ends, it is started again. */
 type Place<T> = {
   readonly name: string
@@ -70,6 +73,10 @@ export type HiveWorldOptions = Readonly<{
   isSending?: boolean
   work?: Work
   isEmbedded?: boolean
+  /** Whether `startNode` starts a server without a hive. */
+  isLone?: boolean
+  /** Default: one with short timers, in which a team has saved routes. */
+  alertmanagerConfiguration?: typeof alertmanagerConfiguration
   mistake?: Mistake
   /** Logs are trimmed after snapshots. Default: as in a server. */
   snapshotEveryMs?: number
@@ -105,6 +112,16 @@ const unused = (): never => {
   throw new Error('BUG: nothing is configured that needs this')
 }
 
+type MachinePorts = Pick<RolePorts, 'disk' | 'clock' | 'random' | 'logger' | 'http'>
+
+function keepMaintained(storage: Storage, { clock, logger }: MachinePorts): void {
+  const maintain = (): void => {
+    void storage.maintain().catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'a periodic task failed'))
+    clock.after(maintainEveryMs, maintain)
+  }
+  clock.after(maintainEveryMs, maintain)
+}
+
 export class HiveWorld {
   readonly clock: SimulatedClock = simulatedClock(1_700_000_000_000, promisesOnly())
   readonly nats: SimulatedNats
@@ -122,7 +139,7 @@ export class HiveWorld {
   newestVersion = 0
   /** The version of the configuration on each machine. A new machine gets the newest. */
   readonly #versions = new Map<string, number>()
-  readonly #nodes = new Map<string, Place<HiveNode>>()
+  readonly #nodes = new Map<string, Place<HiveNode | LoneServer>>()
   readonly #alertmanagers = new Map<string, Place<OpenAlertmanager>>()
   readonly #rng: Rng
   readonly shards: number
@@ -152,7 +169,7 @@ export class HiveWorld {
   }
   /** All running nodes, including those of a second hive. */
   get servers(): HiveNode[] {
-    return Array.from(this.#nodes.values(), ({ running }) => running).filter((node) => node !== null)
+    return this.names.map((name) => this.node(name)).filter((node) => node !== null)
   }
   /** False for a node that has founded a second hive, and has not joined the first one yet. */
   isMember({ membership }: HiveNode): boolean {
@@ -163,6 +180,10 @@ export class HiveWorld {
     return [...this.#nodes.keys()]
   }
   node(name: string): HiveNode | null {
+    const server = this.server(name)
+    return server?.membership === null ? null : server
+  }
+  server(name: string): HiveNode | LoneServer | null {
     return this.#nodes.get(name)?.running ?? null
   }
   machine(name: string): Machine | null {
@@ -200,7 +221,8 @@ export class HiveWorld {
 
   /** Starts a node on this machine, and keeps it running. */
   startNode(name: string): void {
-    if (!this.#cloned.has(name)) this.#start(this.#nodes, name, (place) => this.#openNode(place))
+    if (this.#cloned.has(name)) return
+    this.#start(this.#nodes, name, (place) => (this.#options.isLone === true ? this.#openLoneServer(place) : this.#openNode(place)))
   }
   startAlertmanager(host: string): void {
     this.#start(this.#alertmanagers, host, (place) => this.#serveAlertmanager(place))
@@ -212,9 +234,16 @@ export class HiveWorld {
    * @param isWiped whether it starts with an empty disk.
    */
   async restartNode(name: string, ended: () => void, isWiped = false): Promise<void> {
+    if (!(await this.stopNode(name, ended))) return
+    if (isWiped) this.replaceDisk(name, simulatedDisk(this.#rng.fork()))
+    this.startNode(name)
+  }
+
+  /** Shuts a node down in order. Returns false if it was not running, or has crashed meanwhile. */
+  async stopNode(name: string, ended: () => void = () => {}): Promise<boolean> {
     const place = this.#nodes.get(name)
     const running = place?.running ?? null
-    if (running === null || this.#cloned.has(name)) return
+    if (running === null || this.#cloned.has(name)) return false
     const { machine } = place!
     const lines = this.log.length
     // The node gets no more requests
@@ -225,23 +254,27 @@ export class HiveWorld {
       .then(() => running.storage.close())
     const isOver = await Promise.race([ending.then(() => true).catch(() => false), this.clock.sleep(endMsMax).then(() => false)])
     // It may have crashed and restarted meanwhile
-    if (place!.machine !== machine || machine.isDead) return
-    running.membership.stop()
+    if (place!.machine !== machine || machine.isDead) return false
+    running.membership?.stop()
     if (isOver && !this.log.slice(lines).some((line) => line.includes(`${name} error cannot write`))) ended()
     this.crash(name)
-    if (isWiped) this.#nodes.set(name, { ...place!, whole: simulatedDisk(this.#rng.fork()) })
-    this.startNode(name)
+    return true
+  }
+
+  /** Gives the machine of a stopped node another disk. */
+  replaceDisk(name: string, whole: SimulatedDisk): void {
+    this.#nodes.set(name, { ...this.#nodes.get(name)!, whole })
   }
 
   /** Puts a version of the configuration on a machine, unless it has a newer one. A running node loads it. */
   reload(name: string, version: number): void {
     if (version <= (this.#versions.get(name) ?? Infinity)) return
     this.#versions.set(name, version)
-    const node = this.node(name)
+    const node = this.server(name)
     if (node === null) return
     this.say(`---- ${name} loads version ${version}`)
     this.machine(name)!.pass(
-      () => void node.roles.apply(this.#configuration(version).loaded).then(() => node.membership.configure(`version ${version}`)),
+      () => void node.roles.apply(this.#configuration(version).loaded).then(() => node.membership?.configure(`version ${version}`)),
     )
   }
 
@@ -286,7 +319,7 @@ export class HiveWorld {
     return () => void end()
   }
 
-  #copyDisk(from: Place<HiveNode>, name: string): void {
+  #copyDisk(from: Place<unknown>, name: string): void {
     const whole = from.whole.copy(this.#rng.fork())
     whole.setFree(2 ** 40)
     this.#nodes.set(name, { name, whole, machine: new Machine(this.clock, whole), running: null, end: () => {}, isWanted: false })
@@ -341,12 +374,10 @@ export class HiveWorld {
     return logger
   }
 
-  async #openNode(place: Place<HiveNode>): Promise<HiveNode> {
+  async #openNode(place: Place<unknown>): Promise<HiveNode> {
     const { name, machine } = place
-    const { clock, disk } = machine
-    const random = simulatedRandom(this.#rng.below(1 << 30))
-    const logger = this.#logger(name, machine)
-    const http = this.#mistake.http(machine.http(this.network.http(name)))
+    const ports = this.#machinePorts(name, machine)
+    const { logger } = ports
     const connection = this.nats.connect(name)
     let unserve = (): void => {}
     place.end = () => {
@@ -355,9 +386,8 @@ export class HiveWorld {
     }
     const wire = (streams: Partial<Connection>): Connection =>
       this.#mistake.connection(machine.connection({ ...connection, ...streams }), name)
-    const ports = { disk: this.#mistake.disk(disk), clock, random, logger, http }
     startOver(ports.disk, '/data')
-    const { shards, chunkRangeMs, retentionMs = 0, snapshotEveryMs, openHistory } = this.#options
+    const { shards, openHistory } = this.#options
     const membership = await NodeMembership.open(
       {
         directory: '/data/promhive',
@@ -382,33 +412,8 @@ export class HiveWorld {
       const respond = () => member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
       return machine.arrive(new Promise((resolve) => machine.pass(() => resolve(respond()))))
     })
-    const alertmanager = this.#options.isEmbedded === true ? await this.#openAlertmanager(name, machine, member.gossip) : null
-    alertmanager?.alertmanager.apply(teamConfiguration(), team.name)
-    const storage = this.#mistake.storage(
-      await openStorage(
-        {
-          dataDirectory: '/data',
-          lockFile: false,
-          ...smallWorld,
-          ...oldSequences(this.#options.countersNear),
-          ...this.#options.storage,
-          blocks: { ...smallWorld.blocks, retentionMs, ...this.#options.storage?.blocks },
-          chunkRangeMs,
-          ...(snapshotEveryMs !== undefined && { snapshotEveryMs }),
-          shards: member.firstShards,
-        },
-        {
-          disk: deps.disk,
-          clock,
-          random,
-          compute: simulatedCompute(1, quickCopy),
-          logger,
-          hive: member,
-          workerProgram: (port, setup) => startWorker(port, setup as Parameters<typeof startWorker>[1], { disk: deps.disk, clock, random }),
-        },
-      ),
-      clock,
-    )
+    const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, member.gossip)
+    const storage = await this.#openStorage(ports, member)
     const history = await openHistory?.({ machine, logger, storage, member, membership, bus: wired.bus })
     const version = this.#versions.get(name) ?? this.newestVersion
     this.#versions.set(name, version)
@@ -417,25 +422,13 @@ export class HiveWorld {
       ...deps,
       hostname: name,
       hive: { membership, work: this.#mistake.work(membership.work), bus: wired.bus, sent: (one) => wired.sent(one) },
-      metrics: new MetricsRegistry(),
-      resolver: { resolve: async () => [] },
-      sockets: this.wire.sockets(name),
-      keys: { sign: unused, token: unused, newPair: unused, certificate: unused },
-      programs: { run: unused },
-      watcher: { watch: () => ({ close: () => {} }) },
-      environment: {},
-      openLineFile: () => ({ write: () => {}, close: async () => {} }),
-      ownAlertmanager: alertmanager?.own ?? null,
+      ...this.#otherPorts(name, alertmanager),
       ...(history !== undefined && { history }),
     })
     await roles.apply(loaded)
     membership.configure(`version ${version}`)
     roles.start()
-    const maintain = (): void => {
-      void storage.maintain().catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'a periodic task failed'))
-      clock.after(maintainEveryMs, maintain)
-    }
-    clock.after(maintainEveryMs, maintain)
+    keepMaintained(storage, ports)
     void member.fenced.then((fence) => {
       if (machine.isDead) return
       this.say(`${name} exits: ${fence}`)
@@ -448,10 +441,84 @@ export class HiveWorld {
     return { name, membership, member, storage, roles, alertmanager }
   }
 
-  /** @param hive given for an embedded one. */
-  #openAlertmanager(name: string, machine: Machine, hive?: GossipHive): Promise<OpenAlertmanager> {
+  async #openLoneServer({ name, machine }: Place<unknown>): Promise<LoneServer> {
+    const ports = this.#machinePorts(name, machine)
+    const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, null)
+    const storage = await this.#openStorage(ports, null)
+    const version = this.#versions.get(name) ?? this.newestVersion
+    this.#versions.set(name, version)
+    const { settings, loaded } = this.#configuration(version)
+    const roles = new Roles(settings, storage, loaded, { ...ports, ...this.#otherPorts(name, alertmanager), hostname: name, hive: null })
+    await roles.apply(loaded)
+    roles.start()
+    keepMaintained(storage, ports)
+    this.say(`${name} serves`)
+    return { name, membership: null, storage, roles, alertmanager }
+  }
+
+  #machinePorts(name: string, machine: Machine): MachinePorts {
+    return {
+      disk: this.#mistake.disk(machine.disk),
+      clock: machine.clock,
+      random: simulatedRandom(this.#rng.below(1 << 30)),
+      logger: this.#logger(name, machine),
+      http: this.#mistake.http(machine.http(this.network.http(name))),
+    }
+  }
+
+  #otherPorts(name: string, alertmanager: OpenAlertmanager | null): Omit<RolePorts, keyof MachinePorts | 'hive' | 'hostname'> {
+    return {
+      metrics: new MetricsRegistry(),
+      resolver: { resolve: async () => [] },
+      sockets: this.wire.sockets(name),
+      keys: { sign: unused, token: unused, newPair: unused, certificate: unused },
+      programs: { run: unused },
+      watcher: { watch: () => ({ close: () => {} }) },
+      environment: {},
+      openLineFile: () => ({ write: () => {}, close: async () => {} }),
+      ownAlertmanager: alertmanager?.own ?? null,
+    }
+  }
+
+  /** @param member null for a lone server. */
+  async #openStorage({ disk, clock, random, logger }: MachinePorts, member: MemberStorage | null): Promise<Storage> {
+    const { chunkRangeMs, retentionMs = 0, snapshotEveryMs } = this.#options
+    const storage = await openStorage(
+      {
+        dataDirectory: '/data',
+        lockFile: false,
+        ...smallWorld,
+        ...oldSequences(this.#options.countersNear),
+        ...this.#options.storage,
+        blocks: { ...smallWorld.blocks, retentionMs, ...this.#options.storage?.blocks },
+        chunkRangeMs,
+        ...(snapshotEveryMs !== undefined && { snapshotEveryMs }),
+        shards: member?.firstShards ?? this.shards,
+      },
+      {
+        disk,
+        clock,
+        random,
+        compute: simulatedCompute(1, quickCopy),
+        logger,
+        ...(member !== null && { hive: member }),
+        workerProgram: (port, setup) => startWorker(port, setup as Parameters<typeof startWorker>[1], { disk, clock, random }),
+      },
+    )
+    return this.#mistake.storage(storage, clock)
+  }
+
+  async #openEmbeddedAlertmanager(name: string, machine: Machine, hive: GossipHive | null): Promise<OpenAlertmanager | null> {
+    if (this.#options.isEmbedded !== true) return null
+    const opened = await this.#openAlertmanager(name, machine, hive)
+    if (this.#options.alertmanagerConfiguration === undefined) opened.alertmanager.apply(teamConfiguration(), team.name)
+    return opened
+  }
+
+  /** @param hive given for an embedded one; null if its server is alone. */
+  #openAlertmanager(name: string, machine: Machine, hive?: GossipHive | null): Promise<OpenAlertmanager> {
     const { clock, disk } = machine
-    const { settings, config } = alertmanagerConfiguration(name, hive !== undefined)
+    const { settings, config } = (this.#options.alertmanagerConfiguration ?? alertmanagerConfiguration)(name, hive !== undefined)
     return openAlertmanager(settings, config, {
       clock,
       disk,
@@ -459,7 +526,9 @@ export class HiveWorld {
       sockets: this.#mistake.sockets(this.wire.sockets(name)),
       logger: this.#logger(name, machine),
       metrics: new MetricsRegistry(),
-      ...(hive && { embedded: { hive }, tenancy: () => ({ label: team.label, separatesGroups: true }) }),
+      ...(hive !== undefined && { embedded: { hive } }),
+      ...(hive &&
+        this.#options.alertmanagerConfiguration === undefined && { tenancy: () => ({ label: team.label, separatesGroups: true }) }),
       receivers: {
         destinations: new Destinations([team.destination]),
         http: machine.http(this.network.http(name)),
