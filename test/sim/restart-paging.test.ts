@@ -2,7 +2,7 @@
 // All flags have their defaults, and intervals are 15 s unless a case says otherwise.
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
-import { groupIntervalMs, heartbeatRule, Site, type SiteOptions } from '../support/paging/site.ts'
+import { defaultGroupIntervalMs, heartbeatRule, Site, type SiteOptions } from '../support/paging/site.ts'
 
 const shapes = [
   { shape: 'a lone server', isHive: false },
@@ -15,7 +15,7 @@ const withAndWithout = (event: string) => [
 const brokenRule = { alert: 'Broken', expr: 'broken == 1' }
 const inOneGroup = (...rules) => ({ '/rules.yml': [{ name: 'g', rules }] })
 /** A scrape, an evaluation and a flush of the alert's group, in seconds. */
-const notifiedWithin = 15 + 15 + groupIntervalMs / 1000 + 1
+const notifiedWithin = 15 + 15 + defaultGroupIntervalMs / 1000 + 1
 
 function started(options: SiteOptions): Site {
   const site = new Site(options)
@@ -63,7 +63,7 @@ describe.each(shapes)('$shape', ({ isHive }) => {
       const { site, host } = await paged({ isHive })
       host.broken = 0
       const pages = await restart(site, 20, hasEvent)
-      expect([...pages, ...(await site.pagesWithin(2 * 15 + 2 * 15 + groupIntervalMs / 1000))]).toEqual(['Broken h0 resolved'])
+      expect([...pages, ...(await site.pagesWithin(2 * 15 + 2 * 15 + defaultGroupIntervalMs / 1000))]).toEqual(['Broken h0 resolved'])
     },
   )
 
@@ -76,7 +76,7 @@ describe.each(shapes)('$shape', ({ isHive }) => {
     })
     expect(await site.pagesWithin(200)).toEqual(['Broken d0 h0 firing', 'Broken d1 h0 firing'])
     broken = [0, 0, 1]
-    const pages = [...(await restart(site, 20, hasEvent)), ...(await site.pagesWithin(2 * 15 + 2 * 15 + groupIntervalMs / 1000))]
+    const pages = [...(await restart(site, 20, hasEvent)), ...(await site.pagesWithin(2 * 15 + 2 * 15 + defaultGroupIntervalMs / 1000))]
     expect(pages.sort()).toEqual(['Broken d0 h0 resolved', 'Broken d1 h0 resolved', 'Broken d2 h0 firing'])
     expect(await site.pagesWithin(300)).toEqual([])
   })

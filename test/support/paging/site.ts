@@ -8,25 +8,26 @@ import { HiveWorld } from '../../../src/server/simulation/hive-world.ts'
 
 export const separateAlertmanager = '10.0.1.1'
 export const groupWaitMs = 2_000
-export const groupIntervalMs = 5_000
+export const defaultGroupIntervalMs = 5_000
 export const heartbeatRepeatMs = 30_000
 export const heartbeatRule = { alert: 'Heartbeat', expr: 'vector(1)' }
 
 /** Each alert is a group of its own, so that a notification is about one alert. */
-const alertmanagerText = JSON.stringify({
-  route: {
-    receiver: 'pager',
-    group_by: ['...'],
-    group_wait: `${groupWaitMs}ms`,
-    group_interval: `${groupIntervalMs}ms`,
-    repeat_interval: '4d',
-    routes: [{ matchers: ['alertname=Heartbeat'], receiver: 'watchdog', repeat_interval: `${heartbeatRepeatMs}ms` }],
-  },
-  receivers: [
-    { name: 'pager', webhook_configs: [{ url: 'http://pager/' }] },
-    { name: 'watchdog', webhook_configs: [{ url: 'http://watchdog/', send_resolved: false }] },
-  ],
-})
+const alertmanagerText = (groupIntervalMs: number) =>
+  JSON.stringify({
+    route: {
+      receiver: 'pager',
+      group_by: ['...'],
+      group_wait: `${groupWaitMs}ms`,
+      group_interval: `${groupIntervalMs}ms`,
+      repeat_interval: '4d',
+      routes: [{ matchers: ['alertname=Heartbeat'], receiver: 'watchdog', repeat_interval: `${heartbeatRepeatMs}ms` }],
+    },
+    receivers: [
+      { name: 'pager', webhook_configs: [{ url: 'http://pager/' }] },
+      { name: 'watchdog', webhook_configs: [{ url: 'http://watchdog/', send_resolved: false }] },
+    ],
+  })
 
 /** Rule groups by the path of their file. */
 export type RuleFiles = Record<string, object[]>
@@ -36,13 +37,19 @@ export type SiteOptions = {
   isSeparate?: boolean
   /** Of scrapes and evaluations. Default: 15 s. */
   intervalMs?: number
+  groupIntervalMs?: number
   /** The exposition of each host at the moment of a scrape; null while the host is down. */
   hosts: Record<string, () => string | null>
   rules: RuleFiles
   seed?: number
 }
-/** `alert` is the name of the alert, followed by the values of its other labels except `job`. Times are monotonic. */
+/** Times are monotonic. */
 export type Page = { atMs: number; alert: string; status: 'firing' | 'resolved'; from: string }
+
+/** The name of an alert, followed by the values of the labels that tell its instances apart, such as `Full d0 h4`. */
+export function alertOf({ alertname, disk, env, instance }: Record<string, string>): string {
+  return [alertname, disk, env, instance?.replace(':80', '')].filter(Boolean).join(' ')
+}
 
 export class Site {
   readonly world: HiveWorld
@@ -57,7 +64,7 @@ export class Site {
   #pagesSeen = 0
 
   constructor(options: SiteOptions) {
-    const { isHive, isSeparate = false, hosts, rules, seed = 1 } = options
+    const { isHive, isSeparate = false, hosts, rules, seed = 1, groupIntervalMs = defaultGroupIntervalMs } = options
     this.#options = options
     this.names = isHive ? ['a', 'b', 'c'] : ['a']
     this.#configurations.push(this.#configurationOf(rules))
@@ -69,7 +76,7 @@ export class Site {
       isEmbedded: !isSeparate,
       configuration: (version) => this.#configurations[version],
       alertmanagerConfiguration: (host) =>
-        alertmanagerConfigurationOf(alertmanagerText, [`--web.external-url=http://${host}`, '--cluster.listen-address=']),
+        alertmanagerConfigurationOf(alertmanagerText(groupIntervalMs), [`--web.external-url=http://${host}`, '--cluster.listen-address=']),
     }))
     calm(world)
     for (const [host, expose] of Object.entries(hosts))
@@ -101,8 +108,7 @@ export class Site {
   async #page(alerts, from: string) {
     if (this.pager.isRefusing) return { status: 503 }
     for (const { labels, status } of alerts) {
-      const { alertname, job: _, ...others } = labels
-      const alert = [alertname, ...Object.values(others)].join(' ').replace(':80', '')
+      const alert = alertOf(labels)
       this.pages.push({ atMs: this.nowMs, alert, status, from })
       this.world.say(`pager: ${alert} ${status}, from ${from}`)
     }

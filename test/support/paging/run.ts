@@ -1,0 +1,77 @@
+// Runs a plan of the paging simulation, and prints what happened.
+import { eventKinds, type Stage } from './events.ts'
+import { judge, seconds, type Observed, type Verdict } from './judge.ts'
+import type { PagingPlan } from './plan.ts'
+import { hostsOf, modelsOf, rulesOf } from './rules.ts'
+import { alertOf, Site } from './site.ts'
+
+export type PagingRun = Verdict & { plan: PagingPlan; observed: Observed; log: string[] }
+
+export async function run(plan: PagingPlan): Promise<PagingRun> {
+  const edits = { annotations: 0, files: 0, groups: 0 }
+  const site: Site = new Site({ ...plan, hosts: hostsOf(plan.outages, () => site.nowMs), rules: rulesOf(plan.intervalMs, edits) })
+  const { world, pages, heartbeatsMs } = site
+  const stage: Stage = {
+    site,
+    slowPagerMs: plan.slowPagerMs,
+    edit: (what) => (edits[what]++, site.install(rulesOf(plan.intervalMs, edits))),
+  }
+  for (const event of plan.events)
+    world.clock.after(event.fromMs, () => {
+      const node = site.names[event.pick % site.names.length]
+      const text = `${event.kind}${/node|disk/.test(event.kind) ? ` (${node})` : ''}`
+      world.say(`event: ${text}`)
+      const end = eventKinds[event.kind].begin(stage, node)
+      if (end) world.clock.after(event.toMs - event.fromMs, () => (world.say(`event is over: ${text}`), end()))
+    })
+  try {
+    site.start()
+    await world.clock.advance(plan.endMs)
+    const listed = (await site.query('ALERTS{alertstate="firing"}')).map(({ metric }) => alertOf(metric))
+    const observed = { pages, heartbeatsMs, listed }
+    const { problems, demanded } = judge(plan, observed)
+    for (const line of world.log.filter((one) => /BUG|Actor failed/.test(one)))
+      problems.push({ atMs: Number.parseFloat(line) * 1000, alert: 'none', text: `bug: ${line.trim()}` })
+    return { plan, problems, demanded, observed, log: world.log }
+  } finally {
+    world.end()
+  }
+}
+
+/** Removes one event after the other, as long as a problem remains. */
+export async function shrink(failed: PagingRun): Promise<PagingRun> {
+  let small = failed
+  for (const event of failed.plan.events) {
+    // Without a long absence, the servers would have to run through all of its time
+    if ('insertedMs' in eventKinds[event.kind]) continue
+    const smaller = await run({ ...small.plan, events: small.plan.events.filter((one) => one !== event) })
+    if (smaller.problems.length > 0) small = smaller
+  }
+  return small
+}
+
+/** The events, and the outages and notifications of the alerts with problems, or of all if there are none. */
+export function timeline({ plan, problems, observed: { pages }, log }: PagingRun, hasLog = false): string {
+  const isShown = (alert: string) => problems.length === 0 || problems.some((problem) => problem.alert === alert)
+  const causes = new Set(modelsOf(plan.intervalMs).flatMap(({ alert, cause }) => (isShown(alert) ? [cause] : [])))
+  const lines: [number, string][] = [
+    ...log
+      .filter((line) => (hasLog ? !line.includes(' pager: ') : / event| serves| exits| cannot start/.test(line)))
+      .map((line): [number, string] => [Number.parseFloat(line) * 1000, line.trim().replace(/^\S+ /, '')]),
+    ...[...causes].flatMap((cause) =>
+      plan.outages[cause].flatMap(({ fromMs, toMs }): [number, string][] => [[fromMs, `  host: ${cause}`], [toMs, `  host: no longer ${cause}`]]),
+    ), // prettier-ignore
+    ...pages
+      .filter(({ alert }) => isShown(alert))
+      .map(({ atMs, alert, status, from }): [number, string] => [atMs, `    pager: ${alert} ${status}, from ${from}`]),
+    ...problems.map(({ atMs, alert, text }): [number, string] => [atMs, `PROBLEM with ${alert}: ${text}`]),
+  ]
+  const site = `${plan.isHive ? 'a hive' : 'a lone server'} with ${plan.isSeparate ? 'a separate' : 'the embedded'} Alertmanager`
+  return [
+    `seed ${plan.seed}: ${site}, intervals of ${plan.intervalMs / 1000} s, group_interval ${plan.groupIntervalMs / 1000} s`,
+    ...lines
+      .filter(([atMs]) => atMs <= plan.endMs)
+      .sort(([a], [b]) => a - b)
+      .map(([atMs, text]) => `${seconds(atMs).padStart(8)} ${text}`),
+  ].join('\n')
+}
