@@ -77,3 +77,62 @@ describe.skipIf(missing)(`an outage gives one page and one resolution, although 
     expect(pager.incidents).toMatchObject([{ alert: `alertname=MachineDown,instance=${addresses[0]},job=node`, isOpen: false }])
   })
 })
+
+/** A heartbeat must stop within four resend delays of the last evaluation. A short delay keeps the test short. */
+const resendDelayMs = 10_000
+const heartbeatStopsMs = 4 * resendDelayMs + lastTurnMs
+
+function withHeartbeat(files: ReturnType<typeof filesOf>, watchdog: Pager) {
+  const { route, receivers } = JSON.parse(files['alertmanager.yml'])
+  return {
+    'prometheus.yml': JSON.stringify({ ...JSON.parse(files['prometheus.yml']), rule_files: ['rules.yml', 'heartbeat.yml'] }),
+    'rules.yml': files['rules.yml'],
+    'heartbeat.yml': 'groups: [{name: heartbeat, rules: [{alert: Heartbeat, expr: vector(1)}]}]',
+    'alertmanager.yml': JSON.stringify({
+      route: { ...route, routes: [{ matchers: ['alertname=Heartbeat'], receiver: 'watchdog', repeat_interval: '5s' }] },
+      receivers: [...receivers, { name: 'watchdog', webhook_configs: [{ url: watchdog.url, send_resolved: false }] }],
+    }),
+  }
+}
+
+describe.skipIf(missing)(`a hive that sends a heartbeat ${missing}`, () => {
+  it('pages once through a restart of all nodes, and does not hide the death of most of them', { timeout: 900_000 }, async () => {
+    const addresses = await freeAddresses()
+    const exporters = addresses.map(startExporter)
+    const [pager, watchdog] = [await Pager.start(), await Pager.start()]
+    const hive = new Installation(launcher, {}, [`--rules.alert.resend-delay=${resendDelayMs}ms`])
+    onTestFinished(async ({ task }) => {
+      if (task.result?.state === 'fail') console.log(pager.log + watchdog.log + hive.log)
+      await Promise.all([hive.close(), pager.stop(), watchdog.stop()])
+    })
+    await hive.prepare(3)
+    hive.files = withHeartbeat(filesOf(addresses, pager, []), watchdog)
+    await hive.start(hive.nodes)
+    await hive.untilClustered()
+    await until('all machines are scraped', async () => (await serverOf(hive.next()).value('count(node_time_seconds)')) === 3, waitMs, 500)
+    const beatsWithin = async (ms: number): Promise<number> => {
+      const before = watchdog.notifications.length
+      await sleep(ms)
+      return watchdog.notifications.length - before
+    }
+
+    await exporters[0].stop()
+    await until('the page', () => pager.notifications[0], waitMs)
+    await hive.stop(hive.nodes, 'SIGTERM')
+    await hive.start(hive.nodes)
+    // An alert that the rule had forgotten would expire in this time
+    expect(await beatsWithin(heartbeatStopsMs)).toBeGreaterThan(0)
+    expect(pager.notifications.map(({ status }) => status)).toEqual(['firing'])
+    exporters[0] = startExporter(addresses[0])
+    await until('the resolution', () => pager.open.length === 0, waitMs)
+    expect(await beatsWithin(lastTurnMs)).toBeGreaterThan(0)
+    expect(pager.notifications.map(({ status }) => status)).toEqual(['firing', 'resolved'])
+
+    // The outcome depends on which work the survivor has. SURVIVOR=0, 1 or 2 selects it
+    const survivor = hive.nodes[Number(process.env['SURVIVOR'] ?? Math.floor(Math.random() * 3))]
+    await Promise.all([hive.nats.kill(0), hive.stop(hive.nodes.filter((node) => node !== survivor), 'SIGKILL')]) // prettier-ignore
+    await Promise.all(exporters.map((exporter) => exporter.stop()))
+    await sleep(heartbeatStopsMs)
+    if ((await beatsWithin(lastTurnMs)) > 0) expect(pager.open, `${survivor.name} still sends the heartbeat`).toHaveLength(exporters.length)
+  })
+})
