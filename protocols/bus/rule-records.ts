@@ -71,6 +71,8 @@ export type UptimeEntry = Readonly<{
   kind: 'uptime'
   /** When some server was scraping, in order. */
   periods: readonly Period[]
+  /** The parts of earlier periods that came again, or will, because the sender's clock was set back. */
+  repeated: readonly Period[]
   /** When samples last came by remote write or OTLP. */
   receivedMs: number
   /** Whether the sender was scraping when it wrote this. */

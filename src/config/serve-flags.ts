@@ -178,7 +178,7 @@ export const serveFlagTable = [
     'rules.alert.for-outage-tolerance': duration('1h', 'Maximum outage after which the "for" state of alerts is restored.'),
     'rules.alert.for-grace-period': duration(
       '10m',
-      'Minimum time between restoring an alert and its firing, for alerts whose "for" is longer.',
+      'Minimum time between restoring an alert and its firing, for alerts whose "for" is longer. Applies only if it is set.',
     ),
     'rules.alert.resend-delay': duration('1m', 'Minimum time before an alert is sent again.'),
     'rules.max-concurrent-evals': int(

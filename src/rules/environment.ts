@@ -23,7 +23,7 @@ export type NotifyFunction = (expr: string, alerts: readonly SentAlert[], rule: 
 /** The state of rules that outlives their groups, and in a server also its process. */
 export interface RuleStore {
   readonly records: RuleRecords
-  readonly uptime: Pick<Uptime, 'downtimes' | 'downMs' | 'receivedMs'>
+  readonly uptime: Pick<Uptime, 'downtimes' | 'downMs' | 'repeated' | 'receivedMs'>
   /** Wall time at which this process started, or resumed after a freeze. */
   readonly resumedMs: number
   /** Whether this node is cut off from most of its hive, so that rules and targets may be left to nobody. */

@@ -17,8 +17,11 @@ import type { Downtime, Uptime } from './uptime.ts'
 
 export type ScheduledRule = Readonly<{ options: RuleOptions; intervalMs: number; phaseMs: number; queryOffsetMs: number }>
 
+/** A downtime, or a time that came twice because the clock was set back. At the end of such a time, counters jump. */
+type Gap = Downtime & Readonly<{ isRepeated?: boolean }>
+
 export type GapDependencies = Readonly<{
-  uptime: Pick<Uptime, 'downtimes' | 'receivedMs'>
+  uptime: Pick<Uptime, 'downtimes' | 'repeated' | 'receivedMs'>
   /** The interval of the scrape job with this name. If there is no such job, the longest interval, and `isKnown` is false. */
   scrapeInterval: (job: string) => Readonly<{ intervalMs: number; isKnown: boolean }>
   /** How long a node may need to begin scraping, after the first node of its hive has. */
@@ -65,23 +68,25 @@ export class GapEffects {
    * before the gap could have caused it. −Infinity if no gap affects the result.
    */
   unknownUnlessSeenAfterMs(rule: Omit<ScheduledRule, 'phaseMs'>, slotMs: number): number {
-    const { uptime, toleranceMs } = this.#deps
-    let seenMs = -Infinity
-    for (const gap of uptime.downtimes()) {
-      if (slotMs > gap.endMs + Math.max(toleranceMs, effectMsMin)) continue
-      const reachMs = this.#affectedReachMs(rule, slotMs, gap, new Set())
-      if (reachMs >= 0) seenMs = Math.max(seenMs, gap.endMs, gap.startMs + reachMs)
-    }
-    return seenMs
+    return this.#affecting(rule, slotMs).reduce((seenMs, { gap, reachMs }) => Math.max(seenMs, gap.endMs, gap.startMs + reachMs), -Infinity)
   }
 
   /** Whether this slot's result may have an alert only because of a gap. */
   mayCauseAlerts(rule: Omit<ScheduledRule, 'phaseMs'>, slotMs: number): boolean {
-    return this.unknownUnlessSeenAfterMs(rule, slotMs) > -Infinity && (this.#biasOf(rule.options) & bias.moreSeries) !== 0
+    return this.#affecting(rule, slotMs).some(({ gap }) => gap.isRepeated === true || (this.#biasOf(rule.options) & bias.moreSeries) !== 0)
+  }
+
+  #affecting(rule: Omit<ScheduledRule, 'phaseMs'>, slotMs: number): Readonly<{ gap: Gap; reachMs: number }>[] {
+    const { uptime, toleranceMs } = this.#deps
+    const gaps: Gap[] = [...uptime.downtimes(), ...uptime.repeated.map(([startMs, endMs]) => ({ startMs, endMs, isRepeated: true }))]
+    return gaps
+      .filter(({ endMs }) => slotMs <= endMs + Math.max(toleranceMs, effectMsMin))
+      .map((gap) => ({ gap, reachMs: this.#affectedReachMs(rule, slotMs, gap, new Set()) }))
+      .filter(({ reachMs }) => reachMs >= 0)
   }
 
   /** How far back the inputs reach that the gap affects, also through recording rules; −Infinity if it affects none. */
-  #affectedReachMs(rule: Omit<ScheduledRule, 'phaseMs'>, slotMs: number, gap: Downtime, visited: Set<RuleOptions>): number {
+  #affectedReachMs(rule: Omit<ScheduledRule, 'phaseMs'>, slotMs: number, gap: Gap, visited: Set<RuleOptions>): number {
     let reachMs = -Infinity
     for (const input of this.#inputsOf(rule.options)) {
       const timeMs = slotMs - rule.queryOffsetMs - input.offsetMs
@@ -103,7 +108,7 @@ export class GapEffects {
   }
 
   /** @param timeMs the end of the input's window. @param recordedEveryMs 0 unless a rule records the input. */
-  #lacksSamples({ job, rangeMs, need }: Input, timeMs: number, gap: Downtime, intervalMs: number, recordedEveryMs: number): boolean {
+  #lacksSamples({ job, rangeMs, need }: Input, timeMs: number, gap: Gap, intervalMs: number, recordedEveryMs: number): boolean {
     const { uptime, scrapeInterval, lookbackMs, takeoverMs } = this.#deps
     const windowMs = rangeMs ?? lookbackMs
     const scrape = scrapeInterval(job)
@@ -120,7 +125,7 @@ export class GapEffects {
     // Before the first start, there may never have been samples
     const lengthMs = gap.startMs === -Infinity ? 0 : gap.endMs - gap.startMs
     if (need === 'newest' || lengthMs < gapShareMin * windowMs || windowStartMs >= gap.endMs) return false
-    return need === 'all' || (lengthMs >= everyMs && windowStartMs > gap.startMs)
+    return need === 'all' || gap.isRepeated === true || (lengthMs >= everyMs && windowStartMs > gap.startMs)
   }
 
   #inputsOf(rule: RuleOptions): readonly Input[] {

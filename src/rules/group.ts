@@ -34,6 +34,9 @@ const lateMsMax = 600_000
 type Evaluation = Readonly<{ slotMs: number; sampleMs: number; queries: GroupQueries; spans: Map<Rule, Span | null> }> & { samples: number }
 type RuleResult = Readonly<{ samples: RuleSamples; lacks: QueryVector['lacks'] }>
 
+const clockProblem = (untilMs: number): string =>
+  `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before that`
+
 /** A result that leaves all alerts unknown. */
 const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
 
@@ -316,8 +319,10 @@ export class GroupState {
 
   /** Turns the result of the rule's query into samples, and sends its alerts. Undefined if the rule has nothing to write in this slot. */
   async #resultOf(rule: Rule, { slotMs, queries }: Evaluation): Promise<RuleResult | undefined> {
-    const vector = await queries.take(rule)
     const { alerting } = rule
+    const result = await queries.take(rule)
+    const repeated = alerting === null ? undefined : this.#environment.store?.uptime.repeated.find(([from, to]) => slotMs >= from && slotMs <= to)
+    const vector = repeated === undefined ? result : { ...noResult, lacks: [clockProblem(repeated[1])] }
     const { lacks } = vector
     if (alerting === null) {
       // A partial sum would look complete

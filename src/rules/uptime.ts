@@ -1,6 +1,8 @@
 // Records when the server, or any node of its hive, was scraping. The times in between are downtimes: they do not count towards `for`, and
 // they leave gaps in the samples (gap-effects.ts). A freeze and a step of the clock count as downtimes too.
 //
+// After the clock was set back, a time may come again. Its slots have their samples already, so new scrapes are refused as duplicates.
+//
 // Nodes merge their periods by union, so a downtime of one node is none if another one has worked meanwhile.
 import type { Period, UptimeEntry } from '../../protocols/bus/rule-records.ts'
 
@@ -13,10 +15,14 @@ export const uptimeEveryMs = 5_000
 /** A longer time without a sign of work ends a period. */
 const pauseMsMax = uptimeEveryMs + 2_000
 const periodsMax = 16
+/** Samples that are further ahead of the clock are probably deleted before their time comes. */
+const aheadMsMax = 86_400_000
 
 export class Uptime {
   /** When samples last came by remote write or OTLP. */
   receivedMs = -Infinity
+  /** The times that come again. */
+  repeated: readonly Period[] = []
   readonly #clock: Clock
   #periods: Period[] = []
   /** The last sign of work; null before the first one in this process. */
@@ -33,26 +39,39 @@ export class Uptime {
     const continues = Math.max(Math.abs(now.wallMs - wallMs), now.monotonicMs - monotonicMs) <= pauseMsMax
     this.#last = now
     // A period that reaches the present is from before the clock was set back
-    if (!continues) this.#add([], now.wallMs - 1)
+    if (!continues) {
+      this.#noteRepeated(this.#periods)
+      this.#periods = before(this.#periods, now.wallMs - 1)
+    }
     const otherMs = reportedMs === Infinity ? Infinity : Math.max(Math.min(reportedMs, now.wallMs - 1), now.wallMs - pauseMsMax)
-    this.#add([[Math.min(now.wallMs, continues ? wallMs : Infinity, otherMs), now.wallMs]], now.wallMs)
+    this.#add([[Math.min(now.wallMs, continues ? wallMs : Infinity, otherMs), now.wallMs]])
   }
 
-  merge({ periods, receivedMs }: UptimeEntry): void {
+  /** Takes an entry that this node has stored. */
+  load(entry: UptimeEntry): void {
+    this.repeated = union(this.repeated, entry.repeated)
+    this.#noteRepeated(entry.periods)
+    this.merge(entry)
+  }
+
+  /** Takes an entry of another node. */
+  merge({ periods, repeated, receivedMs }: UptimeEntry): void {
     const nowMs = this.#clock.nowMs()
-    this.#add(periods, nowMs)
+    this.#add(before(periods, nowMs))
+    // If only the other node's clock was set back, its repeated times are in the past here
+    this.repeated = union(this.repeated, repeated.filter(([, endMs]) => endMs > nowMs + pauseMsMax))
     this.receivedMs = Math.min(nowMs, Math.max(this.receivedMs, receivedMs))
   }
 
   /** Notes that a program that kept no periods has worked until this time. Returns false if they go further back already. */
   noteEarlierWork(untilMs: number): boolean {
     const isEarlier = untilMs < (this.#periods.find(([startMs]) => startMs > 0)?.[0] ?? Infinity)
-    if (isEarlier) this.#add([[0, untilMs]], this.#clock.nowMs())
+    if (isEarlier) this.#add(before([[0, untilMs]], this.#clock.nowMs()))
     return isEarlier
   }
 
   entry(isWorking: boolean): UptimeEntry {
-    return { kind: 'uptime', periods: this.#periods, receivedMs: this.receivedMs, isWorking }
+    return { kind: 'uptime', periods: this.#periods, repeated: this.repeated, receivedMs: this.receivedMs, isWorking }
   }
 
   downtimes(): Downtime[] {
@@ -65,15 +84,28 @@ export class Uptime {
     return this.downtimes().reduce((sum, { startMs, endMs }) => sum + Math.max(0, Math.min(endMs, toMs) - Math.max(startMs, fromMs)), 0)
   }
 
-  #add(more: readonly Period[], untilMs: number): void {
-    const joined: [number, number][] = []
-    for (const [startMs, endMs] of [...this.#periods, ...more].sort(([a], [b]) => a - b)) {
-      const last = joined.at(-1)
-      if (startMs > untilMs) break
-      if (last !== undefined && startMs <= last[1]) last[1] = Math.max(last[1], Math.min(endMs, untilMs))
-      else joined.push([startMs, Math.min(endMs, untilMs)])
-    }
-    while (joined.length > periodsMax) joined.splice(0, 2, [joined[0]![0], joined[1]![1]])
-    this.#periods = joined
+  #noteRepeated(periods: readonly Period[]): void {
+    const nowMs = this.#clock.nowMs()
+    const ahead = periods.filter(([startMs, endMs]) => endMs > nowMs + pauseMsMax && startMs < nowMs + aheadMsMax)
+    this.repeated = union(this.repeated, ahead.map(([startMs, endMs]) => [Math.max(startMs, nowMs), endMs])).slice(-periodsMax)
   }
+
+  #add(more: readonly Period[]): void {
+    const periods = (this.#periods = union(this.#periods, more))
+    while (periods.length > periodsMax) periods.splice(0, 2, [periods[0]![0], periods[1]![1]])
+  }
+}
+
+function before(periods: readonly Period[], timeMs: number): Period[] {
+  return periods.filter(([startMs]) => startMs <= timeMs).map(([startMs, endMs]) => [startMs, Math.min(endMs, timeMs)])
+}
+
+function union(some: readonly Period[], others: readonly Period[]): Period[] {
+  const joined: [number, number][] = []
+  for (const [startMs, endMs] of [...some, ...others].sort(([a], [b]) => a - b)) {
+    const last = joined.at(-1)
+    if (last !== undefined && startMs <= last[1]) last[1] = Math.max(last[1], endMs)
+    else joined.push([startMs, endMs])
+  }
+  return joined
 }

@@ -161,7 +161,9 @@ describe.each(shapes)('$shape', ({ isHive }) => {
     it('a new outage pages, and one that ends is resolved', async () => {
       const { site, broken } = await stepped()
       Object.assign(broken, { h0: 0, h1: 1 })
-      expect(await site.pagesWithin(2 * 15 + 30 + notifiedWithin)).toEqual(['Broken h0 resolved', 'Broken h1 firing'])
+      // The slots of a time that comes again have their samples already, so no rule can see the change earlier
+      const waitSeconds = Math.max(0, -byMs / 1000) + (byMs < 0 ? 2 * 15 : 0)
+      expect(await site.pagesWithin(waitSeconds + 2 * 15 + 30 + notifiedWithin)).toEqual(['Broken h0 resolved', 'Broken h1 firing'])
       expect(await site.pagesWithin(660)).toEqual([])
     })
   })

@@ -20,7 +20,7 @@ export function startedRuleStore(clock: Clock, disk: Disk): DurableRuleStore {
 
 /** A store in memory, of a server that has never been down. */
 export function memoryRuleStore(records = new RuleRecords()): RuleStore {
-  const uptime = { downtimes: () => [], downMs: () => 0, receivedMs: -Infinity }
+  const uptime = { downtimes: () => [], downMs: () => 0, repeated: [], receivedMs: -Infinity }
   return {
     records,
     uptime,

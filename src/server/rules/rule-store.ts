@@ -172,7 +172,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     const read = (message: Uint8Array): void => {
       const entry = decodeEntry(message)
       if (entry.kind === 'record') this.records.merge(entry)
-      else this.uptime.merge(entry)
+      else this.uptime.load(entry)
     }
     return (this.#file ??= new StateFile(
       { clock, logger, disk, path: this.#path },

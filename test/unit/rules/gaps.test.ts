@@ -9,7 +9,7 @@ const scheduled = (options, seconds = 15) => ({ options, intervalMs: seconds * 1
 
 function effectsOf(downSeconds, receivedMs = -Infinity) {
   const effects = new GapEffects({
-    uptime: { downtimes: () => [{ startMs: startMs - downSeconds * 1000, endMs: startMs }], receivedMs },
+    uptime: { downtimes: () => [{ startMs: startMs - downSeconds * 1000, endMs: startMs }], repeated: [], receivedMs },
     scrapeInterval: (job) => ({ intervalMs: job === 'slow' ? 240_000 : 15_000, isKnown: job !== '' }),
     takeoverMs: 0,
     lookbackMs: 300_000,
@@ -107,7 +107,8 @@ it('a start after the clock was set back still follows a downtime', () => {
   const [before, after] = [node(), node()]
   before.work(10, 700)
   after.time.wall = 100
-  after.uptime.merge(before.uptime.entry(false))
+  after.uptime.load(before.uptime.entry(false))
   after.work(100, 110)
   expect(after.downtimes()).toEqual(['-Infinity..10', '99.999..100'])
+  expect(after.uptime.repeated).toEqual([[100_000, 700_000]])
 })

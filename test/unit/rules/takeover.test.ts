@@ -58,7 +58,7 @@ function hive(rules, holds, ownAlertmanager) {
     },
     appender,
     notify: (_, alerts) => sent.push(...alerts.map(({ state, hasExpired }) => (hasExpired ? 'expired' : state))),
-    store: { ...memoryRuleStore(records), resumedMs: Infinity, uptime: { downMs } },
+    store: { ...memoryRuleStore(records), resumedMs: Infinity, uptime: { downMs, repeated: [] } },
     nowMs: () => Math.max(move.atMs, slot * intervalMs),
     monotonicMs: () => environment.nowMs(),
     logger: silentLogger,
