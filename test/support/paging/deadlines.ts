@@ -1,14 +1,15 @@
 // The tolerances of the paging simulation. Without allowances, they are the delays of an undisturbed server.
-import { downtime, eventKinds, type Allowance } from './events.ts'
+import { downtime, eventKinds, resendDelayMs, type Allowance } from './events.ts'
 import type { PagingPlan } from './plan.ts'
 import type { AlertModel, Span } from './rules.ts'
 
 /** For messages, queries and writes, which take milliseconds each. */
 export const latencyMs = 1_000
-/** The default of --rules.alert.resend-delay. An alert is valid for four of them. */
-export const resendDelayMs = 60_000
 
-export const overlapMs = (a: Span, b: Span) => Math.max(0, Math.min(a.toMs, b.toMs) - Math.max(a.fromMs, b.fromMs))
+/** The default of --rules.alert.for-outage-tolerance. */
+const outageToleranceMs = 3_600_000
+
+const overlapMs = (a: Span, b: Span) => Math.max(0, Math.min(a.toMs, b.toMs) - Math.max(a.fromMs, b.fromMs))
 
 export class Deadlines {
   readonly #plan: PagingPlan
@@ -68,6 +69,11 @@ export class Deadlines {
   /** Whether no server ran at any moment of the span. */
   isUnobserved({ fromMs, toMs }: Span): boolean {
     return this.spans('down').some((down) => down.fromMs <= fromMs && toMs <= down.toMs)
+  }
+
+  /** The downtimes after which `for` begins again, as in Prometheus. */
+  get resets(): Span[] {
+    return this.spans('down').filter(({ fromMs, toMs }) => toMs - fromMs > outageToleranceMs)
   }
 
   /** When a separate Alertmanager may let an alert expire. The alert was last sent up to a resend delay and an interval before a gap. */

@@ -5,7 +5,7 @@ import type { Site } from './site.ts'
 
 export type PagingEvent = Span & {
   kind: keyof typeof eventKinds
-  /** Selects the node, for events that concern one. */
+  /** Selects the node that the event concerns, or the size of a step of the clock. */
   pick: number
   /** Whether the hive may still be recovering from the loss of a node. */
   isSecond: boolean
@@ -25,7 +25,7 @@ export type PagingEvent = Span & {
 export type Allowance = Span & { kind: 'down' | 'gap' | 'move' | 'mute' | 'abrupt' | 'forgotten' | 'crippled' | 'skipped' }
 
 export type Stage = { site: Site; edit: (what: keyof Edits) => void; slowPagerMs: number }
-type Shape = { isHive: boolean; isSeparate: boolean; slowPagerMs: number }
+type Shape = { isHive: boolean; isSeparate: boolean; intervalMs: number }
 type EventKind = {
   /** Least and greatest duration in seconds. */
   seconds: [number, number]
@@ -35,10 +35,12 @@ type EventKind = {
   /** Whether it may also happen during another event. */
   overlaps?: boolean
   /** Begins the event, and returns a function that ends it. */
-  begin: (stage: Stage, node: string) => (() => void) | void
+  begin: (stage: Stage, node: string, event: PagingEvent) => (() => void) | void
   allowances: (event: PagingEvent, shape: Shape) => Allowance[]
 }
 
+/** The default of --rules.alert.resend-delay. An alert is valid for four of them. */
+export const resendDelayMs = 60_000
 /** Until service discovery has passed on the targets. */
 const discoveryMs = 5_000
 /** Nodes start 1.5 s apart, and there are at most four. */
@@ -49,7 +51,8 @@ const takeoverMs = 8_000
 const peerTimeoutMs = 15_000
 /** The longest pause between two attempts to notify, which is also the least time after which a flush is given up. */
 const retryMs = 10_000
-const stepMs = 600_000
+/** The longer step exceeds the lookback of queries. The shorter one, if it goes back, always lands among earlier samples. */
+const stepsMs = [600_000, 100_000]
 /** The age of the copy when its server is stopped. */
 const copyAgeMs = 60_000
 
@@ -111,11 +114,11 @@ function restore({ site }: Stage, node: string) {
   }
 }
 
-const stepClock = (byMs: number): EventKind => ({
+const stepClock = (sign: 1 | -1): EventKind => ({
   seconds: [0, 0],
   overlaps: true,
-  begin: ({ site }) => site.world.clock.jumpWall(byMs),
-  allowances: ({ fromMs }) => [span('gap', fromMs), ...(byMs > 0 ? [span('skipped', fromMs)] : [])],
+  begin: ({ site }, _, { pick }) => site.world.clock.jumpWall(sign * stepsMs[pick % 2]),
+  allowances: ({ fromMs, pick }) => [span('gap', fromMs), ...(sign > 0 && pick % 2 === 0 ? [span('skipped', fromMs)] : [])],
 })
 
 const editRules = (what: keyof Edits): EventKind => ({
@@ -220,8 +223,8 @@ export const eventKinds = {
   'rules are reloaded': editRules('annotations'),
   'files are renamed': editRules('files'),
   'groups are renamed': editRules('groups'),
-  'the clock is set back': stepClock(-stepMs),
-  'the clock is set ahead': stepClock(stepMs),
+  'the clock is set back': stepClock(-1),
+  'the clock is set ahead': stepClock(1),
   'the clock of a node is two seconds ahead': {
     only: 'hive',
     seconds: [30, 90],
@@ -229,7 +232,12 @@ export const eventKinds = {
       site.world.machine(node).skewMs = 2_000
       return () => void (site.world.machine(node).skewMs = 0)
     },
-    allowances: ({ fromMs, toMs }) => [span('move', fromMs), span('move', toMs)],
+    // Any separate Alertmanager takes an end in its future for a renewal, and so needs the next resend to resolve the alert
+    allowances: ({ fromMs, toMs }, { isSeparate, intervalMs }) => [
+      span('move', fromMs),
+      span('move', toMs),
+      ...(isSeparate ? [span('mute', fromMs, toMs + resendDelayMs + intervalMs)] : []),
+    ],
   },
   'the pager is slow': {
     seconds: [40, 120],

@@ -1,5 +1,6 @@
 // Compares what the pager got with the model of each alert.
-import { Deadlines, latencyMs, resendDelayMs } from './deadlines.ts'
+import { Deadlines, latencyMs } from './deadlines.ts'
+import { resendDelayMs } from './events.ts'
 import type { PagingPlan } from './plan.ts'
 import { modelsOf, type AlertModel, type Span } from './rules.ts'
 import { heartbeatRepeatMs, type Page } from './site.ts'
@@ -63,13 +64,8 @@ class AlertJudge {
   #firedBy(fromMs: number): number {
     const { riseMs, forMs } = this.model
     const firedMs = this.#deadlines.countedBy(this.#deadlines.seenBy(fromMs, riseMs[1]), forMs)
-    // With an old disk, the count begins again
-    const forgotten = this.#deadlines.spans('forgotten').find((one) => fromMs < one.toMs && one.fromMs + this.#killedAfterMs(one) < firedMs)
-    return forgotten === undefined ? firedMs : this.#firedBy(forgotten.toMs)
-  }
-
-  #killedAfterMs(forgotten: Span): number {
-    return this.#deadlines.spans('down').find(({ toMs }) => toMs === forgotten.toMs).fromMs - forgotten.fromMs
+    const reset = this.#deadlines.resets.find((one) => fromMs < one.toMs && one.fromMs < firedMs)
+    return reset === undefined ? firedMs : this.#firedBy(reset.toMs)
   }
 
   /** The latest time at which the rule ends the alert. `keep_firing_for` starts with the first result without it. */
@@ -173,10 +169,10 @@ class AlertJudge {
     if (isSettled && !this.#isListed) this.#report(lastMs, 'ALERTS lacks the alert')
   }
 
-  /** A firing alert is sent again within a resend delay. One that an old disk does not have must fire again first. */
+  /** An alert that has expired is sent with the first result that has it. After a reset, its `for` must pass again first. */
   #pagedAgainBy(atMs: number): number {
-    const isForgotten = this.#deadlines.spans('forgotten').some(({ toMs }) => this.#deadlines.seenBy(toMs, 0) === atMs)
-    return this.#deadlines.notifiedBy(isForgotten ? this.#deadlines.countedBy(atMs, this.model.forMs) : atMs)
+    const isReset = this.#deadlines.resets.some(({ toMs }) => this.#deadlines.seenBy(toMs, 0) === atMs)
+    return this.#deadlines.notifiedBy(isReset ? this.#deadlines.countedBy(atMs, this.model.forMs) : atMs)
   }
 
   /** The copy has paged for an earlier outage, and finds the alert still present. It cannot know that a resolution was sent in between. */
@@ -209,7 +205,10 @@ function judgeHeartbeat(plan: PagingPlan, { heartbeatsMs, pages }: Observed): Pr
   const report = (atMs: number, text: string) => problems.push({ atMs, alert: 'Heartbeat', text })
   const deadlines = new Deadlines(plan, { roundMs: plan.intervalMs, rangeMs: 0 })
   for (const [i, lastMs] of [0, ...heartbeatsMs].entries()) {
-    const dueMs = deadlines.notifiedBy(deadlines.seenBy(lastMs, heartbeatRepeatMs))
+    // If a gap begins before the flush, the heartbeat is repeated only after its rule has been evaluated again
+    const flushMs = lastMs + heartbeatRepeatMs + plan.groupIntervalMs
+    const seenMs = deadlines.seenBy(flushMs, 0)
+    const dueMs = deadlines.notifiedBy(seenMs > flushMs + latencyMs ? seenMs : lastMs + heartbeatRepeatMs + latencyMs)
     if (dueMs < (heartbeatsMs[i] ?? plan.endMs)) report(dueMs, `missing heartbeat: the last one came at ${seconds(lastMs)}`)
   }
   const stoppedAfterMs = 4 * resendDelayMs + plan.groupIntervalMs + latencyMs

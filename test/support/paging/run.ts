@@ -21,7 +21,7 @@ export async function run(plan: PagingPlan): Promise<PagingRun> {
       const node = site.names[event.pick % site.names.length]
       const text = `${event.kind}${/node|disk/.test(event.kind) ? ` (${node})` : ''}`
       world.say(`event: ${text}`)
-      const end = eventKinds[event.kind].begin(stage, node)
+      const end = eventKinds[event.kind].begin(stage, node, event)
       if (end) world.clock.after(event.toMs - event.fromMs, () => (world.say(`event is over: ${text}`), end()))
     })
   try {
