@@ -18,7 +18,7 @@ import { difference, rangeOf } from './ranges.ts'
 import type { Exemption } from './blocks/exemptions.ts'
 import { withoutSeams } from './blocks/older-exemptions.ts'
 
-/** `owner`: the external labels of the server that got the request. Only those that come from a ledger have `isInherited`. */
+/** `owner`: the external labels of its server (own-deletions.ts). Only those that come from a ledger have `isInherited`. */
 export type Deletion = TimeRange &
   Readonly<{ id: string; owner: Labels; ofAllServers: boolean; matchers: readonly Matcher[]; isInherited?: boolean }>
 /** Returns the deleted times of a series. */

@@ -20,9 +20,10 @@ import { prepareUpload, type CollectedWindow } from './window.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
 import { asReplica, kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
+import { awaitsRename, publishable, withheldWarning, withPresentOwner, type Ownership } from './own-deletions.ts'
 import { OwnLabels } from './own-labels.ts'
 import { rangeOf, touches } from './ranges.ts'
-import { renamed, separatedByRename } from './renamed-catalog.ts'
+import { presentLabels, renamed, separatedByRename } from './renamed-catalog.ts'
 import { duplicateWarning, putRename, renameKey, renameQuestion, type Rename } from './renames.ts'
 import { interned, storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch, withPatches } from './blocks/patches.ts'
@@ -116,6 +117,7 @@ export class History {
   #listed: Catalog = emptyCatalog
   #catalog: Catalog = emptyCatalog
   #confirmed: Catalog = emptyCatalog
+  #ownership: Ownership
   /** What the operator has to say about renames. */
   #questions: readonly string[] = []
   /** These are guesses, so they raise no alert. */
@@ -145,6 +147,8 @@ export class History {
     this.#servers = readServers(disk, this.#serversFile)
     this.#files = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
     this.#identity = options.identity
+    const unchanged = presentLabels(emptyCatalog)
+    this.#ownership = { own: options.identity.externalLabels, listed: emptyCatalog, presentOf: unchanged, confirmedOf: unchanged }
     this.#labels = new OwnLabels({ ...deps, ...options })
     this.#recordLabels()
     this.#maintenance = new Maintenance(options.maintenance ?? { compacts: 'off' }, {
@@ -215,34 +219,47 @@ export class History {
   /** Applies the storage's deletions to all further reads. */
   hide(deletions: readonly Deletion[]): void {
     this.#deletions = deletions
-    if (this.#duplicates.length === 0) return this.#hideDeleted()
-    // One of them may have counted as another server's use of the old labels
+    if (this.#duplicates.length + this.#withheld().length === 0) return this.#hideDeleted()
+    // One of them may have counted as another server's use of the old labels, or may need a decision
     this.#use(this.#listed)
     this.#deps.listed?.(this.status())
   }
 
   #hideDeleted(): void {
-    this.#reader.deletions = [...this.#catalog.deletions, ...this.#owned(this.#unlistedDeletions())]
+    const own = this.#identity.externalLabels
+    // A node of the hive with other labels may have stored one of this node's deletions under those
+    const underOthers = new Set(this.#catalog.deletions.flatMap(({ id, owner }) => (labelsEqual(owner, own) ? [] : [id])))
+    const misfiled = this.#deletions.filter(({ id, owner }) => underOthers.has(id) && labelsEqual(owner, own))
+    this.#reader.deletions = [...this.#catalog.deletions, ...misfiled, ...this.#owned(this.#unlistedDeletions()), ...this.#withheld()]
   }
 
-  /** Writes those of the storage's renames and deletions to the bucket that it lacks. Throws as the bucket does. */
+  /** Writes those of the storage's renames and deletions to the bucket that it lacks and may have. Throws as the bucket does. */
   async uploadDeletions(): Promise<void> {
+    const needsList = (one: Deletion): boolean =>
+      this.#listedMs === null || !labelsEqual(one.owner, publishable(one, this.#ownership)?.owner ?? one.owner)
+    // An old list may lack the deletion, which would then be overwritten, or the blocks of another server with the present labels
+    if (this.#unlistedDeletions().some(needsList)) await this.listAgain()
     for (const rename of this.#unlistedRenames()) {
       await putRename(this.#bucket, rename)
       this.#listed = { ...this.#listed, renames: [...this.#listed.renames, rename] }
     }
     for (const deletion of this.#unlistedDeletions()) {
-      await putDeletion(this.#bucket, deletion)
-      this.#catalog = { ...this.#catalog, deletions: [...this.#catalog.deletions, ...this.#owned([deletion])] }
+      const stored = publishable(deletion, this.#ownership)
+      if (stored === null) continue
+      await putDeletion(this.#bucket, stored)
+      this.#listed = { ...this.#listed, deletions: [...this.#listed.deletions, stored] }
+      this.#catalog = { ...this.#catalog, deletions: [...this.#catalog.deletions, stored] }
     }
   }
 
-  /** The storage may have had other labels when it applied these. The bucket gets those, as the present ones may be a mistake. */
+  /** The storage may have had other labels when it applied these. */
   #owned(deletions: readonly Deletion[]): Deletion[] {
-    // An inherited one is this server's only if a rename says so
-    const isOwn = ({ isInherited, owner }: Deletion): boolean =>
-      isInherited !== true || this.#catalog.blocks.some((block) => this.#isOwn(block) && labelsEqual(storedLabelsOf(block), owner))
-    return deletions.map((one) => (isOwn(one) ? { ...one, owner: this.#identity.externalLabels } : one))
+    return deletions.map((one) => withPresentOwner(one, this.#ownership))
+  }
+
+  /** The deletions that the bucket gets only when the operator has confirmed a rename. */
+  #withheld(): Deletion[] {
+    return this.#unlistedDeletions().filter((one) => awaitsRename(one, this.#ownership))
   }
 
   #unlistedRenames(): Rename[] {
@@ -289,8 +306,10 @@ export class History {
     const isOther = (labels: Labels): boolean => kindOf(labels, this.#identity) === 'other'
     this.#listed = listed
     const all = { ...listed, renames: [...listed.renames, ...this.#unlistedRenames()] }
-    this.#confirmed = renamed(all, own)
-    this.#catalog = renamed(all, own, (labels) => !isOther(labels), new Set(this.#deletions.map(({ id }) => id)))
+    const presentOf = presentLabels(all, own, (labels) => !isOther(labels), new Set(this.#deletions.map(({ id }) => id)))
+    this.#ownership = { own, listed: all, presentOf, confirmedOf: presentLabels(all, own) }
+    this.#confirmed = renamed(all, this.#ownership.confirmedOf)
+    this.#catalog = renamed(all, presentOf)
     this.#reader.use(this.#catalog.blocks, this.#catalog.damaged)
     this.#hideDeleted()
     this.#noteQuestions(all, isOther)
@@ -308,6 +327,9 @@ export class History {
     ])
     // A replica label may change with each start, and the old blocks then count as those of a partner
     this.#questions = [...unconfirmed].filter(isOther).map((from) => renameQuestion(from, own))
+    const withheld = new Set(this.#withheld().map(({ owner }) => interned(owner)))
+    const others = [...withheld].filter((from) => !unconfirmed.has(from))
+    this.#questions = [...this.#questions, ...others.map((from) => withheldWarning(from, own))]
     const servers = this.#reader.extents()
     const former = this.#labels.possibleDuplicates(servers, all.renames)
     const isSeparated = separatedByRename(all, this.#identity, this.#options.node !== undefined)

@@ -8,17 +8,16 @@ import type { Rename } from './renames.ts'
 import { asReplica, type HistoryIdentity } from './sources.ts'
 
 /**
- * Gives the blocks and deletions of a list the present labels of their servers.
+ * Returns a function that gives the present labels of the server that had some labels.
  * @param own labels that are known to be in use. @param trusts whether the unconfirmed renames of a server count.
  * @param applied the ids of the storage's deletions. These do not end a rename: a node of its hive may still have had the old labels.
  */
-export function renamed(
+export function presentLabels(
   catalog: Catalog,
   own: Labels = [],
   trusts: (labels: Labels) => boolean = () => false,
   applied: ReadonlySet<string> = new Set(),
-): Catalog {
-  if (catalog.renames.length === 0) return catalog
+): (labels: Labels) => Labels {
   const uses = { ...catalog, deletions: catalog.deletions.filter(({ id }) => !applied.has(id)) }
   const present = new Map([[interned(own), interned(own)]])
   const presentOf = (given: Labels): Labels => {
@@ -34,6 +33,12 @@ export function renamed(
     }
     return present.get(labels)!
   }
+  return presentOf
+}
+
+/** Gives the blocks and deletions of a list the present labels of their servers. By default, only confirmed renames count. */
+export function renamed(catalog: Catalog, presentOf = presentLabels(catalog)): Catalog {
+  if (catalog.renames.length === 0) return catalog
   const shown = new Map<HistoryBlock, HistoryBlock>()
   for (const { block } of [...catalog.entries, ...catalog.damaged]) {
     const labels = presentOf(block.labels)

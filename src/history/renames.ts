@@ -38,7 +38,7 @@ export function decodeRename(bytes: Uint8Array, path: string): Rename {
   }
 }
 
-function renameCommand(from: Labels, to: Labels): string {
+export function renameCommand(from: Labels, to: Labels): string {
   const flags = (flag: string, labels: Labels): string[] =>
     Array.from(labelPairs(labels), ([name, value]) => shellWord(`--${flag}=${name}=${value}`))
   return ['promhive tool bucket rename', ...flags('from', from), ...flags('to', to)].join(' ')

@@ -179,7 +179,9 @@ it.each(['eu', 'us'])('that of a server of %s which joins a hive reaches its own
   world.startNode('d')
   await hive.scrape(2)
   for (const node of hive.system.nodes) expect((await hive.count('b', node))[0]).toBe(hive.written + 1)
-  expect((await hive.catalog()).deletions).toMatchObject([{ owner: ['cluster', cluster] }])
+  // The hive does not have the labels `us`, so it must not delete on behalf of whoever has them now
+  expect((await hive.catalog()).deletions).toMatchObject(cluster === 'eu' ? [{ owner: ['cluster', 'eu'] }] : [])
+  expect((await hive.problems()).join().includes('in force on this server only')).toBe(cluster === 'us')
 })
 
 it('a request that is sent again and again takes one entry of the ledger, and a start repeats none', async () => {

@@ -7,7 +7,7 @@ import { deletedIn } from '../../history/deletions.ts'
 import { FetchedFiles } from '../../history/fetched-files.ts'
 import { Fetcher } from '../../history/fetcher.ts'
 import { findDeleted, purgeBlock } from '../../history/purge.ts'
-import { renamed } from '../../history/renamed-catalog.ts'
+import { presentLabels, renamed } from '../../history/renamed-catalog.ts'
 import { printLabels } from '../../model/labels.ts'
 import { PageCache } from '../../tsdb/block/pages.ts'
 import type { OpenedBucket } from './bucket.ts'
@@ -51,7 +51,14 @@ export async function purgeBucket(
   for (const problem of problems) print(problem)
   if (catalog.deletions.some(({ ofAllServers }) => ofAllServers) && !flags['history.deleteOtherServers'])
     print('some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers')
-  if (reachOf(renamed(listed, [], () => true)) > reachOf(catalog))
+  if (
+    reachOf(
+      renamed(
+        listed,
+        presentLabels(listed, [], () => true),
+      ),
+    ) > reachOf(catalog)
+  )
     print(
       'some deletions also apply to blocks with former external labels, which are purged only after "bucket rename": see the page History',
     )
