@@ -18,7 +18,7 @@ import {
 import { blockGroups, blockOfOtherCompactor, dueJobs, overlappingRuns, type BlockGroup, type CompactionJob } from './compaction-plan.ts'
 import { compactHistory, hasRoomFor, type CompactorDependencies } from './compactor.ts'
 import { overlaps } from './overview.ts'
-import { removeBlock } from './blocks/remove.ts'
+import { removePartialBlock } from './blocks/remove.ts'
 import { keepAll, Resolutions, type HistoryRetention } from './downsampling/resolutions.ts'
 import { storedLabelsOf } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
@@ -91,7 +91,7 @@ export class Maintenance {
   async #run(catalog: Catalog, labels: Labels): Promise<boolean> {
     const { bucket, clock } = this.#deps
     const { retention = keepAll, deleteDelayMs = defaultDeleteDelayMs, mergesOverlapping = false, deletesOthers = false } = this.#options
-    for (const ulid of catalog.halfRemoved) await removeBlock(bucket, ulid)
+    for (const ulid of catalog.halfRemoved) await removePartialBlock(bucket, ulid)
     await this.#removeAbandoned(catalog)
     const nowMs = clock.nowMs()
     const planned: [BlockGroup, Iterable<CompactionJob>][] = []
@@ -129,8 +129,7 @@ export class Maintenance {
     const nowMs = clock.monotonicMs()
     this.#partialSinceMs = new Map(partial.map((ulid) => [ulid, this.#partialSinceMs.get(ulid) ?? nowMs]))
     for (const [ulid, sinceMs] of this.#partialSinceMs) {
-      if (nowMs - sinceMs < abandonedAfterMs) continue
-      await removeBlock(bucket, ulid)
+      if (nowMs - sinceMs < abandonedAfterMs || !(await removePartialBlock(bucket, ulid))) continue
       logger.info({ ulid }, 'a block that was half uploaded two days ago is removed from the bucket')
     }
   }

@@ -9,7 +9,7 @@ import { blockNames, deleteBlock } from '../tsdb/block/directory.ts'
 import { readMeta, type BlockMeta } from '../tsdb/block/meta.ts'
 import { sourceNumber } from './blocks/description.ts'
 import type { Bucket } from './buckets/bucket.ts'
-import { removeBlock } from './blocks/remove.ts'
+import { removePartialBlock } from './blocks/remove.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { PromhiveError } from '../base/errors.ts'
 
@@ -59,7 +59,7 @@ export class Uploader {
   /** Removes a block here, and what was uploaded of it unless it is complete. */
   async #forget(ulid: string, there: Uploaded): Promise<void> {
     const { bucket, disk, directory } = this.#deps
-    if (!there.names.has(ulid)) await removeBlock(bucket, ulid)
+    if (!there.names.has(ulid)) await removePartialBlock(bucket, ulid)
     deleteBlock(disk, directory, ulid)
   }
 

@@ -2,7 +2,7 @@
 // blocks can be marked and removed too. Source: thanos cmd/thanos/tools_bucket.go, pkg/compact/clean.go.
 import { PromhiveError } from '../../base/errors.ts'
 import { abandonedAfterMs, markForDeletion, markForNoCompaction, markForNoDownsampling } from '../../history/blocks/marks.ts'
-import { removeBlock } from '../../history/blocks/remove.ts'
+import { lacksDescription, removeBlock } from '../../history/blocks/remove.ts'
 import type { Bucket, BucketObject } from '../../history/buckets/bucket.ts'
 import { marks, readDeletionMark } from '../../history/catalog.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
@@ -52,6 +52,8 @@ export async function cleanBucket(bucket: Bucket, { deleteDelay, dryRun }: Clean
     const dueMs = markedMs === null ? writtenMs + abandonedAfterMs : markedMs + deleteDelay
     if (Number.isNaN(dueMs)) print(`${ulid}: ${state}, stays because the bucket does not say since when`)
     else if (dueMs > nowMs) print(`${ulid}: ${state}, stays until ${timeText(dueMs, true)}`)
+    else if (markedMs === null && !(await lacksDescription(bucket, ulid)))
+      print(`${ulid}: stays because it has a meta.json, which the bucket did not list`)
     else {
       if (!dryRun) await removeBlock(bucket, ulid)
       print(`${ulid}: ${state}, ${done}`)

@@ -1,4 +1,5 @@
 import { appendAll } from '../../base/append-all.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import type { Bucket } from '../buckets/bucket.ts'
 import { marks } from '../catalog.ts'
 
@@ -15,4 +16,23 @@ export async function removeBlock(bucket: Bucket, ulid: string): Promise<void> {
     )
   const [first, last] = [`${ulid}/meta.json`, `${ulid}/${marks.deletion}`]
   for (const key of [first, ...keys.filter((one) => one !== first && one !== last), last]) await bucket.remove(key)
+}
+
+/** Whether a direct request finds no description. A list is no proof: it may be old, or lack objects. Throws as the bucket does. */
+export async function lacksDescription(bucket: Bucket, ulid: string): Promise<boolean> {
+  try {
+    await bucket.get(`${ulid}/meta.json`)
+    return false
+  } catch (thrown) {
+    // An object that is archived or unreadable still exists
+    if (!(thrown instanceof PromhiveError) || !['NOT_FOUND', 'STORAGE_CORRUPT'].includes(thrown.code)) throw thrown
+    return thrown.code === 'NOT_FOUND'
+  }
+}
+
+/** Removes a block that was listed without a description, unless it has one. Returns whether it did. */
+export async function removePartialBlock(bucket: Bucket, ulid: string): Promise<boolean> {
+  if (!(await lacksDescription(bucket, ulid))) return false
+  await removeBlock(bucket, ulid)
+  return true
 }

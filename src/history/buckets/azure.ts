@@ -10,6 +10,7 @@ import { azureSignature } from './azure-signature.ts'
 import { BucketClient } from './client.ts'
 import { aheadMsOf, loginApi, queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+import { below, pagesOf, sizeIn, type Page } from './listing.ts'
 
 const serviceVersion = '2021-12-02'
 /** Larger objects are uploaded in blocks of this size. */
@@ -38,25 +39,14 @@ export class AzureBucket implements Bucket {
   }
 
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
-    let marker = ''
-    do {
-      const query = { restype: 'container', comp: 'list', prefix: this.#prefix + prefix, ...(marker !== '' && { marker }) }
-      const { body } = await this.#ask('list', { method: 'GET', key: '', query, signal })
-      const result = readXml(body, 'EnumerationResults')
-      yield (
-        result
-          .get('Blobs')
-          .all('Blob')
-          // accounts with a hierarchical namespace list directories as well
-          .filter((blob) => blob.get('Properties', 'ResourceType').text !== 'directory')
-          .map((blob) => ({
-            key: blob.get('Name').text.slice(this.#prefix.length),
-            sizeBytes: Number(blob.get('Properties', 'Content-Length').text),
-            modifiedMs: Date.parse(blob.get('Properties', 'Last-Modified').text),
-          }))
-      )
-      marker = result.get('NextMarker').text
-    } while (marker !== '')
+    const query = { restype: 'container', comp: 'list', prefix: this.#prefix + prefix }
+    const pages = pagesOf({
+      name: this.name,
+      prefix: query.prefix,
+      request: (position) => this.#ask('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
+      decode: ({ body }) => decodePage(body),
+    })
+    for await (const page of pages) yield below(this.#prefix, page)
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
@@ -131,6 +121,24 @@ export class AzureBucket implements Bucket {
     else if (signedQuery.isEmpty) Object.assign(all, await this.#token())
     return this.#client.request(requestTo(url, query, all, asked))
   }
+}
+
+function decodePage(body: Uint8Array): Page<BucketObject> {
+  const result = readXml(body, 'EnumerationResults')
+  // Both are empty, not missing, if there are no objects or no further pages
+  for (const name of ['Blobs', 'NextMarker']) if (!result.get(name).exists) throw new Error(`a page has no <${name}>`)
+  const objects = result
+    .get('Blobs')
+    .all('Blob')
+    // accounts with a hierarchical namespace list directories as well
+    .filter((blob) => blob.get('Properties', 'ResourceType').text !== 'directory')
+    .map((blob) => ({
+      key: blob.get('Name').text,
+      sizeBytes: sizeIn(blob.get('Properties', 'Content-Length').text),
+      modifiedMs: Date.parse(blob.get('Properties', 'Last-Modified').text),
+    }))
+  const marker = result.get('NextMarker').text
+  return { objects, next: marker === '' ? null : { marker } }
 }
 
 function identityOf({ tenantId, clientId, clientSecret, machineClientId }: AzureOptions): AzureIdentity {

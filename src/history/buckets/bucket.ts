@@ -19,7 +19,7 @@ export type UploadSource = Readonly<{ sizeBytes: number; read: (offset: number, 
 export interface Bucket {
   /** For messages: `s3://name/prefix` or a directory. */
   readonly name: string
-  /** All objects whose keys begin with `prefix`, in byte order of the keys, page by page. */
+  /** All objects whose keys begin with `prefix`, in byte order of the keys, page by page. Throws rather than ending early. */
   list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]>
   /** The whole object, or a part of it, which must lie within it. */
   get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array>

@@ -30,6 +30,8 @@ export class DirectoryBucket implements Bucket {
       yield page
       page = []
     }
+    // The folders of a disk that has gone meanwhile were read as empty
+    this.#checkMounted('list')
     yield page
   }
 

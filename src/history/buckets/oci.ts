@@ -4,6 +4,7 @@ import { utf8Bytes } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { md5 } from '../../base/digests.ts'
 import { Secret } from '../../base/secret.ts'
+import { count, list, object, text, type Shape } from '../../base/shape.ts'
 import { decodeText, parseJsonText } from '../../base/text-file.ts'
 import type { OciOptions } from '../../config/objstore/oci-swift.ts'
 import { OciLogin, type OciIdentity } from '../../cloud/oci.ts'
@@ -23,14 +24,21 @@ import {
   type ObjectRequest,
 } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+import { below, pagesOf, type Page } from './listing.ts'
 
 /** Oracle refuses signatures whose time is five minutes off. */
 const skewMsMin = 2 * 60_000
 
-type Listed = Readonly<{
-  objects?: readonly Readonly<{ name: string; size?: number; timeModified?: string }>[]
-  nextStartWith?: string | null
-}>
+const textOrNone: Shape<string> = (value, path) => text(value ?? '', path)
+const pageShape = object({ objects: list(object({ name: text, size: count, timeModified: textOrNone })), nextStartWith: textOrNone })
+
+function decodePage(body: Uint8Array): Page<BucketObject> {
+  const { objects, nextStartWith: start } = pageShape(parseJsonText(new TextDecoder().decode(body)), '')
+  return {
+    objects: objects.map(({ name, size, timeModified }) => ({ key: name, sizeBytes: size, modifiedMs: Date.parse(timeModified) })),
+    next: start === '' ? null : { start },
+  }
+}
 
 export class OciBucket implements Bucket {
   readonly name: string
@@ -58,17 +66,14 @@ export class OciBucket implements Bucket {
   }
 
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
-    let start = ''
-    do {
-      const query = { prefix: this.#prefix + prefix, fields: 'name,size,timeModified', limit: '1000', ...(start !== '' && { start }) }
-      const { objects = [], nextStartWith } = await this.#json<Listed>('list', { method: 'GET', key: '', query, signal })
-      yield objects.map(({ name, size = 0, timeModified = '' }) => ({
-        key: name.slice(this.#prefix.length),
-        sizeBytes: size,
-        modifiedMs: Date.parse(timeModified),
-      }))
-      start = nextStartWith ?? ''
-    } while (start !== '')
+    const query = { prefix: this.#prefix + prefix, fields: 'name,size,timeModified', limit: '1000' }
+    const pages = pagesOf({
+      name: this.name,
+      prefix: query.prefix,
+      request: (position) => this.#ask('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
+      decode: ({ body }) => decodePage(body),
+    })
+    for await (const page of pages) yield below(this.#prefix, page)
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {

@@ -9,6 +9,7 @@ import type { HttpResponse } from '../../ports/http.ts'
 import { BucketClient } from './client.ts'
 import { completed, errorIn, queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
+import { below, pagesOf, sizeIn, type Page } from './listing.ts'
 import { S3Signer, type UnsignedRequest } from './s3-signer.ts'
 
 /** Differences between the services that speak S3's protocol. */
@@ -47,21 +48,14 @@ export class S3Bucket implements Bucket {
 
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
     const { listsByMarker } = this.#dialect
-    const [version, position] = listsByMarker ? [{}, 'marker'] : [{ 'list-type': '2' }, 'continuation-token']
-    let from = ''
-    do {
-      const query = { ...version, prefix: this.#prefix + prefix, ...(from !== '' && { [position]: from }) }
-      const { body } = await this.#ask('list', { method: 'GET', key: '', query, signal })
-      const result = readXml(body, 'ListBucketResult')
-      const keys = result.all('Contents').map((one) => one.get('Key').text)
-      yield result.all('Contents').map((one, i) => ({
-        key: keys[i]!.slice(this.#prefix.length),
-        sizeBytes: Number(one.get('Size').text),
-        modifiedMs: Date.parse(one.get('LastModified').text),
-      }))
-      const next = listsByMarker ? result.get('NextMarker').text || (keys.at(-1) ?? '') : result.get('NextContinuationToken').text
-      from = result.get('IsTruncated').text === 'true' ? next : ''
-    } while (from !== '')
+    const query = { ...(!listsByMarker && { 'list-type': '2' }), prefix: this.#prefix + prefix }
+    const pages = pagesOf({
+      name: this.name,
+      prefix: query.prefix,
+      request: (position) => this.#ask('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }),
+      decode: ({ body }) => decodePage(body, listsByMarker),
+    })
+    for await (const page of pages) yield below(this.#prefix, page)
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
@@ -135,6 +129,25 @@ export class S3Bucket implements Bucket {
     const hasFailed = method === 'POST' && response.status === 200 && errorIn(response).code !== ''
     return hasFailed ? { ...response, status: 500 } : response
   }
+}
+
+function decodePage(body: Uint8Array, listsByMarker: boolean): Page<BucketObject> {
+  const result = readXml(body, 'ListBucketResult')
+  const objects = result.all('Contents').map((one) => ({
+    key: one.get('Key').text,
+    sizeBytes: sizeIn(one.get('Size').text),
+    modifiedMs: Date.parse(one.get('LastModified').text),
+  }))
+  const truncated = result.get('IsTruncated').text.trim().toLowerCase()
+  if (truncated === 'false') return { objects, next: null }
+  if (truncated !== 'true' && truncated !== '') throw new Error('IsTruncated is neither true nor false')
+  const lastKey = objects.at(-1)?.key ?? ''
+  const from = listsByMarker ? result.get('NextMarker').text || lastKey : result.get('NextContinuationToken').text
+  if (from !== '') return { objects, next: { [listsByMarker ? 'marker' : 'continuation-token']: from } }
+  // If a service does not say whether more follows, only an empty page proves the end
+  if (truncated === '') return { objects, next: lastKey === '' ? null : { 'start-after': lastKey } }
+  if (listsByMarker) throw new Error('a truncated page has neither objects nor a NextMarker')
+  throw new Error('a truncated page has no NextContinuationToken. If the service knows only the older API, set list_objects_version: v1')
 }
 
 /** Throws CONFIG_INVALID if the key for SSE-C cannot be used. */

@@ -5,6 +5,7 @@ import type { Cancellation } from '../../base/cancel.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { hexOf, md5 } from '../../base/digests.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import { count, list, object, text, type Shape } from '../../base/shape.ts'
 import { parseJsonText } from '../../base/text-file.ts'
 import type { SwiftOptions } from '../../config/objstore/oci-swift.ts'
 import type { HttpResponse } from '../../ports/http.ts'
@@ -12,6 +13,7 @@ import { BucketClient } from './client.ts'
 import { queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 import { inParallel } from '../in-parallel.ts'
+import { below, pagesOf, type Page } from './listing.ts'
 import { swiftLogin, type SwiftLogin } from './swift-login.ts'
 
 const partsFolder = 'segments/'
@@ -21,8 +23,25 @@ const pageObjects = 1_000
 const manifestBytesMax = 2 << 20
 const sizeRequestsAtOnce = 8
 
-/** `slo_etag` is only listed by servers that also list the right size of a static large object. */
-type Listed = Readonly<{ name: string; bytes?: number; hash?: string; last_modified?: string; slo_etag?: string }>
+const textOrNone: Shape<string> = (value, path) => text(value ?? '', path)
+const pageShape = list(object({ name: text, bytes: count, hash: textOrNone, last_modified: textOrNone, slo_etag: textOrNone }))
+
+/** `version` changes with the content. `isSizeExact`: only servers that list the right size of a static large object list `slo_etag`. */
+type Listed = BucketObject & Readonly<{ modifiedMs: number; version: string; isSizeExact: boolean }>
+
+function decodePage({ status, body }: HttpResponse): Page<Listed> {
+  const found = status === 204 ? [] : pageShape(parseJsonText(new TextDecoder().decode(body)), '')
+  const objects = found.map(({ name, bytes, hash, last_modified: time, slo_etag }) => ({
+    key: name,
+    sizeBytes: bytes,
+    // Swift lists times in UTC, without saying so
+    modifiedMs: Date.parse(time.replace(/(?<=\d)$/, 'Z')),
+    version: `${bytes} ${hash} ${time}`,
+    isSizeExact: slo_etag !== '',
+  }))
+  // servers may have smaller pages than were asked for, so only an empty one is the last
+  return { objects, next: objects.length === 0 ? null : { marker: objects.at(-1)!.key } }
+}
 
 const encodePath = (path: string): string => path.split('/').map(encodeURIComponent).join('/')
 
@@ -49,30 +68,26 @@ export class SwiftBucket implements Bucket {
   async *list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]> {
     const gone = new Set([...this.#sizes.keys()].filter((key) => key.startsWith(prefix)))
     for await (const page of this.#pages(this.#options.container, this.#prefix + prefix, signal)) {
-      const listed = page
-        .filter(({ name }) => !name.startsWith(partsFolder))
-        .map((one) => ({ ...one, name: one.name.slice(this.#prefix.length) }))
-      const sizes = new Map<string, number | null>()
-      await inParallel(listed, sizeRequestsAtOnce, async (one) => sizes.set(one.name, await this.#sizeOf(one, signal)))
-      for (const { name } of listed) gone.delete(name)
-      // Swift lists times in UTC, without saying so
-      yield listed.flatMap(({ name: key, last_modified: time = '' }) =>
-        sizes.get(key) === null ? [] : [{ key, sizeBytes: sizes.get(key)!, modifiedMs: Date.parse(time.replace(/(?<=\d)$/, 'Z')) }],
+      const listed = below(
+        this.#prefix,
+        page.filter(({ key }) => !key.startsWith(partsFolder)),
       )
+      const sizes = new Map<string, number | null>()
+      await inParallel(listed, sizeRequestsAtOnce, async (one) => sizes.set(one.key, await this.#sizeOf(one, signal)))
+      for (const { key } of listed) gone.delete(key)
+      yield listed.flatMap(({ key, modifiedMs }) => (sizes.get(key) === null ? [] : [{ key, sizeBytes: sizes.get(key)!, modifiedMs }]))
     }
     for (const key of gone) this.#sizes.delete(key)
   }
 
-  async *#pages(container: string, prefix: string, signal?: Cancellation): AsyncIterable<readonly Listed[]> {
-    let marker = ''
-    do {
-      const query = { format: 'json', limit: String(pageObjects), prefix, ...(marker !== '' && { marker }) }
-      const { body } = await this.#ask('list', { method: 'GET', key: '', query, signal }, container)
-      const found = body.length === 0 ? [] : (parseJsonText(new TextDecoder().decode(body)) as readonly Listed[])
-      yield found
-      // servers may have smaller pages than were asked for, so only an empty one is the last
-      marker = found.at(-1)?.name ?? ''
-    } while (marker !== '')
+  #pages(container: string, prefix: string, signal?: Cancellation): AsyncIterable<readonly Listed[]> {
+    const query = { format: 'json', limit: String(pageObjects), prefix }
+    return pagesOf({
+      name: this.name,
+      prefix,
+      request: (position) => this.#ask('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }, container),
+      decode: decodePage,
+    })
   }
 
   /**
@@ -80,9 +95,8 @@ export class SwiftBucket implements Bucket {
    * So the size of an object that may be a manifest is requested, once for each version. Descriptions and marks of blocks are never large.
    * Null if the object is gone.
    */
-  async #sizeOf({ name: key, bytes = 0, hash, last_modified: modified, slo_etag }: Listed, signal?: Cancellation): Promise<number | null> {
-    if (bytes > manifestBytesMax || slo_etag !== undefined || key.endsWith('.json')) return bytes
-    const version = `${bytes} ${hash} ${modified}`
+  async #sizeOf({ key, sizeBytes: bytes, version, isSizeExact }: Listed, signal?: Cancellation): Promise<number | null> {
+    if (bytes > manifestBytesMax || isSizeExact || key.endsWith('.json')) return bytes
     const known = this.#sizes.get(key)
     if (known?.version === version) return known.sizeBytes
     const first = await this.#firstByte(key, signal)
@@ -147,7 +161,7 @@ export class SwiftBucket implements Bucket {
 
   async #removeParts(key: string, container: string, prefix: string): Promise<void> {
     for await (const page of this.#pages(container, prefix))
-      for (const { name } of page) await this.#ask('remove', { method: 'DELETE', key }, `${container}/${name}`)
+      for (const part of page) await this.#ask('remove', { method: 'DELETE', key }, `${container}/${part.key}`)
   }
 
   close(): Promise<void> {

@@ -167,3 +167,23 @@ it('cleanup judges an unfinished upload by the time of its last file, not by its
   await cleanup({}, dueMs)
   expect(await catalog()).toMatchObject({ partial: [], entries: { length: 3 } })
 })
+
+it.each(['cleanup', 'a server', 'a server that finds a new mark'])('%s keeps a block whose meta.json a list has left out', async (who) => {
+  const { bucket, clock, cleanup, mark, names, server } = await worldAt(7 * hour)
+  if (who.endsWith('mark')) await mark([names[0]])
+  const list = bucket.list.bind(bucket)
+  const keys = async () => (await Array.fromAsync(list(''))).flat().filter(({ key }) => key.startsWith(names[0]))
+  const before = await keys()
+  bucket.list = async function* (prefix) {
+    for await (const page of list(prefix)) yield page.filter(({ key }) => key !== `${names[0]}/meta.json`)
+  }
+  if (who === 'cleanup') {
+    for (const dryRun of [true, false]) expect((await cleanup({ dryRun }, 1e14))[0]).toContain('stays because it has a meta.json')
+  } else {
+    const { run } = server({ compacts: 'auto' })
+    await run()
+    await clock.advance(3 * day)
+    await run()
+  }
+  expect(await keys()).toEqual(before)
+})
