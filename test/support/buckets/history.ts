@@ -7,7 +7,7 @@ import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { FetchedFiles } from '../../../src/history/fetched-files.ts'
 import { Fetcher } from '../../../src/history/fetcher.ts'
 import { HistoryReader } from '../../../src/history/reader.ts'
-import { renamed } from '../../../src/history/renamed-catalog.ts'
+import { presentLabels, renamed } from '../../../src/history/renamed-catalog.ts'
 import type { Reading } from '../../../src/history/reading.ts'
 import type { HistoryIdentity } from '../../../src/history/sources.ts'
 import { SeriesSamples } from '../../../src/history/series-samples.ts'
@@ -49,7 +49,11 @@ export class HistoryWorld {
   }
 
   async reader(identity: HistoryIdentity, nowMs = 0): Promise<HistoryReader> {
-    const catalog = renamed(await new CatalogReader(this.bucket, { nowMs: () => nowMs }).read(), identity.externalLabels, () => true)
+    const listed = await new CatalogReader(this.bucket, { nowMs: () => nowMs }).read()
+    const catalog = renamed(
+      listed,
+      presentLabels(listed, identity.externalLabels, () => true),
+    )
     const reader = new HistoryReader(new Fetcher(this.bucket, new FetchedFiles(this.disk, '/fetched', 1 << 30)), identity)
     reader.use(catalog.blocks, catalog.damaged)
     reader.deletions = catalog.deletions
