@@ -104,7 +104,10 @@ export class Endpoint {
     this.#announced = Array.from({ length: shards }, () => new AnnouncedSeries(keeper, log.isShared, own))
     const from = bases.map(({ offset }) => offset + 1)
     // As in the storage, refs survive the loss of one record. After a longer gap, a ref may have been reused for another series.
-    return new LogMerge(this.#deps, from, (shard, records) => records > 1 && this.#announced[shard]!.clear())
+    return new LogMerge(this.#deps, from, (shard, records) => {
+      this.#deps.metrics.all.droppedBacklog('lost')
+      if (records > 1) this.#announced[shard]!.clear()
+    })
   }
 
   /** The positions from which to continue after a restart. The receiver has not acknowledged the samples after them. */

@@ -14,7 +14,6 @@ import { sameValue } from '../base/secret.ts'
 import type { Logger } from '../base/logger.ts'
 import type { MetricsRegistry } from '../base/metrics.ts'
 import type { RemoteWriteOptions } from '../config/remote-config.ts'
-import { redactUrl } from '../model/net/url.ts'
 import { mergeLabels, type Labels } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
@@ -31,6 +30,8 @@ import { SeriesMetadata } from './series-metadata.ts'
 import { EndpointMetrics, RemoteWriteMetrics } from './metrics.ts'
 import type { EndpointPositions } from './positions.ts'
 import { PositionsFile, type PositionStore } from './positions-file.ts'
+import { reportRemoved } from './removed-sections.ts'
+import { matchProgress, wantedSections, type Progress, type Section } from './sections.ts'
 import { sendingClient } from './signed-client.ts'
 
 /** A log that keeps all records that its readers need. */
@@ -88,7 +89,7 @@ const fullAgeMsMax = 60_000
 
 type Identity = readonly [RemoteWriteOptions, Labels]
 
-type Running = { readonly key: string; readonly identity: Identity; endpoint: Endpoint; readonly start: (positions: EndpointPositions) => Endpoint; readonly client: HttpClient; readonly metadata: MetadataSender | null; readonly metrics: EndpointMetrics } // prettier-ignore
+type Running = { readonly key: string; readonly section: Section; readonly identity: Identity; endpoint: Endpoint; readonly start: (positions: EndpointPositions) => Endpoint; readonly client: HttpClient; readonly metadata: MetadataSender | null; readonly metrics: EndpointMetrics } // prettier-ignore
 /** `unwritten` is set if the base could not be written to disk. */
 type KnownBase = Readonly<{ offset: number; takenMs: number; unwritten?: Base }>
 
@@ -102,7 +103,7 @@ export class RemoteWrite {
   #bases: KnownBase[][] = []
   #running: Running[] = []
   /** The stored progress of endpoints from before the restart. */
-  #known: Map<string, EndpointPositions> | null = null
+  #known: Map<string, Progress> | null = null
   /** The progress on disk, which determines how much of the log is kept. */
   #saved: ReadonlyMap<string, EndpointPositions> = new Map()
   /** The size of the log when the newest bases were added. */
@@ -116,8 +117,8 @@ export class RemoteWrite {
     const bounds = deps.bounds ?? defaultBounds
     this.#bounds = { ...bounds, ageMsMax: deps.ageMsMax ?? bounds.ageMsMax }
     this.#shards = deps.log.endsAtOpen.length
-    this.#file = deps.positions ?? new PositionsFile(deps.disk, deps.dataDirectory, deps.logger)
     this.#metrics = deps.metrics instanceof RemoteWriteMetrics ? deps.metrics : new RemoteWriteMetrics(deps.metrics)
+    this.#file = deps.positions ?? new PositionsFile(deps.disk, deps.dataDirectory, deps.logger, () => this.#metrics.droppedBacklog('lost'))
   }
 
   /** Replaces the endpoints. Unchanged ones keep running; changed ones continue from the old one's positions. */
@@ -126,12 +127,7 @@ export class RemoteWrite {
   }
 
   async #apply(all: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
-    const wanted = all.map((options, i) => {
-      // Several unnamed entries may have the same URL, but each needs its own key.
-      const url = redactUrl(options.url)
-      const key = options.name || (all.findIndex((other) => other.name === '' && redactUrl(other.url) === url) === i ? url : `${url} ${i}`)
-      return { key, url, identity: [options, externalLabels] as const }
-    })
+    const wanted = wantedSections(all).map((one) => ({ ...one, identity: [one.options, externalLabels] as const }))
     // Clients are created first, so that invalid credentials reject the configuration before anything changes.
     const clients = this.#clientsFor(wanted)
     const { log } = this.#deps
@@ -141,25 +137,27 @@ export class RemoteWrite {
       wanted.some(({ key, identity }) => key === running.key && sameValue(identity, running.identity))
     const ending = this.#running.filter((running) => !same(running))
     this.#running = this.#running.filter(same)
+    // Records that are appended while an endpoint flushes are not its backlog.
+    const ends = log.endsAtOpen.map((_, shard) => log.end(shard))
     await Promise.all(
       ending.map(async (running) => {
         await Promise.all([running.endpoint.stop(this.#deps.flushDeadlineMs), running.metadata?.stop()])
-        known.set(running.key, running.endpoint.positions())
+        known.set(running.key, progressOf(running))
         running.metrics.remove()
         await running.client.close()
       }),
     )
+    const starting = wanted.filter(({ key }) => !this.#running.some((running) => running.key === key))
+    const matches = matchProgress(starting, known, new Map(ending.map(({ key, identity }) => [key, identity[0]])))
+    const continued = new Set(matches.values())
+    for (const [key, progress] of known)
+      if (!continued.has(key)) reportRemoved(key, progress, ends, this.#metrics, this.#deps.logger, log.shardShown)
     if (wanted.length === 0) return this.#forgetAll()
     if (this.#bases.length === 0) await this.#openBases()
-    for (const { key, url, identity } of wanted) {
-      if (this.#running.some((running) => running.key === key)) continue
+    for (const { key, section, identity } of starting) {
       const now = Float64Array.from({ length: this.#shards * 2 }, (_, i) => (i % 2 === 0 ? (beginNew ?? log.end(i / 2) + 1) : 0))
-      // The key of an unnamed entry changes if it shares its URL with another one and has moved in the list.
-      const former = ending.find((running) => sameValue(identity[0], running.identity[0]))
-      // Up to 0.3, the stored key kept the password if the user's name had an @.
-      const positions = known.get(former?.key ?? key) ??
-        [...known].find(([stored]) => redactUrl(stored) === key)?.[1] ?? { done: [now], sending: [now] }
-      this.#running.push(this.#start(key, url, identity, positions, clients.get(key)!))
+      const positions = matches.has(key) ? known.get(matches.get(key)!)! : { done: [now], sending: [now] }
+      this.#running.push(this.#start(key, section, identity, positions, clients.get(key)!))
     }
     for (const key of known.keys()) if (!wanted.some((one) => one.key === key)) this.#file.forget(key)
     known.clear()
@@ -247,16 +245,17 @@ export class RemoteWrite {
     }
   }
 
-  #start(key: string, url: string, identity: Identity, positions: EndpointPositions, client: HttpClient): Running {
+  #start(key: string, section: Section, identity: Identity, positions: EndpointPositions, client: HttpClient): Running {
     const { log, decisions, clock, logger, userAgent } = this.#deps
     const [options, externalLabels] = identity
+    const { url } = section
     const name = options.name || crc32c(utf8Bytes(key)).toString(16).padStart(8, '0').slice(0, 6)
     const metrics = new EndpointMetrics(this.#metrics, name, url, options.protobufMessage !== 'prometheus.WriteRequest')
     const rules = compileRelabel(options.writeRelabelRules)
     const relabel = (labels: Labels): Labels | null => rules.apply(mergeLabels(externalLabels, labels))
     const child = logger.child({ remote_name: name, url })
     let running: Running | null = null
-    const onSend = (): void | Promise<boolean> => (running === null ? undefined : this.#file.note(key, running.endpoint.positions()))
+    const onSend = (): void | Promise<boolean> => (running === null ? undefined : this.#file.note(key, progressOf(running)))
     const isMetadataInline = options.protobufMessage !== 'prometheus.WriteRequest'
     const everyMs = options.metadata.sendIntervalMs
     // The stateless modes cannot work without metadata, so they override `metadata_config.send`.
@@ -270,7 +269,7 @@ export class RemoteWrite {
       options.metadata.send && !isMetadataInline
         ? new MetadataSender({ options, client, clock, userAgent, logger: child, metrics, metadata: this.#deps.metadata })
         : null
-    running = { key, identity, start, client, metadata, metrics, endpoint: start(positions) }
+    running = { key, section, identity, start, client, metadata, metrics, endpoint: start(positions) }
     return running
   }
 
@@ -293,6 +292,7 @@ export class RemoteWrite {
         const base = offset < first ? null : (unwritten ?? this.#file.readBase(shard, offset))
         if (base === null) continue
         logger.error({ shard: this.#shown(shard), from: first, until: offset }, 'samples that were not sent are given up: the log is not kept any longer') // prettier-ignore
+        this.#metrics.droppedBacklog('lost')
         raise(from, shard, offset + 1)
         return base
       }
@@ -324,7 +324,7 @@ export class RemoteWrite {
 
   async #save(isEnding: boolean): Promise<void> {
     for (const { metrics } of this.#running) metrics.showSegment(this.#deps.log.segment)
-    const positions = new Map(this.#running.map(({ key, endpoint }) => [key, endpoint.positions()]))
+    const positions = new Map(this.#running.map((running) => [running.key, progressOf(running)]))
     this.#saved = await this.#file.write(positions, isEnding)
   }
 
@@ -353,6 +353,7 @@ export class RemoteWrite {
         const positions = running.endpoint.positions()
         raise(positions, shard, second.offset + 1)
         logger.error({ shard: this.#shown(shard), until: second.offset, endpoint: running.key }, 'samples that could not be sent are given up: the log has grown too large or too old') // prettier-ignore
+        this.#metrics.droppedBacklog('limit')
         running.endpoint = running.start(positions)
       }
     }
@@ -395,6 +396,10 @@ export class RemoteWrite {
       await Promise.all(this.#running.map(({ client }) => client.close()))
     })
   }
+}
+
+function progressOf({ endpoint, section }: Running): Progress {
+  return { ...endpoint.positions(), section }
 }
 
 /** Advances every position in the shard to at least `offset`. */

@@ -13,6 +13,8 @@ export type DropReason =
   | 'classic_histogram_not_allowed'
   | 'missing_metadata_type'
   | 'missing_start_timestamp'
+/** Why unsent samples were given up: their section is gone, the log is too large or too old, or the log or the progress is damaged. */
+const backlogReasons = ['removed', 'limit', 'lost'] as const
 type Cell = ReturnType<Numbers['labels']>
 
 const kinds = ['samples', 'exemplars', 'histograms'] as const
@@ -55,6 +57,8 @@ export class RemoteWriteMetrics {
   readonly recordsRead: Numbers
   /** The metrics of the log's readers, by endpoint name. */
   readonly watcher: Readonly<Record<'decodeFailures' | 'beforeTailing' | 'skipped', Numbers>>
+  /** It has no labels of an endpoint, because it must outlast a removed one. */
+  readonly #droppedBacklogs: Numbers
   /** For each row (a pair of `remote_name` and `url`), the number of endpoints that share it, and their count of read entries. */
   readonly #rows = new Map<string, { uses: number; readonly read: Record<SampleKind, number> }>()
 
@@ -90,6 +94,8 @@ export class RemoteWriteMetrics {
     this.metadataBytes = counter('metadata_bytes_total', 'The total number of bytes of metadata sent by the queue after compression.')
     this.samplesPerSend = gauge('max_samples_per_send', 'The maximum number of samples to be sent, in a single request, to the remote storage. Note that, when sending of exemplars over remote write is enabled, exemplars count towards this limt.') // prettier-ignore
     this.segment = registry.gauge('prometheus_wal_watcher_current_segment', 'Current segment the WAL watcher is reading records from.', ['consumer']) // prettier-ignore
+    this.#droppedBacklogs = registry.counter('promhive_remote_write_dropped_backlogs_total', 'Times that unsent samples of an endpoint were given up without being read from the log.', ['reason']) // prettier-ignore
+    for (const reason of backlogReasons) this.#droppedBacklogs.labels(reason)
     const watcher = (what: string, help: string, labels = ['consumer']): Numbers => registry.counter(`prometheus_wal_watcher_${what}_total`, help, labels) // prettier-ignore
     this.recordsRead = watcher('records_read', 'Number of records read by the WAL watcher from the WAL.', ['consumer', 'type'])
     this.watcher = {
@@ -101,6 +107,10 @@ export class RemoteWriteMetrics {
       beforeTailing: watcher('samples_sent_pre_tailing', 'Number of sample records read by the WAL watcher and sent to remote write during replay of existing WAL.'), // prettier-ignore
       skipped: watcher('notifications_skipped', 'The number of WAL write notifications that the Watcher has skipped due to already being in a WAL read routine.'), // prettier-ignore
     }
+  }
+
+  droppedBacklog(reason: (typeof backlogReasons)[number]): void {
+    this.#droppedBacklogs.labels(reason).inc()
   }
 
   /** Registers an endpoint for a row. Returns the counts that all endpoints of this row share, which start at the current totals. */

@@ -17,25 +17,25 @@ import type { Logger } from '../base/logger.ts'
 import { count, integer, list, object, text } from '../base/shape.ts'
 import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
 import type { AnnouncedBefore, Base } from '../storage/shared/announced.ts'
-import type { EndpointPositions } from './positions.ts'
 import { ProgressNote } from './progress-note.ts'
+import { sectionShape, type Progress } from './sections.ts'
 
 export const baseMagic = 0x31425250
 const headBytes = 32
 /** Stands in place of a record's length, and marks the start of the next publisher. */
 const nextPublisher = 0xffffffff
 const rowsShape = list(list(integer))
-const entryShape = object({ key: text, turn: count, done: rowsShape, sending: rowsShape })
+const entryShape = object({ key: text, turn: count, done: rowsShape, sending: rowsShape, section: sectionShape })
 const fileShape = object({ version: count, endpoints: list(entryShape) })
 
 /** Stores the progress of endpoints, and bases. */
 export interface PositionStore {
   /** The progress by endpoint. */
-  read(shards: number): Map<string, EndpointPositions>
+  read(shards: number): Map<string, Progress>
   /** Stores the progress. Returns the progress that is durable. */
-  write(endpoints: ReadonlyMap<string, EndpointPositions>, isEnding: boolean): Promise<ReadonlyMap<string, EndpointPositions>>
+  write(endpoints: ReadonlyMap<string, Progress>, isEnding: boolean): Promise<ReadonlyMap<string, Progress>>
   /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */
-  note(key: string, positions: EndpointPositions): void | Promise<boolean>
+  note(key: string, positions: Progress): void | Promise<boolean>
   forget(key: string): void
   /** The offsets of a shard's bases, in ascending order. */
   bases(shard: number): number[]
@@ -54,20 +54,23 @@ export class PositionsFile implements PositionStore {
   readonly #disk: Disk
   readonly #directory: string
   readonly #logger: Logger
+  readonly #onLost: () => void
   #written = ''
   /** A sequence number for stored progress: of two entries for an endpoint, the one with the higher number is newer. */
   #turn = 0
   /** Open files by endpoint. */
   readonly #notes = new Map<string, ProgressNote>()
 
-  constructor(disk: Disk, dataDirectory: string, logger: Logger) {
+  /** @param onLost is called if the stored progress is damaged. */
+  constructor(disk: Disk, dataDirectory: string, logger: Logger, onLost: () => void = () => {}) {
+    this.#onLost = onLost
     this.#disk = disk
     this.#directory = `${dataDirectory}/promhive/remote-write`
     this.#logger = logger
   }
 
   /** The progress by endpoint. If the file can't be read, logs this, and endpoints begin with new samples. */
-  read(shards: number): Map<string, EndpointPositions> {
+  read(shards: number): Map<string, Progress> {
     const found = new Map<string, ReturnType<typeof entryShape>>()
     const take = (entry: ReturnType<typeof entryShape>): void => {
       const rows = [...entry.done, ...entry.sending]
@@ -82,20 +85,23 @@ export class PositionsFile implements PositionStore {
         else if (/^now-.*\.json$/.test(name)) take(entryShape(parsed(name), ''))
       } catch (thrown) {
         // A note is incomplete if the machine crashed while it was written. Its request was not sent then.
-        if (name === 'places.json')
-          this.#logger.error({ path: `${this.#directory}/${name}`, err: messageOf(thrown) }, 'the progress of remote write is lost')
+        if (name !== 'places.json') continue
+        this.#logger.error({ path: `${this.#directory}/${name}`, err: messageOf(thrown) }, 'the progress of remote write is lost')
+        this.#onLost()
       }
     }
     const columns = (rows: readonly (readonly number[])[]): Float64Array[] => rows.map((row) => Float64Array.from(row))
-    return new Map(Array.from(found, ([key, { done, sending }]) => [key, { done: columns(done), sending: columns(sending) }]))
+    return new Map(
+      Array.from(found, ([key, { done, sending, section }]) => [key, { done: columns(done), sending: columns(sending), section }]),
+    )
   }
 
-  #entry(key: string, { done, sending }: EndpointPositions): ReturnType<typeof entryShape> {
-    return { key, turn: ++this.#turn, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]) }
+  #entry(key: string, { done, sending, section }: Progress): ReturnType<typeof entryShape> {
+    return { key, turn: ++this.#turn, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]), section }
   }
 
-  async write(endpoints: ReadonlyMap<string, EndpointPositions>): Promise<ReadonlyMap<string, EndpointPositions>> {
-    const state = JSON.stringify(Array.from(endpoints, ([key, { done, sending }]) => [key, done, sending]))
+  async write(endpoints: ReadonlyMap<string, Progress>): Promise<ReadonlyMap<string, Progress>> {
+    const state = JSON.stringify(Array.from(endpoints, ([key, { done, sending, section }]) => [key, done, sending, section]))
     if (state === this.#written) return endpoints
     const entries = Array.from(endpoints, ([key, positions]) => this.#entry(key, positions))
     await this.#replace('places.json', utf8Bytes(JSON.stringify({ version: 1, endpoints: entries }) + '\n'))
@@ -103,7 +109,7 @@ export class PositionsFile implements PositionStore {
     return endpoints
   }
 
-  async note(key: string, positions: EndpointPositions): Promise<boolean> {
+  async note(key: string, positions: Progress): Promise<boolean> {
     if (!this.#notes.has(key)) this.#notes.set(key, new ProgressNote(this.#disk, this.#notesOf(key)))
     await this.#notes.get(key)!.write(JSON.stringify(this.#entry(key, positions)))
     return true

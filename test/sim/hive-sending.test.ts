@@ -1,6 +1,7 @@
 // A backlog with rejected samples is sent by nodes that never applied its records, because they copied their replicas later.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
+import { configurationOf } from '../../src/server/simulation/configuration.ts'
 import { calm } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Receiver } from '../../src/server/simulation/receiver.ts'
@@ -40,5 +41,45 @@ it('new replicas send exactly the accepted samples of a backlog, and all remove 
   world.startNode('a')
   await clock.advance(800_000)
   expect(['a', 'b'].flatMap(decisionsOn)).toEqual([])
+  world.end()
+})
+
+it.each([
+  ['', 'name: one,', 'reload'],
+  ['name: one,', 'name: two,', 'restart'],
+  ['name: one,', '', 'reload'],
+  ['name: one,', null, 'reload'],
+  ['name: one,', null, 'restart'],
+])('a change from "%s" to "%s" by %s keeps a backlog, or says that it is dropped', async (before, after, how) => {
+  const configurationWith = (name) =>
+    configurationOf({ '/prometheus.yml': name === null ? '' : `remote_write: [{${name} url: 'http://receiver/'}]` })
+  let name = before
+  const world = new HiveWorld(seededRng(1), {
+    shards: 2,
+    chunkRangeMs: 7_200_000,
+    work: 'writes',
+    configuration: () => configurationWith(name),
+  })
+  const { clock } = world
+  calm(world)
+  const receiver = new Receiver(() => clock.nowMs())
+  let isDown = true
+  world.network.serve('receiver', async ({ body, from }) => ({ status: isDown ? 503 : await receiver.take(body, from) }))
+  for (const node of 'ab') world.startNode(node)
+  await clock.advance(20_000)
+  const { appender } = world.node('a').storage
+  const handles = Uint32Array.from('012345', (id) => appender.open(['__name__', 'm', 'id', id]))
+  await world.run(appender.append({ handles, values: new Float64Array(6), times: null, timeMs: clock.nowMs(), length: 6 }))
+  await clock.advance(10_000)
+  name = after
+  for (const node of 'ab') {
+    if (how === 'reload') world.reload(node, 1)
+    else await world.run(world.restartNode(node, () => {}))
+    await clock.advance(15_000)
+  }
+  isDown = false
+  await clock.advance(30_000)
+  const isReported = world.log.some((line) => line.includes('their section of remote_write is gone'))
+  expect([receiver.times.size, isReported]).toEqual(after === null ? [0, true] : [6, false])
   world.end()
 })

@@ -29,6 +29,7 @@ class Life {
   readonly received = new RecordingAppender()
   readonly appended: string[] = []
   readonly errors: string[] = []
+  readonly warnings: string[] = []
   requests = 0
   /** As Prometheus does, the receiver refuses all of a request that has a sample it has, or an older one. */
   isStrict = false
@@ -74,7 +75,7 @@ class Life {
     })
     this.#receiver = receiverOf(this.received, () => clock.nowMs())
     this.metrics = new MetricsRegistry()
-    const logger = { ...silentLogger, error: (fields, message) => void this.errors.push(`${message} ${JSON.stringify(fields)}`), child: () => logger } // prettier-ignore
+    const logger = { ...silentLogger, warn: (_, message) => void this.warnings.push(message), error: (fields, message) => void this.errors.push(`${message} ${JSON.stringify(fields)}`), child: () => logger } // prettier-ignore
     this.#remote = new RemoteWrite({
       log: this.#storage.log,
       metadata: async () => [{ family: 'load', type: 'gauge', help: 'How much.' }],
@@ -139,6 +140,12 @@ class Life {
     return family!.samples.reduce((sum, { value }) => sum + value, 0)
   }
 
+  /** By reason, without zeros. */
+  async droppedBacklogs(): Promise<Record<string, number>> {
+    const family = (await this.metrics.gather()).find(({ name }) => name === 'promhive_remote_write_dropped_backlogs_total')
+    return Object.fromEntries((family?.samples ?? []).flatMap(({ labels, value }) => (value > 0 ? [[labels[1], value]] : [])))
+  }
+
   get logFirst(): number {
     return this.#storage.log.first(0)
   }
@@ -191,6 +198,40 @@ describe('remote write', () => {
     expect(life.bySeries(life.received.samples)).toEqual(life.bySeries(life.appended))
     expect(await life.metric('samples_pending')).toBe(0)
     expect(await life.metric('samples_total')).toBe(800)
+    await life.stop()
+  })
+
+  const names = [['', ', name: a'], [', name: a', ', name: b, remote_timeout: 9s'], [', name: a', '']] // prettier-ignore
+  it.each(names.flatMap((change) => ['reload', 'restart'].map((how) => [...change, how])))(
+    'a backlog outlasts a change from "%s" to "%s" by %s',
+    async (before, after, how) => {
+      const life = new Life()
+      await life.start(before)
+      life.answer = () => ({ status: 503 })
+      await life.live(20)
+      await (how === 'reload' ? life.apply(after) : life.stop().then(() => life.start(after)))
+      await life.live(10)
+      life.answer = () => ({ status: 204 })
+      await life.world.clock.advance(minute)
+      expect(life.bySeries(life.received.samples)).toEqual(life.bySeries(life.appended))
+      expect(await life.droppedBacklogs()).toEqual({})
+      await life.stop()
+    },
+  )
+
+  it.each([
+    ['reload', 503, { removed: 1 }],
+    ['restart', 503, { removed: 1 }],
+    ['reload', 204, {}],
+    ['restart', 204, {}],
+  ])('a section that is removed by %s after status %d counts as %j', async (how, status, counts) => {
+    const life = new Life()
+    await life.start()
+    life.answer = () => ({ status })
+    await life.live(20)
+    await (how === 'reload' ? life.apply(null) : life.stop().then(() => life.start(null)))
+    expect(await life.droppedBacklogs()).toEqual(counts)
+    expect(life.warnings.filter((text) => text.includes('given up'))).toHaveLength(counts.removed ?? 0)
     await life.stop()
   })
 
@@ -341,6 +382,7 @@ describe('remote write', () => {
     life.answer = () => ({ status: 204 })
     await life.world.clock.advance(60_000)
     expect(life.errors.filter((error) => /could not be sent are given up/.test(error)).length).toBeGreaterThan(0)
+    expect(Object.keys(await life.droppedBacklogs())).toEqual(['limit'])
     const came = life.received.samples.length
     expect(came).toBeGreaterThan(2_000)
     expect(came).toBeLessThan(18_000)

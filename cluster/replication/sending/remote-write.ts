@@ -3,6 +3,7 @@
 //
 // Remote write 1.0 sends metric metadata in requests of its own, which belong to no shard. For these, each node runs one more RemoteWrite,
 // which has no log and sends only the metadata of the node's own targets.
+import { messageOf } from '../../../src/base/errors.ts'
 import type { RemoteWriteOptions } from '../../../src/config/remote-config.ts'
 import type { Labels } from '../../../src/model/labels.ts'
 import { every } from '../../../src/ports/clock.ts'
@@ -11,8 +12,9 @@ import type { Base } from '../../../src/storage/shared/announced.ts'
 import { RemoteWrite, type RetainedLog, type RemoteWriteDependencies } from '../../../src/remote-write/manager.ts'
 import { RemoteWriteMetrics } from '../../../src/remote-write/metrics.ts'
 import { PositionsFile, type PositionStore } from '../../../src/remote-write/positions-file.ts'
+import { reportRemoved } from '../../../src/remote-write/removed-sections.ts'
 import { operations } from '../../../src/storage/shared/operations.ts'
-import { encodeSent } from './sent-positions.ts'
+import { encodeSent, readSent } from './sent-positions.ts'
 import { ShardSender, type SenderConfig, type ShardSenderDependencies } from './shard-sender.ts'
 import { sharedRequest } from '../reading/shared-request.ts'
 import { pollEveryMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
@@ -70,10 +72,27 @@ export class HiveRemoteWrite {
     await Promise.all(this.#senders.map((sender) => sender.apply(config)))
     this.#hasNoEndpoints = options.length === 0
     if (options.length === 0) {
+      // Running senders have reported their backlogs. After a restart there are none, and only bases show that this node used to send.
+      if (this.#senders.length === 0)
+        for (const shard of table.rows.keys()) if (this.#file.bases(shard).length > 0) void this.#reportRemoved(shard)
       await this.#end()
       hiveLog.sendAlong(false)
       this.#file.clear()
     } else if (this.#senders.length === 0) await this.#begin(config)
+  }
+
+  /** Reports the unsent samples of a shard, unless another node still sends them. Never rejects. */
+  async #reportRemoved(shard: ShardId): Promise<void> {
+    const { membership, sent, log, remoteWrite } = this.#deps
+    try {
+      const stored = await readSent(sent(shard))
+      if (stored === null || (stored.owner !== 0 && stored.owner !== membership.number && membership.isAlive(stored.owner))) return
+      await log.refresh(shard)
+      for (const [key, progress] of stored.endpoints)
+        reportRemoved(key, progress, [log.end(shard)], this.#metrics, remoteWrite.logger, shard)
+    } catch (thrown) {
+      remoteWrite.logger.warn({ shard, err: messageOf(thrown) }, 'remote_write is gone, and it is unknown whether all samples were sent')
+    }
   }
 
   /**

@@ -13,6 +13,7 @@ import type { VersionedValue } from '../../ports.ts'
 import type { Base } from '../../../src/storage/shared/announced.ts'
 import { isBefore, type EndpointPositions } from '../../../src/remote-write/positions.ts'
 import type { PositionsFile, PositionStore } from '../../../src/remote-write/positions-file.ts'
+import { sectionShape, type Progress, type Section } from '../../../src/remote-write/sections.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../../src/model/ids.ts'
 
@@ -20,7 +21,7 @@ import type { NodeId, Offset, ShardId } from '../../../src/model/ids.ts'
 const idleWriteMs = 30_000
 const triesMax = 3
 
-type Endpoints = ReadonlyMap<string, EndpointPositions>
+type Endpoints = ReadonlyMap<string, Progress>
 /** `owner` is the sending node; 0 after a clean handover, with no request in flight. Release 0.1 writes no `epoch`. */
 export type Sent = Readonly<{ owner: NodeId; epoch?: number | undefined; endpoints: Endpoints }>
 /** The value as it was read from NATS, with the version that the next compare-and-set must name. */
@@ -30,11 +31,11 @@ const rows = list(list(integer))
 const shape = object({
   owner: count,
   epoch: withDefault<number | undefined>(count, undefined),
-  endpoints: list(object({ key: text, done: rows, sending: rows })),
+  endpoints: list(object({ key: text, done: rows, sending: rows, section: sectionShape })),
 })
 
 export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
-  const all = Array.from(endpoints, ([key, { done, sending }]) => ({ key, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]) })) // prettier-ignore
+  const all = Array.from(endpoints, ([key, { done, sending, section }]) => ({ key, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]), section })) // prettier-ignore
   return utf8Bytes(JSON.stringify({ owner, epoch, endpoints: all }))
 }
 
@@ -46,7 +47,9 @@ export async function readSent(value: VersionedValue): Promise<Taken | null> {
 export function decodeSent(bytes: Uint8Array): Sent {
   const { owner, epoch, endpoints } = shape(JSON.parse(utf8Text(bytes)), '')
   const columns = (all: readonly (readonly number[])[]): Float64Array[] => all.map((row) => Float64Array.from(row))
-  const byKey = endpoints.map(({ key, done, sending }) => [key, { done: columns(done), sending: columns(sending) }] as const)
+  const byKey = endpoints.map(
+    ({ key, done, sending, section }) => [key, { done: columns(done), sending: columns(sending), section }] as const,
+  )
   return { owner, epoch, endpoints: new Map(byKey) }
 }
 
@@ -61,9 +64,9 @@ function isSending({ done, sending }: EndpointPositions): boolean {
 
 /** Forgets in-flight requests whose records were in a lost log. `begin` is the first offset of the log that replaced it. */
 export function sentInLog(sent: Taken, begin: Offset): Taken {
-  const all = Array.from(sent.endpoints, ([key, { done, sending }]) => {
+  const all = Array.from(sent.endpoints, ([key, { done, sending, section }]) => {
     const isLost = done.some((row) => row[0]! < begin)
-    return [key, { done, sending: isLost ? done : sending }] as const
+    return [key, { done, sending: isLost ? done : sending, section }] as const
   })
   return { ...sent, endpoints: new Map(all) }
 }
@@ -81,14 +84,14 @@ export type SentPositionsDependencies = Readonly<{
    * Whether a request may be sent to the endpoint with this key. The child of a split must wait until its parent has sent the older samples
    * (split-sending.ts).
    */
-  allows: (key: string) => Promise<boolean>
+  allows: (key: string, section: Section | undefined) => Promise<boolean>
   /** Called when the stored value no longer names this process as the sender. */
   onLost: () => void
 }>
 
 export class SentPositions implements PositionStore {
   readonly #deps: SentPositionsDependencies
-  #endpoints: Map<string, EndpointPositions>
+  #endpoints: Map<string, Progress>
   #owner: NodeId
   #version: number
   /** Checksum of the stored value, to skip a write that would change nothing. */
@@ -112,7 +115,7 @@ export class SentPositions implements PositionStore {
 
   /** Makes this node the sender. Returns null if another node won the race. */
   static async take(deps: SentPositionsDependencies, before: Taken | null): Promise<SentPositions | null> {
-    const endpoints = before?.endpoints ?? new Map<string, EndpointPositions>()
+    const endpoints = before?.endpoints ?? new Map<string, Progress>()
     const version = await deps.value.write(encodeSent({ owner: deps.node, epoch: deps.epoch, endpoints }), before?.version ?? 0)
     return version === null ? null : new SentPositions(deps, endpoints, version)
   }
@@ -122,7 +125,7 @@ export class SentPositions implements PositionStore {
     return { owner: this.#owner, endpoints: this.#endpoints, version: this.#version }
   }
 
-  read(): Map<string, EndpointPositions> {
+  read(): Map<string, Progress> {
     return new Map(this.#endpoints)
   }
 
@@ -138,9 +141,9 @@ export class SentPositions implements PositionStore {
   }
 
   /** Stores an endpoint's positions before a request. Resolves with true if the request may be sent; otherwise the caller tries again. */
-  async note(key: string, positions: EndpointPositions): Promise<boolean> {
+  async note(key: string, positions: Progress): Promise<boolean> {
     const { allows, clock } = this.#deps
-    if (!(await allows(key).catch(() => false))) return clock.sleep(retryMs).then(() => false)
+    if (!(await allows(key, positions.section).catch(() => false))) return clock.sleep(retryMs).then(() => false)
     this.#endpoints.set(key, positions)
     return this.#store()
   }

@@ -17,6 +17,7 @@ import { leaderOf, type Membership } from '../../../actors/membership/membership
 import type { Base } from '../../../src/storage/shared/announced.ts'
 import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../../../src/remote-write/manager.ts'
 import type { PositionsFile } from '../../../src/remote-write/positions-file.ts'
+import type { Section } from '../../../src/remote-write/sections.ts'
 import { operations, type SeriesColumns } from '../../../src/storage/shared/operations.ts'
 import type { StorageWorkers } from '../../../src/storage/main/workers.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
@@ -232,7 +233,7 @@ export class ShardSender {
     // A log that ends before the replica's last record has been lost by NATS. Wait until a new log replaces it.
     if (log.end(shard) < workers.appliedTo(shard)) return
     await this.#ensureBase(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
-    const allows = (key: string): Promise<boolean> => this.#splits.allows(key)
+    const allows = (key: string, section: Section | undefined): Promise<boolean> => this.#splits.allows(key, section)
     const onLost = (): void => void this.poll()
     const positions = await SentPositions.take(
       { shard, node: membership.number, epoch: membership.epoch, value, file, clock, allows, onLost },

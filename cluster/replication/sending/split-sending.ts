@@ -12,6 +12,7 @@ import type { ShardId } from '../../../src/model/ids.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import type { EndpointPositions } from '../../../src/remote-write/positions.ts'
+import { urlOf, type Section } from '../../../src/remote-write/sections.ts'
 import { longDeadlineMs } from '../../../actors/membership/timers.ts'
 import { operations, type SamplesRequest, type SeriesColumns } from '../../../src/storage/shared/operations.ts'
 import type { Peers } from '../peers/peers.ts'
@@ -49,22 +50,25 @@ export class SplitSending {
     return {
       owner: 0,
       version: 0,
-      endpoints: new Map(Array.from(parent.endpoints.keys(), (key) => [key, { done: start, sending: start }])),
+      endpoints: new Map(Array.from(parent.endpoints, ([key, { section }]) => [key, { done: start, sending: start, section }])),
     }
   }
 
   /** Whether the shard may send to the endpoint with this key yet. Throws UNAVAILABLE if NATS does not respond. */
-  async allows(key: string): Promise<boolean> {
+  async allows(key: string, section?: Section): Promise<boolean> {
     const { membership, sent } = this.#deps
     for (let { shard } = this.#deps; !this.#passed.has(key); shard = parentOf(shard)) {
       const split = splitLogOf(membership.table.rows[shard]!)
       if (split === undefined) break
       const parent = await readSent(sent(parentOf(shard)))
-      const positions = parent?.endpoints.get(key)
+      // While a new name is rolled out, the parent's sender may know the endpoint by another key.
+      const endpoints = [...(parent?.endpoints ?? [])]
+      const hasKey = parent?.endpoints.has(key) === true
+      const same = endpoints.filter(([other, progress]) => (hasKey ? other === key : urlOf(other, progress) === section?.url))
       // `split.base` is the parent's offset at the split. Being past it is not enough if the parent's log was lost: rebuilt records have
       // higher offsets (stored-records.ts), even for samples from before the split. So the parent must also have reached its current log.
       const passed = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
-      if (parent === null || (positions !== undefined && neededBy(positions) < passed)) return false
+      if (parent === null || same.some(([, positions]) => neededBy(positions) < passed)) return false
     }
     this.#passed.add(key)
     return true

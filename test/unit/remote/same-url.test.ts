@@ -12,6 +12,8 @@ it.each([
   ['removes the entry before it', [tenant('b')]],
   ['adds an entry before it', [{ url: `${url}other` }, tenant('a'), tenant('b')]],
   ['swaps the entries', [tenant('b'), tenant('a')]],
+  ['names the entry before it', [{ ...tenant('a'), name: 'a' }, tenant('b')]],
+  ['names and swaps the entries', ['b', 'a'].map((name) => ({ ...tenant(name), name }))],
 ])('an entry keeps its backlog when a reload %s', async (_, entries) => {
   const world = sending()
   await world.apply(tenant('a'), tenant('b'))

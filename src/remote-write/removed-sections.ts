@@ -1,0 +1,21 @@
+// Reports the backlog of a section of `remote_write` that no section of the present configuration continues.
+import { smallest } from '../base/extremes.ts'
+import type { Logger } from '../base/logger.ts'
+import { redactUrl } from '../model/net/url.ts'
+import type { RemoteWriteMetrics } from './metrics.ts'
+import type { Progress } from './sections.ts'
+
+/** Does nothing if all was sent. @param ends the last offset of each log shard. @param shard in a hive, the shard that was sent. */
+export function reportRemoved(
+  key: string,
+  { done, section }: Progress,
+  ends: readonly number[],
+  metrics: RemoteWriteMetrics,
+  logger: Logger,
+  shard?: number,
+): void {
+  if (ends.every((end, i) => smallest(done.map((row) => row[i * 2]!)) > end)) return
+  metrics.droppedBacklog('removed')
+  const fields = { endpoint: redactUrl(key), ...(section && { url: section.url }), ...(shard !== undefined && { shard }) }
+  logger.warn(fields, 'samples that were not sent are given up: their section of remote_write is gone')
+}
