@@ -3,6 +3,7 @@ import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
+import { Serial } from '../base/serial.ts'
 import { labelsEqual, type Labels } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
@@ -133,6 +134,8 @@ export class History {
   /** Why the last upload failed; '': it did not. */
   #uploadTrouble = ''
   #listing: Promise<void> | null = null
+  /** Two writes of one object at once may fail in a directory. */
+  readonly #renameUploads = new Serial()
   #timer: Timer | null = null
   #closed = false
 
@@ -239,10 +242,7 @@ export class History {
       this.#listedMs === null || !labelsEqual(one.owner, publishable(one, this.#ownership)?.owner ?? one.owner)
     // An old list may lack the deletion, which would then be overwritten, or the blocks of another server with the present labels
     if (this.#unlistedDeletions().some(needsList)) await this.listAgain()
-    for (const rename of this.#unlistedRenames()) {
-      await putRename(this.#bucket, rename)
-      this.#listed = { ...this.#listed, renames: [...this.#listed.renames, rename] }
-    }
+    await this.#uploadRenames()
     for (const deletion of this.#unlistedDeletions()) {
       const stored = publishable(deletion, this.#ownership)
       if (stored === null) continue
@@ -250,6 +250,20 @@ export class History {
       this.#listed = { ...this.#listed, deletions: [...this.#listed.deletions, stored] }
       this.#catalog = { ...this.#catalog, deletions: [...this.#catalog.deletions, stored] }
     }
+  }
+
+  #uploadRenames(): Promise<void> {
+    return this.#renameUploads.run(async () => {
+      for (const rename of this.#unlistedRenames()) {
+        await putRename(this.#bucket, rename)
+        this.#listed = { ...this.#listed, renames: [...this.#listed.renames, rename] }
+      }
+    })
+  }
+
+  /** `bucket rename` accepts the new labels once the bucket has the change. `uploadDeletions` retries, and reports failures. */
+  #announceRenames(): void {
+    void this.#uploadRenames().catch(() => {})
   }
 
   /** The storage may have had other labels when it applied these. */
@@ -289,7 +303,10 @@ export class History {
     this.#recordLabels()
     this.#use(this.#listed)
     // The next start must not take the old labels for those of another server
-    if (this.#listedMs !== null) this.#saveCatalog()
+    if (this.#listedMs !== null) {
+      this.#saveCatalog()
+      this.#announceRenames()
+    }
     this.#deps.listed?.(this.status())
   }
 
@@ -503,6 +520,7 @@ export class History {
       }
       if (this.#listedMs === null || before !== null)
         logger.info({ bucket: this.#bucket.name, blocks: catalog.blocks.length }, 'the bucket is listed')
+      if (this.#listedMs === null) this.#announceRenames()
       this.#listedMs = clock.nowMs()
       this.#saveCatalog()
     } catch (thrown) {

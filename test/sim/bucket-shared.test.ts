@@ -186,6 +186,21 @@ describe('new external labels', () => {
     expect([await added.ruleCount(), await added.problems()]).toEqual([[added.written], []])
   })
 
+  it('are checked by the tool, which changes nothing if they are wrong or in a dry run', async () => {
+    const us = await aged(Object.assign(newStore(), { labels: { cluster: 'us' } }))
+    const server = await aged(us.store.sharedWith(from))
+    await server.delete('b')
+    await reloadLabels(server.system, to)
+    const wrong = [{ from, to: { env: 'prod' } }, { from, to: { env: 'prod' }, copy: true }, { from: to, to: from }, { from, to: us.store.labels }, { from: us.store.labels, to }, { from: us.store.labels, to: { cluster: 'us', env: 'prod' } }] // prettier-ignore
+    for (const flags of wrong) await expect(runTool(server, renameServer, flags)).rejects.toThrow(/no server has .* add --force/)
+    await expect(runTool(server, renameServer, wrong[0])).rejects.toThrow('--from=cluster=eu --to=cluster=eu --to=env=prod')
+    expect(await runTool(server, renameServer, { from, to, dryRun: true })).toMatch(/^\d+ blocks of .* would belong to/)
+    expect([await server.ruleCount(), await server.ruleCount('b'), await server.problems()]).toEqual([[server.written], [2], [question]])
+    await runTool(server, renameServer, { ...wrong[0], force: true })
+    await runTool(server, renameServer, { from, to })
+    expect([await server.ruleCount(), await server.ruleCount('b'), await server.problems()]).toEqual([[server.written], [6], []])
+  })
+
   it('of a hive need one confirmation', async () => {
     const hive = await Scraped.hive()
     await hive.scrape(3)

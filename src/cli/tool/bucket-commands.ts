@@ -65,6 +65,8 @@ export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
     .addOption(labelsOption('from', 'earlier external label'))
     .addOption(labelsOption('to', 'present external label'))
     .option('--copy', 'record that they are different servers instead', false)
+    .option('--dry-run', 'only check the labels, and print what would be recorded', false)
+    .option('--force', 'accept labels that contradict what the bucket knows of its servers', false)
   bucketVerb('purge', 'Writes blocks again without the samples that the admin API has deleted.', async (tool, flags: PurgeFlags) =>
     (await import('./bucket-purge.ts')).purgeBucket(tool, flags, io.print),
   )

@@ -1,0 +1,41 @@
+// Checks the arguments of `bucket rename` against the bucket. A wrong rename takes blocks from their server: its queries then count samples
+// twice, and its deletions miss them. Servers record each change of their labels (renames.ts), so the bucket usually knows what is meant.
+import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../model/labels.ts'
+import { interned } from './blocks/description.ts'
+import type { Catalog } from './catalog.ts'
+import { renameCommand, type Rename } from './renames.ts'
+
+type Change = Pick<Rename, 'from' | 'to'>
+
+/** Whether a block, a deletion or a change of labels shows that a server has had these labels. */
+export function isKnown(labels: Labels, { entries, damaged, deletions, renames }: Catalog): boolean {
+  const ofBlocks = [...entries, ...damaged].map(({ block }) => block.labels)
+  return [...ofBlocks, ...deletions.map(({ owner }) => owner), ...renames.map(({ to }) => to)].some((one) => labelsEqual(one, labels))
+}
+
+/** Why a rename is probably a mistake, in a sentence; null if the bucket has nothing against it. */
+export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, catalog: Catalog): string | null {
+  const changes = catalog.renames.filter((one) => one.kind !== 'copy')
+  if (leadsTo(from, to, changes) || changes.some((one) => isChangeOfPartner(one, { from, to }))) return null
+  const related = changes.findLast((one) => [one.from, one.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)))
+  const hint = related === undefined ? '' : `. The bucket knows of this change: ${renameCommand(related.from, related.to)}`
+  if (!isKnown(to, catalog)) return `no server has used the bucket with exactly the labels ${printLabels(to)}${hint}`
+  // A backup of release 0.3 does not name its server, so no change is on record. `--copy` moves no blocks.
+  return related === undefined || kind === 'copy' ? null : `no server has changed these labels to ${printLabels(to)}${hint}`
+}
+
+function leadsTo(from: Labels, to: Labels, changes: readonly Change[]): boolean {
+  const reached = new Set([interned(from)])
+  for (const labels of reached) for (const change of changes) if (labelsEqual(change.from, labels)) reached.add(interned(change.to))
+  return reached.has(interned(to))
+}
+
+/** A retired replica never records the change that its partner has made. The two differ only in labels that the change leaves alone. */
+function isChangeOfPartner(recorded: Change, wanted: Change): boolean {
+  const names = [recorded.from, recorded.to, wanted.from, wanted.to].flatMap((labels) => Array.from(labelPairs(labels), ([name]) => name))
+  const isShared = (name: string): boolean =>
+    labelValue(recorded.from, name) === labelValue(wanted.from, name) && labelValue(recorded.to, name) === labelValue(wanted.to, name)
+  const isKept = (name: string): boolean =>
+    [recorded, wanted].every(({ from, to }) => labelValue(from, name) !== '' && labelValue(from, name) === labelValue(to, name))
+  return names.every((name) => isShared(name) || isKept(name)) && [...labelPairs(wanted.from)].some(([name]) => isShared(name))
+}
