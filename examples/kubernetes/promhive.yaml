@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -23,9 +23,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -37,9 +37,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -52,9 +52,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -101,9 +101,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
   annotations:
     promhive.io/resource-files: restricted
     promhive.io/resource-rules: restricted
@@ -333,9 +333,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: dashboards
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -366,9 +366,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3345,9 +3345,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3370,9 +3370,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3420,9 +3420,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3473,9 +3473,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3489,9 +3489,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3505,9 +3505,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3522,9 +3522,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 spec:
   type: ClusterIP
   selector: 
@@ -3546,9 +3546,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3571,9 +3571,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 spec:
   type: ClusterIP
   selector: 
@@ -3596,9 +3596,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3620,9 +3620,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: node-exporter
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 spec:
   selector:
     matchLabels: 
@@ -3637,9 +3637,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: node-exporter
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.4.0
+        helm.sh/chart: promhive-0.5.0
     spec:
       automountServiceAccountToken: false
       
@@ -3700,9 +3700,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 spec:
   replicas: 1
   selector:
@@ -3716,9 +3716,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: kube-state-metrics
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.4.0
+        helm.sh/chart: promhive-0.5.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -3769,9 +3769,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 spec:
   replicas: 1
   serviceName: promhive-alertmanager-peers
@@ -3787,9 +3787,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: alertmanager
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.4.0
+        helm.sh/chart: promhive-0.5.0
       annotations:
         # a change of the configuration starts the peers anew, one after the other
         checksum/config: 496f93a0549b0719c46a15117fcbef1738e6d24f1b9588c3c1158e740fac7c4a
@@ -3817,7 +3817,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.4.0
+          image: promhive:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -3885,9 +3885,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.4.0
+    helm.sh/chart: promhive-0.5.0
 spec:
   replicas: 1
   serviceName: promhive-nodes
@@ -3903,9 +3903,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: server
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.4.0
+        helm.sh/chart: promhive-0.5.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 120
@@ -3931,7 +3931,7 @@ spec:
                     app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.4.0
+          image: promhive:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false

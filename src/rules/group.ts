@@ -321,7 +321,8 @@ export class GroupState {
   async #resultOf(rule: Rule, { slotMs, queries }: Evaluation): Promise<RuleResult | undefined> {
     const { alerting } = rule
     const result = await queries.take(rule)
-    const repeated = alerting === null ? undefined : this.#environment.store?.uptime.repeated.find(([from, to]) => slotMs >= from && slotMs <= to)
+    const repeated =
+      alerting === null ? undefined : this.#environment.store?.uptime.repeated.find(([from, to]) => slotMs >= from && slotMs <= to)
     const vector = repeated === undefined ? result : { ...noResult, lacks: [clockProblem(repeated[1])] }
     const { lacks } = vector
     if (alerting === null) {

@@ -59,7 +59,10 @@ export class Uptime {
     const nowMs = this.#clock.nowMs()
     this.#add(before(periods, nowMs))
     // If only the other node's clock was set back, its repeated times are in the past here
-    this.repeated = union(this.repeated, repeated.filter(([, endMs]) => endMs > nowMs + pauseMsMax))
+    this.repeated = union(
+      this.repeated,
+      repeated.filter(([, endMs]) => endMs > nowMs + pauseMsMax),
+    )
     this.receivedMs = Math.min(nowMs, Math.max(this.receivedMs, receivedMs))
   }
 
@@ -87,7 +90,10 @@ export class Uptime {
   #noteRepeated(periods: readonly Period[]): void {
     const nowMs = this.#clock.nowMs()
     const ahead = periods.filter(([startMs, endMs]) => endMs > nowMs + pauseMsMax && startMs < nowMs + aheadMsMax)
-    this.repeated = union(this.repeated, ahead.map(([startMs, endMs]) => [Math.max(startMs, nowMs), endMs])).slice(-periodsMax)
+    this.repeated = union(
+      this.repeated,
+      ahead.map(([startMs, endMs]) => [Math.max(startMs, nowMs), endMs]),
+    ).slice(-periodsMax)
   }
 
   #add(more: readonly Period[]): void {
