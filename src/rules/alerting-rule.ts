@@ -32,7 +32,7 @@ import { mergePairs, overrideLabels } from '../model/label-changes.ts'
 export type { Alert }
 export type AlertState = Alert['state']
 
-/** `hasExpired`: the alert is unknown, and separate Alertmanagers have resolved it by timeout. Sending it there would page again. */
+/** `hasExpired`: the alert is unknown, and expires in separate Alertmanagers. Sending it there after that would page again. */
 export type SentAlert = Readonly<Alert & { hasExpired?: boolean }>
 
 /** How long a resolved alert is kept and sent again, so that Alertmanagers hear of the resolution even if one message is lost. */
@@ -320,15 +320,16 @@ export class AlertingRule {
    * Returns the alerts to send now, marks them as sent, and sets the time until which each is valid unless it is sent again.
    * @param nowMs later than `timeMs` when a missed slot is evaluated late.
    *   The alert is valid from this time on, or Alertmanagers would take it for resolved.
+   * @param extendsUnknown false lets unknown alerts expire in separate Alertmanagers.
    */
-  takeUnsent(timeMs: number, resendDelayMs: number, intervalMs: number, nowMs = timeMs): SentAlert[] {
+  takeUnsent(timeMs: number, resendDelayMs: number, intervalMs: number, nowMs = timeMs, extendsUnknown = true): SentAlert[] {
     const out: SentAlert[] = []
     for (const alert of this.active.values()) {
       if (!needsSending(alert, timeMs, resendDelayMs)) continue
       alert.lastSentAtMs = timeMs
       // this leaves room for two evaluations or transmissions that fail
       const validUntilMs = Math.max(timeMs, nowMs) + 4 * Math.max(resendDelayMs, intervalMs)
-      const hasExpired = alert.state === 'firing' && alert.seenAtMs < timeMs && (alert.validUntilMs ?? Infinity) <= nowMs
+      const hasExpired = alert.state === 'firing' && alert.seenAtMs < timeMs && (!extendsUnknown || (alert.validUntilMs ?? Infinity) <= nowMs)
       if (!hasExpired) alert.validUntilMs = validUntilMs
       out.push({ ...alert, validUntilMs, ...(hasExpired && { hasExpired }) })
     }

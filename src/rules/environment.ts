@@ -26,8 +26,6 @@ export interface RuleStore {
   readonly uptime: Pick<Uptime, 'downtimes' | 'downMs' | 'repeated' | 'receivedMs'>
   /** Wall time at which this process started, or resumed after a freeze. */
   readonly resumedMs: number
-  /** Whether this node is cut off from most of its hive, so that rules and targets may be left to nobody. */
-  readonly isIsolated: boolean
   /** Resolves when the store has what other nodes have recorded; undefined if it has already. */
   whenCurrent(): Promise<void> | undefined
   /** Runs tasks in order, each when all records so far are durable. A slow or failing disk delays them only briefly. */

@@ -68,7 +68,8 @@ export class GapEffects {
    * before the gap could have caused it. −Infinity if no gap affects the result.
    */
   unknownUnlessSeenAfterMs(rule: Omit<ScheduledRule, 'phaseMs'>, slotMs: number): number {
-    return this.#affecting(rule, slotMs).reduce((seenMs, { gap, reachMs }) => Math.max(seenMs, gap.endMs, gap.startMs + reachMs), -Infinity)
+    const seenAfterMs = (gap: Gap, reachMs: number): number => Math.max(gap.endMs, (gap.isRepeated ? gap.endMs : gap.startMs) + reachMs)
+    return this.#affecting(rule, slotMs).reduce((seenMs, { gap, reachMs }) => Math.max(seenMs, seenAfterMs(gap, reachMs)), -Infinity)
   }
 
   /** Whether this slot's result may have an alert only because of a gap. */
@@ -81,12 +82,12 @@ export class GapEffects {
     const gaps: Gap[] = [...uptime.downtimes(), ...uptime.repeated.map(([startMs, endMs]) => ({ startMs, endMs, isRepeated: true }))]
     return gaps
       .filter(({ endMs }) => slotMs <= endMs + Math.max(toleranceMs, effectMsMin))
-      .map((gap) => ({ gap, reachMs: this.#affectedReachMs(rule, slotMs, gap, new Set()) }))
+      .map((gap) => ({ gap, reachMs: this.#affectedReachMs(rule, slotMs, gap, new Map()) }))
       .filter(({ reachMs }) => reachMs >= 0)
   }
 
   /** How far back the inputs reach that the gap affects, also through recording rules; −Infinity if it affects none. */
-  #affectedReachMs(rule: Omit<ScheduledRule, 'phaseMs'>, slotMs: number, gap: Gap, visited: Set<RuleOptions>): number {
+  #affectedReachMs(rule: Omit<ScheduledRule, 'phaseMs'>, slotMs: number, gap: Gap, known: Map<RuleOptions, number>): number {
     let reachMs = -Infinity
     for (const input of this.#inputsOf(rule.options)) {
       const timeMs = slotMs - rule.queryOffsetMs - input.offsetMs
@@ -95,13 +96,16 @@ export class GapEffects {
       const isRaw = recorded.length === 0 || input.rangeMs !== null
       if (isRaw && this.#lacksSamples(input, timeMs, gap, rule.intervalMs, recorded[0]?.intervalMs ?? 0)) reachMs = Math.max(reachMs, ownMs)
       for (const source of recorded) {
-        if (visited.has(source.options)) continue
-        visited.add(source.options)
         // The result of the latest slot may not have been written yet
         const writtenMs = Math.min(timeMs + source.queryOffsetMs, slotMs - Math.min(unwrittenMs, source.intervalMs))
         const sourceMs = slotBefore(writtenMs, source.intervalMs, source.phaseMs)
         const wasMissed = sourceMs > gap.startMs - unwrittenMs && sourceMs <= gap.endMs
-        reachMs = Math.max(reachMs, ownMs + Math.max(wasMissed ? 0 : -Infinity, this.#affectedReachMs(source, sourceMs, gap, visited)))
+        if (!known.has(source.options)) {
+          // A rule may read its own results
+          known.set(source.options, -Infinity)
+          known.set(source.options, this.#affectedReachMs(source, sourceMs, gap, known))
+        }
+        reachMs = Math.max(reachMs, ownMs + Math.max(wasMissed ? 0 : -Infinity, known.get(source.options)!))
       }
     }
     return reachMs
@@ -119,7 +123,7 @@ export class GapEffects {
     const windowStartMs = timeMs - windowMs
     if (need === 'any') {
       const usualMs = scrape.isKnown ? everyMs : Math.min(everyMs, usualIntervalMsMax)
-      return windowStartMs >= gap.startMs - usualMs - unwrittenMs && timeMs < resumedMs + everyMs
+      return (gap.isRepeated === true || windowStartMs >= gap.startMs - usualMs - unwrittenMs) && timeMs < resumedMs + everyMs
     }
     if (timeMs < resumedMs + Math.min(windowMs, (rangeMs === null ? 1 : 2) * everyMs)) return true
     // Before the first start, there may never have been samples

@@ -9,7 +9,7 @@ import type { Expression } from './expression.ts'
 import type { ScheduledRule } from './gap-effects.ts'
 import { clockSetMs, GroupRecords } from './group-records.ts'
 import { lastWrittenMs } from './last-slot.ts'
-import { endLeftSeries } from './left-series.ts'
+import { endLeftSeries, writtenMatchers } from './left-series.ts'
 import { olderRecord } from './older-records.ts'
 import type { RuleGroup } from './options.ts'
 import type { QueryOrigin, QueryVector } from './querying.ts'
@@ -33,9 +33,6 @@ const lateMsMax = 600_000
 /** One evaluation of a group. `samples` counts those of its rules. */
 type Evaluation = Readonly<{ slotMs: number; sampleMs: number; queries: GroupQueries; spans: Map<Rule, Span | null> }> & { samples: number }
 type RuleResult = Readonly<{ samples: RuleSamples; lacks: QueryVector['lacks'] }>
-
-const clockProblem = (untilMs: number): string =>
-  `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before that`
 
 /** A result that leaves all alerts unknown. */
 const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
@@ -67,6 +64,9 @@ export class GroupState {
   #searchedMs: number | null = null
   /** The rules for which that search is over. */
   readonly #searched = new Set<Rule>()
+  /** The last slot in which a heartbeat has checked that all shards respond, and since when they have not, on the monotonic clock. */
+  #probedSlotMs = -Infinity
+  #unreadableSinceMs = Infinity
   #stopped = false
   readonly #abort = new AbortController()
 
@@ -168,7 +168,7 @@ export class GroupState {
   sendExpiring(): void {
     const { flags, nowMs } = this.#environment
     for (const rule of this.#stopped ? [] : this.#rules)
-      if (!rule.isBroken) this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.intervalMs) ?? [])
+      if (!rule.isBroken && !(rule.isHeartbeat && rule.lackedMs >= rule.alerting!.slotMs)) this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.intervalMs) ?? [])
   }
 
   /** Names a rule for the embedded Alertmanager, as release 0.4 does. */
@@ -321,9 +321,8 @@ export class GroupState {
   async #resultOf(rule: Rule, { slotMs, queries }: Evaluation): Promise<RuleResult | undefined> {
     const { alerting } = rule
     const result = await queries.take(rule)
-    const repeated =
-      alerting === null ? undefined : this.#environment.store?.uptime.repeated.find(([from, to]) => slotMs >= from && slotMs <= to)
-    const vector = repeated === undefined ? result : { ...noResult, lacks: [clockProblem(repeated[1])] }
+    const doubt = alerting === null ? null : await this.#doubtOf(rule, slotMs)
+    const vector = doubt === null ? result : { ...noResult, lacks: [doubt] }
     const { lacks } = vector
     if (alerting === null) {
       // A partial sum would look complete
@@ -332,16 +331,26 @@ export class GroupState {
       rule.metadata = samples.metadata ?? rule.metadata
       return { samples, lacks }
     }
-    // Its alert would hide that other alerts cannot fire
-    if (rule.isHeartbeat && this.#environment.store?.isIsolated === true)
-      throw new PromhiveError(
-        'PROMQL_EXECUTION',
-        'an alert that reads no series is not sent while this node is cut off from most of its hive',
-      )
     if (lacks !== undefined) rule.lackedMs = Math.max(rule.lackedMs, slotMs)
     // series that recording rules could not write a moment ago are still missing, so the result counts as incomplete for two more intervals
     const samples = await this.#updateAlerts(rule, this.#lackedLately(rule, slotMs) ? { ...vector, lacks: lacks ?? [] } : vector, slotMs)
     return samples === null ? undefined : { samples, lacks }
+  }
+
+  /** Why the result of an alerting rule says nothing, although its query has succeeded; null if it does. */
+  async #doubtOf(rule: Rule, slotMs: number): Promise<string | null> {
+    const { store, isMoving, selectLast, flags, monotonicMs } = this.#environment
+    const [, untilMs] = store?.uptime.repeated.find(([fromMs, toMs]) => slotMs >= fromMs && slotMs <= toMs) ?? []
+    if (untilMs !== undefined) return `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before`
+    if (!rule.isHeartbeat || isMoving === undefined) return null
+    // A heartbeat must not hide that other alerts cannot fire, so it depends on all shards. A failover is too short to matter
+    if (this.#probedSlotMs !== slotMs) {
+      this.#probedSlotMs = slotMs
+      const selection = selectLast(writtenMatchers(rule, 'ALERTS'), slotMs, slotMs, this.#abort.signal)
+      const canRead = await selection.then(({ lacks }) => lacks === undefined).catch(() => false)
+      this.#unreadableSinceMs = canRead ? Infinity : Math.min(this.#unreadableSinceMs, monotonicMs())
+    }
+    return monotonicMs() - this.#unreadableSinceMs >= flags.resendDelayMs ? 'some samples of the hive cannot be read' : null
   }
 
   /** Applies a result to the rule's alerts, records them, and sends them. Returns their samples; null if the slot does not concern them. */
@@ -359,7 +368,7 @@ export class GroupState {
       if (downMs > 0) alerting.skipDowntime(downMs, slotMs, { ...settings, intervalMs })
       await alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
     }
-    const unsent = alerting.takeUnsent(slotMs, flags.resendDelayMs, intervalMs, isMoving === undefined ? slotMs : nowMs())
+    const unsent = alerting.takeUnsent(slotMs, flags.resendDelayMs, intervalMs, isMoving === undefined ? slotMs : nowMs(), !rule.isHeartbeat)
     if (unsent.length > 0) this.#save(rule, slotMs)
     this.#send(rule, unsent)
     return alerting.samples()

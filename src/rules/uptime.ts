@@ -43,7 +43,7 @@ export class Uptime {
       this.#noteRepeated(this.#periods)
       this.#periods = before(this.#periods, now.wallMs - 1)
     }
-    const otherMs = reportedMs === Infinity ? Infinity : Math.max(Math.min(reportedMs, now.wallMs - 1), now.wallMs - pauseMsMax)
+    const otherMs = Math.abs(now.wallMs - reportedMs) <= pauseMsMax ? Math.min(reportedMs, now.wallMs - 1) : Infinity
     this.#add([[Math.min(now.wallMs, continues ? wallMs : Infinity, otherMs), now.wallMs]])
   }
 
@@ -89,11 +89,11 @@ export class Uptime {
 
   #noteRepeated(periods: readonly Period[]): void {
     const nowMs = this.#clock.nowMs()
-    const ahead = periods.filter(([startMs, endMs]) => endMs > nowMs + pauseMsMax && startMs < nowMs + aheadMsMax)
-    this.repeated = union(
-      this.repeated,
-      ahead.map(([startMs, endMs]) => [Math.max(startMs, nowMs), endMs]),
-    ).slice(-periodsMax)
+    const ahead = periods.filter(([, endMs]) => endMs > nowMs + pauseMsMax)
+    if (ahead.length === 0) return
+    // Also if the present is in none of them, the latest samples are older than the state of the alerts until the next scrape
+    const times = ahead.map(([startMs, endMs]): Period => [Math.max(startMs, nowMs), endMs])
+    this.repeated = union(this.repeated, [[nowMs, nowMs], ...times.filter(([startMs]) => startMs < nowMs + aheadMsMax)]).slice(-periodsMax)
   }
 
   #add(more: readonly Period[]): void {

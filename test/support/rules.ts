@@ -25,7 +25,6 @@ export function memoryRuleStore(records = new RuleRecords()): RuleStore {
     records,
     uptime,
     resumedMs: -Infinity,
-    isIsolated: false,
     whenCurrent: () => undefined,
     whenDurable: (task) => task(),
     noteEarlierWork: () => {},

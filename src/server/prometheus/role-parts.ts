@@ -241,7 +241,9 @@ function scrapeIntervalOf({ config }: Loaded, job: string): Readonly<{ intervalM
   return { intervalMs, isKnown: false }
 }
 
-export function createScrapes({ settings, storage, ports, runtime, loaded }: RoleContext, pauses: Pauses): ScrapeManager {
+export function createScrapes({ settings, storage, ports, runtime, loaded }: RoleContext, pauses: Pauses, onAppended: (isStored: boolean) => void): ScrapeManager {
+  const appender = storage.appender.lingering()
+  const [stored, failed] = [() => onAppended(true), () => onAppended(false)]
   const { flags, features } = settings
   const { clock, random, http, hive, metrics, logger } = ports
   const scrapeLogger = logger.child({ component: 'scrape manager' })
@@ -250,7 +252,14 @@ export function createScrapes({ settings, storage, ports, runtime, loaded }: Rol
     metrics,
     runtime,
     ...workOf(ports, pauses),
-    appender: storage.appender.lingering(),
+    appender: {
+      ...appender,
+      append(batch) {
+        const result = appender.append(batch)
+        result.then(stored, failed)
+        return result
+      },
+    },
     memory: new ScrapeMemory(
       settings.memory,
       () => storage.workers.headBytes,

@@ -104,7 +104,7 @@ export class Roles {
       hasTargets: () => this.#scrapeDiscovery.unseen().length === 0,
     }))
     this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, store })
-    this.#scrapes = createScrapes(context, this.#pauses)
+    this.#scrapes = createScrapes(context, this.#pauses, (isStored) => store.noteScrape(isStored))
     const requestOwn: RequestOwn = (channel, request) => this.control.request(channel, request)
     this.#remoteWrite = createRemoteWrite(context, requestOwn, (channel, request) => (this.requestEveryone ?? requestOwn)(channel, request))
     const discovery = createDiscoveryPorts(ports)

@@ -37,6 +37,8 @@ const exchangeMsMax = 3_000
 const syncMsMax = 1_000
 /** After this long, a discovery that has not reported counts as one without targets. */
 const discoveryMsMax = 30_000
+/** A failure to store a scrape counts until one is stored, or for this long if no target is left. */
+const refusedMsMax = 300_000
 const sweepEveryMs = 3_600_000
 const absent: GossipResponse = { name: '', parts: [] }
 
@@ -60,6 +62,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #startedMs = 0
   #publishedMs = -Infinity
   #sweptMs = 0
+  #refusedMs = -Infinity
   #exchanging: Promise<void> | undefined
   /** The last write of a record, until it has ended. */
   #writing: Promise<unknown> | null = null
@@ -95,12 +98,9 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#poll()
   }
 
-  get isIsolated(): boolean {
-    return this.#deps.hive?.membership.isIsolated === true
-  }
-
   get #isWorking(): boolean {
-    return this.#state === 'working' && !this.isIsolated && this.#peer?.isMember !== false
+    const isStoring = this.#deps.clock.monotonicMs() - this.#refusedMs > refusedMsMax
+    return this.#state === 'working' && isStoring && this.#deps.hive?.membership.isIsolated !== true && this.#peer?.isMember !== false
   }
 
   whenCurrent(): Promise<void> | undefined {
@@ -127,6 +127,11 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   noteEarlierWork(untilMs: number): void {
     // That program has not recorded whether samples came
     if (this.uptime.noteEarlierWork(untilMs) && this.#deps.hasReceivers) this.uptime.receivedMs = Math.max(this.uptime.receivedMs, untilMs)
+  }
+
+  /** Scrapes that cannot be stored, as on a full disk, leave the same gap as a downtime. */
+  noteScrape(isStored: boolean): void {
+    this.#refusedMs = isStored ? -Infinity : this.#deps.clock.monotonicMs()
   }
 
   noteReceived(): void {

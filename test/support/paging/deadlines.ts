@@ -66,6 +66,15 @@ export class Deadlines {
     return span.toMs - span.fromMs - downMs + changes * this.#plan.intervalMs
   }
 
+  /**
+   * Whether a host that fails at this time may not have been scraped since a gap or move began. As in Prometheus, its series then get no
+   * staleness markers, and their last samples are from before the gap.
+   */
+  isUnscraped(atMs: number): boolean {
+    const { intervalMs } = this.#plan
+    return this.spans('gap', 'move').some(({ fromMs, toMs }) => fromMs - intervalMs - latencyMs <= atMs && atMs <= toMs + intervalMs)
+  }
+
   /** Whether no server ran at any moment of the span. */
   isUnobserved({ fromMs, toMs }: Span): boolean {
     return this.spans('down').some((down) => down.fromMs <= fromMs && toMs <= down.toMs)

@@ -10,6 +10,8 @@ export type Problem = { atMs: number; alert: string; text: string }
 /** `demanded` counts the outages that had to page, so that a test can tell whether the tolerances excuse everything. */
 export type Verdict = { problems: Problem[]; demanded: number }
 
+const lookbackMs = 300_000
+
 export const seconds = (ms: number) => (ms / 1000).toFixed(1)
 const during = ({ fromMs, toMs }: Span) => `${seconds(fromMs)} to ${seconds(toMs)}`
 
@@ -62,8 +64,9 @@ class AlertJudge {
 
   /** The latest time at which the rule fires for an outage that lasts from `fromMs` on. */
   #firedBy(fromMs: number): number {
-    const { riseMs, forMs } = this.model
-    const firedMs = this.#deadlines.countedBy(this.#deadlines.seenBy(fromMs, riseMs[1]), forMs)
+    const { riseMs, forMs, absence } = this.model
+    const lagMs = riseMs[1] + (absence === 'marker' && this.#deadlines.isUnscraped(fromMs) ? lookbackMs : 0)
+    const firedMs = this.#deadlines.countedBy(this.#deadlines.seenBy(fromMs, lagMs), forMs)
     const reset = this.#deadlines.resets.find((one) => fromMs < one.toMs && one.fromMs < firedMs)
     return reset === undefined ? firedMs : this.#firedBy(reset.toMs)
   }
@@ -105,7 +108,7 @@ class AlertJudge {
   }
 
   #judgeFiring({ atMs }: Page): void {
-    const { riseMs, fallMs, forMs, rangeMs } = this.model
+    const { riseMs, fallMs, forMs, rangeMs, absence } = this.model
     const deadlines = this.#deadlines
     const current = this.#outages.filter((one) => one.fromMs <= atMs && atMs <= deadlines.notifiedBy(this.#endedBy(one)))
     // After an expiry, a page needs an alert that is still present, not just one that is held
@@ -116,7 +119,7 @@ class AlertJudge {
     if (observable.length === 0) return this.#report(atMs, 'false page: no outage explains it')
     const countedMs = (outage: Span) =>
       deadlines.countableMs({
-        fromMs: this.#mergedFrom(outage) + riseMs[0],
+        fromMs: this.#mergedFrom(outage) + (absence === 'range' && deadlines.isUnscraped(outage.fromMs) ? 0 : riseMs[0]),
         toMs: Math.min(atMs, deadlines.seenBy(outage.toMs, fallMs[1])),
       })
     if (observable.every((outage) => countedMs(outage) < forMs - latencyMs))

@@ -21,6 +21,8 @@ export type AlertModel = {
   /** Time for a change to pass one scrape and one evaluation of each group of the chain. */
   roundMs: number
   rangeMs: number
+  /** `marker`: it begins with a staleness marker. `range`: with a range that has no samples. */
+  absence?: 'marker' | 'range'
 }
 
 /** Counters count whole seconds. */
@@ -93,8 +95,8 @@ export function modelsOf(intervalMs: number): AlertModel[] {
     { ...direct, alert: 'LongDown h0', cause: 'h0 down', forMs: 8 * intervalMs },
     { ...direct, alert: 'LongDown h1', cause: 'h1 down', forMs: 8 * intervalMs },
     { ...direct, alert: 'Sticky prod h2', cause: 'prod broken', keepFiringForMs: 3 * intervalMs },
-    { ...direct, alert: 'Gone h0', cause: 'h0 down', forMs: 3 * intervalMs },
-    { ...direct, alert: 'Silent h1', cause: 'h1 down', riseMs: leavesMs, rangeMs, forMs: 2 * intervalMs },
+    { ...direct, alert: 'Gone h0', cause: 'h0 down', forMs: 3 * intervalMs, absence: 'marker' },
+    { ...direct, alert: 'Silent h1', cause: 'h1 down', riseMs: leavesMs, rangeMs, forMs: 2 * intervalMs, absence: 'range' },
     { ...direct, alert: 'Stalled h3', cause: 'stalled', riseMs: leavesMs, fallMs: entersMs, rangeMs },
     { ...direct, alert: 'Erring h3', cause: 'erring', riseMs: entersMs, fallMs: leavesMs, rangeMs, forMs: 2 * intervalMs },
     ...['prod', 'stage'].map((env) => ({ ...chained, alert: `Broken ${env}`, cause: `${env} broken` })),
