@@ -5,6 +5,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry } from '../../src/base/metrics.ts'
 import type { Tracer } from '../../src/base/span.ts'
 import type { Appender } from '../../src/model/appender.ts'
+import { mergePairs } from '../../src/model/label-changes.ts'
 import { compareText } from '../../src/model/labels.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
@@ -315,8 +316,10 @@ export class RuleManager {
     gaps?.configure(
       groups.flatMap((group) => {
         const [intervalMs, queryOffsetMs] = [group.intervalMs ?? defaults.intervalMs, group.queryOffsetMs ?? defaults.queryOffsetMs]
-        const schedule = { intervalMs, queryOffsetMs, phaseMs: this.#phaseMs(group, intervalMs) }
-        return group.rules.filter(({ kind }) => kind === 'record').map((options) => ({ options, ...schedule }))
+        const schedule = { owner: group.owner ?? [], intervalMs, queryOffsetMs, phaseMs: this.#phaseMs(group, intervalMs) }
+        return group.rules
+          .filter(({ kind }) => kind === 'record')
+          .map((options) => ({ options, labels: mergePairs(group.labels, options.labels), ...schedule }))
       }),
     )
   }

@@ -172,6 +172,11 @@ export class AlertingRule {
     }
   }
 
+  forget(): void {
+    this.active.clear()
+    this.changes++
+  }
+
   /** The alerts that a result would begin, by key. */
   async alertsIn(vector: QueryVector, evaluation: AlertEvaluation): Promise<ReadonlyMap<string, Alert>> {
     return (await this.#alertsOf(vector, evaluation)).found
@@ -329,7 +334,8 @@ export class AlertingRule {
       alert.lastSentAtMs = timeMs
       // this leaves room for two evaluations or transmissions that fail
       const validUntilMs = Math.max(timeMs, nowMs) + 4 * Math.max(resendDelayMs, intervalMs)
-      const hasExpired = alert.state === 'firing' && alert.seenAtMs < timeMs && (!extendsUnknown || (alert.validUntilMs ?? Infinity) <= nowMs)
+      const hasExpired =
+        alert.state === 'firing' && alert.seenAtMs < timeMs && (!extendsUnknown || (alert.validUntilMs ?? Infinity) <= nowMs)
       if (!hasExpired) alert.validUntilMs = validUntilMs
       out.push({ ...alert, validUntilMs, ...(hasExpired && { hasExpired }) })
     }

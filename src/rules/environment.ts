@@ -1,4 +1,5 @@
 // What rule groups need of the server or tool that runs them.
+import type { Period } from '../../protocols/bus/rule-records.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Tracer } from '../base/span.ts'
 import type { StoredAlert } from '../model/alerts/origin.ts'
@@ -30,6 +31,8 @@ export interface RuleStore {
   whenCurrent(): Promise<void> | undefined
   /** Runs tasks in order, each when all records so far are durable. A slow or failing disk delays them only briefly. */
   whenDurable(task: () => void): void
+  /** The last downtime, in which no rule can have written samples if all records were stored; null if there was none. */
+  unrecorded(): Period | null
   /** Notes that a program without records has evaluated rules until this time. */
   noteEarlierWork(untilMs: number): void
 }

@@ -14,6 +14,10 @@ export const clockSetMs = 10_000
 /** Four default resend delays, after which Alertmanagers let an alert expire. */
 const outdatedMsMin = 240_000
 
+/** A record is written as a whole, so a large one is written less often, and a crash may lose its latest changes. */
+const largeBytes = 256 << 10
+const bytesPerMsMax = 20
+
 /** What a rule has last loaded or written. */
 type Saved = Readonly<{ entry: RecordEntry; changes: number; slotMs: number }>
 
@@ -88,7 +92,10 @@ export class GroupRecords {
   save(rule: Rule, slotMs: number): void {
     const saved = this.#saved.get(rule)
     const isDue = saved !== undefined && (rule.alerting?.active.size ?? 0) > 0 && Math.abs(slotMs - saved.slotMs) >= this.#refreshMs
-    if (saved?.changes !== changesOf(rule) || isDue) this.#write(rule, slotMs)
+    const bytes = saved?.entry.body.length ?? 0
+    const pauseMs = bytes < largeBytes ? 0 : Math.min(this.#refreshMs, bytes / bytesPerMsMax)
+    const mayWrite = Math.abs(slotMs - (saved?.slotMs ?? -Infinity)) >= pauseMs
+    if ((saved?.changes !== changesOf(rule) && mayWrite) || isDue) this.#write(rule, slotMs)
   }
 
   #write(rule: Rule, slotMs: number): void {

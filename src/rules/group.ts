@@ -122,19 +122,19 @@ export class GroupState {
     this.#records.load()
   }
 
-  /** Gives rules without a record the alerts that an earlier program had. Tries again until all samples can be read. Never rejects. */
+  /** Gives rules without a current record the alerts that an earlier program had. Tries again until all samples can be read. Never rejects. */
   async #loadOlderRecords(): Promise<void> {
     const { store, ownAlertmanager, metrics, nowMs, monotonicMs } = this.#environment
     const started = monotonicMs()
     if (this.#searchedMs === null)
-      for (const rule of this.#rules) if (rule.alerting === null || this.#records.has(rule)) this.#searched.add(rule)
+      for (const rule of this.#rules) if (rule.alerting === null || !(await this.#lacksRecord(rule))) this.#searched.add(rule)
     this.#searchedMs ??= nowMs()
     for (const rule of this.#rules) {
       if (this.#searched.has(rule) || this.#stopped) continue
       const stored = ownAlertmanager?.firing(this.#nameOf(rule)) ?? []
       try {
         const record = await olderRecord(rule, this.#alertEvaluation(rule, this.#searchedMs), stored, this.#environment)
-        if (record.alerts.length > 0) store?.noteEarlierWork(record.slotMs)
+        if (record.slotMs > -Infinity) store?.noteEarlierWork(record.slotMs)
         this.#records.apply(rule, record)
         if (record.isComplete) this.#searched.add(rule)
       } catch (thrown) {
@@ -145,6 +145,21 @@ export class GroupState {
     }
     this.#mayHaveRun = this.#searched.size < this.#rules.length
     metrics.groupLastRestoreDuration.labels(this.key).set((monotonicMs() - started) / 1000)
+  }
+
+  /**
+   * A record is outdated if the rule has written samples in what the store takes for a downtime: an older release has run meanwhile, or
+   * the file could not be written. The rule then forgets its alerts.
+   */
+  async #lacksRecord(rule: Rule): Promise<boolean> {
+    if (!this.#records.has(rule)) return true
+    const { store, selectLast, nowMs } = this.#environment
+    const [startMs, endMs] = store!.unrecorded() ?? [Infinity, 0]
+    if (startMs >= Math.min(endMs, nowMs()) || rule.alerting!.slotMs >= startMs) return false
+    const selection = selectLast(writtenMatchers(rule, 'ALERTS_FOR_STATE'), startMs, Math.min(endMs, nowMs()), this.#abort.signal)
+    const hasRun = await selection.then(({ labels }) => labels.length > 0).catch(() => false)
+    if (hasRun) rule.alerting!.forget()
+    return hasRun
   }
 
   /** Takes the place of an evaluation while the group is paused. Its alerts are unknown, and so stay as they are. */
@@ -168,7 +183,8 @@ export class GroupState {
   sendExpiring(): void {
     const { flags, nowMs } = this.#environment
     for (const rule of this.#stopped ? [] : this.#rules)
-      if (!rule.isBroken && !(rule.isHeartbeat && rule.lackedMs >= rule.alerting!.slotMs)) this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.intervalMs) ?? [])
+      if (!rule.isBroken && !(rule.isHeartbeat && rule.lackedMs >= rule.alerting!.slotMs))
+        this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.intervalMs) ?? [])
   }
 
   /** Names a rule for the embedded Alertmanager, as release 0.4 does. */
@@ -283,8 +299,8 @@ export class GroupState {
     if (code !== 'QUERY_CANCELED') this.#logger.warn(logFields, 'Evaluating rule failed')
   }
 
-  #scheduled({ options }: Rule): Omit<ScheduledRule, 'phaseMs'> {
-    return { options, intervalMs: this.intervalMs, queryOffsetMs: this.#queryOffsetMs() }
+  #scheduled({ options }: Rule): ScheduledRule {
+    return { options, owner: this.options.owner ?? [], intervalMs: this.intervalMs, queryOffsetMs: this.#queryOffsetMs() }
   }
 
   #alertEvaluation(rule: Rule, slotMs: number): AlertEvaluation & Readonly<{ intervalMs: number }> {
@@ -341,7 +357,8 @@ export class GroupState {
   async #doubtOf(rule: Rule, slotMs: number): Promise<string | null> {
     const { store, isMoving, selectLast, flags, monotonicMs } = this.#environment
     const [, untilMs] = store?.uptime.repeated.find(([fromMs, toMs]) => slotMs >= fromMs && slotMs <= toMs) ?? []
-    if (untilMs !== undefined) return `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before`
+    if (untilMs !== undefined)
+      return `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before`
     if (!rule.isHeartbeat || isMoving === undefined) return null
     // A heartbeat must not hide that other alerts cannot fire, so it depends on all shards. A failover is too short to matter
     if (this.#probedSlotMs !== slotMs) {
@@ -368,7 +385,13 @@ export class GroupState {
       if (downMs > 0) alerting.skipDowntime(downMs, slotMs, { ...settings, intervalMs })
       await alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
     }
-    const unsent = alerting.takeUnsent(slotMs, flags.resendDelayMs, intervalMs, isMoving === undefined ? slotMs : nowMs(), !rule.isHeartbeat)
+    const unsent = alerting.takeUnsent(
+      slotMs,
+      flags.resendDelayMs,
+      intervalMs,
+      isMoving === undefined ? slotMs : nowMs(),
+      !rule.isHeartbeat,
+    )
     if (unsent.length > 0) this.#save(rule, slotMs)
     this.#send(rule, unsent)
     return alerting.samples()

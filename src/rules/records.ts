@@ -33,6 +33,9 @@ const annotatedBytesMax = 8 << 20
 /** Half of what nodes accept in one request. */
 const publishedBytesMax = 32 << 20
 
+/** Limits the records of removed rules, which are kept in case a rule returns in another group. */
+const removedBytesMax = 8 << 20
+
 /** A hash that a number holds exactly. */
 export const hashOf = (texts: readonly string[]): number => Number(labelsHash(texts) >> 11n)
 
@@ -56,6 +59,8 @@ export class RuleRecords {
   readonly #byIdentity = new Map<string, Namesakes>()
   /** Entries that this node has written beside older nodes. They are published when the last of those has been upgraded. */
   readonly #unpublished = new Set<RecordEntry>()
+  /** The records of rules that reloads have removed, the latest first. */
+  #removed: RecordEntry[] = []
 
   constructor(deps: RecordsDependencies = { publish: () => {}, isShared: false, hasOlderNodes: () => false }) {
     this.#deps = deps
@@ -63,9 +68,31 @@ export class RuleRecords {
 
   /** Sets the rules of all groups, including those of other nodes. */
   configure(rules: readonly RuleAddress[]): void {
+    const before = this.#used()
     for (const namesakes of this.#byIdentity.values())
       Object.assign(namesakes, { formerPlaces: new Set(namesakes.rules.map(({ place }) => place)), rules: [], ids: null })
     for (const rule of rules) this.#namesakes(rule).rules.push(rule)
+    const used = this.#used()
+    // A group writes its records once more when it stops, so each is looked up again
+    const stored = ({ identity, id }: RecordEntry): RecordEntry[] => [this.#byIdentity.get(identity)?.entries.get(id) ?? []].flat()
+    const removed = new Set([...before, ...this.#removed].flatMap(stored)).difference(used)
+    let bytes = 0
+    for (const entry of removed) if ((bytes += entry.body.length) > removedBytesMax) this.#delete(entry)
+    this.#removed = [...removed].flatMap(stored)
+  }
+
+  /** The records of the configured rules. */
+  #used(): Set<RecordEntry> {
+    const entriesOf = (namesakes: Namesakes): Iterator<RecordEntry> =>
+      this.#ids(namesakes)
+        .values()
+        .flatMap((id) => (namesakes.entries.has(id) ? [namesakes.entries.get(id)!] : []))
+    return new Set(this.#byIdentity.values().flatMap(entriesOf))
+  }
+
+  #delete(entry: RecordEntry): void {
+    this.#namesakes(entry).entries.delete(entry.id)
+    this.#unpublished.delete(entry)
   }
 
   get hasRules(): boolean {
@@ -133,13 +160,10 @@ export class RuleRecords {
 
   /** Forgets the records of removed rules that were last written before this time. Each node does so itself, without deletion markers. */
   sweep(beforeMs: number): void {
+    const used = this.#used()
+    this.#removed = this.#removed.filter(({ version }) => version >= beforeMs)
     for (const [identity, namesakes] of this.#byIdentity) {
-      const used = new Set(this.#ids(namesakes).values())
-      for (const entry of namesakes.entries.values()) {
-        if (used.has(entry.id) || entry.version >= beforeMs) continue
-        namesakes.entries.delete(entry.id)
-        this.#unpublished.delete(entry)
-      }
+      for (const entry of namesakes.entries.values()) if (!used.has(entry) && entry.version < beforeMs) this.#delete(entry)
       if (namesakes.entries.size + namesakes.rules.length === 0) this.#byIdentity.delete(identity)
     }
   }

@@ -66,11 +66,11 @@ export class Uptime {
     this.receivedMs = Math.min(nowMs, Math.max(this.receivedMs, receivedMs))
   }
 
-  /** Notes that a program that kept no periods has worked until this time. Returns false if they go further back already. */
-  noteEarlierWork(untilMs: number): boolean {
-    const isEarlier = untilMs < (this.#periods.find(([startMs]) => startMs > 0)?.[0] ?? Infinity)
-    if (isEarlier) this.#add(before([[0, untilMs]], this.#clock.nowMs()))
-    return isEarlier
+  /** Notes that a program that kept no periods has worked until this time. Returns the downtime that this has shortened, if any. */
+  noteEarlierWork(untilMs: number): Downtime | undefined {
+    const downtime = this.downtimes().find(({ startMs, endMs }) => startMs < untilMs && untilMs < endMs)
+    if (downtime !== undefined) this.#add(before([[Math.max(0, downtime.startMs), untilMs]], this.#clock.nowMs()))
+    return downtime
   }
 
   entry(isWorking: boolean): UptimeEntry {

@@ -27,6 +27,7 @@ export function memoryRuleStore(records = new RuleRecords()): RuleStore {
     resumedMs: -Infinity,
     whenCurrent: () => undefined,
     whenDurable: (task) => task(),
+    unrecorded: () => null,
     noteEarlierWork: () => {},
   }
 }

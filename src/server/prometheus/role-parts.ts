@@ -200,7 +200,7 @@ export function createRules(
     store,
     gaps: new GapEffects({
       uptime: store.uptime,
-      scrapeInterval: (job) => scrapeIntervalOf(loaded(), job),
+      scrapeIntervals: () => scrapeIntervalsOf(loaded()),
       takeoverMs: ports.hive === null ? 0 : unresponsiveMs,
       lookbackMs: flags['query.lookback-delta'],
       toleranceMs: flags['rules.alert.for-outage-tolerance'],
@@ -232,16 +232,19 @@ export function createRules(
   })
 }
 
-function scrapeIntervalOf({ config }: Loaded, job: string): Readonly<{ intervalMs: number; isKnown: boolean }> {
-  let intervalMs = 0
-  for (const { options } of config.scrapeJobs) {
-    if (options.jobName === job) return { intervalMs: options.intervalMs, isKnown: true }
-    intervalMs = Math.max(intervalMs, options.intervalMs)
-  }
-  return { intervalMs, isKnown: false }
+const scrapeIntervals = new WeakMap<Loaded, ReadonlyMap<string, number>>()
+
+function scrapeIntervalsOf(loaded: Loaded): ReadonlyMap<string, number> {
+  if (!scrapeIntervals.has(loaded))
+    scrapeIntervals.set(loaded, new Map(loaded.config.scrapeJobs.map(({ options }) => [options.jobName, options.intervalMs])))
+  return scrapeIntervals.get(loaded)!
 }
 
-export function createScrapes({ settings, storage, ports, runtime, loaded }: RoleContext, pauses: Pauses, onAppended: (isStored: boolean) => void): ScrapeManager {
+export function createScrapes(
+  { settings, storage, ports, runtime, loaded }: RoleContext,
+  pauses: Pauses,
+  onAppended: (isStored: boolean) => void,
+): ScrapeManager {
   const appender = storage.appender.lingering()
   const [stored, failed] = [() => onAppended(true), () => onAppended(false)]
   const { flags, features } = settings

@@ -5,7 +5,7 @@ import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { GossipResponse } from '../../../protocols/bus/peer-message.ts'
-import { decodeEntry, encodeEntry } from '../../../protocols/bus/rule-records.ts'
+import { decodeEntry, encodeEntry, type Period } from '../../../protocols/bus/rule-records.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { StateFile } from '../../alerting/state-file.ts'
 import type { GossipedState } from '../../alerting/state-options.ts'
@@ -14,7 +14,7 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { RuleStore } from '../../rules/environment.ts'
 import { RuleRecords } from '../../rules/records.ts'
-import { Uptime, uptimeEveryMs } from '../../rules/uptime.ts'
+import { Uptime, uptimeEveryMs, type Downtime } from '../../rules/uptime.ts'
 
 export type RuleStoreDependencies = Readonly<{
   clock: Clock
@@ -39,6 +39,8 @@ const syncMsMax = 1_000
 const discoveryMsMax = 30_000
 /** A failure to store a scrape counts until one is stored, or for this long if no target is left. */
 const refusedMsMax = 300_000
+/** A server that crashes has run for a little longer than its file says. */
+const unrecordedMsMin = 2 * uptimeEveryMs
 const sweepEveryMs = 3_600_000
 const absent: GossipResponse = { name: '', parts: [] }
 
@@ -63,6 +65,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #publishedMs = -Infinity
   #sweptMs = 0
   #refusedMs = -Infinity
+  /** The downtime in which another program has worked. */
+  #shortened: Downtime | undefined
   #exchanging: Promise<void> | undefined
   /** The last write of a record, until it has ended. */
   #writing: Promise<unknown> | null = null
@@ -124,9 +128,20 @@ export class DurableRuleStore implements RuleStore, GossipedState {
       }))
   }
 
+  unrecorded(): Period | null {
+    const last = this.uptime.downtimes().at(-1)
+    if (last === undefined) return null
+    // Other groups may have shortened it
+    const { startMs } = this.#shortened !== undefined && last.startMs < this.#shortened.endMs ? this.#shortened : last
+    return startMs === -Infinity ? null : [startMs + unrecordedMsMin, last.endMs]
+  }
+
   noteEarlierWork(untilMs: number): void {
+    const downtime = this.uptime.noteEarlierWork(untilMs)
+    if (downtime === undefined) return
+    this.#shortened ??= { ...downtime, endMs: Math.min(downtime.endMs, this.#deps.clock.nowMs()) }
     // That program has not recorded whether samples came
-    if (this.uptime.noteEarlierWork(untilMs) && this.#deps.hasReceivers) this.uptime.receivedMs = Math.max(this.uptime.receivedMs, untilMs)
+    if (this.#deps.hasReceivers) this.uptime.receivedMs = Math.max(this.uptime.receivedMs, untilMs)
   }
 
   /** Scrapes that cannot be stored, as on a full disk, leave the same gap as a downtime. */

@@ -119,7 +119,10 @@ const stepClock = (sign: 1 | -1): EventKind => ({
   overlaps: true,
   begin: ({ site }, _, { pick }) => site.world.clock.jumpWall(sign * stepsMs[pick % 2]),
   // After a step back, the slots until the former time have their samples already, and new scrapes are refused
-  allowances: ({ fromMs, pick }) => [span('gap', fromMs, fromMs + (sign < 0 ? stepsMs[pick % 2] : 0)), ...(sign > 0 && pick % 2 === 0 ? [span('skipped', fromMs)] : [])],
+  allowances: ({ fromMs, pick }) => [
+    span('gap', fromMs, fromMs + (sign < 0 ? stepsMs[pick % 2] : 0)),
+    ...(sign > 0 && pick % 2 === 0 ? [span('skipped', fromMs)] : []),
+  ],
 })
 
 const editRules = (what: keyof Edits): EventKind => ({

@@ -5,12 +5,12 @@ import { GapEffects } from '../../../src/rules/gap-effects.ts'
 import { Uptime } from '../../../src/rules/uptime.ts'
 
 const startMs = 36_000_000
-const scheduled = (options, seconds = 15) => ({ options, intervalMs: seconds * 1000, phaseMs: 0, queryOffsetMs: 0 })
+const scheduled = (options, seconds = 15) => ({ options, owner: [], labels: [], intervalMs: seconds * 1000, phaseMs: 0, queryOffsetMs: 0 })
 
-function effectsOf(downSeconds, receivedMs = -Infinity) {
+function effectsOf(downSeconds, receivedMs = -Infinity, jobs = [['quick', 15_000]], earlier = []) {
   const effects = new GapEffects({
-    uptime: { downtimes: () => [{ startMs: startMs - downSeconds * 1000, endMs: startMs }], repeated: [], receivedMs },
-    scrapeInterval: (job) => ({ intervalMs: job === 'slow' ? 240_000 : 15_000, isKnown: job !== '' }),
+    uptime: { downtimes: () => [...earlier, { startMs: startMs - downSeconds * 1000, endMs: startMs }], repeated: [], receivedMs },
+    scrapeIntervals: () => new Map(jobs),
     takeoverMs: 0,
     lookbackMs: 300_000,
     toleranceMs: 3_600_000,
@@ -37,7 +37,6 @@ it.each([
   ['vector(1)', 600, ''],
   ['up == 0', 10, ''],
   ['up == 0', 600, '5-20'],
-  ['up{job="slow"} == 0', 10, '50-245'],
   ['time() - last > 60', 10, '5-20'],
   ['absent_over_time(x[20s])', 10, '5-20'],
   ['max_over_time(x[1h]) > 1', 600, ''],
@@ -52,7 +51,7 @@ it.each([
   ['count_over_time((x > 1)[5m:]) > 1', 60, '5-295'],
   ['quick > 1', 10, '5-45'],
   ['slow > 1', 10, '5-240'],
-  ['loop > 1', 10, '5-15'],
+  ['loop > 1', 10, '5-30'],
 ])('%s after a downtime of %d s: %s', (expr, downSeconds, wanted) => {
   expect(unknownSeconds(effectsOf(downSeconds), expr)).toBe(wanted)
 })
@@ -69,6 +68,8 @@ it.each([
   ['sum(rate(errors[5m])) / sum(rate(all[5m])) > 0.1', false],
   ['histogram_quantile(0.9, sum by (le) (rate(x[5m]))) < 1', false],
   ['quick > 1', false],
+  ['rate(x[5m]) > 1 or absent(max_over_time(y[1h]))', false],
+  ['rate(x[5m]) > 1 unless max_over_time(y[1h])', false],
   ['absent(up)', true],
   ['up == 0 and on () absent_over_time(x[1m])', true],
   ['wanted unless up', true],
@@ -80,6 +81,27 @@ it.each([
   ['quick < 1', true],
 ])('a gap can cause %s: %s', (expr, wanted) => {
   expect(effectsOf(600).mayCauseAlerts(scheduled({ expr }), startMs + 5_000)).toBe(wanted)
+})
+
+it('a slow job holds the alerts that name it, and keeps no others from beginning after a short downtime', () => {
+  const effects = effectsOf(10, -Infinity, Object.entries({ quick: 15_000, slow: 240_000 }))
+  expect(unknownSeconds(effects, 'up{job="slow"} == 0')).toBe('50-245')
+  expect(effects.mayCauseAlerts(scheduled({ expr: 'time() - last > 60' }), startMs + 30_000)).toBe(false)
+})
+
+it('two downtimes without a scrape in between are one', () => {
+  const first = { startMs: startMs - 402_000, endMs: startMs - 202_000 }
+  expect([[], [first]].map((earlier) => unknownSeconds(effectsOf(200, -Infinity, undefined, earlier), 'up == 0'))).toEqual(['', '5-20'])
+})
+
+it.each([
+  [{}, '5-240'],
+  [{ owner: ['team', 'other'] }, ''],
+  [{ labels: ['slo', 'other'] }, ''],
+])('follows only the rules that may record an input: %j', (more, wanted) => {
+  const effects = effectsOf(10)
+  effects.configure([{ ...scheduled({ name: 'r', expr: 'x' }, 240), ...more }])
+  expect(unknownSeconds(effects, 'r{slo="own"} > 1')).toBe(wanted)
 })
 
 /** A node whose clocks the test sets, in seconds. */

@@ -260,7 +260,8 @@ it.each([-10 * 3_600_000, -25_000, -8_000, 300, 60_000, 10 * 3_600_000])('follow
   // it fires after a minute, not at once and not after hours
   expect(sent.length).toBeGreaterThan(0)
   const firedMs = sent[0]![0]!.startsAtMs
-  expect(Math.abs(clock.nowMs() - 65_000 - firedMs)).toBeLessThanOrEqual(25_000)
+  // the 25 s in which the server has run before come again, and do not count
+  expect(Math.abs(clock.nowMs() - 65_000 + (byMs === -25_000 ? 25_000 : 0) - firedMs)).toBeLessThanOrEqual(25_000)
   await manager.stop()
 })
 
@@ -424,6 +425,42 @@ it.each([
   expect(new Set(sent.flat().map(({ startsAtMs }) => startsAtMs))).toEqual(new Set([firstMs + 600_000]))
   expect(sent.flat().filter(({ origin, endsAtMs }) => endsAtMs < origin.seenAtMs + 60_000)).toEqual([])
   expect([sent.at(-1)[0].endsAtMs > clock.nowMs(), appender.open_.size]).toEqual([true, 2])
+})
+
+it('does not trust a record if another program has evaluated the rule since', async () => {
+  const disk = new MemoryDisk()
+  const groups = options(group('g', [alert('Down', 'a', { forMs: 600_000 })]))
+  const first = setUp({}, silentLogger, undefined, disk)
+  await first.manager.apply(groups)
+  first.manager.start()
+  await first.clock.advance(30_000)
+  const { clock, answers, last, manager } = setUp({}, silentLogger, undefined, disk, startMs + 1_800_000)
+  answers.set('a', vectorOf([{ job: 'a' }, 0]))
+  const labels = [labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job: 'a' })]
+  Object.assign(last, { labels, times: Float64Array.of(startMs + 1_790_000), values: Float64Array.of(startMs / 1000 + 100) })
+  await manager.apply(groups)
+  manager.start()
+  await clock.advance(10_000)
+  expect(manager.groups()[0].rules[0].state).toBe('firing')
+})
+
+it('writes a large record less often, and limits those of removed rules', async () => {
+  const { clock, answers, manager, store } = setUp()
+  const resultOf = (count) => vectorOf(...Array.from({ length: count }, (_, i) => [{ job: `${i}`.padEnd(2_000) }, 0]))
+  const versions = new Set()
+  manager.start()
+  await manager.apply(options(group('g', [alert('Down', 'a')])))
+  for (let slot = 0; slot < 12; slot++) {
+    answers.set('a', resultOf(1_000 + slot))
+    await clock.advance(10_000)
+    versions.add(store.records.published()[0].version)
+  }
+  expect(versions.size).toBe(2)
+  for (let edit = 0; edit < 6; edit++) {
+    await manager.apply(options(group('g', [alert(`Down${edit}`, 'a')])))
+    await clock.advance(10_000)
+  }
+  expect(store.records.published()).toHaveLength(4)
 })
 
 it('a rule that returns long after it was removed begins again', async () => {
