@@ -3,16 +3,24 @@
 import { lchownSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { filesBelow } from '../../../cluster/replication/replicas/replica-fetcher.ts'
+import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { decodeNotification, encodeNotification } from '../../../protocols/alertmanager/notification.ts'
+import { msToNs } from '../../../protocols/alertmanager/timestamp.ts'
 import { stateFolders } from '../../../protocols/http/backup-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { largest } from '../../base/extremes.ts'
+import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
 import { blockNames } from '../../tsdb/block/directory.ts'
+import { readMeta } from '../../tsdb/block/meta.ts'
 import { checkBlock, fillDirectory, type BackupDependencies } from './backup.ts'
 
 const pieceBytes = 4 << 20
+/** The default of --rules.alert.for-outage-tolerance. */
+const recentMs = 3_600_000
+const yearMs = 365 * 86_400_000
 
 /** Returns the number of blocks. After an error, the destination is empty. */
-export async function restoreBackup(backup: string, destination: string, deps: Omit<BackupDependencies, 'client'>): Promise<number> {
+export async function restoreBackup(backup: string, destination: string, deps: Omit<BackupDependencies, 'client'> & Readonly<{ nowMs: number }>): Promise<number> {
   const { disk, progress } = deps
   const source = resolve(backup)
   const refuse = (why: string): never => {
@@ -29,8 +37,24 @@ export async function restoreBackup(backup: string, destination: string, deps: O
   await fillDirectory(disk, destination, 'restore a backup', async (directory) => {
     for (const path of paths) await copyFile(disk, path, directory + path.slice(source.length), (bytes) => progress((done += bytes), total))
     for (const name of blocks) checkBlock(disk, `${directory}/${name}`)
+    const takenMs = largest(blocks.map((name) => readMeta(disk, `${directory}/${name}`).maxTime))
+    if (blocks.length > 0 && deps.nowMs - takenMs > recentMs) makeRepeatsDue(disk, `${directory}/alertmanager/nflog`)
   })
   return blocks.length
+}
+
+/**
+ * The original server may have resolved the alerts that the notification log lists as firing, so those that fire after the restore must
+ * page again. The entries stay, for the resolutions of the others.
+ */
+function makeRepeatsDue(disk: Disk, path: string): void {
+  if (!disk.exists(path)) return
+  const entries: Uint8Array[] = []
+  splitDelimited(disk.read(path), ({ message }) => {
+    const entry = decodeNotification(message)
+    entries.push(encodeNotification({ ...entry, sentAtNs: entry.sentAtNs - msToNs(yearMs) }))
+  })
+  replaceFile(disk, path, Buffer.concat(entries))
 }
 
 /** Gives restored files to the owner of their directory, because a service cannot use what `sudo` has written as root. */

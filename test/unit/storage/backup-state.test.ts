@@ -1,5 +1,8 @@
 // What a backup has besides samples, from the files of several nodes. Saved documents are in test/sim/saved-documents.test.ts.
 import { expect, it } from 'vitest'
+import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { decodeNotification, encodeNotification } from '../../../protocols/alertmanager/notification.ts'
+import { msToNs } from '../../../protocols/alertmanager/timestamp.ts'
 import { readPushedText } from '../../../protocols/exposition/families.ts'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -11,13 +14,14 @@ import { readGroups, writeGroups } from '../../../src/pushgateway/persistence.ts
 import { PushStore } from '../../../src/pushgateway/store.ts'
 import { noVersions, versionsAfter } from '../../../src/pushgateway/versions.ts'
 import { copyState } from '../../../src/server/storage/backup-state.ts'
+import { writeBlock } from '../../support/tsdb/blocks.ts'
 
 /** Backs up nodes with these sources, and restores them to /restored. */
-async function restore(disk, nodes) {
+async function restore(disk, nodes, nowMs = 0) {
   const parts = nodes.map((_, i) => `/parts/${i}`)
   for (const [i, sources] of nodes.entries()) copyState({ disk, dataDirectory: `/${i}`, alertmanagerDirectory: '', ...sources }, parts[i])
   mergeState(disk, parts, '/backup')
-  await restoreBackup('/backup', '/restored', { disk, progress() {} })
+  await restoreBackup('/backup', '/restored', { disk, progress() {}, nowMs })
 }
 
 it.each([
@@ -31,6 +35,22 @@ it.each([
   }
   await restore(disk, [{}, { alertmanagerDirectory: '/elsewhere' }, {}])
   expect([...disk.read(`/restored/${file}`)]).toEqual([1, 7, 2, 8, 9])
+})
+
+it.each([
+  [30, false],
+  [90, true],
+])('after a restore %d minutes later, alerts that still fire are due again: %s', async (minutes, isDue) => {
+  const disk = simulatedDisk(seededRng(1))
+  const [takenMs, firing] = [1.7e12, BigUint64Array.of(7n)]
+  const sent = { groupKey: 'g', receiver: { groupName: 'r', integration: 'webhook', index: 0 }, firing, resolved: new BigUint64Array(), data: {} }
+  for (const path of ['/0/alertmanager', '/backup']) disk.makeDirectory(path)
+  disk.write('/0/alertmanager/nflog', encodeNotification({ ...sent, sentAtNs: msToNs(takenMs), expiresAtNs: msToNs(2 * takenMs) }))
+  writeBlock(disk, '/backup', [{ labels: { __name__: 'up' }, samples: [[takenMs, 0]] }])
+  await restore(disk, [{}], takenMs + minutes * 60_000)
+  const entries = []
+  splitDelimited(disk.read('/restored/alertmanager/nflog'), ({ message }) => entries.push(decodeNotification(message)))
+  expect(entries.map((entry) => [entry.firing, entry.sentAtNs < msToNs(takenMs - 120 * 3_600_000)])).toEqual([[firing, isDue]])
 })
 
 /** The state of a node that has received only these changes: the time, the kind of change, the job, and the name of a metric. */
