@@ -64,9 +64,8 @@ export class GroupState {
   #searchedMs: number | null = null
   /** The rules for which that search is over. */
   readonly #searched = new Set<Rule>()
-  /** The last slot in which a heartbeat has checked that all shards respond, and since when they have not, on the monotonic clock. */
-  #probedSlotMs = -Infinity
-  #unreadableSinceMs = Infinity
+  /** Whether all shards responded in the last slot in which a heartbeat was evaluated. */
+  #probe: Readonly<{ slotMs: number; canRead: boolean }> | null = null
   #stopped = false
   readonly #abort = new AbortController()
 
@@ -355,19 +354,17 @@ export class GroupState {
 
   /** Why the result of an alerting rule says nothing, although its query has succeeded; null if it does. */
   async #doubtOf(rule: Rule, slotMs: number): Promise<string | null> {
-    const { store, isMoving, selectLast, flags, monotonicMs } = this.#environment
-    const [, untilMs] = store?.uptime.repeated.find(([fromMs, toMs]) => slotMs >= fromMs && slotMs <= toMs) ?? []
+    const { store, isMoving, selectLast, nowMs } = this.#environment
+    const [, untilMs] = store?.uptime.repeated.find(([fromMs, toMs]) => nowMs() >= fromMs && slotMs <= toMs) ?? []
     if (untilMs !== undefined)
       return `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before`
     if (!rule.isHeartbeat || isMoving === undefined) return null
-    // A heartbeat must not hide that other alerts cannot fire, so it depends on all shards. A failover is too short to matter
-    if (this.#probedSlotMs !== slotMs) {
-      this.#probedSlotMs = slotMs
+    // A heartbeat must not hide that other alerts cannot fire, so it depends on all shards.
+    if (this.#probe?.slotMs !== slotMs) {
       const selection = selectLast(writtenMatchers(rule, 'ALERTS'), slotMs, slotMs, this.#abort.signal)
-      const canRead = await selection.then(({ lacks }) => lacks === undefined).catch(() => false)
-      this.#unreadableSinceMs = canRead ? Infinity : Math.min(this.#unreadableSinceMs, monotonicMs())
+      this.#probe = { slotMs, canRead: await selection.then(({ lacks }) => lacks === undefined).catch(() => false) }
     }
-    return monotonicMs() - this.#unreadableSinceMs >= flags.resendDelayMs ? 'some samples of the hive cannot be read' : null
+    return this.#probe.canRead ? null : 'some samples of the hive cannot be read'
   }
 
   /** Applies a result to the rule's alerts, records them, and sends them. Returns their samples; null if the slot does not concern them. */
