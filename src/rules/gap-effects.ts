@@ -27,8 +27,11 @@ type Gap = Downtime & Readonly<{ isRepeated?: boolean; previous?: Gap | undefine
 /** How a gap affects a rule. `reachMs` is how far back the affected inputs reach, also through recording rules. Null if it does not. */
 type Effect = Readonly<{ reachMs: number; bias: () => number }> | null
 
-/** `jobIntervalsMs` are those of the jobs that a selector may read if it names none. */
-type Search = Readonly<{ gap: Gap; jobIntervalsMs: readonly number[]; known: Map<RuleOptions, Effect> }>
+/**
+ * `jobIntervalsMs` are those of the jobs that a selector may read if it names none. `known` has the effects on recording rules by slot, and
+ * `path` the rules whose effects are being determined.
+ */
+type Search = Readonly<{ gap: Gap; jobIntervalsMs: readonly number[]; known: Map<RuleOptions, Map<number, Effect>>; path: Set<RuleOptions> }>
 
 export type GapDependencies = Readonly<{
   uptime: Pick<Uptime, 'downtimes' | 'repeated' | 'receivedMs'>
@@ -82,7 +85,7 @@ export class GapEffects {
    */
   unknownUnlessSeenAfterMs(rule: ScheduledRule, slotMs: number): number {
     return this.#gaps(slotMs).reduce((seenMs, gap) => {
-      const effect = this.#effectOf(rule, slotMs, { gap, jobIntervalsMs: this.#intervalsMs(), known: new Map() })
+      const effect = this.#effectOf(rule, slotMs, { gap, jobIntervalsMs: this.#intervalsMs(), known: new Map(), path: new Set() })
       return effect === null ? seenMs : Math.max(seenMs, gap.endMs, (gap.isRepeated ? gap.endMs : gap.startMs) + effect.reachMs)
     }, -Infinity)
   }
@@ -92,7 +95,7 @@ export class GapEffects {
     return this.#gaps(slotMs).some((gap) => {
       // A late resolution does less harm than a late page, so slow jobs that have probably missed no scrape do not count here
       const jobIntervalsMs = this.#intervalsMs().filter((ms, i) => i === 0 || gapShareMin * ms <= lengthMsOf(gap))
-      const effect = this.#effectOf(rule, slotMs, { gap, jobIntervalsMs, known: new Map() })
+      const effect = this.#effectOf(rule, slotMs, { gap, jobIntervalsMs, known: new Map(), path: new Set() })
       return effect !== null && (gap.isRepeated === true || (effect.bias() & bias.moreSeries) !== 0)
     })
   }
@@ -111,7 +114,7 @@ export class GapEffects {
   }
 
   #effectOf(rule: ScheduledRule, slotMs: number, search: Search): Effect {
-    const { gap, known } = search
+    const { gap } = search
     /** By the position of the input: the effects on the rules that record it. */
     const affected = new Map<number, Effect[]>()
     let reachMs = -Infinity
@@ -125,12 +128,7 @@ export class GapEffects {
         const writtenMs = Math.min(timeMs + source.queryOffsetMs, slotMs - Math.min(unwrittenMs, source.intervalMs))
         const sourceMs = slotBefore(writtenMs, source.intervalMs, source.phaseMs)
         lacksSamples ||= sourceMs > gap.startMs - unwrittenMs && sourceMs <= gap.endMs
-        if (!known.has(source.options)) {
-          // A rule may read its own results
-          known.set(source.options, null)
-          known.set(source.options, this.#effectOf(source, sourceMs, search))
-        }
-        return known.get(source.options)!
+        return this.#effectOnSource(source, sourceMs, search)
       })
       const innerMs = effects.reduce((ms, effect) => Math.max(ms, effect?.reachMs ?? ms), lacksSamples ? 0 : -Infinity)
       if (innerMs === -Infinity) continue
@@ -142,6 +140,19 @@ export class GapEffects {
       affected.get(position)?.reduce<number>((all, effect) => all | (effect?.bias() ?? 0), bias.affected) ?? 0
     let bits: number | undefined
     return { reachMs, bias: () => (bits ??= biasOf(this.#parse(rule.options), ofInput)) }
+  }
+
+  #effectOnSource(source: RecordingSource, slotMs: number, search: Search): Effect {
+    const { known, path } = search
+    const bySlot = known.get(source.options) ?? new Map<number, Effect>()
+    known.set(source.options, bySlot)
+    // A rule may read its own results
+    if (!bySlot.has(slotMs) && !path.has(source.options)) {
+      path.add(source.options)
+      bySlot.set(slotMs, this.#effectOf(source, slotMs, search))
+      path.delete(source.options)
+    }
+    return bySlot.get(slotMs) ?? null
   }
 
   /** @param timeMs the end of the input's window. @param recordedEveryMs 0 unless a rule records the input. */
