@@ -31,7 +31,12 @@ type Effect = Readonly<{ reachMs: number; bias: () => number }> | null
  * `jobIntervalsMs` are those of the jobs that a selector may read if it names none. `known` has the effects on recording rules by slot, and
  * `path` the rules whose effects are being determined.
  */
-type Search = Readonly<{ gap: Gap; jobIntervalsMs: readonly number[]; known: Map<RuleOptions, Map<number, Effect>>; path: Set<RuleOptions> }>
+type Search = Readonly<{
+  gap: Gap
+  jobIntervalsMs: readonly number[]
+  known: Map<RuleOptions, Map<number, Effect>>
+  path: Set<RuleOptions>
+}>
 
 export type GapDependencies = Readonly<{
   uptime: Pick<Uptime, 'downtimes' | 'repeated' | 'receivedMs'>

@@ -1,6 +1,6 @@
 // Loads the rules of a running group from their records (records.ts), and writes the records when the rules change.
 import { unpackRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
-import { shifted } from './alerting-rule.ts'
+import { shifted, type Alert } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import type { RuleGroup } from './options.ts'
 import { addressesOf } from './records.ts'
@@ -76,7 +76,9 @@ export class GroupRecords {
     // A time in the future is from before the clock was set back, and must not hold back evaluations
     const aheadMs = slotMs - this.#environment.nowMs()
     const byMs = aheadMs > clockSetMs ? -aheadMs : 0
-    rule.alerting?.load(byMs === 0 ? alerts : alerts.map((alert) => shifted(alert, byMs)), slotMs + byMs)
+    // Such alerts were seen before the step, so a gap since then may explain their absence
+    const moved = (alert: Alert): Alert => ({ ...shifted(alert, byMs), seenAtMs: alert.seenAtMs + byMs - this.#refreshMs })
+    rule.alerting?.load(byMs === 0 ? alerts : alerts.map(moved), slotMs + byMs)
     rule.lackedMs = Math.max(rule.lackedMs, lackedMs + byMs)
     rule.loadedMs = this.#environment.nowMs()
     if (series.length > 0) rule.left = rule.left.union(new Set(series))

@@ -50,7 +50,8 @@ async function hive(before) {
     world.startNode(name)
     await world.clock.advance(2_000)
   }
-  await world.clock.advance(45_000)
+  // While a shard's leader changes, a later ack can overtake the one that reports a refused sample
+  await world.clock.advance(90_000)
   const { storage, membership } = world.node('a')
   return { world, storage, writer: world.node('b').storage, hive: { membership, bus: membership.bus }, before }
 }

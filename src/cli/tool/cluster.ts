@@ -82,7 +82,11 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     .command('restore-backup <backup> <data-directory>')
     .description('Copies a backup into an empty data directory, on which a server, a Prometheus or a new hive can start.')
     .action(async (backup: string, directory: string) => {
-      const blocks = await restoreBackup(backup, directory, { disk: toolPorts.disk, progress: progressBar(io), nowMs: toolPorts.clock.nowMs() })
+      const blocks = await restoreBackup(backup, directory, {
+        disk: toolPorts.disk,
+        progress: progressBar(io),
+        nowMs: toolPorts.clock.nowMs(),
+      })
       giveToOwner(directory)
       io.print(`Restored ${blocks} blocks. To use them: promhive serve --storage.tsdb.path=${directory}`)
       ended(exitCodes.success)

@@ -20,7 +20,11 @@ const recentMs = 3_600_000
 const yearMs = 365 * 86_400_000
 
 /** Returns the number of blocks. After an error, the destination is empty. */
-export async function restoreBackup(backup: string, destination: string, deps: Omit<BackupDependencies, 'client'> & Readonly<{ nowMs: number }>): Promise<number> {
+export async function restoreBackup(
+  backup: string,
+  destination: string,
+  deps: Omit<BackupDependencies, 'client'> & Readonly<{ nowMs: number }>,
+): Promise<number> {
   const { disk, progress } = deps
   const source = resolve(backup)
   const refuse = (why: string): never => {

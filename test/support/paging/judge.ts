@@ -191,7 +191,8 @@ class AlertJudge {
     if (dueMs > Math.min(this.#plan.endMs, (next?.fromMs ?? Infinity) + this.model.riseMs[0])) return
     // Samples from before a step back stay, and queries see them when their time has come
     const isSetBack = this.#plan.events.some(({ kind, fromMs }) => kind === 'the clock is set back' && fromMs >= outage.fromMs)
-    if ((next?.fromMs ?? Infinity) > this.#plan.endMs && this.#isListed && !isSetBack) this.#report(this.#plan.endMs, 'ALERTS still has the alert')
+    if ((next?.fromMs ?? Infinity) > this.#plan.endMs && this.#isListed && !isSetBack)
+      this.#report(this.#plan.endMs, 'ALERTS still has the alert')
     if (!this.#isOpenAt(dueMs)) return
     // An old disk cannot resolve a page that it does not know of, unless the alert fires again
     const openedMs = this.#pages.findLast(({ atMs }) => atMs <= dueMs).atMs

@@ -43,7 +43,13 @@ it.each([
 ])('after a restore %d minutes later, alerts that still fire are due again: %s', async (minutes, isDue) => {
   const disk = simulatedDisk(seededRng(1))
   const [takenMs, firing] = [1.7e12, BigUint64Array.of(7n)]
-  const sent = { groupKey: 'g', receiver: { groupName: 'r', integration: 'webhook', index: 0 }, firing, resolved: new BigUint64Array(), data: {} }
+  const sent = {
+    groupKey: 'g',
+    receiver: { groupName: 'r', integration: 'webhook', index: 0 },
+    firing,
+    resolved: new BigUint64Array(),
+    data: {},
+  }
   for (const path of ['/0/alertmanager', '/backup']) disk.makeDirectory(path)
   disk.write('/0/alertmanager/nflog', encodeNotification({ ...sent, sentAtNs: msToNs(takenMs), expiresAtNs: msToNs(2 * takenMs) }))
   writeBlock(disk, '/backup', [{ labels: { __name__: 'up' }, samples: [[takenMs, 0]] }])
