@@ -121,7 +121,10 @@ export class GroupState {
     this.#records.load()
   }
 
-  /** Gives rules without a current record the alerts that an earlier program had. Tries again until all samples can be read. Never rejects. */
+  /**
+   * Gives rules without a current record the alerts that an earlier program had. Tries again until all samples can be
+   * read. Never rejects.
+   */
   async #loadOlderRecords(): Promise<void> {
     const { store, ownAlertmanager, metrics, nowMs, monotonicMs } = this.#environment
     const started = monotonicMs()
