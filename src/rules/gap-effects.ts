@@ -128,9 +128,13 @@ export class GapEffects {
       const sources = this.#sourcesOf(input, rule.owner)
       const isRaw = sources.length === 0 || input.rangeMs !== null
       let lacksSamples = isRaw && this.#lacksSamples(input, timeMs, search, rule.intervalMs, sources[0]?.intervalMs ?? 0)
+      const windowMs = input.rangeMs ?? this.#deps.lookbackMs
       const effects = sources.map((source) => {
+        // If no slot of a slow rule falls into the window, the window is empty without a gap too
+        const endMs = timeMs + source.queryOffsetMs
+        if (slotBefore(endMs, source.intervalMs, source.phaseMs) < endMs - windowMs) return null
         // The result of the latest slot may not have been written yet
-        const writtenMs = Math.min(timeMs + source.queryOffsetMs, slotMs - Math.min(unwrittenMs, source.intervalMs))
+        const writtenMs = Math.min(endMs, slotMs - Math.min(unwrittenMs, source.intervalMs))
         const sourceMs = slotBefore(writtenMs, source.intervalMs, source.phaseMs)
         lacksSamples ||= sourceMs > gap.startMs - unwrittenMs && sourceMs <= gap.endMs
         return this.#effectOnSource(source, sourceMs, search)
@@ -138,7 +142,7 @@ export class GapEffects {
       const innerMs = effects.reduce((ms, effect) => Math.max(ms, effect?.reachMs ?? ms), lacksSamples ? 0 : -Infinity)
       if (innerMs === -Infinity) continue
       affected.set(input.position, effects)
-      reachMs = Math.max(reachMs, slotMs - timeMs + (input.rangeMs ?? this.#deps.lookbackMs) + innerMs)
+      reachMs = Math.max(reachMs, slotMs - timeMs + windowMs + innerMs)
     }
     if (affected.size === 0) return null
     const ofInput = (position: number): number =>

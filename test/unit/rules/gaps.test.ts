@@ -16,7 +16,7 @@ function effectsOf(downSeconds, receivedMs = -Infinity, jobs = [['quick', 15_000
     toleranceMs: 3_600_000,
     features: allFeatures,
   })
-  const recorded = { quick: ['rate(x[5m])', 15], slow: ['x', 240], loop: ['loop + x', 15] }
+  const recorded = { quick: ['rate(x[5m])', 15], slow: ['x', 240], hourly: ['x', 3_600], loop: ['loop + x', 15] }
   effects.configure(Object.entries(recorded).map(([name, [expr, seconds]]) => scheduled({ name, expr }, seconds)))
   return effects
 }
@@ -51,6 +51,8 @@ it.each([
   ['count_over_time((x > 1)[5m:]) > 1', 60, '5-295'],
   ['quick > 1', 10, '5-45'],
   ['slow > 1', 10, '5-240'],
+  // At 3600, the result of the next slot may not have been written yet
+  ['hourly > 1', 10, '5-300,3600-3600'],
   ['loop > 1', 10, '5-30'],
 ])('%s after a downtime of %d s: %s', (expr, downSeconds, wanted) => {
   expect(unknownSeconds(effectsOf(downSeconds), expr)).toBe(wanted)
