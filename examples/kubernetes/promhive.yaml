@@ -3301,9 +3301,19 @@ data:
         annotations:
           description: The page History of {{ $labels.namespace }}/{{ $labels.pod }} says
             what to do.
-          summary: A server has new external labels, and does not maintain the blocks
-            with its old ones.
+          summary: A restored server has new external labels, and does not maintain the
+            blocks with the old ones.
         expr: promhive_history_renames_unconfirmed{job="promhive"} > 0
+        for: 15m
+        labels:
+          severity: warning
+      - alert: PromhiveBucketLabelsRefused
+        annotations:
+          description: The page History of {{ $labels.namespace }}/{{ $labels.pod }} says
+            what to do.
+          summary: Another server holds the external labels of this one in the bucket,
+            so nothing is uploaded under them.
+        expr: promhive_history_labels_refused{job="promhive"} > 0
         for: 15m
         labels:
           severity: warning

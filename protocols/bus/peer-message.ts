@@ -156,6 +156,9 @@ export type AdminOrder =
 /** See src/storage/shared/origin-file.ts. `labels` is empty if the storage has never had a bucket. Releases before 0.4 ignore it. */
 export type StorageOrigin = Readonly<{
   labels: readonly string[]
+  /** The storage's id in its bucket, and when the backup was made. Release 0.4 has neither. */
+  id?: string | undefined
+  takenMs?: number | undefined
   deletions: readonly (DeletionRequest & Pick<BatchDeletion, 'matchers'>)[]
 }>
 

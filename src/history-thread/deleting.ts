@@ -6,6 +6,8 @@ import type { Logger } from '../base/logger.ts'
 import { doubted } from '../history/coverage.ts'
 import type { Deletion } from '../history/deletions.ts'
 import type { HistoryStatus } from '../history/history.ts'
+import { missedRenewalsMax } from '../history/claims.ts'
+import type { Clock } from '../ports/clock.ts'
 import type { HistoryState } from './state.ts'
 import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
 import type { Labels } from '../model/labels.ts'
@@ -14,6 +16,9 @@ import { olderDeletions, recordOlderDeletions } from './older-deletions.ts'
 
 export type DeletingDependencies = Readonly<{
   logger: Logger
+  clock: Pick<Clock, 'sleep'>
+  /** How often the claim on the external labels is checked. */
+  renewEveryMs: number
   state: HistoryState
   /** --history.delete-other-servers */
   ofAllServers: boolean
@@ -29,10 +34,12 @@ export type DeletingDependencies = Readonly<{
   presentBlocks: () => Promise<Partial<BatchDeletion> | undefined>
 }>
 
+const pollsPerRenewal = 10
+
 export class Deleting {
   readonly #deps: DeletingDependencies
-  /** The last list of the bucket's deletions of which none was missed. Every query asks. */
-  #applied: readonly Deletion[] = []
+  /** The last status in which no deletion was missed. Every query asks. */
+  #applied: HistoryStatus | null = null
 
   constructor(deps: DeletingDependencies) {
     this.#deps = deps
@@ -60,23 +67,29 @@ export class Deleting {
 
   /** Extends new deletions to the bucket at once. Throws UNAVAILABLE if they would not survive the loss of the storage. */
   async publish(deletions: readonly BatchDeletion[]): Promise<void> {
-    const { announce, upload } = this.#deps
+    const { announce, upload, clock, renewEveryMs, status } = this.#deps
     await this.#adopt(requestsOf(deletions))
     await announce()
+    // After a crash or a restore, it takes some minutes to rule out that this is a copy of a running server
+    for (let i = 0; i <= missedRenewalsMax * pollsPerRenewal && ['recovering', 'waiting'].includes(status().standing.state); i++)
+      await clock.sleep(renewEveryMs / pollsPerRenewal)
     await upload().catch((thrown: unknown) => {
-      const message = `the samples are deleted here, but the bucket learns of it only when it is back: ${messageOf(thrown)}`
+      const when = status().standing.state === 'refused' ? 'this server holds its labels' : 'it is back'
+      const message = `the samples are deleted here, but the bucket learns of it only when ${when}: ${messageOf(thrown)}`
       throw new PromhiveError('UNAVAILABLE', message, {}, thrown)
     })
   }
 
-  /** The bucket's deletions that the storage has not seen, as after a restore. */
-  missed(): Deletion[] {
-    const { deletions } = this.#deps.status()
-    if (deletions === this.#applied) return []
+  /** Whether the storage may have samples that are deleted in the bucket, as after a restore. */
+  lacksDeletions(): boolean {
+    const status = this.#deps.status()
+    if (status !== this.#applied && this.#missed([...status.deletions, ...status.unprovenDeletions]).length === 0) this.#applied = status
+    return status !== this.#applied
+  }
+
+  #missed(deletions: readonly Deletion[]): Deletion[] {
     const { state } = this.#deps
-    const missed = state.unapplied(deletions).filter((deletion) => !state.deletions.some((one) => implies(one, deletion)))
-    if (missed.length === 0) this.#applied = deletions
-    return missed
+    return state.unapplied(deletions).filter((deletion) => !state.deletions.some((one) => implies(one, deletion)))
   }
 
   /** Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket. */
@@ -84,9 +97,10 @@ export class Deleting {
     const { state, logger, announce, ledger, append, presentBlocks, status } = this.#deps
     await this.#adopt(requestsOf(await ledger()))
     await recordOlderDeletions(state, append)
-    const missed = this.missed()
+    const { deletions } = status()
+    const missed = this.#missed(deletions)
     // The ledger drops implied deletions, but uploads need exemptions from them too
-    await this.#adopt(status().deletions.filter((deletion) => !missed.includes(deletion)))
+    await this.#adopt(deletions.filter((deletion) => !missed.includes(deletion)))
     if (missed.length === 0) return
     // The storage also loses samples that were written after a deletion, which only the bucket can tell apart
     state.record(state.target, doubted(state.coverage, missed))

@@ -3,6 +3,7 @@ import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { ErrorCode } from '../base/errors.ts'
 import type { PoolSetup } from '../base/query-memory/pool.ts'
 import type { HistoryOptions, HistoryStatus } from '../history/history.ts'
+import type { ClaimOptions } from '../history/claimant.ts'
 import type { CollectedWindow } from '../history/window.ts'
 import type { TimeRange } from '../history/cover.ts'
 import type { LabelRequest, LabelResponse, MissingPart, ReadScope } from '../history/reading.ts'
@@ -19,6 +20,7 @@ import type { BucketExtraction } from '../history/extract.ts'
 
 export type HistorySetup = Readonly<{
   options: HistoryOptions
+  claim: ClaimOptions
   /** The text of --objstore.config, or '' if `configFile` is used. That file is read again when the bucket rejects the credentials. */
   config: string
   configFile: string
@@ -61,7 +63,7 @@ export interface LocalStorage {
 
 /** For each call, the types of its argument and its result. */
 export type HistoryCalls = Readonly<{
-  /** Lists the bucket. Fails if the bucket can't be used. */
+  /** Lists the bucket, and checks the claim on the external labels for the first time. Fails if the bucket can't be used. */
   list: [null, null]
   leaves: [HistoryLeavesRequest, readonly LeafResponse[]]
   series: [QueryScope & SeriesRequest, SeriesResponse]

@@ -30,6 +30,8 @@ export type HistoryQueriesDependencies = Readonly<{
   scope: () => Promise<ReadScope>
   /** Whether the storage may still have samples that are deleted in the bucket. */
   lacksDeletions?: () => boolean
+  /** Whether the storage has samples of its own under labels that are another server's in the bucket. */
+  sharesLabels?: () => boolean
   /** The blocks that other nodes of this hive have uploaded with other external labels than this node's. */
   ofOtherNodes?: () => readonly SourceExtent[]
   /** --history.rules-read-other-servers */
@@ -132,9 +134,13 @@ export class HistoryQueries {
 
   /** Those that apply to every response. */
   warnings(): string[] {
-    return this.#deps.lacksDeletions?.() === true
-      ? ['deleted samples may be shown until the deletions in the bucket have been repeated here']
-      : []
+    const { lacksDeletions, sharesLabels } = this.#deps
+    return [
+      ...(lacksDeletions?.() === true ? ['deleted samples may be shown until the deletions in the bucket have been repeated here'] : []),
+      ...(sharesLabels?.() === true
+        ? ['samples may be counted twice, because another server has the same external labels: see the page History']
+        : []),
+    ]
   }
 
   /** The label sets of series that match at least one selector; they may repeat. */

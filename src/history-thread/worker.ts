@@ -7,6 +7,7 @@ import { ThreadMemory } from '../base/query-memory/account.ts'
 import { MemoryPool } from '../base/query-memory/pool.ts'
 import { decodeText } from '../base/text-file.ts'
 import { ConfiguredBucket } from '../history/buckets/configured.ts'
+import { Claimant } from '../history/claimant.ts'
 import { History } from '../history/history.ts'
 import type { BucketPorts } from '../history/buckets/requests.ts'
 import type { WorkerPort } from '../ports/compute.ts'
@@ -23,6 +24,9 @@ type Handlers = Readonly<{
   ) => Promise<HistoryCalls[Name][1]> | HistoryCalls[Name][1]
 }>
 
+/** How long a reload or a shutdown waits for the bucket. */
+const claimWaitMs = 2_000
+
 export function startHistory(
   port: WorkerPort,
   setup: HistorySetup,
@@ -36,28 +40,36 @@ export function startHistory(
   const bucket = new ConfiguredBucket(readConfig, configFile || '--objstore.config', { ...ports, userAgent, logger })
   const history = new History(options, { ...ports, bucket, logger, listed: (status) => post({ kind: 'status', status }) })
   history.hide(setup.deletions ?? [])
+  const claimant = new Claimant(setup.claim, options.identity.externalLabels, { ...ports, ...options, bucket, logger, history })
+  const briefly = (work: Promise<void>): Promise<void> => Promise.race([work, ports.clock.sleep(claimWaitMs)])
+  const writing = <T>(write: () => Promise<T>): Promise<T> => claimant.require('samples').then(write)
   const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
   const handlers: Handlers = {
-    list: async () => (await history.listAgain(), null),
+    list: async () => (await history.listAgain(), await claimant.start(), null),
     leaves: (request, cancel, storage) => readLeaves(history, request, { storage, clock: ports.clock, memory }, cancel),
     series: (request, cancel) => {
       const account = memory.open(request.reservation)
       return history.read(request, cancel, (reading) => readSeries(reading, request, account)).finally(() => account.close())
     },
     labelTexts: (request, cancel) => history.read(request, cancel, (reading) => reading.labelTexts(request)),
-    identify: (identity) => (history.identify(identity), null),
-    upload: async () => (await history.upload(), null),
-    ship: (window) => history.ship(window),
-    discard: async (ulid) => (await history.discard(ulid), null),
+    identify: async ({ externalLabels }) => (await briefly(claimant.relabel(externalLabels)), null),
+    upload: async () => (await writing(() => history.upload()), null),
+    ship: (window) => writing(() => history.ship(window)),
+    discard: async (ulid) => (await writing(() => history.discard(ulid)), null),
     extract: async (request) => (await history.extract(request), null),
     hide: (deletions) => (history.hide(deletions), null),
-    uploadDeletions: async () => (await history.uploadDeletions(), null),
+    async uploadDeletions() {
+      if (history.unlistedDeletions().length === 0) return null
+      if (history.listed === null) await history.listAgain()
+      await claimant.require('deletions')
+      return (await history.uploadDeletions(), null)
+    },
     drop: async () => (await history.drop(), null),
-    compact: () => history.compact(),
+    compact: () => writing(() => history.compact()),
     emptyCache: () => (history.emptyCache(), null),
     status: () => history.status(),
     overview: () => history.overview(),
-    close: async () => (await history.close(), null),
+    close: async () => (await briefly(claimant.close()), await history.close(), null),
   }
   const running = new Map<number, Cancel>()
   const localCalls = new PendingCalls()

@@ -9,10 +9,11 @@ import { isUlid } from '../tsdb/block/ulid.ts'
 import { readDescription, type DamagedBlock, type HistoryBlock } from './blocks/description.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import type { KnownBlock } from './catalog-file.ts'
+import { claimsPrefix, decodeClaim, type Claim } from './claims.ts'
 import { withoutDuplicates } from './duplicates.ts'
 import { inParallel } from './in-parallel.ts'
 import { decodeDeletion, deletionsPrefix, type Deletion } from './deletions.ts'
-import { decodeRename, renamesPrefix, type Rename } from './renames.ts'
+import { decodeRename, renameKey, renamesPrefix, type Rename } from './renames.ts'
 
 /**
  * Blocks that are marked for deletion are read for another day: by then,
@@ -27,6 +28,11 @@ export const marks = {
   noCompaction: 'no-compact-mark.json',
   noDownsampling: 'no-downsample-mark.json',
 } as const
+
+type BucketRecord = Deletion | Rename | Claim
+const decoders = { [deletionsPrefix]: decodeDeletion, [renamesPrefix]: decodeRename, [claimsPrefix]: decodeClaim }
+const decoderOf = (key: string): ((bytes: Uint8Array, path: string) => BucketRecord) | undefined =>
+  Object.entries(decoders).find(([prefix]) => key.startsWith(prefix))?.[1]
 
 type Files = { metaBytes: number; indexBytes: number; segmentBytes: number[]; marks: Set<string>; bytes: number }
 
@@ -45,6 +51,7 @@ export type Catalog = Readonly<{
   /** Those of all servers. */
   deletions: readonly Deletion[]
   renames: readonly Rename[]
+  claims: readonly Claim[]
   /** Why other blocks cannot be used, in sentences. */
   problems: readonly string[]
 }>
@@ -57,7 +64,23 @@ export const emptyCatalog: Catalog = {
   damaged: [],
   deletions: [],
   renames: [],
+  claims: [],
   problems: [],
+}
+
+export type Records = Partial<Pick<Catalog, 'deletions' | 'renames' | 'claims'>>
+
+/** Adds records to a list. Each replaces its earlier version. */
+export function withRecords(catalog: Catalog, { deletions = [], renames = [], claims = [] }: Records): Catalog {
+  const merged = <T>(records: readonly T[], keyOf: (record: T) => string): T[] => [
+    ...new Map(records.map((one) => [keyOf(one), one])).values(),
+  ]
+  return {
+    ...catalog,
+    deletions: merged([...catalog.deletions, ...deletions], ({ id }) => id),
+    renames: merged([...catalog.renames, ...renames], renameKey),
+    claims: merged([...catalog.claims, ...claims], ({ labels, node }) => JSON.stringify([labels, node])),
+  }
 }
 
 export class CatalogReader {
@@ -70,7 +93,7 @@ export class CatalogReader {
   /** When blocks were marked. A mark is read once while it is listed. */
   readonly #marked = new Map<string, number>()
   /** By key. */
-  #records = new Map<string, Deletion | Rename>()
+  #records = new Map<string, BucketRecord>()
 
   constructor(bucket: Bucket, clock: Pick<Clock, 'nowMs'>, deleteDelayMs = Infinity) {
     this.#readAfterMarkMs = Math.min(readAfterMarkMsMax, deleteDelayMs / 2)
@@ -96,7 +119,7 @@ export class CatalogReader {
     const recordKeys: string[] = []
     for await (const page of this.#bucket.list('', signal))
       for (const { key, sizeBytes } of page) {
-        if ((key.startsWith(deletionsPrefix) || key.startsWith(renamesPrefix)) && key.endsWith('.json')) recordKeys.push(key)
+        if (key.startsWith('promhive/') && key.endsWith('.json') && decoderOf(key) !== undefined) recordKeys.push(key)
         else noteFile(found, key, sizeBytes)
       }
     const problems = await this.#readRecords(recordKeys, signal)
@@ -147,18 +170,19 @@ export class CatalogReader {
       damaged,
       deletions: [...this.#records.values()].filter((record) => 'matchers' in record),
       renames: [...this.#records.values()].filter((record) => 'from' in record),
+      claims: [...this.#records.values()].filter((record) => 'token' in record),
       problems: problems.sort(),
     }
   }
 
-  /** Reads the deletions and renames that are new. Returns the problems. */
+  /** Reads the deletions and renames that are new, and all claims, because these change. Returns the problems. */
   async #readRecords(keys: readonly string[], signal?: Cancellation): Promise<string[]> {
     const problems: string[] = []
-    const found = new Map<string, Deletion | Rename>()
+    const found = new Map<string, BucketRecord>()
     await inParallel(keys, descriptionsAtOnce, async (key) => {
-      const decode = key.startsWith(deletionsPrefix) ? decodeDeletion : decodeRename
       try {
-        found.set(key, this.#records.get(key) ?? decode(await this.#bucket.get(key, undefined, signal), `${this.#bucket.name}/${key}`))
+        const known = key.startsWith(claimsPrefix) ? undefined : this.#records.get(key)
+        found.set(key, known ?? decoderOf(key)!(await this.#bucket.get(key, undefined, signal), `${this.#bucket.name}/${key}`))
       } catch (thrown) {
         if (!isCode(thrown, 'STORAGE_CORRUPT')) throw thrown
         problems.push(messageOf(thrown))

@@ -10,6 +10,7 @@ import { flag, integer, list, object, text, textOf, type Shape } from '../base/s
 import { labelsEqual, labelValue, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
+import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import { uploadOf, type Bucket } from './buckets/bucket.ts'
 import { overlap, type TimeRange } from './cover.ts'
@@ -18,7 +19,7 @@ import { difference, rangeOf } from './ranges.ts'
 import type { Exemption } from './blocks/exemptions.ts'
 import { withoutSeams } from './blocks/older-exemptions.ts'
 
-/** `owner`: the external labels of its server (own-deletions.ts). Only those that come from a ledger have `isInherited`. */
+/** `owner`: the external labels of its server. Only those that come from a ledger have `isInherited` (own-deletions.ts). */
 export type Deletion = TimeRange &
   Readonly<{ id: string; owner: Labels; ofAllServers: boolean; matchers: readonly Matcher[]; isInherited?: boolean }>
 /** Returns the deleted times of a series. */
@@ -73,13 +74,18 @@ export function deletedIn(block: HistoryBlock, deletions: readonly Deletion[], s
   })
   const applying = deletions.flatMap((deletion) => {
     const range = overlap(deletion, rangeOf(block))
-    const isOwn = labelsEqual(deletion.owner, block.labels) || labelsEqual(deletion.owner, shownAs)
+    const isOwn = isOwnerOf(block, deletion, shownAs)
     if (range === null || !(isOwn || deletion.ofAllServers)) return []
     const exempt = exemptionsFrom(deletion.id, block)
     const ranges = difference([range], resolutionMs === 0 ? exempt : withoutSeams(exempt))
     return [{ matches: seriesTest(deletion, isOwn ? [] : block.labels), ranges: resolutionMs === 0 ? ranges : ranges.map(widened) }]
   })
   return applying.length === 0 ? null : (labels) => applying.flatMap(({ matches, ranges }) => (matches(labels) ? ranges : []))
+}
+
+function isOwnerOf({ labels, sharedBy }: HistoryBlock, { id, owner, isInherited }: Deletion, shownAs: Labels): boolean {
+  if (sharedBy !== undefined && labelsEqual(owner, sharedBy.labels)) return isInherited === true || ulidTimeMs(id) <= sharedBy.untilMs
+  return isInherited !== true && (labelsEqual(owner, labels) || labelsEqual(owner, shownAs))
 }
 
 /** Whether blocks may be merged. Where only one of them is exempt from a deletion, their samples could no longer be told apart. */

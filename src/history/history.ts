@@ -3,13 +3,12 @@ import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import { Serial } from '../base/serial.ts'
 import { labelsEqual, type Labels } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import { readCatalog, readServers, writeCatalog, writeServers, type KnownServers } from './catalog-file.ts'
-import { type Catalog, CatalogReader, emptyCatalog } from './catalog.ts'
+import { type Catalog, CatalogReader, emptyCatalog, withRecords, type Records } from './catalog.ts'
 import { FetchedFiles } from './fetched-files.ts'
 import { Fetcher } from './fetcher.ts'
 import { GuardedBucket, type Traffic } from './buckets/guarded.ts'
@@ -21,12 +20,15 @@ import { prepareUpload, type CollectedWindow } from './window.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
 import { asReplica, kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
-import { awaitsRename, publishable, withheldWarning, withPresentOwner, type Ownership } from './own-deletions.ts'
-import { OwnLabels } from './own-labels.ts'
+import { deletionsBefore, withPresentOwner } from './own-deletions.ts'
+import { holdersOf } from './claims.ts'
+import { lineageOf, separatedByRename, type Lineage, type SharedPast } from './lineage.ts'
+import { possibleOrigins } from './older-labels.ts'
+import { holding, type Standing } from './standing.ts'
 import { rangeOf, touches } from './ranges.ts'
-import { presentLabels, renamed, separatedByRename } from './renamed-catalog.ts'
-import { duplicateWarning, putRename, renameKey, renameQuestion, type Rename } from './renames.ts'
-import { interned, storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
+import { pastsOf, renamed, withSharedPast } from './renamed-catalog.ts'
+import { duplicateWarning, renameQuestion } from './renames.ts'
+import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch, withPatches } from './blocks/patches.ts'
 import { markForDeletion } from './blocks/marks.ts'
 import type { Comparison } from './coverage.ts'
@@ -44,8 +46,6 @@ export type HistoryOptions = Readonly<{
   /** How often the bucket is listed. */
   listEveryMs: number
   identity: HistoryIdentity
-  /** See own-labels.ts. */
-  originLabels?: Labels | undefined
   /** In a hive: the name of this node, because several nodes may upload and merge the same samples. */
   node?: string
   /** What this server does to its blocks in the bucket. Default: nothing. */
@@ -72,13 +72,15 @@ export type HistoryStatus = Readonly<{
   partialBlocks: number
   problems: readonly string[]
   unconfirmedRenames: number
+  standing: Standing
   /** The servers whose blocks may repeat this one's samples. */
   duplicates: readonly SourceExtent[]
   /** Time up to which this server itself has uploaded samples. */
   uploadedUntilMs: number
-  /** This server's blocks and deletions in the bucket. */
   ownBlocks: readonly BucketBlock[]
+  /** The bucket's deletions that are meant for the storage's samples, and those for which that is not proven yet. */
   deletions: readonly Deletion[]
+  unprovenDeletions: readonly Deletion[]
   unlisted: readonly Unlisted[]
   /** The servers with blocks in the bucket, and how this one is identified among them. */
   sources: readonly SourceExtent[]
@@ -113,12 +115,18 @@ export class History {
   readonly #reader: HistoryReader
   readonly #uploader: Uploader
   #identity: HistoryIdentity
-  readonly #labels: OwnLabels
-  /** The last list: as it is, with the renames that hold for reading, and with the confirmed ones, which hold for changing blocks. */
+  #standing: Standing
+  /** See older-labels.ts. */
+  #unnamedMs = 0
+  /** The last list: as it is, with the present labels of each block's owner, and as this server reads it. */
   #listed: Catalog = emptyCatalog
-  #catalog: Catalog = emptyCatalog
   #confirmed: Catalog = emptyCatalog
-  #ownership: Ownership
+  #catalog: Catalog = emptyCatalog
+  #lineage: Lineage = lineageOf(emptyCatalog, 0)
+  /** Those that this server reads as its own. */
+  #pasts: readonly SharedPast[] = []
+  /** What this server has read or written since the running list began, which may therefore lack it. */
+  #noted: Records[] = []
   /** What the operator has to say about renames. */
   #questions: readonly string[] = []
   /** These are guesses, so they raise no alert. */
@@ -134,8 +142,6 @@ export class History {
   /** Why the last upload failed; '': it did not. */
   #uploadTrouble = ''
   #listing: Promise<void> | null = null
-  /** Two writes of one object at once may fail in a directory. */
-  readonly #renameUploads = new Serial()
   #timer: Timer | null = null
   #closed = false
 
@@ -150,10 +156,7 @@ export class History {
     this.#servers = readServers(disk, this.#serversFile)
     this.#files = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
     this.#identity = options.identity
-    const unchanged = presentLabels(emptyCatalog)
-    this.#ownership = { own: options.identity.externalLabels, listed: emptyCatalog, presentOf: unchanged, confirmedOf: unchanged }
-    this.#labels = new OwnLabels({ ...deps, ...options })
-    this.#recordLabels()
+    this.#standing = holding(options.identity.externalLabels)
     this.#maintenance = new Maintenance(options.maintenance ?? { compacts: 'off' }, {
       ...deps,
       bucket: this.#bucket,
@@ -215,75 +218,60 @@ export class History {
   /** Writes a shard's samples as a block, without those that this server has deleted. Throws as the bucket and the disk do. */
   extract(request: BucketExtraction): Promise<void> {
     const labels = this.#identity.externalLabels
-    const deletions = [...this.#catalog.deletions.filter(({ owner }) => labelsEqual(owner, labels)), ...this.#owned(this.#deletions)]
+    const deletions = this.#reader.deletions.map((one) => ({ ...one, ofAllServers: false }))
     return extractShard(request, { ...this.#deps, catalog: this.#catalog, open: (block) => this.#reader.open(block), labels, deletions })
   }
 
   /** Applies the storage's deletions to all further reads. */
   hide(deletions: readonly Deletion[]): void {
     this.#deletions = deletions
-    if (this.#duplicates.length + this.#withheld().length === 0) return this.#hideDeleted()
-    // One of them may have counted as another server's use of the old labels, or may need a decision
-    this.#use(this.#listed)
-    this.#deps.listed?.(this.status())
+    this.#hideDeleted()
   }
 
   #hideDeleted(): void {
     const own = this.#identity.externalLabels
-    // A node of the hive with other labels may have stored one of this node's deletions under those
-    const underOthers = new Set(this.#catalog.deletions.flatMap(({ id, owner }) => (labelsEqual(owner, own) ? [] : [id])))
-    const misfiled = this.#deletions.filter(({ id, owner }) => underOthers.has(id) && labelsEqual(owner, own))
-    this.#reader.deletions = [...this.#catalog.deletions, ...misfiled, ...this.#owned(this.#unlistedDeletions()), ...this.#withheld()]
+    // The bucket may have one under other labels: those of the original, or of another node of the hive
+    const stored = new Set(this.#catalog.deletions.flatMap(({ id, owner }) => (labelsEqual(owner, own) ? [id] : [])))
+    this.#reader.deletions = [...this.#catalog.deletions, ...this.#owned(this.#deletions.filter(({ id }) => !stored.has(id)))]
   }
 
-  /** Writes those of the storage's renames and deletions to the bucket that it lacks and may have. Throws as the bucket does. */
+  /** Those of the storage's deletions that the bucket lacks and may have. */
+  unlistedDeletions(): Deletion[] {
+    const listed = new Set(this.#catalog.deletions.map(({ id }) => id))
+    return this.#owned(this.#deletions).filter(({ id, isInherited }) => !listed.has(id) && isInherited !== true)
+  }
+
+  /** The bucket's deletions under these labels that the storage has not applied. */
+  unappliedDeletions(labels: Labels): Deletion[] {
+    const [applied, { presentOf }] = [new Set(this.#deletions.map(({ id }) => id)), lineageOf(this.#listed, Infinity)]
+    return this.#listed.deletions.filter(({ id, owner }) => presentOf(owner) === presentOf(labels) && !applied.has(id))
+  }
+
+  /** Writes the unlisted deletions to the bucket. Throws as the bucket does. */
   async uploadDeletions(): Promise<void> {
-    const needsList = (one: Deletion): boolean =>
-      this.#listedMs === null || !labelsEqual(one.owner, publishable(one, this.#ownership)?.owner ?? one.owner)
-    // An old list may lack the deletion, which would then be overwritten, or the blocks of another server with the present labels
-    if (this.#unlistedDeletions().some(needsList)) await this.listAgain()
-    await this.#uploadRenames()
-    for (const deletion of this.#unlistedDeletions()) {
-      const stored = publishable(deletion, this.#ownership)
-      if (stored === null) continue
-      await putDeletion(this.#bucket, stored)
-      this.#listed = { ...this.#listed, deletions: [...this.#listed.deletions, stored] }
-      this.#catalog = { ...this.#catalog, deletions: [...this.#catalog.deletions, stored] }
+    for (const deletion of this.unlistedDeletions()) {
+      await putDeletion(this.#bucket, deletion)
+      this.note({ deletions: [deletion] })
     }
   }
 
-  #uploadRenames(): Promise<void> {
-    return this.#renameUploads.run(async () => {
-      for (const rename of this.#unlistedRenames()) {
-        await putRename(this.#bucket, rename)
-        this.#listed = { ...this.#listed, renames: [...this.#listed.renames, rename] }
-      }
-    })
-  }
-
-  /** `bucket rename` accepts the new labels once the bucket has the change. `uploadDeletions` retries, and reports failures. */
-  #announceRenames(): void {
-    void this.#uploadRenames().catch(() => {})
-  }
-
-  /** The storage may have had other labels when it applied these. */
   #owned(deletions: readonly Deletion[]): Deletion[] {
-    return deletions.map((one) => withPresentOwner(one, this.#ownership))
+    return deletions.map((one) => withPresentOwner(one, this.#identity.externalLabels, this.#lineage))
   }
 
-  /** The deletions that the bucket gets only when the operator has confirmed a rename. */
-  #withheld(): Deletion[] {
-    return this.#unlistedDeletions().filter((one) => awaitsRename(one, this.#ownership))
+  /** The last list as the bucket has it; null before the first one. */
+  get listed(): Catalog | null {
+    return this.#listedMs === null ? null : this.#listed
   }
 
-  #unlistedRenames(): Rename[] {
-    const listed = new Set(this.#listed.renames.map(renameKey))
-    return this.#labels.renames.filter((rename) => !listed.has(renameKey(rename)))
-  }
-
-  #unlistedDeletions(): Deletion[] {
-    const listed = new Set(this.#catalog.deletions.map(({ id }) => id))
-    return this.#deletions.filter(({ id }) => !listed.has(id))
+  /** Adds to the last list what was read or written since. */
+  note(records: Records): void {
+    if (this.#listing !== null) this.#noted.push(records)
+    const listed = withRecords(this.#listed, records)
+    // Most calls only bring renewed claims, which change nothing else
+    const isSame = this.#listed.renames.length === 0 && records.renames === undefined && records.deletions === undefined
+    if (isSame) this.#listed = listed
+    else this.#use(listed)
   }
 
   /** Gives the disk space of the cache to uploads. */
@@ -296,66 +284,68 @@ export class History {
     return this.#uploader.drop()
   }
 
+  /** Sets the labels and rights that this server has in the bucket. */
+  stand(standing: Standing, unnamedMs: number): void {
+    if (unnamedMs === this.#unnamedMs && JSON.stringify(standing) === JSON.stringify(this.#standing)) return
+    this.#standing = standing
+    this.#unnamedMs = unnamedMs
+    this.identify({ ...this.#identity, externalLabels: standing.labels })
+  }
+
   /** Sets new external labels and replica labels for this server. */
   identify(identity: HistoryIdentity): void {
     this.#identity = identity
     this.#reader.identity = identity
-    this.#recordLabels()
     this.#use(this.#listed)
     // The next start must not take the old labels for those of another server
-    if (this.#listedMs !== null) {
-      this.#saveCatalog()
-      this.#announceRenames()
-    }
+    if (this.#listedMs !== null) this.#saveCatalog()
     this.#deps.listed?.(this.status())
-  }
-
-  /** Needs the servers in the bucket, so a new data directory calls it again after its first list. */
-  #recordLabels(extents = this.#servers?.extents): void {
-    if (extents === undefined) return
-    const labels = this.#identity.externalLabels
-    const from = this.#labels.set(labels, extents)
-    this.#servers &&= { ...this.#servers, extents: extents.map((one) => (labelsEqual(one.labels, from) ? { ...one, labels } : one)) }
   }
 
   #use(listed: Catalog): void {
     const own = this.#identity.externalLabels
-    const isOther = (labels: Labels): boolean => kindOf(labels, this.#identity) === 'other'
     this.#listed = listed
-    const all = { ...listed, renames: [...listed.renames, ...this.#unlistedRenames()] }
-    const presentOf = presentLabels(all, own, (labels) => !isOther(labels), new Set(this.#deletions.map(({ id }) => id)))
-    this.#ownership = { own, listed: all, presentOf, confirmedOf: presentLabels(all, own) }
-    this.#confirmed = renamed(all, this.#ownership.confirmedOf)
-    this.#catalog = renamed(all, presentOf)
+    this.#lineage = lineageOf(listed, this.#deps.clock.nowMs(), own)
+    this.#pasts = pastsOf(this.#lineage.shared, this.#identity).filter(({ to }) => labelsEqual(to, own))
+    this.#confirmed = renamed(listed, this.#lineage)
+    this.#catalog = withSharedPast(this.#confirmed, this.#lineage, this.#identity)
     this.#reader.use(this.#catalog.blocks, this.#catalog.damaged)
     this.#hideDeleted()
-    this.#noteQuestions(all, isOther)
+    this.#noteQuestions()
   }
 
   /** Finds the labels about which the operator has to decide, and logs the new ones. */
-  #noteQuestions(all: Catalog, isOther: (labels: Labels) => boolean): void {
+  #noteQuestions(): void {
     const own = this.#identity.externalLabels
     const logged = new Set(this.#labelProblems())
-    const unconfirmed = new Set([
-      ...this.#confirmed.blocks.filter((_, i) => this.#isOwn(this.#catalog.blocks[i]!)).map(({ labels }) => labels),
-      ...this.#confirmed.deletions
-        .filter((_, i) => labelsEqual(this.#catalog.deletions[i]!.owner, own))
-        .map(({ owner }) => interned(owner)),
-    ])
+    const isOther = (labels: Labels): boolean => kindOf(labels, this.#identity) === 'other'
+    const hasBlocks = (labels: Labels): boolean => this.#confirmed.blocks.some((block) => block.labels === labels)
     // A replica label may change with each start, and the old blocks then count as those of a partner
-    this.#questions = [...unconfirmed].filter(isOther).map((from) => renameQuestion(from, own))
-    const withheld = new Set(this.#withheld().map(({ owner }) => interned(owner)))
-    const others = [...withheld].filter((from) => !unconfirmed.has(from))
-    this.#questions = [...this.#questions, ...others.map((from) => withheldWarning(from, own))]
+    const open = this.#pasts.filter(({ kind, from }) => kind === 'open' && isOther(from) && hasBlocks(from))
+    this.#questions = open.map(({ from }) => renameQuestion(from, own))
     const servers = this.#reader.extents()
-    const former = this.#labels.possibleDuplicates(servers, all.renames)
-    const isSeparated = separatedByRename(all, this.#identity, this.#options.node !== undefined)
+    const isRenamed = ({ labels }: SourceExtent): boolean =>
+      this.#listed.renames.some(({ from, to }) => labelsEqual(from, labels) && labelsEqual(to, own))
+    const isRunning = ({ labels }: SourceExtent): boolean =>
+      holdersOf(labels, this.#listed.claims).some(({ renewedMs }) => renewedMs > this.#unnamedMs)
+    const origins = possibleOrigins(servers, own, this.#unnamedMs).filter((server) => !isRenamed(server) && !isRunning(server))
+    const isSeparated = separatedByRename(this.#listed, this.#lineage, this.#identity, this.#options.node !== undefined)
     this.#duplicates = servers.flatMap((server) => {
-      const to = isSeparated(server.labels) ? asReplica(server.labels, this.#identity) : former.includes(server) ? own : null
+      const to = isSeparated(server.labels) ? asReplica(server.labels, this.#identity) : origins.includes(server) ? own : null
       return to !== null && isOther(server.labels) ? [{ ...server, problem: duplicateWarning(server.labels, to) }] : []
     })
     for (const problem of this.#labelProblems())
       if (!logged.has(problem)) this.#deps.logger.warn({ problem }, 'a change of external labels needs a decision')
+  }
+
+  #deletionsForStorage(): Pick<HistoryStatus, 'deletions' | 'unprovenDeletions'> {
+    const { state, appliesDeletions } = this.#standing
+    const { deletions } = this.#catalog
+    const own = deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels))
+    const { related = [], others = [] } = Object.groupBy(this.#pasts, ({ isRelated }) => (isRelated ? 'related' : 'others'))
+    const [proven, unproven] = [[...own, ...deletionsBefore(related, deletions)], deletionsBefore(others, deletions)]
+    if (appliesDeletions) return { deletions: proven, unprovenDeletions: unproven }
+    return { deletions: [], unprovenDeletions: state === 'refused' ? [] : [...proven, ...unproven] }
   }
 
   #labelProblems(): string[] {
@@ -421,10 +411,11 @@ export class History {
       partialBlocks: partial.length,
       problems,
       unconfirmedRenames: this.#questions.length,
+      standing: this.#standing,
       duplicates: this.#duplicates,
       uploadedUntilMs: this.#uploadedUntilMs(),
       ownBlocks: this.#ownBlocks(),
-      deletions: this.#catalog.deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels)),
+      ...this.#deletionsForStorage(),
       unlisted: this.#unlisted(),
       sources: this.#reader.extents(),
       identity: this.#identity,
@@ -444,7 +435,9 @@ export class History {
     const { entries, blocks, partial, problems } = this.#catalog
     const { trouble, name: bucket } = this.#bucket
     const uploadedUntilMs = this.#uploadedUntilMs()
-    const failures = new Set([trouble ?? '', this.#uploadTrouble, this.#maintenance.trouble].filter((why) => why !== ''))
+    const failures = new Set(
+      [trouble ?? '', this.#standing.problem, this.#uploadTrouble, this.#maintenance.trouble].filter((why) => why !== ''),
+    )
     return {
       bucket,
       listedMs: this.#listedMs,
@@ -510,17 +503,13 @@ export class History {
     const { clock, logger } = this.#deps
     const before = this.#bucket.trouble
     try {
+      this.#noted = []
       const catalog = await this.#catalogs.read()
       for (const problem of catalog.problems)
         if (!this.#catalog.problems.includes(problem)) logger.error({ problem }, 'a block in the bucket is left out')
-      this.#use(catalog)
-      if (this.#servers === null) {
-        this.#recordLabels(this.#reader.extents())
-        this.#use(catalog)
-      }
+      this.#use(this.#noted.reduce(withRecords, catalog))
       if (this.#listedMs === null || before !== null)
         logger.info({ bucket: this.#bucket.name, blocks: catalog.blocks.length }, 'the bucket is listed')
-      if (this.#listedMs === null) this.#announceRenames()
       this.#listedMs = clock.nowMs()
       this.#saveCatalog()
     } catch (thrown) {

@@ -7,10 +7,10 @@ import { renameCommand, type Rename } from './renames.ts'
 
 type Change = Pick<Rename, 'from' | 'to'>
 
-/** Whether a block, a deletion or a change of labels shows that a server has had these labels. */
-export function isKnown(labels: Labels, { entries, damaged, deletions, renames }: Catalog): boolean {
-  const ofBlocks = [...entries, ...damaged].map(({ block }) => block.labels)
-  return [...ofBlocks, ...deletions.map(({ owner }) => owner), ...renames.map(({ to }) => to)].some((one) => labelsEqual(one, labels))
+/** Whether anything in the bucket shows that a server has had these labels. */
+export function isKnown(labels: Labels, { entries, damaged, deletions, renames, claims }: Catalog): boolean {
+  const users = [...[...entries, ...damaged].map(({ block }) => block), ...claims].map((one) => one.labels)
+  return [...users, ...deletions.map(({ owner }) => owner), ...renames.map(({ to }) => to)].some((one) => labelsEqual(one, labels))
 }
 
 /** Why a rename is probably a mistake, in a sentence; null if the bucket has nothing against it. */

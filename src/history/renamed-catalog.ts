@@ -1,92 +1,81 @@
-// Applies changes of external labels (renames.ts) to a list of the bucket.
-import { largest } from '../base/extremes.ts'
-import { labelsEqual, withoutLabels, type Labels } from '../model/labels.ts'
-import { ulidTimeMs } from '../tsdb/block/ulid.ts'
-import { interned, type HistoryBlock } from './blocks/description.ts'
+// Applies a bucket's lineage (lineage.ts) to its list, so that no other code has to know of changed labels and copies.
+//
+//                   ─────── shared past ───────┐ copied
+//   original        ███████████████████████████████████████      the fork reads the left part as its own, and uploads none of it again
+//   fork                                 ░░░░░░████████████      ░ it has uploaded these before the original did: others skip them
+import { labelsEqual, type Labels } from '../model/labels.ts'
+import { interned, storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import type { Catalog } from './catalog.ts'
-import type { Rename } from './renames.ts'
-import { asReplica, type HistoryIdentity } from './sources.ts'
+import type { TimeRange } from './cover.ts'
+import type { Lineage, SharedPast } from './lineage.ts'
+import { before, difference, intersection, rangeOf } from './ranges.ts'
+import { asReplica, kindOf, type HistoryIdentity } from './sources.ts'
 
-/**
- * Returns a function that gives the present labels of the server that had some labels.
- * @param own labels that are known to be in use. @param trusts whether the unconfirmed renames of a server count.
- * @param applied the ids of the storage's deletions. These do not end a rename: a node of its hive may still have had the old labels.
- */
-export function presentLabels(
-  catalog: Catalog,
-  own: Labels = [],
-  trusts: (labels: Labels) => boolean = () => false,
-  applied: ReadonlySet<string> = new Set(),
-): (labels: Labels) => Labels {
-  const uses = { ...catalog, deletions: catalog.deletions.filter(({ id }) => !applied.has(id)) }
-  const present = new Map([[interned(own), interned(own)]])
-  const presentOf = (given: Labels): Labels => {
-    const labels = interned(given)
-    if (!present.has(labels)) {
-      present.set(labels, labels)
-      const renames = renamesOf(labels, uses)
-      const isDenied = ({ kind, to, atMs }: Rename): boolean =>
-        renames.some((one) => one.kind === 'copy' && presentOf(one.to) === presentOf(to) && (kind !== 'same' || one.atMs >= atMs))
-      const valid = renames.filter((rename) => rename.kind !== 'occupied' && !isDenied(rename))
-      const chosen = valid.findLast(({ kind }) => kind === 'same') ?? valid.findLast(({ to }) => trusts(presentOf(to)))
-      if (chosen !== undefined) present.set(labels, presentOf(chosen.to))
-    }
-    return present.get(labels)!
-  }
-  return presentOf
+/** Gives blocks and deletions the present labels of the storages that own them. This is the list for changing blocks. */
+export function renamed(catalog: Catalog, { presentOf }: Lineage): Catalog {
+  if (catalog.renames.length === 0) return catalog
+  const deletions = catalog.deletions.map((deletion) => ({ ...deletion, owner: presentOf(deletion.owner) }))
+  return { ...withBlocks(catalog, (block) => [relabelled(block, presentOf(block.labels))]), deletions }
 }
 
-/** Gives the blocks and deletions of a list the present labels of their servers. By default, only confirmed renames count. */
-export function renamed(catalog: Catalog, presentOf = presentLabels(catalog)): Catalog {
-  if (catalog.renames.length === 0) return catalog
-  const shown = new Map<HistoryBlock, HistoryBlock>()
-  for (const { block } of [...catalog.entries, ...catalog.damaged]) {
-    const labels = presentOf(block.labels)
-    shown.set(block, labels === block.labels ? block : { ...block, labels, storedLabels: block.labels })
-  }
+/** The list as one server reads it. @param catalog from `renamed`. */
+export function withSharedPast(catalog: Catalog, { shared }: Lineage, identity: HistoryIdentity): Catalog {
+  if (shared.length === 0) return catalog
+  const pasts = pastsOf(shared, identity)
+  const timesOf = (labels: Labels): TimeRange[] => catalog.blocks.flatMap((block) => (block.labels === labels ? [rangeOf(block)] : []))
+  const repeated = shared
+    .filter(({ kind, to }) => kind === 'fork' && kindOf(to, identity) === 'other')
+    .map(({ from, to, untilMs }) => ({ to, times: intersection(timesOf(from), before(untilMs + 1)) }))
+  return withBlocks(catalog, (block) => {
+    const range = [rangeOf(block)]
+    const past = pasts.find((one) => one.from === block.labels) ?? pastOfPartner(block.labels, pasts, identity)
+    const skipped = repeated.flatMap(({ to, times }) => (to === block.labels ? times : []))
+    if (past === undefined) return skipped.length === 0 ? [block] : clipped(block, difference(range, skipped))
+    const inherited = { ...relabelled(block, past.to), sharedBy: { labels: block.labels, untilMs: past.atMs } }
+    const times = before(past.untilMs + 1)
+    return [...clipped(inherited, intersection(range, times)), ...clipped(block, difference(range, [...times, ...skipped]))]
+  })
+}
+
+/** The pasts that this server and its partners share, also through earlier copies and changes. `to` is always one of these servers. */
+export function pastsOf(shared: readonly SharedPast[], identity: HistoryIdentity): SharedPast[] {
+  const own = interned(identity.externalLabels)
+  // Queries merge the blocks of replicas anyway
+  const usable = shared.filter(({ kind, from }) => from !== own && (kind !== 'fork' || kindOf(from, identity) === 'other'))
+  const pasts = [...usable.filter(({ to }) => to === own), ...usable.filter(({ to }) => kindOf(to, identity) === 'partner')]
+  for (const later of pasts)
+    for (const past of usable) {
+      if (past.to !== later.from || pasts.some(({ from }) => from === past.from)) continue
+      const kind = later.kind === 'fork' ? later.kind : past.kind
+      const isRelated = past.isRelated && later.isRelated
+      pasts.push({ ...past, to: later.to, kind, untilMs: Math.min(past.untilMs, later.untilMs), isRelated })
+    }
+  return pasts
+}
+
+/** The copy of one server of a pair also has the past of the other one, which would otherwise count as a second server's. */
+function pastOfPartner(labels: Labels, pasts: readonly SharedPast[], identity: HistoryIdentity): SharedPast | undefined {
+  const past = pasts.find(({ kind, from }) => kind === 'fork' && kindOf(labels, { ...identity, externalLabels: from }) === 'partner')
+  const to = interned(asReplica(labels, identity))
+  return past === undefined || labelsEqual(to, identity.externalLabels) ? undefined : { ...past, to }
+}
+
+function relabelled(block: HistoryBlock, labels: Labels): HistoryBlock {
+  return labels === block.labels ? block : { ...block, labels, storedLabels: storedLabelsOf(block) }
+}
+
+function clipped(block: HistoryBlock, ranges: readonly TimeRange[]): HistoryBlock[] {
+  return ranges.map(({ startMs, endMs }) => ({ ...block, minTime: startMs, maxTime: endMs + 1 }))
+}
+
+function withBlocks(catalog: Catalog, partsOf: (block: HistoryBlock) => HistoryBlock[]): Catalog {
+  const parts = new Map([...catalog.entries, ...catalog.damaged].map(({ block }) => [block, partsOf(block)]))
+  const divided = <T extends Readonly<{ block: HistoryBlock }>>(entries: readonly T[]): T[] =>
+    entries.flatMap((entry) => parts.get(entry.block)!.map((block) => ({ ...entry, block })))
   return {
     ...catalog,
-    entries: catalog.entries.map((entry) => ({ ...entry, block: shown.get(entry.block)! })),
-    blocks: catalog.blocks.map((block) => shown.get(block)!),
-    damaged: catalog.damaged.map((entry) => ({ ...entry, block: shown.get(entry.block)! })),
-    deletions: catalog.deletions.map((deletion) => ({ ...deletion, owner: presentOf(deletion.owner) })),
+    entries: divided(catalog.entries).sort((a, b) => a.block.minTime - b.block.minTime),
+    blocks: catalog.blocks.flatMap((block) => parts.get(block)!).sort((a, b) => a.minTime - b.minTime),
+    damaged: divided(catalog.damaged),
   }
-}
-
-/**
- * Returns a test for the labels of a partner, or of another node of this hive, where only one of the two has made a change of labels.
- * Queries then read the same samples as those of two servers.
- */
-export function separatedByRename(
-  { renames, entries }: Catalog,
-  identity: HistoryIdentity,
-  isInHive: boolean,
-): (labels: Labels) => boolean {
-  const groupOf = (labels: Labels): Labels => interned(withoutLabels(labels, new Set(identity.replicaLabels)))
-  const links = renames.map((rename) => ({ ...rename, groups: [groupOf(rename.from), groupOf(rename.to)] }))
-  const areApart = (groups: readonly Labels[]): boolean =>
-    links.some((link) => link.kind === 'copy' && groups.every((group) => link.groups.includes(group)))
-  // A new server may have started with the labels of another pair by mistake
-  const wasUsed = (labels: Labels): boolean =>
-    entries.some(({ block }) => labelsEqual(block.labels, labels)) || renames.some(({ to }) => labelsEqual(to, labels))
-  const valid = links.filter(({ kind, from, groups }) => kind !== 'occupied' && wasUsed(from) && !areApart(groups))
-  const own = groupOf(identity.externalLabels)
-  const linked = new Set([own])
-  for (const group of linked) for (const { groups } of valid) if (groups.includes(group)) for (const other of groups) linked.add(other)
-  // A single server has one set of labels at a time, so whoever uses the other set is its copy or its original
-  const isCopy = (labels: Labels): boolean => !isInHive && labelsEqual(asReplica(labels, identity), identity.externalLabels)
-  return (labels) => linked.has(groupOf(labels)) && !areApart([own, groupOf(labels)]) && !isCopy(labels)
-}
-
-/** The renames of these labels since a server last took them, oldest first, without those after which they were still used. */
-function renamesOf(labels: Labels, { renames, entries, deletions }: Catalog): Rename[] {
-  const takenMs = largest(renames.filter(({ to, kind }) => kind !== 'copy' && labelsEqual(to, labels)).map(({ atMs }) => atMs))
-  const found = renames.filter(({ from, atMs }) => atMs > takenMs && labelsEqual(from, labels)).sort((a, b) => a.atMs - b.atMs)
-  const usedMs = largest([
-    ...entries.flatMap(({ block }) => (block.labels === labels ? [block.maxTime] : [])),
-    ...deletions.flatMap(({ owner, id }) => (labelsEqual(owner, labels) ? [ulidTimeMs(id)] : [])),
-  ])
-  // The nodes of a hive record one rename at different times. A later one to other labels must not revive that of a copy.
-  const lasting = found.filter(({ kind, untilMs }) => kind !== 'copy' && untilMs >= usedMs)
-  return found.filter(({ kind, to }) => kind === 'copy' || lasting.some((one) => labelsEqual(one.to, to)))
 }

@@ -1,25 +1,46 @@
 // Changes of a server's external labels. Its blocks keep the labels of their upload, as Thanos expects. Each change is an object in
 // promhive/renames/, by which readers give old blocks and deletions the present labels, so that no other code has to know of it.
 //
-// A server cannot tell whether it is the original: it may run on a copy of the data directory or on a backup, or have had another one's
-// labels by mistake. Until the operator decides, it and its partners read the old blocks as its history, which is true of a copy too, but
-// nobody changes them on its behalf. A rename ends when the old labels are used again, which also exposes a copy whose original is running.
+// The owner of the old labels has proved that by its claim (claimant.ts), and its change becomes final by itself. A copy or a backup that
+// starts with new labels only shares the past of the old ones, unless the operator says that it replaces their owner (lineage.ts).
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { shellWord } from '../base/escapes.ts'
-import { integer, list, object, text, textOf, type Shape } from '../base/shape.ts'
+import { flag, integer, list, object, text, textOf, withDefault, type Shape } from '../base/shape.ts'
 import { labelPairs, printLabels, type Labels } from '../model/labels.ts'
 import { ulidFrom } from '../tsdb/block/ulid.ts'
 import { uploadOf, type Bucket } from './buckets/bucket.ts'
 
-/** `occupied`: another server had blocks with the new labels. This is usually a mistake, so neither blocks nor deletions move. */
+/** Servers record `unconfirmed`, and the operator `same` or `copy`. Release 0.4 recorded `occupied` for labels that were in use. */
 const kinds = ['same', 'copy', 'unconfirmed', 'occupied'] as const
-/** `untilMs`: the server has uploaded no later samples with the old labels. */
-export type Rename = Readonly<{ from: Labels; to: Labels; kind: (typeof kinds)[number]; atMs: number; untilMs: number }>
+export type Rename = Readonly<{
+  from: Labels
+  to: Labels
+  kind: (typeof kinds)[number]
+  atMs: number
+  /** The server has uploaded no later samples with the old labels. */
+  untilMs: number
+  /** If it is a copy, it has the samples of its original up to this time. Release 0.4 ignores this field and those below. */
+  sharedUntilMs?: number | undefined
+  /** Whether it had the id of the storage that held the old labels. */
+  isRelated?: boolean | undefined
+  /** Only if it held the old labels itself: when the change becomes final. */
+  finalMs?: number | undefined
+}>
 
 export const renamesPrefix = 'promhive/renames/'
 const kindShape = textOf((kind) => kinds.some((one) => one === kind), 'a kind of rename') as Shape<Rename['kind']>
-export const renameShape: Shape<Rename> = object({ from: list(text), to: list(text), kind: kindShape, atMs: integer, untilMs: integer })
+const optional = <T>(shape: Shape<T>): Shape<T | undefined> => withDefault<T | undefined>(shape, undefined)
+export const renameShape: Shape<Rename> = object({
+  from: list(text),
+  to: list(text),
+  kind: kindShape,
+  atMs: integer,
+  untilMs: integer,
+  sharedUntilMs: optional(integer),
+  isRelated: optional(flag),
+  finalMs: optional(integer),
+})
 
 export function renameKey({ from, to, kind, atMs }: Rename): string {
   return `${renamesPrefix}${ulidFrom(atMs, JSON.stringify([from, to, kind]))}.json`
@@ -38,14 +59,16 @@ export function decodeRename(bytes: Uint8Array, path: string): Rename {
   }
 }
 
+export function labelFlags(name: string, labels: Labels): string[] {
+  return Array.from(labelPairs(labels), (pair) => shellWord(`--${name}=${pair.join('=')}`))
+}
+
 export function renameCommand(from: Labels, to: Labels): string {
-  const flags = (flag: string, labels: Labels): string[] =>
-    Array.from(labelPairs(labels), ([name, value]) => shellWord(`--${flag}=${name}=${value}`))
-  return ['promhive tool bucket rename', ...flags('from', from), ...flags('to', to)].join(' ')
+  return ['promhive tool bucket rename', ...labelFlags('from', from), ...labelFlags('to', to)].join(' ')
 }
 
 export function renameQuestion(from: Labels, to: Labels): string {
-  return `this server had the labels ${printLabels(from)}, or is a copy of a server with them. If their blocks are its own, run "${renameCommand(from, to)}" with the --objstore.config-file of this server; if they are another server's, add --copy`
+  return `this server reads the blocks of ${printLabels(from)} as its past, but may not change them. If it replaces that server, run "${renameCommand(from, to)}" with the --objstore.config-file of this server; if it is a copy, add --copy`
 }
 
 export function duplicateWarning(from: Labels, to: Labels): string {

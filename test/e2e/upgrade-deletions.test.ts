@@ -1,86 +1,23 @@
 // Deletions of earlier releases hold after an upgrade, on the disk and in the bucket. LONG=1, in a checkout that has their commits.
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
-import { mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
-import { nodeDisk } from '../../src/ports/node/disk.ts'
-import { hour } from '../support/buckets/history.ts'
+import { backfill, bucketOf, cluster, nodeOf, waitMs } from '../support/buckets/processes.ts'
 import { isLong } from '../support/long-tests.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
-import { freePort, temporaryDirectory, until } from '../support/processes.ts'
+import { temporaryDirectory, until } from '../support/processes.ts'
 import { launcherOf, releases } from '../support/releases.ts'
-import { compressed, encodeV1 } from '../support/remote-write.ts'
-import { program, ServerHome } from '../support/server.ts'
-import { writeBlock } from '../support/tsdb/blocks.ts'
+import { program } from '../support/server.ts'
 
 const { path, remove } = temporaryDirectory()
 afterAll(remove)
 const launchers = releases.map((commit) => (isLong ? launcherOf(commit, path) : ''))
-const oldMs = Math.floor(Date.now() / (2 * hour)) * 2 * hour - 12 * hour
 const repeated = 'The deletions in the bucket are applied'
-const waitMs = 180_000
-
-async function nodeOf(launcher, flags = []) {
-  const home = new ServerHome({
-    config: 'global: { external_labels: { cluster: eu } }\n',
-    launcher,
-    listen: `127.0.0.1:${await freePort()}`,
-    flags: ['--web.enable-remote-write-receiver', '--web.enable-admin-api', ...flags],
-  })
-  const node = {
-    home,
-    server: null,
-    async start(...extra) {
-      await node.server?.stop('SIGTERM', waitMs)
-      node.server = await home.start(...extra)
-    },
-    async delete(id) {
-      const response = await fetch(`${node.server.url}/api/v1/admin/tsdb/delete_series?match[]=old{id="${id}"}`, { method: 'POST' })
-      expect([response.status, await response.text()]).toEqual([204, ''])
-    },
-    ids: async () =>
-      (await node.server.query('old', oldMs + 1_000))
-        .map(({ metric }) => metric.id)
-        .sort()
-        .join(''),
-    write: (timeMs) =>
-      fetch(`${node.server.url}/api/v1/write`, {
-        method: 'POST',
-        headers: { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' },
-        body: compressed(encodeV1([{ labels: [['__name__', 'live']], samples: [[1, timeMs]] }])),
-      }).then(
-        ({ ok }) => ok,
-        () => false,
-      ),
-  }
-  onTestFinished(async () => {
-    await node.server?.stop('SIGKILL')
-    home.remove()
-  })
-  return node
-}
-
-function backfill({ home }) {
-  mkdirSync(home.dataDirectory, { recursive: true })
-  const rows = 'abcdef'.split('').map((id) => ({ labels: { __name__: 'old', id }, samples: [[oldMs, 1]] }))
-  writeBlock(nodeDisk(), home.dataDirectory, rows, { minTime: oldMs, maxTime: oldMs + 2 * hour })
-}
-
-function bucketOf(name) {
-  const directory = join(path, `bucket-${name}`)
-  mkdirSync(directory)
-  const hasBlock = async () => readdirSync(directory, { recursive: true }).some((file) => file.endsWith('meta.json'))
-  return {
-    flag: `--objstore.config={ type: FILESYSTEM, config: { directory: ${directory} } }`,
-    uploaded: () => until('a block is uploaded', hasBlock, waitMs),
-  }
-}
 
 describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () => {
   it.each(releases.map((commit, i) => [commit, i]))('of a server of %s', async (commit, i) => {
-    const [node, bucket] = [await nodeOf(launchers[i]), bucketOf(commit)]
+    const [node, bucket] = [await nodeOf(launchers[i]), bucketOf(path, commit)]
     const [hasBuckets, deletesInBuckets] = ['80019cb', '1d5db78'].map((first) => i >= releases.indexOf(first))
     backfill(node)
     await node.start()
@@ -104,7 +41,7 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
   })
 
   it.skipIf(natsMissing)('of a run without the bucket, through a backup and into a hive', async () => {
-    const [nats, bucket, node] = [await startNats(), bucketOf('backup'), await nodeOf(launchers.at(-1))]
+    const [nats, bucket, node] = [await startNats(), bucketOf(path, 'backup'), await nodeOf(launchers.at(-1))]
     onTestFinished(() => nats.close())
     backfill(node)
     await node.start(bucket.flag)
@@ -114,7 +51,6 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
     await node.delete('a')
     const flags = [`--cluster.nats=${nats.url}`, '--cluster.shards=2', bucket.flag]
     const [founder, restored] = [await nodeOf(program, flags), await nodeOf(program, flags)]
-    const cluster = (...args) => promisify(execFile)(process.execPath, [program, 'cluster', ...args])
     await cluster('backup', join(path, 'backup'), `--url=${node.server.url}`)
     await cluster('restore-backup', join(path, 'backup'), restored.home.dataDirectory)
     await founder.start()
@@ -124,7 +60,7 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
   })
 
   it.skipIf(natsMissing)('of a hive that is upgraded under writes', async () => {
-    const [nats, bucket, nodes] = [await startNats(), bucketOf('hive'), []]
+    const [nats, bucket, nodes] = [await startNats(), bucketOf(path, 'hive'), []]
     onTestFinished(() => nats.close())
     for (const name of 'abc')
       nodes.push(

@@ -1,13 +1,13 @@
 // Which blocks of a bucket are a server's own.
 import { describe, expect, it } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
-import { seededRng } from '../../src/base/rng.ts'
 import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
+import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
 import { renameServer } from '../../src/cli/tool/bucket-rename.ts'
 import { isPatch } from '../../src/history/blocks/patches.ts'
 import { equals } from '../../src/model/matcher.ts'
 import { hour } from '../support/buckets/history.ts'
-import { newStore, Scraped } from '../support/buckets/scraped.ts'
+import { aged, newStore, Scraped, together } from '../support/buckets/scraped.ts'
 import { deleteSeries, reloadLabels } from '../support/buckets/servers.ts'
 import { variants } from '../support/long-tests.ts'
 
@@ -59,22 +59,14 @@ describe('new external labels', () => {
   const question = expect.stringContaining('bucket rename --from=cluster=eu --to=cluster=eu --to=env=prod')
   const doubled = expect.stringContaining('may be counted twice')
 
-  async function aged(store = newStore()) {
-    const server = await Scraped.server(store, { retentionMs: 6 * hour, maxBlockMs: 2 * hour })
-    await server.scrape(6)
-    return server
-  }
   async function restart({ store, system }, labels) {
     store.labels = labels
     await system.crash()
   }
   async function runTool(server, tool, flags) {
-    const { bucket, disk } = server.store
-    const ports = { disk, clock: server.system.world.clock, temporary: '/tmp' }
-    const lines = []
-    expect(await server.run(tool({ bucket, catalog: await server.catalog(), ports }, flags, (line) => lines.push(line)))).toBe(0)
+    const output = await server.runTool(tool, flags)
     await server.scrape(0.5)
-    return lines.join('\n')
+    return output
   }
   const rawBlocks = async (server) => (await server.catalog()).blocks.filter(({ resolutionMs }) => resolutionMs === 0)
 
@@ -83,7 +75,7 @@ describe('new external labels', () => {
     for (const labels of [to, from]) {
       await reloadLabels(server.system, labels)
       expect(await server.count()).toEqual([server.written])
-      await runTool(server, renameServer, { from: labels === to ? from : to, to: labels })
+      await server.scrape(13)
       await server.append(server.nowMs - 7.1 * hour)
       await server.scrape(3)
       expect([await server.count(), await server.ruleCount(), await server.problems()]).toEqual([[server.written], [server.written], []])
@@ -93,97 +85,62 @@ describe('new external labels', () => {
     expect(blocks.filter(({ ulid }) => isPatch(ulid))).toEqual([])
     await server.delete('b')
     await server.system.restore([])
+    await server.system.world.clock.advance(2 * server.store.everyMs)
     expect([await server.ruleCount(), await server.count('b')]).toEqual([[uploaded], [0]])
   })
 
-  it.each(['this release', 'release 0.3'])(
-    'at a start after %s leave the old blocks alone until the operator confirms',
-    async (release) => {
-      const server = await aged()
-      if (release === 'release 0.3') {
-        server.node.disk.remove('/data/promhive/history/labels.json')
-        server.node.disk.syncDirectory('/data/promhive/history')
-      }
-      await restart(server, to)
-      await server.delete('b')
-      expect([await server.count(), await server.count('b'), await server.problems()]).toEqual([[24], [0], [question]])
-      expect(await runTool(server, purgeBucket, {})).toContain('bucket rename')
-      expect((await rawBlocks(server))[0]).toMatchObject({ series: 2 })
-      await runTool(server, renameServer, { from, to })
-      expect(await runTool(server, purgeBucket, {})).not.toContain('bucket rename')
-      expect((await rawBlocks(server))[0]).toMatchObject({ series: 1, labels: ['cluster', 'eu'] })
-      expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
-    },
-  )
-
-  it.each(['the operator', 'an upload'])('of a copy take nothing from the original, and %s tells them apart', async (who) => {
-    const original = await aged()
-    const copy = await Scraped.server(original.store.sharedWith(to), {}, original.nowMs)
-    await copy.system.rollBack(original.node.disk.copy(seededRng(1)))
-    await copy.delete('b')
-    await runTool(copy, purgeBucket, {})
-    if (who === 'the operator') await runTool(copy, renameServer, { from, to, copy: true })
-    await original.scrape(who === 'the operator' ? 0.5 : 3)
-    await copy.scrape(0.5)
-    await original.scrape(0.25)
-    expect([await original.ruleCount('b'), await copy.problems()]).toEqual([[original.written], []])
-    expect((await copy.count('b{cluster="eu",env=""}'))[0]).toBeGreaterThanOrEqual(16)
-    expect((await original.count('a{env="prod"}'))[0]).toBeGreaterThanOrEqual(8)
+  it.each(['reload', 'start'])('at a %s need no command, and the old blocks are purged a day after the start', async (event) => {
+    const server = await aged()
+    await (event === 'start' ? restart(server, to) : reloadLabels(server.system, to))
+    await server.delete('b')
+    expect([await server.count(), await server.count('b'), await server.problems()]).toEqual([[24], [0], []])
+    expect(await runTool(server, purgeBucket, {})).toContain('purged only a day after')
+    expect((await rawBlocks(server))[0]).toMatchObject({ series: 2 })
+    await server.scrape(event === 'start' ? 12 : 6)
+    expect(await runTool(server, purgeBucket, {})).not.toContain('purged only')
+    expect((await rawBlocks(server))[0]).toMatchObject({ series: 1, labels: ['cluster', 'eu'] })
+    expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
   })
 
-  it('of a copy that has started under those of the original leave its blocks alone', async () => {
-    const original = await aged()
-    const copy = await Scraped.server(original.store.sharedWith(from), {}, original.nowMs)
-    await copy.system.rollBack(original.node.disk.copy(seededRng(1)))
-    await reloadLabels(copy.system, to)
-    await copy.delete('b')
-    await runTool(copy, purgeBucket, {})
-    await original.scrape(0.25)
-    expect([await original.ruleCount('b'), await copy.problems()]).toEqual([[original.written], [question]])
+  it('at the first start after release 0.3 leave the old blocks alone until the operator confirms', async () => {
+    const server = await aged()
+    server.node.disk.remove('/data/promhive/history/labels.json')
+    server.node.disk.syncDirectory('/data/promhive/history')
+    server.store.disk.remove('/bucket/promhive/claims')
+    await restart(server, to)
+    await server.delete('b')
+    expect([await server.count(), await server.count('b'), await server.problems()]).toEqual([[24], [0], [question]])
+    expect(await runTool(server, purgeBucket, {})).toContain('bucket rename')
+    expect((await rawBlocks(server))[0]).toMatchObject({ series: 2 })
+    await runTool(server, renameServer, { from, to })
+    expect(await runTool(server, purgeBucket, {})).not.toContain('bucket rename')
+    expect((await rawBlocks(server))[0]).toMatchObject({ series: 1, labels: ['cluster', 'eu'] })
+    expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
   })
 
-  it('of an original do not give its blocks and deletions to an earlier copy', async () => {
-    const original = await aged()
-    const copy = await Scraped.server(original.store.sharedWith(to), {}, original.nowMs)
-    await copy.system.rollBack(original.node.disk.copy(seededRng(1)))
-    await original.scrape(3)
-    await original.delete('b')
-    await copy.scrape(3)
-    const [before] = await copy.ruleCount('b')
-    await restart(original, { cluster: 'europe' })
-    await original.scrape(0.5)
-    await copy.scrape(0.5)
-    expect([await copy.ruleCount('a'), await copy.ruleCount('b'), await copy.problems()]).toEqual([[before + 2], [before + 2], []])
-  })
-
-  it.each([from, to])('that belong to another server take no deletions there, and no blocks on to %j', async (corrected) => {
+  it.each([from, to])('that belong to another server are refused, and the old ones stay in use until %j', async (corrected) => {
     const us = await aged(Object.assign(newStore(), { labels: { cluster: 'us' } }))
     const eu = await aged(us.store.sharedWith(from))
-    await eu.delete('b')
     await reloadLabels(eu.system, us.store.labels)
-    await eu.scrape(0.25)
-    await us.scrape(0.25)
+    await eu.delete('b')
+    await together([eu, us], 4)
+    expect(await eu.problems()).toEqual([expect.stringContaining('Meanwhile this server keeps the labels {cluster="eu"}')])
     await reloadLabels(eu.system, corrected)
-    await eu.scrape(0.25)
-    expect([await us.ruleCount('b'), await eu.ruleCount('b'), await eu.problems()]).toEqual([
-      [us.written],
-      [2],
-      corrected === to ? [question] : [],
-    ])
-    expect(await eu.ruleCount()).toEqual([eu.written])
+    await together([eu, us], 0.25)
+    expect([await us.ruleCount('b'), await eu.ruleCount('b'), await eu.problems()]).toEqual([[us.written], [17], []])
+    expect([await us.ruleCount(), await eu.ruleCount()]).toEqual([[us.written], [eu.written]])
   })
 
   it.each([0.25, 3])('of a new server that had those of another for %d windows leave its blocks alone', async (windows) => {
     const original = await aged()
     const added = await Scraped.server(original.store.sharedWith(from), {}, original.nowMs)
-    await added.scrape(windows)
+    await together([added, original], windows)
     await reloadLabels(added.system, to)
     await added.delete('b')
-    await runTool(added, purgeBucket, {})
-    expect((await rawBlocks(added))[0]).toMatchObject({ series: 2 })
-    expect(await added.problems()).toEqual([question])
-    await runTool(added, renameServer, { from, to, copy: true })
+    await added.runTool(purgeBucket, {})
+    await together([added, original], 0.25)
     expect([await added.ruleCount(), await added.problems()]).toEqual([[added.written], []])
+    expect([await original.ruleCount('b'), await original.problems()]).toEqual([[original.written], []])
   })
 
   it('are checked by the tool, which changes nothing if they are wrong or in a dry run', async () => {
@@ -195,48 +152,41 @@ describe('new external labels', () => {
     for (const flags of wrong) await expect(runTool(server, renameServer, flags)).rejects.toThrow(/no server has .* add --force/)
     await expect(runTool(server, renameServer, wrong[0])).rejects.toThrow('--from=cluster=eu --to=cluster=eu --to=env=prod')
     expect(await runTool(server, renameServer, { from, to, dryRun: true })).toMatch(/^\d+ blocks of .* would belong to/)
-    expect([await server.ruleCount(), await server.ruleCount('b'), await server.problems()]).toEqual([[server.written], [2], [question]])
+    expect([await server.ruleCount(), await server.ruleCount('b'), await server.problems()]).toEqual([[server.written], [2], []])
     await runTool(server, renameServer, { ...wrong[0], force: true })
     await runTool(server, renameServer, { from, to })
     expect([await server.ruleCount(), await server.ruleCount('b'), await server.problems()]).toEqual([[server.written], [6], []])
   })
 
-  it('of a hive need one confirmation', async () => {
+  it('of a hive need no command', async () => {
     const hive = await Scraped.hive()
     await hive.scrape(3)
     expect(await rawBlocks(hive)).not.toEqual([])
     await reloadLabels(hive.system, to)
-    expect([await hive.count(), await hive.problems()]).toEqual([[hive.written], [question]])
-    await runTool(hive, renameServer, { from, to })
     await hive.scrape(1)
-    for (const { history } of hive.system.nodes) expect((await hive.run(history.overview([]))).problems).toEqual([])
+    for (const node of hive.system.nodes)
+      expect([await hive.count('a', node), (await hive.run(node.history.overview([]))).problems]).toEqual([[hive.written], []])
   })
 
-  it.each([false, true])('that already have blocks are reported until the operator decides (copy: %s)', async (copy) => {
+  it.each([
+    ['release', true],
+    ['release', false],
+    ['rename', true],
+    ['rename', false],
+  ])('of a retired server are taken after "bucket %s" (it has made a claim: %s)', async (verb, hasClaim) => {
     const retired = await Scraped.server(Object.assign(newStore(), { labels: to }))
     await retired.scrape(3)
-    expect(await rawBlocks(retired)).not.toEqual([])
+    const ofRetired = (await rawBlocks(retired)).reduce((sum, { samples }) => sum + samples / 2, 0)
+    expect(ofRetired).toBeGreaterThan(0)
+    if (!hasClaim) retired.store.disk.remove('/bucket/promhive/claims')
     const server = await Scraped.server(retired.store.sharedWith(from), {}, retired.nowMs)
     await server.scrape(3)
-    await reloadLabels(server.system, to)
-    await server.system.crash()
+    await restart(server, to)
     await server.scrape(0.5)
-    expect(await server.problems()).toEqual([question])
-    expect((await server.count()).slice(1)).toEqual([doubled])
-    await runTool(server, renameServer, { from, to, copy })
-    expect(await server.count()).toHaveLength(1)
-    expect(await server.problems()).toEqual([])
-  })
-
-  it('of a restored backup are no longer reported once the original uploads again', async () => {
-    const original = await aged()
-    const copy = await Scraped.server(original.store.sharedWith(to), {}, original.nowMs)
-    await copy.system.restore(await original.system.snapshot())
-    await copy.scrape(0.5)
-    expect(await copy.problems()).toEqual([question])
-    await original.scrape(3)
-    await copy.scrape(0.5)
-    expect(await copy.problems()).toEqual([])
+    expect(await server.problems()).toEqual([expect.stringContaining('bucket release --label=cluster=eu --label=env=prod')])
+    expect(await server.ruleCount()).toEqual([server.written])
+    await (verb === 'release' ? runTool(server, releaseLabels, { label: to }) : runTool(server, renameServer, { from, to }))
+    expect([await server.ruleCount(), await server.problems()]).toEqual([[server.written + ofRetired], []])
   })
 
   it('of both servers of a pair keep them partners', async () => {
@@ -261,7 +211,8 @@ describe('new external labels', () => {
     expect((await a.problems()).join()).toContain('--from=replica=b --to=cluster=eu --to=env=prod --to=replica=b')
     const copy = outcome === 'stays apart'
     if (outcome === 'follows') await reloadLabels(b.system, { ...to, replica: 'b' }).then(() => b.scrape(0.5))
-    else await runTool(b, renameServer, { from: b.store.labels, to: { ...to, replica: 'b' }, copy })
+    else await b.runTool(renameServer, { from: b.store.labels, to: { ...to, replica: 'b' }, copy })
+    if (copy) await b.scrape(0.5)
     await a.scrape(0.5)
     for (const server of outcome === 'is retired' ? [a] : pair) expect(await server.count()).toEqual([copy ? expect.any(Number) : 30])
   })
@@ -319,14 +270,14 @@ describe('new external labels', () => {
     for (const node of hive.system.nodes) expect(await hive.count('a{cluster=""}', node)).toEqual([12])
   })
 
-  it('that are taken back before any upload need a confirmation if a deletion has them', async () => {
+  it('that are taken back before any upload keep a deletion that has them', async () => {
     const server = await aged()
     await reloadLabels(server.system, to)
     await server.delete('b')
     await reloadLabels(server.system, from)
     await server.scrape(0.5)
-    expect(await server.problems()).toEqual([expect.stringContaining('--from=cluster=eu --from=env=prod --to=cluster=eu"')])
-    await runTool(server, renameServer, { from: to, to: from })
+    expect(await server.count('b')).toEqual([2])
+    await server.scrape(6)
     await runTool(server, purgeBucket, {})
     expect([(await rawBlocks(server))[0].series, await server.problems()]).toEqual([1, []])
   })

@@ -84,7 +84,14 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: A server has new external labels, and does not maintain the blocks with its old ones.
+          summary: A restored server has new external labels, and does not maintain the blocks with the old ones.
+          description: 'The page History of {{ $labels.namespace }}/{{ $labels.pod }} says what to do.'
+      - alert: PromhiveBucketLabelsRefused
+        expr: promhive_history_labels_refused{job="promhive"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Another server holds the external labels of this one in the bucket, so nothing is uploaded under them.
           description: 'The page History of {{ $labels.namespace }}/{{ $labels.pod }} says what to do.'
       - alert: PromhiveShardsShortOfCopies
         expr: max(promhive_cluster_shards_short_of_copies{job="promhive"}) > 0

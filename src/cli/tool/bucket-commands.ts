@@ -4,6 +4,7 @@ import type * as BucketVerbs from './bucket.ts'
 import type { BucketFlags } from './bucket.ts'
 import type { CleanupFlags, MarkFlags } from './bucket-cleanup.ts'
 import type { PurgeFlags } from './bucket-purge.ts'
+import type { ReleaseFlags } from './bucket-release.ts'
 import type { RenameFlags } from './bucket-rename.ts'
 import type { UploadFlags } from './bucket-upload.ts'
 import { gatherPairs, readDuration, type Verb } from './command-line.ts'
@@ -67,6 +68,12 @@ export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
     .option('--copy', 'record that they are different servers instead', false)
     .option('--dry-run', 'only check the labels, and print what would be recorded', false)
     .option('--force', 'accept labels that contradict what the bucket knows of its servers', false)
+  bucketVerb('release', 'Lets another server take the external labels of one that is gone.', async (tool, flags: ReleaseFlags) =>
+    (await import('./bucket-release.ts')).releaseLabels(tool, flags, io.print),
+  )
+    .addOption(labelsOption('label', 'external label of the server'))
+    .option('--dry-run', 'only check the labels, and that their server has stopped', false)
+    .option('--force', 'do not wait until the claim of a server that has crashed expires', false)
   bucketVerb('purge', 'Writes blocks again without the samples that the admin API has deleted.', async (tool, flags: PurgeFlags) =>
     (await import('./bucket-purge.ts')).purgeBucket(tool, flags, io.print),
   )

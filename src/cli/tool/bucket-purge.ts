@@ -2,12 +2,13 @@
 import { Cancel } from '../../base/cancel.ts'
 import { messageOf } from '../../base/errors.ts'
 import { RemoteBlock } from '../../history/blocks/reader.ts'
-import type { Catalog } from '../../history/catalog.ts'
 import { deletedIn } from '../../history/deletions.ts'
 import { FetchedFiles } from '../../history/fetched-files.ts'
 import { Fetcher } from '../../history/fetcher.ts'
 import { findDeleted, purgeBlock } from '../../history/purge.ts'
-import { presentLabels, renamed } from '../../history/renamed-catalog.ts'
+import { lineageOf } from '../../history/lineage.ts'
+import { renamed } from '../../history/renamed-catalog.ts'
+import { renameCommand } from '../../history/renames.ts'
 import { printLabels } from '../../model/labels.ts'
 import { PageCache } from '../../tsdb/block/pages.ts'
 import type { OpenedBucket } from './bucket.ts'
@@ -22,7 +23,8 @@ export async function purgeBucket(
   print: (line: string) => void,
 ): Promise<number> {
   const { disk, temporary } = ports
-  const catalog = renamed(listed)
+  const lineage = lineageOf(listed, ports.clock.nowMs())
+  const catalog = renamed(listed, lineage)
   const deletions = catalog.deletions.map((one) => ({ ...one, ofAllServers: one.ofAllServers && flags['history.deleteOtherServers'] }))
   const files = new FetchedFiles(disk, `${temporary}/indexes`, Infinity)
   const problems = [...catalog.problems]
@@ -51,22 +53,13 @@ export async function purgeBucket(
   for (const problem of problems) print(problem)
   if (catalog.deletions.some(({ ofAllServers }) => ofAllServers) && !flags['history.deleteOtherServers'])
     print('some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers')
-  if (
-    reachOf(
-      renamed(
-        listed,
-        presentLabels(listed, [], () => true),
-      ),
-    ) > reachOf(catalog)
-  )
-    print(
-      'some deletions also apply to blocks with former external labels, which are purged only after "bucket rename": see the page History',
-    )
+  for (const { kind, from, to } of lineage.shared) {
+    const ofNewLabels = catalog.deletions.filter(({ owner }) => owner === to)
+    const isAffected = catalog.blocks.some((block) => block.labels === from && deletedIn(block, ofNewLabels, to) !== null)
+    if (kind === 'fork' || !isAffected) continue
+    const when = `${kind === 'pending' ? 'a day after the change of labels, or ' : ''}after "${renameCommand(from, to)}"`
+    print(`some deletions also apply to blocks with the former labels ${printLabels(from)}, which are purged only ${when}`)
+  }
   print(`${count} ${count === 1 ? 'block' : 'blocks'} ${flags.dryRun ? 'would be purged' : 'purged and marked for deletion'}`)
   return problems.length === 0 ? exitCodes.success : exitCodes.failure
-}
-
-/** The number of pairs of a deletion and a block to which it applies. */
-function reachOf({ blocks, deletions }: Catalog): number {
-  return deletions.reduce((sum, deletion) => sum + blocks.filter((block) => deletedIn(block, [deletion]) !== null).length, 0)
 }

@@ -1,6 +1,7 @@
 // `bucket rename`: records whether two sets of external labels are those of one server (src/history/renames.ts).
 import { PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
+import { holdersOf } from '../../history/claims.ts'
 import { isKnown, objectionTo } from '../../history/rename-check.ts'
 import { putRename } from '../../history/renames.ts'
 import { labelsEqual, printLabels } from '../../model/labels.ts'
@@ -29,7 +30,8 @@ export async function renameServer(
     return exitCodes.success
   }
   // It must be the newest, whatever the clocks of the servers say
-  const atMs = largest([Math.ceil(ports.clock.nowMs()), ...catalog.renames.map((rename) => rename.atMs + 1)])
+  const earlier = [...catalog.renames.map((rename) => rename.atMs), ...holdersOf(from, catalog.claims).map(({ renewedMs }) => renewedMs)]
+  const atMs = Math.max(Math.ceil(ports.clock.nowMs()), largest(earlier) + 1)
   await putRename(bucket, { from, to, kind, atMs, untilMs: largest([atMs, ...ends]) })
   print(
     `the blocks of ${printLabels(from)} ${flags.copy ? 'do not belong' : 'belong'} to ${printLabels(to)}; servers notice this within five minutes`,

@@ -13,7 +13,8 @@ import { FetchedFiles } from '../../history/fetched-files.ts'
 import { Fetcher } from '../../history/fetcher.ts'
 import { rangeOf, touches } from '../../history/ranges.ts'
 import { HistoryReader } from '../../history/reader.ts'
-import { presentLabels, renamed } from '../../history/renamed-catalog.ts'
+import { lineageOf } from '../../history/lineage.ts'
+import { renamed, withSharedPast } from '../../history/renamed-catalog.ts'
 import { prepareUpload } from '../../history/window.ts'
 import { labelsEqual, labelsFrom, printLabels, type Labels } from '../../model/labels.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -37,7 +38,8 @@ export async function uploadDirectory(
 ): Promise<number> {
   const { disk, clock, temporary } = ports
   const labels = externalLabels(flags.label, 'upload', 'label')
-  const catalog = renamed(listed, presentLabels(listed, labels))
+  const lineage = lineageOf(listed, clock.nowMs(), labels)
+  const catalog = withSharedPast(renamed(listed, lineage), lineage, { externalLabels: labels, replicaLabels: [] })
   const groups = groupsIn(disk, from)
   const present = new Set(stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])))
   const files = new FetchedFiles(disk, `${temporary}/fetched`, Infinity)

@@ -17,6 +17,8 @@ export type HistoryBlock = Readonly<{
   labels: Labels
   /** Those in its meta.json, if the server has been renamed since (../renames.ts). */
   storedLabels?: Labels
+  /** For the past of a copy: the present labels of the block's owner, whose deletions before `untilMs` apply (../lineage.ts). */
+  sharedBy?: Readonly<{ labels: Labels; untilMs: number }>
   /** Distance of the points in ms; 0: samples as they were scraped. */
   resolutionMs: number
   level: number

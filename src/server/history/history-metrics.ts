@@ -19,6 +19,7 @@ export function historyMetrics(status: HistoryStatus, waitingWindows: number): M
     single('blocks_partial', 'gauge', 'Blocks in the bucket without a description: half uploaded.', status.partialBlocks),
     single('blocks_damaged', 'gauge', 'Blocks in the bucket that cannot be read.', status.problems.length),
     single('renames_unconfirmed', 'gauge', 'Earlier external labels whose blocks may belong to another server.', status.unconfirmedRenames),
+    single('labels_refused', 'gauge', 'Whether another server holds the external labels of this one.', Number(status.standing.isRefused)),
     single('cached_bytes', 'gauge', 'Disk space of cached data of the bucket.', status.cachedBytes),
     single(
       'uploaded_until_timestamp_seconds',

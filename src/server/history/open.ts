@@ -3,6 +3,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes } from '../../base/memory/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
+import { renewEveryMsUsual } from '../../history/claims.ts'
 import { knownLosses } from '../../history/coverage.ts'
 import type { HistoryStatus } from '../../history/history.ts'
 import type { HistoryRetention } from '../../history/downsampling/resolutions.ts'
@@ -26,7 +27,7 @@ import { Shipping } from '../../history-thread/shipping.ts'
 import { HistoryState } from '../../history-thread/state.ts'
 import { StateExchange } from '../../../cluster/replication/bucket/state-exchange.ts'
 import type { Bus } from '../../../cluster/ports.ts'
-import type { Random } from '../../ports/random.ts'
+import { randomId, type Random } from '../../ports/random.ts'
 import { HistoryQueries } from '../../history-thread/querying.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
@@ -139,6 +140,7 @@ export async function openHistory(
 ): Promise<ServerHistory> {
   const { disk, clock, logger, listEveryMs = listEveryMsUsual } = ports
   const { flags, dataDirectory } = settings
+  const renewEveryMs = (listEveryMs * renewEveryMsUsual) / listEveryMsUsual
   const membership = member?.hive.membership ?? null
   const identityOf = (labels: Labels): HistoryIdentity => ({ externalLabels: labels, replicaLabels: flags['query.replica-label'] })
   const downtime = member === null ? await downtimeOf(storage, clock.nowMs()) : []
@@ -155,10 +157,10 @@ export async function openHistory(
         pageCacheBytes: cacheBytes(settings.memory, 'history', pageCacheBytesDefault),
         listEveryMs,
         identity: identityOf(externalLabels),
-        originLabels: origin?.labels,
         maintenance: maintenanceOf(settings),
         ...(membership !== null && { node: String(membership.number) }),
       },
+      claim: { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0, renewEveryMs, origin },
       config: flags['objstore.config'],
       configFile: flags['objstore.config-file'],
       queryPool: storage.workers.queryMemory.pool.setup,
@@ -192,6 +194,7 @@ export async function openHistory(
   const deleting = new Deleting({
     ...shared,
     ...localDeletions(storage, member, clock),
+    renewEveryMs,
     ofAllServers: flags['history.delete-other-servers'],
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),
@@ -226,7 +229,8 @@ export async function openHistory(
       client,
       clock,
       scope: readScopes({ ...shared, storage, downtime }),
-      lacksDeletions: () => deleting.missed().length > 0,
+      lacksDeletions: () => deleting.lacksDeletions(),
+      sharesLabels: () => status().standing.state === 'refused' && state.coverage.pending.length > 0,
       ofOtherNodes: () => (hive === null ? [] : blocksOfOtherNodes(status(), hive.exchange)),
       rulesReadOthers: flags['history.rules-read-other-servers'],
       rawSamplesMax: flags['query.raw-samples-max'],

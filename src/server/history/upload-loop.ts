@@ -51,13 +51,20 @@ export function startUploadLoop({
   let timer: Timer
   let trouble = ''
   const isClockDoubted = (): boolean => hive?.membership.clocks.isDoubted ?? false
+  const mayWrite = (): boolean => !['waiting', 'refused'].includes(client.status!.standing.state)
   /** Returns whether more windows are due at once. */
   const upload = async (): Promise<boolean> => {
     try {
       await hive?.exchange.pull()
       isAtWork = hive === null || (await hive.turns.isAtWork())
       if (isAtWork) await deleting.repeatMissed()
-      await client.call('uploadDeletions', null)
+      if (!mayWrite()) {
+        // Queries and retention need the record, and the history itself reports the reason
+        if (isAtWork) await shipping.observe()
+        trouble = ''
+        return false
+      }
+      if (client.status!.standing.state !== 'recovering') await client.call('uploadDeletions', null)
       await client.call(isAtWork ? 'upload' : 'drop', null)
       const hasMore = isAtWork && (await shipping.run())
       if (isAtWork) await hive?.exchange.announce()
@@ -75,7 +82,7 @@ export function startUploadLoop({
     // a backlog is worked off job by job, until it is time for uploads again
     const untilMs = clock.monotonicMs() + uploadEveryMs
     try {
-      for (let hasMore = isAtWork; hasMore && !closed && !isClockDoubted() && clock.monotonicMs() < untilMs;)
+      for (let hasMore = isAtWork && mayWrite(); hasMore && !closed && !isClockDoubted() && clock.monotonicMs() < untilMs;)
         hasMore = await client.call('compact', null)
     } catch (thrown) {
       if (!closed) logger.warn({ err: messageOf(thrown) }, 'Blocks in the bucket are not compacted now: it is tried again in an hour')

@@ -19,6 +19,7 @@ import { MemberStorage } from './member-storage.ts'
 import { isScaledAway } from './scale-down.ts'
 import { sendRest } from './send-rest.ts'
 import { originOf } from '../storage/origin.ts'
+import { readOrigin } from '../../storage/shared/origin-file.ts'
 import { originFile } from '../../../protocols/http/backup-responses.ts'
 
 export type HiveNode = Readonly<{
@@ -56,8 +57,15 @@ export async function openHiveNode(
     const alone = await openAlone()
     const write = async (directory: string): Promise<void> =>
       void (await alone.workers.requestAll(operations.snapshotTo, { directory, skipHead: false }))
+    const origin = (): ReturnType<typeof originOf> => originOf({ ...deps, dataDirectory }, alone.workers)
     try {
-      await seal({ ...deps, dataDirectory, origin: () => originOf({ ...deps, dataDirectory }, alone.workers) }, write)
+      const found = flags['objstore.config-file'] + flags['objstore.config'] === '' ? null : await origin()
+      // A data directory of release 0.3 has no record of the deletions that it has applied
+      if (found !== null && (found.id || readOrigin(deps.disk, dataDirectory, logger) !== null)) {
+        const { repeatMissedDeletions } = await import('../history/missed-deletions.ts')
+        await repeatMissedDeletions({ ...loaded.config.global, origin: found, appender: alone.appender }, settings, deps)
+      }
+      await seal({ ...deps, dataDirectory, origin }, write)
     } finally {
       await alone.close()
     }

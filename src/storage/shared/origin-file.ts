@@ -1,15 +1,22 @@
-// What a storage's blocks do not say about it: its external labels and its ledger. Its bucket may still have deleted samples, and has its
-// blocks under those labels. Snapshots, backups and sealed blocks therefore come with origin/server.json. A new storage moves that folder
+// What a storage's blocks do not say about it: its external labels, id and ledger. Its bucket may still have deleted samples, and has
+// its blocks under those labels. Snapshots, backups and sealed blocks therefore come with origin/server.json. A new storage moves that folder
 // into promhive/. An existing one ignores it, because blocks that are copied there must not bring deletions for its own bucket.
 import { originFile } from '../../../protocols/http/backup-responses.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import type { Logger } from '../../base/logger.ts'
-import { list, object, text } from '../../base/shape.ts'
+import { integer, list, object, text, withDefault } from '../../base/shape.ts'
 import { directoryOf, makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
 import type { RequestedDeletion } from './ledger.ts'
 
-const format: StateFormat<StorageOrigin> = { shape: object({ labels: list(text), deletions: list((one) => one as RequestedDeletion) }) }
+const format: StateFormat<StorageOrigin> = {
+  shape: object({
+    labels: list(text),
+    id: withDefault<string | undefined>(text, undefined),
+    takenMs: withDefault<number | undefined>(integer, undefined),
+    deletions: list((one) => one as RequestedDeletion),
+  }),
+}
 
 export function writeOrigin(disk: Disk, directory: string, origin: StorageOrigin): void {
   makeDurableDirectory(disk, directoryOf(`${directory}/${originFile}`))

@@ -7,7 +7,8 @@ import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { FetchedFiles } from '../../../src/history/fetched-files.ts'
 import { Fetcher } from '../../../src/history/fetcher.ts'
 import { HistoryReader } from '../../../src/history/reader.ts'
-import { presentLabels, renamed } from '../../../src/history/renamed-catalog.ts'
+import { lineageOf } from '../../../src/history/lineage.ts'
+import { renamed, withSharedPast } from '../../../src/history/renamed-catalog.ts'
 import type { Reading } from '../../../src/history/reading.ts'
 import type { HistoryIdentity } from '../../../src/history/sources.ts'
 import { SeriesSamples } from '../../../src/history/series-samples.ts'
@@ -50,10 +51,8 @@ export class HistoryWorld {
 
   async reader(identity: HistoryIdentity, nowMs = 0): Promise<HistoryReader> {
     const listed = await new CatalogReader(this.bucket, { nowMs: () => nowMs }).read()
-    const catalog = renamed(
-      listed,
-      presentLabels(listed, identity.externalLabels, () => true),
-    )
+    const lineage = lineageOf(listed, nowMs, identity.externalLabels)
+    const catalog = withSharedPast(renamed(listed, lineage), lineage, identity)
     const reader = new HistoryReader(new Fetcher(this.bucket, new FetchedFiles(this.disk, '/fetched', 1 << 30)), identity)
     reader.use(catalog.blocks, catalog.damaged)
     reader.deletions = catalog.deletions

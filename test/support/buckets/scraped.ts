@@ -1,5 +1,5 @@
 // A server or a hive with a bucket that stores the value 1 for some series, four times per window.
-import { onTestFinished } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { withPatches } from '../../../src/history/blocks/patches.ts'
@@ -12,6 +12,31 @@ import { hour } from './history.ts'
 import { BucketHive, BucketServer, deleteSeries } from './servers.ts'
 
 export const newStore = (flags = []) => new HiveBucket(flags, hour / 3)
+
+/** A server whose oldest samples are only in the bucket. */
+export async function aged(store = newStore()) {
+  const server = await Scraped.server(store, { retentionMs: 6 * hour, maxBlockMs: 2 * hour })
+  await server.scrape(6)
+  return server
+}
+
+/** Each system has its own clock. This advances them in turns that are shorter than the renewal of a claim. */
+export async function advanceTogether(systems, ms) {
+  const startMs = Math.max(...systems.map(({ world }) => world.clock.nowMs()))
+  const turnMs = systems[0].store.everyMs / 10
+  for (let passedMs = 0; passedMs < ms + turnMs; passedMs += turnMs)
+    for (const { world } of systems) await world.clock.advance(Math.max(0, startMs + Math.min(passedMs, ms) - world.clock.nowMs()))
+}
+
+/** Like `scrape`, for servers that run at the same time. */
+export async function together(servers, windows) {
+  const systems = servers.map(({ system }) => system)
+  await advanceTogether(systems, 0)
+  for (let i = 0; i < windows * 4; i++) {
+    for (const server of servers) await server.append()
+    await advanceTogether(systems, servers[0].node.storage.chunkRangeMs / 4)
+  }
+}
 
 export class Scraped {
   names = ['a', 'b']
@@ -37,8 +62,26 @@ export class Scraped {
 
   async #start() {
     await this.system.start()
+    this.startMs = this.nowMs
     onTestFinished(() => this.system.end())
     return this
+  }
+
+  /** Starts on the files of a backup, or on a disk. @param beside runs meanwhile, which matters for the long start of a hive. */
+  async startOn(source, beside) {
+    const { system } = this
+    if (system instanceof BucketHive) await system.start(source, (ms) => advanceTogether([system, beside.system], ms))
+    else await (Array.isArray(source) ? system.restore(source) : system.rollBack(source))
+    onTestFinished(() => system.end())
+    return this
+  }
+
+  /** Runs a verb of `promhive tool bucket`, and returns its output. */
+  async runTool(tool, flags) {
+    const { bucket, disk } = this.store
+    const [ports, lines] = [{ disk, clock: this.system.world.clock, temporary: '/tmp' }, []]
+    expect(await this.run(tool({ bucket, catalog: await this.catalog(), ports }, flags, (line) => lines.push(line)))).toBe(0)
+    return lines.join('\n')
   }
 
   get node() {
@@ -67,6 +110,11 @@ export class Scraped {
     return deleteSeries(this.system.world, this.node, [equals('__name__', name)], 0, this.nowMs - 1)
   }
 
+  /** The same without advancing the clock. */
+  deleting(name) {
+    return deleteSeries({ clock: this.system.world.clock, run: (work) => work }, this.node, [equals('__name__', name)], 0, this.nowMs - 1)
+  }
+
   async scrape(windows, onRefusal) {
     for (let i = 0; i < windows * 4; i++) {
       await this.#appendBurst().catch(onRefusal)
@@ -75,8 +123,17 @@ export class Scraped {
   }
 
   /** The number of a selector's raw samples for a client, followed by the warnings. */
-  async count(selector = 'a', { queries } = this.node) {
-    const query = `sum(count_over_time(${selector}[30d]))`
+  count(selector = 'a', node = this.node) {
+    return this.countOf(`${selector}[30d]`, node)
+  }
+
+  /** The number of a series' samples in the storage of a single server. */
+  async localCount(name) {
+    return (await this.countOf(`${name}[30d]`, { queries: this.node.localQueries }))[0]
+  }
+
+  async countOf(range, { queries } = this.node) {
+    const query = `sum(count_over_time(${range}))`
     const input = { query, timeMs: this.nowMs, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', cost: null, origin: {} }
     const { data, warnings } = await this.run(
       queries.instant({ ...input, useStartTimestamps: null, bucket: { resolution: 0 } }, new Cancel()),

@@ -26,7 +26,7 @@ import { CatalogReader } from '../../../src/history/catalog.ts'
 /** The files of a snapshot, by their paths in the data directory. */
 async function snapshotOf(world, { disk, storage }, isOfHive) {
   makeDurableDirectory(disk, '/snapshot')
-  const origin = await world.run(originOf({ disk, dataDirectory: '/data' }, storage.holders))
+  const origin = await world.run(originOf({ disk, dataDirectory: '/data', clock: world.clock }, storage.holders))
   if (origin !== null) writeOrigin(disk, '/snapshot', origin)
   await world.run(storage.workers.snapshotTo('/snapshot', false))
   if (isOfHive) finishSteps(makeForeign(disk, '/snapshot', '/data'))
@@ -104,15 +104,16 @@ export class BucketServer {
       await world.run(store.open({ machine: this.#machine, storage, logger: { ...silentLogger, info: say, warn: say, error: say } }))
     const history = store.histories.get(storage) ?? null
     const local = shardsQueryable(storage)
-    const queries = new QueryService({
-      workers: storage.workers, queryable: history === null ? local : withBucket(local, history.queries, storage.holders),
+    const service = (queryable) => new QueryService({
+      workers: storage.workers, queryable,
       clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: stableFeatures,
       log: { isOn: false }, active: { insert: () => 0, remove: () => {} }, timeoutMs: 60_000, concurrencyMax: 1,
       samplesMax: 5e7, lookbackMs: 300_000, evaluationIntervalMs: () => 60_000, costLimits: () => null,
     }) // prettier-ignore
+    const queries = service(history === null ? local : withBucket(local, history.queries, storage.holders))
     const maintain = () => clock.after(storage.chunkRangeMs / 4, () => void storage.maintain().catch(unlessFullOrBusy).then(maintain))
     maintain()
-    this.nodes = [{ disk, storage, history, queries }]
+    this.nodes = [{ disk, storage, history, queries, localQueries: service(local) }]
   }
 
   async crash() {
@@ -121,6 +122,17 @@ export class BucketServer {
   }
 
   restart = this.crash
+
+  /** Shuts the history down in order. */
+  async stop() {
+    await this.world.run(this.nodes[0].history.close())
+    this.end()
+  }
+
+  /** A server like this one, at the same time, that has not started yet. */
+  on(store) {
+    return new BucketServer(store, this.world.clock.nowMs(), this.world.options)
+  }
 
   snapshot() {
     return snapshotOf(this.world, this.nodes[0], false)
@@ -139,6 +151,7 @@ export class BucketServer {
   }
 
   end() {
+    if (this.#machine?.isDead !== false) return
     this.#machine.isDead = true
     this.world.crash()
   }
@@ -167,20 +180,25 @@ export class BucketHive {
     }))
   }
 
-  async start(files = []) {
+  on(store) {
+    return Object.assign(new BucketHive(store, this.rng.fork(), this.options), { startMs: this.world.clock.nowMs() })
+  }
+
+  /** @param advance lets time pass, also for other systems. */
+  async start(files = [], advance = (ms) => this.world.clock.advance(ms)) {
     const world = new HiveWorld(this.rng.fork(), {
       ...this.options,
       openHistory: async (node) => (this.hasBucket ? this.store.open(node) : undefined),
     })
-    if (this.world !== null) world.clock.jumpWall(this.world.clock.nowMs() - world.clock.nowMs())
+    world.clock.jumpWall((this.world?.clock.nowMs() ?? this.startMs ?? world.clock.nowMs()) - world.clock.nowMs())
     this.world = world
     calm(world)
     for (const name of names) {
       world.startNode(name)
       if (name === names[0]) restore(world.disk(name), files)
-      await world.clock.advance(2_000)
+      await advance(2_000)
     }
-    await world.clock.advance(30_000)
+    await advance(30_000)
   }
 
   /** One node, which sometimes loses its disk. */

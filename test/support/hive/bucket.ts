@@ -18,6 +18,9 @@ const unused = () => {
   throw new Error('a bucket in a directory needs no network')
 }
 
+/** Each server makes its id and its tokens of random numbers. */
+let starts = 1
+
 export class HiveBucket {
   disk = simulatedDisk(seededRng(7))
   isAway = false
@@ -28,7 +31,6 @@ export class HiveBucket {
 
   /** By storage. */
   histories = new WeakMap()
-  #random = simulatedRandom(1)
 
   constructor(flags = [], everyMs = 30_000) {
     this.everyMs = everyMs
@@ -64,7 +66,7 @@ export class HiveBucket {
         entry: { inline },
         listEveryMs: this.everyMs,
         uploadEveryMs: this.everyMs,
-        random: this.#random,
+        random: simulatedRandom(starts++),
       },
       member === undefined ? null : { hive: { membership, bus }, storage: member },
     )

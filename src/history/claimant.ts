@@ -1,0 +1,340 @@
+// Takes and renews the claim on this server's external labels (claims.ts), and records changes of these labels (renames.ts).
+//
+// A claim with a token that this data directory lacks was written by another one: this is a copy, a restored backup or an unrelated server,
+// or one of these has started elsewhere. The claim's id tells whether the two are related, and its renewals whether the other one runs.
+//
+//   the claim on the configured labels is                  this server
+//   missing, its own, or its hive's                        holds it
+//   that of a related storage that has stopped             replaces that storage
+//   that of a related storage that may be running          waits until the claim expires
+//   renewed meanwhile, or that of an unrelated storage     writes nothing under these labels until `bucket release`
+import type { StorageOrigin } from '../../protocols/bus/peer-message.ts'
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import { largest } from '../base/extremes.ts'
+import type { Logger } from '../base/logger.ts'
+import { Serial } from '../base/serial.ts'
+import { labelsEqual, labelsKey, printLabels, type Labels } from '../model/labels.ts'
+import type { Clock, Timer } from '../ports/clock.ts'
+import type { Disk } from '../ports/disk.ts'
+import { ulidTimeMs } from '../tsdb/block/ulid.ts'
+import type { Bucket } from './buckets/bucket.ts'
+import { readServers } from './catalog-file.ts'
+import type { Catalog } from './catalog.ts'
+import { holdersOf, missedRenewalsMax, putClaim, readClaims, type Claim } from './claims.ts'
+import { deletionsPrefix } from './deletions.ts'
+import type { History } from './history.ts'
+import { identityOfOrigin, noIdentity, readIdentityFile, writeIdentityFile, type StoredIdentity } from './identity-file.ts'
+import { lineageOf } from './lineage.ts'
+import { labelFlags, putRename, renameKey, type Rename } from './renames.ts'
+import { holding, type Standing } from './standing.ts'
+
+export type ClaimOptions = Readonly<{
+  /** Random, and new for each process. Ids and tokens are made of it. */
+  seed: string
+  /** As in a claim. */
+  hive: string
+  node: number
+  renewEveryMs: number
+  origin: Omit<StorageOrigin, 'deletions'> | null
+}>
+export type ClaimantDependencies = Readonly<{
+  /** Without the history's guard, so that a server which may only read can still answer queries. */
+  bucket: Bucket
+  disk: Disk
+  clock: Clock
+  logger: Logger
+  directory: string
+  history: Pick<History, 'listed' | 'note' | 'stand' | 'unappliedDeletions'>
+}>
+
+/** The holders of some labels, and those of them that are neither this data directory nor another node of its hive. */
+type Holders = Readonly<{ all: readonly Claim[]; rivals: readonly Claim[] }>
+
+/** A store may respond with an older version of an object, or a write may have failed. */
+const tokensMax = 16
+const replacedMax = 32
+/** Until then, the original of a data directory that was copied while it was stopped may return, and keeps its blocks. */
+const renameFinalAfterMs = 86_400_000
+/** A replacement with an empty disk may start before the old server stops, as in a Kubernetes Deployment. */
+const overlappingRenewalsMax = 10
+
+export class Claimant {
+  readonly #options: ClaimOptions
+  readonly #deps: ClaimantDependencies
+  readonly #serial = new Serial()
+  readonly #startedMs: number
+  /** The bucket that a release without claims has used last; '' if that is unknown. */
+  readonly #olderBucket: string
+  /** Null until a directory without a past has held a claim. */
+  #stored: StoredIdentity | null
+  #wanted: Labels
+  #held: Claim | null = null
+  #standing: Standing
+  /** When the bucket last confirmed the standing, on the monotonic clock. */
+  #checkedMs = -Infinity
+  /** By labels: the claims whose expiry is awaited, and since when they are unchanged. */
+  readonly #watched = new Map<string, Readonly<{ versions: string; sinceMs: number }>>()
+  #rivalRenewals: number
+  #timer: Timer | null = null
+
+  constructor(options: ClaimOptions, labels: Labels, deps: ClaimantDependencies) {
+    const { disk, directory, clock, logger } = deps
+    this.#options = options
+    this.#deps = deps
+    this.#wanted = labels
+    this.#startedMs = Math.ceil(clock.nowMs())
+    this.#olderBucket = readServers(disk, `${directory}/servers.json`)?.bucket ?? ''
+    const found = readIdentityFile(disk, directory)
+    if (typeof found === 'string') logger.warn({ path: `${directory}/labels.json`, err: found }, 'the file is damaged: it is made again')
+    this.#stored = (typeof found === 'string' ? null : found) ?? identityOfOrigin(options.origin)
+    this.#rivalRenewals = this.#stored?.rivalRenewals ?? 0
+    this.#standing = this.#stand({ ...holding(this.#stored?.labels ?? labels), state: 'unchecked', appliesDeletions: false })
+    this.#schedule()
+  }
+
+  /** Checks the claim if that has not happened yet. Failures are retried with the next renewal. */
+  async start(): Promise<void> {
+    if (this.#standing.state === 'unchecked') await this.#check().catch(() => {})
+  }
+
+  /** Takes new external labels. The old ones stay in use until the bucket has the claim. */
+  async relabel(labels: Labels): Promise<void> {
+    if (labelsEqual(labels, this.#wanted)) return
+    this.#wanted = labels
+    await this.#check().catch(() => {})
+  }
+
+  /** To be called before each write. Throws UNAVAILABLE unless this server may upload samples, or store deletions. */
+  async require(write: 'samples' | 'deletions'): Promise<void> {
+    const isRecent = this.#deps.clock.monotonicMs() - this.#checkedMs < 2 * this.#options.renewEveryMs
+    if (write === 'deletions' || !isRecent) await this.#check()
+    const { state, problem } = this.#standing
+    if (state !== 'held' && (state !== 'recovering' || write === 'deletions'))
+      throw new PromhiveError('UNAVAILABLE', problem || `the claim on the labels ${printLabels(this.#wanted)} is being checked`)
+  }
+
+  /** Lets the next server with these samples continue at once. */
+  async close(): Promise<void> {
+    this.#timer?.cancel()
+    this.#timer = null
+    if (this.#held !== null) await this.#check(true).catch(() => {})
+  }
+
+  #schedule(): void {
+    this.#timer = this.#deps.clock.after(this.#options.renewEveryMs, () => {
+      void this.#check()
+        .catch(() => {})
+        .then(() => this.#timer !== null && this.#schedule())
+    })
+  }
+
+  #check(isStopping = false): Promise<void> {
+    return this.#serial.run(async () => {
+      const { bucket, clock, history } = this.#deps
+      if (history.listed === null) throw new PromhiveError('UNAVAILABLE', `${bucket.name} cannot be listed`)
+      const listed = new Set(history.listed.renames.map(renameKey))
+      for (const rename of this.#stored?.renames ?? []) if (!listed.has(renameKey(rename))) await this.#putRename(rename)
+      const previous = this.#stored?.labels ?? this.#wanted
+      const standing = labelsEqual(previous, this.#wanted) ? await this.#take(previous, isStopping) : await this.#move(previous, isStopping)
+      this.#checkedMs = clock.monotonicMs()
+      this.#standing = this.#stand(standing)
+    })
+  }
+
+  #stand(standing: Standing): Standing {
+    const { history, logger } = this.#deps
+    // The constructor has no earlier standing
+    if (standing.problem !== '' && standing.problem !== this.#standing.problem)
+      logger.warn({ problem: standing.problem }, 'the configured external labels cannot be used in the bucket now')
+    history.stand(standing, this.#stored?.unnamedMs ?? 0)
+    return standing
+  }
+
+  /** Changes the labels. If the new ones are not free, the owner of the old ones continues with those. */
+  async #move(from: Labels, isStopping: boolean): Promise<Standing> {
+    const to = this.#wanted
+    const old = await this.#holders(from)
+    const isOwner = old.all.length > 0 && old.rivals.length === 0
+    const standing = await this.#take(to, isStopping, { from, old, isOwner })
+    if (standing.state === 'held' || !isOwner) return standing
+    const problem = `${standing.problem}. Meanwhile this server keeps the labels ${printLabels(from)}`
+    return { ...(await this.#take(from, isStopping)), problem, isRefused: standing.isRefused }
+  }
+
+  /** Takes or renews the claim on some labels, if this server may. */
+  async #take(labels: Labels, isStopping: boolean, move?: Move): Promise<Standing> {
+    const holders = await this.#holders(labels)
+    const isRenewal = this.#held !== null && labelsEqual(this.#held.labels, labels) && holders.rivals.length === 0
+    const successor = isRenewal ? labels : this.#successorOf(labels, holders)
+    const rivals = [...holders.rivals, ...(labelsEqual(successor, labels) ? [] : (await this.#holders(successor)).rivals)]
+    const obstacle = isRenewal ? null : this.#obstacle(labels, holders, rivals, move)
+    if (obstacle !== null) {
+      if (move?.isOwner !== true) this.#held = null
+      return obstacle
+    }
+    const { seed, hive, node } = this.#options
+    const isFork = move !== undefined && !move.isOwner
+    const id = (rivals[0] ?? holders.all[0])?.id || (isFork || !this.#stored?.id ? hive || seed : this.#stored.id)
+    const allies = holders.all.filter((claim) => claim.hive === hive && (hive !== '' || holders.rivals.length === 0))
+    const term = allies[0]?.term ?? (holders.all[0]?.term ?? 0) + 1
+    const replaced = new Set([...holders.all, ...rivals].flatMap((claim) => claim.replaced).concat(rivals.map(({ token }) => token)))
+    const renewedMs = largest([Math.ceil(this.#deps.clock.nowMs()), ...holders.all.map((claim) => claim.renewedMs + 1)])
+    const rename = move && this.#renameOf(move, labels, rivals)
+    const token = this.#newToken(labels, holders.all)
+    const claim = { labels, id, hive, node, term, token, renewedMs, isStopped: isStopping, isReleased: false }
+    await this.#putClaim({ ...claim, replaced: [...replaced].slice(-replacedMax) })
+    if (rename) await this.#putRename(rename)
+    if (rivals.length > holders.rivals.length) await this.#putRename({ ...this.#rename(successor, labels), finalMs: renewedMs })
+    if (rivals.length > 0) this.#deps.logger.info({ labels: printLabels(labels) }, 'this server replaces an earlier one in the bucket')
+    if (labelsEqual(labels, this.#wanted)) this.#rivalRenewals = 0
+    if (move !== undefined || !isRenewal) this.#store({ ...this.#stored!, labels, id, rivalRenewals: this.#rivalRenewals, renames: [] })
+    return holding(labels)
+  }
+
+  /** The labels to which the last holder has changed. Its blocks went with it, so it also holds the old ones. */
+  #successorOf(labels: Labels, { all }: Holders): Labels {
+    const { history, clock } = this.#deps
+    // Until the change is final, a directory that had the labels before may take them back: the other one was then only a copy
+    const isOriginal = all.some((claim) => this.#isOwn(claim) || this.#isReplacedBy(claim))
+    return lineageOf(history.listed!, isOriginal ? clock.nowMs() : Infinity).presentOf(labels)
+  }
+
+  /** Why the labels cannot be taken now; null if they can. */
+  #obstacle(labels: Labels, { all }: Holders, rivals: readonly Claim[], move: Move | undefined): Standing | null {
+    const listed = this.#deps.history.listed!
+    const renames = listed.renames.filter(({ from, to }) => labelsEqual(to, labels) && labelsEqual(from, move?.from ?? labels))
+    const isConfirmed = renames.some(({ kind }) => kind === 'same' || kind === 'copy')
+    if (rivals.length === 0) {
+      if (all.length === 0)
+        return move !== undefined && !isConfirmed && this.#isUsedWithoutClaim(labels, move) ? this.#refusal(labels) : null
+      // After a crash, the last token is here. It also is in a copy of a running server's directory, until that server renews its claim.
+      const mayBeRunning = this.#options.hive === '' && this.#held === null && move === undefined && !all[0]!.isStopped
+      return mayBeRunning && !this.#haveExpired(labels, all) ? { ...holding(labels), state: 'recovering' } : null
+    }
+    if (rivals.every(({ isReleased }) => isReleased)) return null
+    const haveExpired = this.#haveExpired(labels, rivals)
+    const { id = '', tokens = [] } = this.#stored ?? {}
+    const isRelated = isConfirmed || (id === '' ? move === undefined : rivals.every((rival) => rival.id === id))
+    const wasReplaced = rivals.some((rival) => this.#isReplacedBy(rival))
+    const hasRival = this.#rivalRenewals > (this.#stored === null ? overlappingRenewalsMax : 0)
+    if (!isRelated || hasRival || (wasReplaced && this.#deps.history.unappliedDeletions(labels).length > 0)) return this.#refusal(labels)
+    if (haveExpired || rivals.every(({ isStopped }) => isStopped)) return null
+    const problem = `the server that had the labels ${printLabels(labels)} may still be running: uploads wait until its claim has expired`
+    // A backup cannot be the original, so the deletions since it was made are meant for its samples
+    const isBackup = this.#stored !== null && tokens.length === 0
+    return { ...holding(labels), state: 'waiting', problem, appliesDeletions: isBackup }
+  }
+
+  /** Thanos' sidecar and releases before 0.5 make no claims. */
+  #isUsedWithoutClaim(labels: Labels, { from }: Move): boolean {
+    const { entries, renames } = this.#deps.history.listed!
+    const wereOwn = renames.some((rename) => labelsEqual(rename.from, labels) && labelsEqual(rename.to, from))
+    const haveMoved = renames.some((rename) => labelsEqual(rename.from, from) && labelsEqual(rename.to, labels))
+    return !wereOwn && !haveMoved && entries.some(({ block }) => labelsEqual(block.labels, labels))
+  }
+
+  #refusal(labels: Labels): Standing {
+    const files = this.#deps.history.unappliedDeletions(labels).map(({ id }) => `${deletionsPrefix}${id}.json`)
+    const deletions =
+      files.length === 0 ? '' : `. It will then apply these deletions to its samples, unless you remove them: ${files.join(', ')}`
+    const command = ['promhive tool bucket release', ...labelFlags('label', labels)].join(' ')
+    const problem = `another server has used the labels ${printLabels(labels)} in the bucket, so this one writes nothing under them. If it is a copy or a new server, give it other external labels. If it replaces the other one, stop that and run "${command}" with the --objstore.config-file of this server${deletions}`
+    return { labels, state: 'refused', problem, isRefused: true, appliesDeletions: false }
+  }
+
+  /** Expiry is measured here, because the clocks of two servers may differ. */
+  #haveExpired(labels: Labels, claims: readonly Claim[]): boolean {
+    const nowMs = this.#deps.clock.monotonicMs()
+    const versions = JSON.stringify(claims.map(({ token, renewedMs }) => [token, renewedMs]))
+    const watched = this.#watched.get(labelsKey(labels))
+    if (watched?.versions === versions) return nowMs - watched.sinceMs >= missedRenewalsMax * this.#options.renewEveryMs
+    this.#watched.set(labelsKey(labels), { versions, sinceMs: nowMs })
+    if (watched === undefined || this.#rivalRenewals > overlappingRenewalsMax) return false
+    this.#rivalRenewals++
+    if (this.#stored !== null) this.#store({ ...this.#stored, rivalRenewals: this.#rivalRenewals })
+    return false
+  }
+
+  /** Null if the blocks with the old labels have nothing to do with this storage, as in another bucket. */
+  #renameOf({ from, old, isOwner }: Move, to: Labels, rivals: readonly Claim[]): Rename | null {
+    const { id, renewedMs, tokens } = this.#stored!
+    const rename = this.#rename(from, to)
+    // A copy has its original's samples up to the renewal that it has missed
+    const copiedMs = renewedMs === 0 ? Infinity : renewedMs + (tokens.length === 0 ? 0 : this.#options.renewEveryMs)
+    const shared = { ...rename, sharedUntilMs: Math.min(Math.ceil(this.#deps.clock.nowMs()), Math.ceil(copiedMs)) }
+    if (isOwner) return { ...shared, isRelated: true, finalMs: this.#startedMs + renameFinalAfterMs }
+    if (id !== '') return old.all[0]?.id === id && rivals[0]?.id !== id ? { ...shared, isRelated: true } : null
+    const hasBlocks = this.#deps.history.listed!.entries.some(({ block }) => labelsEqual(block.labels, from))
+    return hasBlocks && ['', this.#deps.bucket.name].includes(this.#olderBucket) ? shared : null
+  }
+
+  /** It is dated after all that the bucket has of the old labels, whatever the clocks say. */
+  #rename(from: Labels, to: Labels): Rename {
+    const { claims, deletions, entries, renames }: Catalog = this.#deps.history.listed!
+    const atMs = largest([
+      Math.ceil(this.#deps.clock.nowMs()),
+      ...holdersOf(from, claims).map(({ renewedMs }) => renewedMs + 1),
+      ...deletions.flatMap(({ owner, id }) => (labelsEqual(owner, from) ? [ulidTimeMs(id) + 1] : [])),
+      ...renames.flatMap((one) => (labelsEqual(one.to, from) ? [one.atMs + 1] : [])),
+    ])
+    const ends = entries.flatMap(({ block }) => (labelsEqual(block.labels, from) ? [block.maxTime] : []))
+    return { from, to, kind: 'unconfirmed', atMs, untilMs: largest([atMs, ...ends]) }
+  }
+
+  /** Stores the token before the bucket gets it, so that a crash in between leaves a known one in both places. */
+  #newToken(labels: Labels, inBucket: readonly Claim[]): string {
+    const nowMs = Math.ceil(this.#deps.clock.nowMs())
+    const token = `${this.#options.seed}-${Math.floor(this.#deps.clock.monotonicMs())}-${nowMs}`
+    const stored = this.#stored ?? { ...noIdentity, labels, unnamedMs: this.#options.origin === null ? nowMs : 0 }
+    // The last token for other labels stays too, so that a change can be taken back
+    const inUse = new Set([...inBucket, ...this.#deps.history.listed!.claims].map((claim) => claim.token))
+    const kept = stored.tokens.filter((one, i) => inUse.has(one) || i > stored.tokens.length - tokensMax)
+    if (this.#store({ ...stored, tokens: [...kept, token], renewedMs: nowMs }) || kept.length === 0) return token
+    // Uploads must continue on a full disk, because retention waits for them
+    this.#stored = stored
+    return kept.at(-1)!
+  }
+
+  #store(stored: StoredIdentity): boolean {
+    const { disk, directory, logger } = this.#deps
+    this.#stored = stored
+    try {
+      writeIdentityFile(disk, directory, stored)
+      return true
+    } catch (thrown) {
+      logger.debug({ err: messageOf(thrown) }, 'cannot store the claim on the external labels: the next renewal tries again')
+      return false
+    }
+  }
+
+  #isOwn({ token }: Claim): boolean {
+    return this.#stored?.tokens.includes(token) === true
+  }
+
+  #isReplacedBy({ replaced }: Claim): boolean {
+    return replaced.some((token) => this.#stored?.tokens.includes(token) === true)
+  }
+
+  async #holders(labels: Labels): Promise<Holders> {
+    const { hive, node } = this.#options
+    const claims = await readClaims(this.#deps.bucket, labels)
+    this.#deps.history.note({ claims })
+    const all = holdersOf(labels, claims)
+    return { all, rivals: all.filter((claim) => !this.#isOwn(claim) && (hive === '' || claim.hive !== hive || claim.node === node)) }
+  }
+
+  async #putClaim(claim: Claim): Promise<void> {
+    await putClaim(this.#deps.bucket, claim)
+    this.#held = claim
+    this.#watched.delete(labelsKey(claim.labels))
+    this.#deps.history.note({ claims: [claim] })
+  }
+
+  async #putRename(rename: Rename): Promise<void> {
+    await putRename(this.#deps.bucket, rename)
+    this.#deps.history.note({ renames: [rename] })
+  }
+}
+
+/** A change of labels. `isOwner`: this directory, or its hive, holds the claim on the old ones. */
+type Move = Readonly<{ from: Labels; old: Holders; isOwner: boolean }>

@@ -1,0 +1,82 @@
+// Records which storage uses a set of external labels in a bucket. Thanos knows a server only by its labels, so blocks and deletions are
+// filed under them. Only the storage that holds their claim may write there (claimant.ts).
+//
+//   promhive/claims/‹hash of the labels›/‹node›.json
+//
+// Each node of a hive has its own object, so no two processes of one storage write the same key, and no conditional write is needed.
+import { utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import { count, flag, integer, list, object, text } from '../base/shape.ts'
+import { labelsEqual, type Labels } from '../model/labels.ts'
+import { ulidFrom } from '../tsdb/block/ulid.ts'
+import { uploadOf, type Bucket } from './buckets/bucket.ts'
+
+export type Claim = Readonly<{
+  labels: Labels
+  /** The storage's random id. It is in its backups, and whatever replaces the storage takes it over. */
+  id: string
+  /** The hive's id and the node's number; '' and 0 for a single server. */
+  hive: string
+  node: number
+  /** Grows when a storage replaces another one. Only the claims with the highest term count. */
+  term: number
+  /** Changes with each renewal. The data directory stores it first, so a copy of the directory soon lacks it. */
+  token: string
+  renewedMs: number
+  /** `stopped`: the server was shut down in order. `released`: the operator lets any server take the labels. */
+  isStopped: boolean
+  isReleased: boolean
+  /** The last tokens of the servers that were replaced, by which these know it if they return. */
+  replaced: readonly string[]
+}>
+
+export const claimsPrefix = 'promhive/claims/'
+/** A claim whose server has missed this many renewals has expired. */
+export const missedRenewalsMax = 3
+export const renewEveryMsUsual = 60_000
+
+const claimShape = object({
+  labels: list(text),
+  id: text,
+  hive: text,
+  node: count,
+  term: count,
+  token: text,
+  renewedMs: integer,
+  isStopped: flag,
+  isReleased: flag,
+  replaced: list(text),
+})
+
+function prefixOf(labels: Labels): string {
+  return `${claimsPrefix}${ulidFrom(0, JSON.stringify(labels)).slice(10)}/`
+}
+
+export function putClaim(bucket: Bucket, claim: Claim): Promise<void> {
+  return bucket.put(`${prefixOf(claim.labels)}${claim.node}.json`, uploadOf(utf8Bytes(JSON.stringify(claim) + '\n')))
+}
+
+/** @throws PromhiveError STORAGE_CORRUPT that names the file. */
+export function decodeClaim(bytes: Uint8Array, path: string): Claim {
+  try {
+    return claimShape(JSON.parse(utf8Text(bytes)), '')
+  } catch (thrown) {
+    throw new PromhiveError('STORAGE_CORRUPT', `${path} is damaged: remove it (${messageOf(thrown)})`, { path }, thrown)
+  }
+}
+
+/** Throws as the bucket does, and if a claim is damaged. */
+export async function readClaims(bucket: Bucket, labels: Labels): Promise<Claim[]> {
+  const claims: Claim[] = []
+  for await (const page of bucket.list(prefixOf(labels)))
+    for (const { key } of page) if (key.endsWith('.json')) claims.push(decodeClaim(await bucket.get(key), `${bucket.name}/${key}`))
+  return claims
+}
+
+/** The claims that count for these labels: that of a single server, or those of a hive's nodes. */
+export function holdersOf(labels: Labels, claims: readonly Claim[]): Claim[] {
+  const found = claims.filter((claim) => labelsEqual(claim.labels, labels))
+  // Two storages may have taken the same term at once
+  const [top] = found.toSorted((a, b) => b.term - a.term || (a.hive < b.hive ? -1 : 1))
+  return found.filter(({ term, hive }) => term === top!.term && hive === top!.hive)
+}

@@ -1,0 +1,57 @@
+// ‹data›/promhive/history/labels.json: who a data directory is in its bucket, and the tokens that prove it (claimant.ts).
+import type { StorageOrigin } from '../../protocols/bus/peer-message.ts'
+import { count, integer, list, object, text, withDefault } from '../base/shape.ts'
+import type { Labels } from '../model/labels.ts'
+import type { Disk } from '../ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
+import { olderLabels } from './older-labels.ts'
+import { renameShape, type Rename } from './renames.ts'
+
+export type StoredIdentity = Readonly<{
+  /** The external labels with which the samples were last uploaded. */
+  labels: Labels
+  /** '' if no claim was ever made for these samples, as before release 0.5. */
+  id: string
+  /** The newest tokens that were made here, oldest first. Empty in a restored backup. */
+  tokens: readonly string[]
+  /** A copy of this directory has the same samples as its original up to about this time; 0 if it is unknown. */
+  renewedMs: number
+  /** How often another server has renewed the claim while this one was waiting for it. */
+  rivalRenewals: number
+  /** Changes of labels that release 0.4 may not have written to the bucket yet. */
+  renames: readonly Rename[]
+  /** See older-labels.ts. */
+  unnamedMs: number
+}>
+
+export const noIdentity: StoredIdentity = { labels: [], id: '', tokens: [], renewedMs: 0, rivalRenewals: 0, renames: [], unnamedMs: 0 }
+
+const format: StateFormat<StoredIdentity> = {
+  shape: object({
+    labels: list(text),
+    id: withDefault(text, ''),
+    tokens: withDefault(list(text), []),
+    renewedMs: withDefault(integer, 0),
+    rivalRenewals: withDefault(count, 0),
+    renames: list(renameShape),
+    unnamedMs: integer,
+  }),
+}
+
+/** Null if the directory has never had a bucket, and the problem if the file is damaged. */
+export function readIdentityFile(disk: Disk, directory: string): StoredIdentity | string | null {
+  const found = readState(disk, `${directory}/labels.json`, format)
+  if (found !== null) return found
+  const labels = olderLabels(disk, directory)
+  return labels === undefined ? null : { ...noIdentity, labels }
+}
+
+export function writeIdentityFile(disk: Disk, directory: string, identity: StoredIdentity): void {
+  writeState(disk, `${directory}/labels.json`, format, identity)
+}
+
+/** The identity that a backup has brought; null if its storage never had a bucket. */
+export function identityOfOrigin(origin: Omit<StorageOrigin, 'deletions'> | null | undefined): StoredIdentity | null {
+  if (!origin || origin.labels.length === 0) return null
+  return { ...noIdentity, labels: origin.labels, id: origin.id ?? '', renewedMs: origin.takenMs ?? 0 }
+}

@@ -1,0 +1,103 @@
+// Works out from a bucket's renames (renames.ts) and claims (claims.ts) which sets of external labels are one storage's, and which are forks.
+import { labelsEqual, withoutLabels, type Labels } from '../model/labels.ts'
+import { interned } from './blocks/description.ts'
+import type { Catalog } from './catalog.ts'
+import { holdersOf } from './claims.ts'
+import type { Rename } from './renames.ts'
+import { asReplica, type HistoryIdentity } from './sources.ts'
+
+/**
+ * A storage whose past is in blocks that it may not change. `from` and `to` are present labels.
+ * - `fork`: the owner of the blocks is another storage, which had the same samples up to `untilMs`.
+ * - `pending`: the storage has changed its labels, and that becomes final by itself.
+ * - `open`: it is a copy or a backup of a storage that has not been seen since. Only the operator knows whether it replaces that one.
+ */
+export type SharedPast = Readonly<{
+  from: Labels
+  to: Labels
+  kind: 'fork' | 'pending' | 'open'
+  untilMs: number
+  /** The owner's deletions before this time also apply to the shared samples. */
+  atMs: number
+  /** Whether both had the same id. If not, those deletions are not applied to local samples. */
+  isRelated: boolean
+}>
+export type Lineage = Readonly<{
+  /** The present labels of the storage that owns the blocks and deletions with some labels. */
+  presentOf: (labels: Labels) => Labels
+  shared: readonly SharedPast[]
+}>
+
+/** All renames between two sets of labels. The nodes of a hive each record one, and the operator may add a decision. */
+type Link = Readonly<{ last: Rename; shared: Rename | undefined; decision: Rename | undefined; isUsed: boolean; isFinal: boolean }>
+
+/** @param own labels that are known to be in use. */
+export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineage {
+  const renames = catalog.renames.filter(({ kind }) => kind !== 'occupied').sort((a, b) => a.atMs - b.atMs)
+  const links = [...Map.groupBy(renames, ({ from, to }) => JSON.stringify([from, to])).values()].flatMap((all): Link[] => {
+    const last = all.findLast(({ kind }) => kind !== 'copy')
+    if (last === undefined) return []
+    const decision = all.findLast(({ kind }) => kind !== 'unconfirmed')
+    const isRetaken = renames.some(({ kind, to, atMs }) => kind !== 'copy' && atMs > last.atMs && labelsEqual(to, last.from))
+    const isUsed = isRetaken || (own !== undefined && labelsEqual(last.from, own)) || isUsedSince(last.from, last, catalog)
+    const isFinal = decision === undefined ? all.some(({ finalMs }) => finalMs !== undefined && finalMs <= nowMs) : decision.kind === 'same'
+    return [{ last, shared: all.find(({ sharedUntilMs }) => sharedUntilMs !== undefined), decision, isUsed, isFinal }]
+  })
+  // The operator's last decision counts, or else the first change
+  const moves = links.filter(({ isUsed, isFinal }) => isFinal && !isUsed).sort((a, b) => (b.decision?.atMs ?? 0) - (a.decision?.atMs ?? 0))
+  const present = new Map<Labels, Labels>()
+  const presentOf = (given: Labels): Labels => {
+    const labels = interned(given)
+    if (!present.has(labels)) {
+      present.set(labels, labels)
+      const move = moves.find(({ last }) => labelsEqual(last.from, labels))
+      if (move !== undefined) present.set(labels, presentOf(move.last.to))
+    }
+    return present.get(labels)!
+  }
+  const shared = links.flatMap(({ last, shared: first, decision, isUsed }): SharedPast[] => {
+    const [from, to] = [presentOf(last.from), presentOf(last.to)]
+    const about = { from, to, atMs: (first ?? last).atMs, isRelated: first?.isRelated === true }
+    if (from === to) return []
+    if (isUsed || decision !== undefined || isUsedSince(from, last, catalog))
+      return first === undefined ? [] : [{ ...about, kind: 'fork', untilMs: first.sharedUntilMs! }]
+    return [{ ...about, kind: last.finalMs === undefined ? 'open' : 'pending', untilMs: Infinity, atMs: last.atMs }]
+  })
+  return { presentOf, shared }
+}
+
+/** Thanos' sidecar and releases before 0.5 make no claims, so only their blocks show that they run. */
+function isUsedSince(labels: Labels, { atMs, untilMs }: Rename, { claims, entries }: Catalog): boolean {
+  return (
+    holdersOf(labels, claims).some(({ renewedMs }) => renewedMs > atMs) ||
+    entries.some(({ block }) => block.maxTime > untilMs && labelsEqual(block.labels, labels))
+  )
+}
+
+/**
+ * Returns a test for the labels of a partner, or of another node of this hive, where only one of the two has made a change of labels.
+ * Queries then read the same samples as those of two servers.
+ */
+export function separatedByRename(
+  { renames, claims }: Catalog,
+  { shared }: Lineage,
+  identity: HistoryIdentity,
+  isInHive: boolean,
+): (labels: Labels) => boolean {
+  const groupOf = (labels: Labels): Labels => interned(withoutLabels(labels, new Set(identity.replicaLabels)))
+  const groupsOf = ({ from, to }: Pick<Rename, 'from' | 'to'>): Labels[] => [groupOf(from), groupOf(to)]
+  const isOneHive = ({ from, to }: SharedPast): boolean => {
+    const [a, b] = [from, to].map((labels) => holdersOf(labels, claims)[0]?.hive)
+    // Nodes of older releases make no claims
+    return a === undefined ? isInHive : a !== '' && a === b
+  }
+  const apart = [...renames.filter(({ kind }) => kind === 'copy'), ...shared.filter((one) => one.kind === 'fork' && !isOneHive(one))]
+  const areApart = (groups: readonly Labels[]): boolean => apart.some((link) => groups.every((group) => groupsOf(link).includes(group)))
+  const links = renames.flatMap((rename) => (rename.kind === 'occupied' || areApart(groupsOf(rename)) ? [] : [groupsOf(rename)]))
+  const own = groupOf(identity.externalLabels)
+  const linked = new Set([own])
+  for (const group of linked) for (const groups of links) if (groups.includes(group)) for (const other of groups) linked.add(other)
+  // A single server has one set of labels at a time, so whoever uses the other set is its copy or its original
+  const isCopy = (labels: Labels): boolean => !isInHive && labelsEqual(asReplica(labels, identity), identity.externalLabels)
+  return (labels) => linked.has(groupOf(labels)) && !areApart([own, groupOf(labels)]) && !isCopy(labels)
+}
