@@ -60,7 +60,6 @@ export function startHistory(
     hide: (deletions) => (history.hide(deletions), null),
     async uploadDeletions() {
       if (history.unlistedDeletions().length === 0) return null
-      if (history.listed === null) await history.listAgain()
       await claimant.require('deletions')
       return (await history.uploadDeletions(), null)
     },

@@ -44,7 +44,7 @@ export type ClaimantDependencies = Readonly<{
   clock: Clock
   logger: Logger
   directory: string
-  history: Pick<History, 'listed' | 'note' | 'stand' | 'unappliedDeletions'>
+  history: Pick<History, 'list' | 'listed' | 'note' | 'stand' | 'unappliedDeletions'>
 }>
 
 /** The holders of some labels, and those of them that are neither this data directory nor another node of its hive. */
@@ -130,9 +130,9 @@ export class Claimant {
 
   #check(isStopping = false): Promise<void> {
     return this.#serial.run(async () => {
-      const { bucket, clock, history } = this.#deps
-      if (history.listed === null) throw new PromhiveError('UNAVAILABLE', `${bucket.name} cannot be listed`)
-      const listed = new Set(history.listed.renames.map(renameKey))
+      const { clock, history } = this.#deps
+      if (history.listed === null) await history.list()
+      const listed = new Set(history.listed!.renames.map(renameKey))
       for (const rename of this.#stored?.renames ?? []) if (!listed.has(renameKey(rename))) await this.#putRename(rename)
       const previous = this.#stored?.labels ?? this.#wanted
       const standing = labelsEqual(previous, this.#wanted) ? await this.#take(previous, isStopping) : await this.#move(previous, isStopping)
@@ -317,8 +317,11 @@ export class Claimant {
 
   async #holders(labels: Labels): Promise<Holders> {
     const { hive, node } = this.#options
-    const claims = await readClaims(this.#deps.bucket, labels)
-    this.#deps.history.note({ claims })
+    const { bucket, history } = this.#deps
+    const claims = await readClaims(bucket, labels)
+    // Only a whole list tells a bucket without claims from a disk that is not mounted
+    if (claims.length === 0 && holdersOf(labels, history.listed!.claims).length > 0) await history.list()
+    history.note({ claims })
     const all = holdersOf(labels, claims)
     return { all, rivals: all.filter((claim) => !this.#isOwn(claim) && (hive === '' || claim.hive !== hive || claim.node === node)) }
   }

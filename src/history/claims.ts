@@ -61,15 +61,22 @@ export function decodeClaim(bytes: Uint8Array, path: string): Claim {
   try {
     return claimShape(JSON.parse(utf8Text(bytes)), '')
   } catch (thrown) {
-    throw new PromhiveError('STORAGE_CORRUPT', `${path} is damaged: remove it (${messageOf(thrown)})`, { path }, thrown)
+    throw new PromhiveError('STORAGE_CORRUPT', `${path} is damaged: ${messageOf(thrown)}`, { path }, thrown)
   }
 }
 
-/** Throws as the bucket does, and if a claim is damaged. */
+/** Throws as the bucket does. A damaged claim is left out, so that its holder writes it again; the catalog reports it meanwhile. */
 export async function readClaims(bucket: Bucket, labels: Labels): Promise<Claim[]> {
   const claims: Claim[] = []
   for await (const page of bucket.list(prefixOf(labels)))
-    for (const { key } of page) if (key.endsWith('.json')) claims.push(decodeClaim(await bucket.get(key), `${bucket.name}/${key}`))
+    for (const { key } of page.filter((one) => one.key.endsWith('.json'))) {
+      const bytes = await bucket.get(key)
+      try {
+        claims.push(decodeClaim(bytes, key))
+      } catch {
+        continue
+      }
+    }
   return claims
 }
 

@@ -35,6 +35,7 @@ class Life {
   samples = new Map<string, number>()
   /** Samples that may have been lost with a disk, because they were not yet in the bucket. */
   optional = new Set<number>()
+  deletedValues = new Set<number>()
   /** Deleted samples, to be written again. */
   deleted = []
   written = 0
@@ -138,7 +139,12 @@ class Life {
       const untilMs = Math.min(endMs, this.nowMs + 1)
       const matches = ([name, time]) => names.includes(name) && time >= startMs && time <= untilMs
       this.deletionBounds.push(startMs, untilMs)
-      for (const key of this.samples.keys()) if (matches(key.split(' ')) && this.samples.delete(key)) this.deleted.push(key.split(' '))
+      for (const [key, value] of this.samples) {
+        if (!matches(key.split(' '))) continue
+        this.samples.delete(key)
+        this.deletedValues.add(value)
+        this.deleted.push(key.split(' '))
+      }
     },
     clean: async () => {
       for (const { storage } of this.system.nodes) await this.run(storage.workers.requestAll(operations.cleanTombstones, null))
@@ -153,7 +159,7 @@ class Life {
       store.labels = this.pick(labelSets)
       this.isUnsettled = true
       await (system instanceof BucketServer && rng.chance(0.3) ? system.crash() : reloadLabels(system, store.labels))
-      // The tool refuses labels without blocks
+      // Scripts for release 0.4 confirm the change. The tool refuses labels that the bucket does not know yet.
       if (!isDeepStrictEqual(from, store.labels) && rng.chance(0.7))
         await confirmRename(system, from).catch(({ code }) => expect(code).toBe('NOT_FOUND'))
     },
@@ -242,6 +248,9 @@ class Life {
     ).toEqual([])
     const points = ({ values }) => values.map(([seconds, value]) => [Math.round(seconds * 1000), Number(value)])
     const found = new Map(result.flatMap((series) => points(series).map(([time, value]) => [`${series.metric.__name__} ${time}`, value])))
+    // An old copy of the disk waits for the claim to expire before it repeats deletions, because it might be the original
+    if (warnings.some((text) => text.startsWith('deleted samples may be shown')) && this.story.at(-1).includes('restore'))
+      for (const [key, value] of found) if (this.deletedValues.has(value)) found.delete(key)
     this.compare(found, startMs, nowMs, warnings.length > 0)
     const [name, stepMs] = [this.pick(changed), this.rangeMs / 2]
     if (warnings.length > 0 || startMs + stepMs > nowMs) return warnings

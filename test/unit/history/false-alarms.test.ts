@@ -6,6 +6,7 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { holding } from '../../../src/history/standing.ts'
 import { startUploadLoop } from '../../../src/server/history/upload-loop.ts'
 import { wholeUlid } from '../../../src/tsdb/compact/whole-blocks.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
@@ -52,7 +53,7 @@ it.each([
   }
   const loop = startUploadLoop({
     repair: { run() {}, stop() {} },
-    client: { call },
+    client: { call, status: { standing: holding([]) } },
     shipping: { run: call },
     deleting: { repeatMissed: call },
     hive: null,
