@@ -7,7 +7,7 @@ import { ThreadMemory } from '../base/query-memory/account.ts'
 import { MemoryPool } from '../base/query-memory/pool.ts'
 import { decodeText } from '../base/text-file.ts'
 import { ConfiguredBucket } from '../history/buckets/configured.ts'
-import { Claimant } from '../history/claimant.ts'
+import { Claimant } from '../history/identity/claimant.ts'
 import { History } from '../history/history.ts'
 import type { BucketPorts } from '../history/buckets/requests.ts'
 import type { WorkerPort } from '../ports/compute.ts'
@@ -53,7 +53,10 @@ export function startHistory(
     },
     labelTexts: (request, cancel) => history.read(request, cancel, (reading) => reading.labelTexts(request)),
     identify: async ({ externalLabels }) => (await briefly(claimant.relabel(externalLabels)), null),
-    upload: async () => (await writing(() => history.upload()), null),
+    async upload() {
+      if (history.hasWaitingBlocks) await claimant.require('samples')
+      return (await history.upload(), null)
+    },
     ship: (window) => writing(() => history.ship(window)),
     discard: async (ulid) => (await writing(() => history.discard(ulid)), null),
     extract: async (request) => (await history.extract(request), null),
@@ -64,7 +67,12 @@ export function startHistory(
       return (await history.uploadDeletions(), null)
     },
     drop: async () => (await history.drop(), null),
-    compact: () => writing(() => history.compact()),
+    // Uploads report why the claim is not held
+    compact: () =>
+      claimant.require('samples').then(
+        () => history.compact(),
+        () => false,
+      ),
     emptyCache: () => (history.emptyCache(), null),
     status: () => history.status(),
     overview: () => history.overview(),

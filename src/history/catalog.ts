@@ -9,11 +9,11 @@ import { isUlid } from '../tsdb/block/ulid.ts'
 import { readDescription, type DamagedBlock, type HistoryBlock } from './blocks/description.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import type { KnownBlock } from './catalog-file.ts'
-import { claimsPrefix, decodeClaim, type Claim } from './claims.ts'
+import { claimsPrefix, decodeClaim, type Claim } from './identity/claims.ts'
 import { withoutDuplicates } from './duplicates.ts'
 import { inParallel } from './in-parallel.ts'
 import { decodeDeletion, deletionsPrefix, type Deletion } from './deletions.ts'
-import { decodeRename, renameKey, renamesPrefix, type Rename } from './renames.ts'
+import { decodeRename, renameKey, renamesPrefix, type Rename } from './identity/renames.ts'
 
 /**
  * Blocks that are marked for deletion are read for another day: by then,

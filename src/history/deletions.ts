@@ -19,7 +19,7 @@ import { difference, rangeOf } from './ranges.ts'
 import type { Exemption } from './blocks/exemptions.ts'
 import { withoutSeams } from './blocks/older-exemptions.ts'
 
-/** `owner`: the external labels of its server. Only those that come from a ledger have `isInherited` (own-deletions.ts). */
+/** `owner`: the external labels of its server. Only those that come from a ledger have `isInherited` (identity/own-deletions.ts). */
 export type Deletion = TimeRange &
   Readonly<{ id: string; owner: Labels; ofAllServers: boolean; matchers: readonly Matcher[]; isInherited?: boolean }>
 /** Returns the deleted times of a series. */

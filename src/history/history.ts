@@ -6,6 +6,7 @@ import type { Logger } from '../base/logger.ts'
 import { labelsEqual, type Labels } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
+import { blockNames } from '../tsdb/block/directory.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import { readCatalog, readServers, writeCatalog, writeServers, type KnownServers } from './catalog-file.ts'
 import { type Catalog, CatalogReader, emptyCatalog, withRecords, type Records } from './catalog.ts'
@@ -20,14 +21,14 @@ import { prepareUpload, type CollectedWindow } from './window.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
 import { asReplica, kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
-import { deletionsBefore, withPresentOwner } from './own-deletions.ts'
-import { holdersOf } from './claims.ts'
-import { lineageOf, separatedByRename, type Lineage, type SharedPast } from './lineage.ts'
-import { possibleOrigins } from './older-labels.ts'
-import { holding, type Standing } from './standing.ts'
+import { deletionsBefore, withPresentOwner } from './identity/own-deletions.ts'
+import { hasBlocks } from './identity/label-change.ts'
+import { lineageOf, separatedByRename, type Lineage, type SharedPast } from './identity/lineage.ts'
+import { possibleOrigins } from './identity/older-labels.ts'
+import { holding, type Standing } from './identity/standing.ts'
 import { rangeOf, touches } from './ranges.ts'
-import { pastsOf, renamed, withSharedPast } from './renamed-catalog.ts'
-import { duplicateWarning, renameQuestion } from './renames.ts'
+import { pastsOf, renamed, withSharedPast } from './identity/renamed-catalog.ts'
+import { duplicateWarning, renameQuestion } from './identity/renames.ts'
 import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch, withPatches } from './blocks/patches.ts'
 import { markForDeletion } from './blocks/marks.ts'
@@ -116,7 +117,7 @@ export class History {
   readonly #uploader: Uploader
   #identity: HistoryIdentity
   #standing: Standing
-  /** See older-labels.ts. */
+  /** See identity/older-labels.ts. */
   #unnamedMs = 0
   /** The last list: as it is, with the present labels of each block's owner, and as this server reads it. */
   #listed: Catalog = emptyCatalog
@@ -180,6 +181,10 @@ export class History {
         return { names: new Set(names), sources: new Set(raw.flatMap(({ sources }) => [...sources])) }
       },
     })
+  }
+
+  get hasWaitingBlocks(): boolean {
+    return blockNames(this.#deps.disk, waitingDirectory(this.#options.directory)).length > 0
   }
 
   /** Uploads the blocks that wait in the directory. Throws as the bucket does; the next call tries again. */
@@ -319,16 +324,11 @@ export class History {
     const own = this.#identity.externalLabels
     const logged = new Set(this.#labelProblems())
     const isOther = (labels: Labels): boolean => kindOf(labels, this.#identity) === 'other'
-    const hasBlocks = (labels: Labels): boolean => this.#confirmed.blocks.some((block) => block.labels === labels)
     // A replica label may change with each start, and the old blocks then count as those of a partner
-    const open = this.#pasts.filter(({ kind, from }) => kind === 'open' && isOther(from) && hasBlocks(from))
+    const open = this.#pasts.filter(({ kind, from }) => kind === 'open' && isOther(from) && hasBlocks(from, this.#confirmed))
     this.#questions = open.map(({ from }) => renameQuestion(from, own))
     const servers = this.#reader.extents()
-    const isRenamed = ({ labels }: SourceExtent): boolean =>
-      this.#listed.renames.some(({ from, to }) => labelsEqual(from, labels) && labelsEqual(to, own))
-    const isRunning = ({ labels }: SourceExtent): boolean =>
-      holdersOf(labels, this.#listed.claims).some(({ renewedMs }) => renewedMs > this.#unnamedMs)
-    const origins = possibleOrigins(servers, own, this.#unnamedMs).filter((server) => !isRenamed(server) && !isRunning(server))
+    const origins = possibleOrigins(servers, own, this.#unnamedMs, this.#listed)
     const isSeparated = separatedByRename(this.#listed, this.#lineage, this.#identity, this.#options.node !== undefined)
     this.#duplicates = servers.flatMap((server) => {
       const to = isSeparated(server.labels) ? asReplica(server.labels, this.#identity) : origins.includes(server) ? own : null
@@ -342,8 +342,9 @@ export class History {
     const { state, appliesDeletions } = this.#standing
     const { deletions } = this.#catalog
     const own = deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels))
-    const { related = [], others = [] } = Object.groupBy(this.#pasts, ({ isRelated }) => (isRelated ? 'related' : 'others'))
-    const [proven, unproven] = [[...own, ...deletionsBefore(related, deletions)], deletionsBefore(others, deletions)]
+    const related = this.#pasts.filter(({ isRelated }) => isRelated)
+    const undecided = this.#pasts.filter(({ isRelated, kind }) => !isRelated && kind === 'open')
+    const [proven, unproven] = [[...own, ...deletionsBefore(related, deletions)], deletionsBefore(undecided, deletions)]
     if (appliesDeletions) return { deletions: proven, unprovenDeletions: unproven }
     return { deletions: [], unprovenDeletions: state === 'refused' ? [] : [...proven, ...unproven] }
   }

@@ -1,9 +1,10 @@
 // Deletions of earlier releases hold after an upgrade, on the disk and in the bucket. LONG=1, in a checkout that has their commits.
+import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
-import { backfill, bucketOf, cluster, nodeOf, waitMs } from '../support/buckets/processes.ts'
+import { backfill, bucketOf, cluster, nodeOf, oldMs, tool, waitMs } from '../support/buckets/processes.ts'
 import { isLong } from '../support/long-tests.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { temporaryDirectory, until } from '../support/processes.ts'
@@ -38,6 +39,34 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
     await node.start(bucket.flag)
     expect(await node.ids()).toBe(deletesInBuckets ? 'ef' : 'bef')
     expect(node.server.log).toContain(repeated)
+  })
+
+  it.each([true, false])('around a change of labels by release 0.4 (confirmed there: %s)', async (isConfirmed) => {
+    const launcher = launchers[releases.indexOf('9716155')]
+    const [node, bucket] = [await nodeOf(launcher), bucketOf(path, `renamed-${isConfirmed}`)]
+    const rename = ['bucket', 'rename', bucket.flag, '--from=cluster=eu', '--to=cluster=west']
+    backfill(node)
+    await node.start(bucket.flag)
+    await node.write(Date.now()).then(bucket.uploaded)
+    await node.delete('a')
+    node.home.write('prometheus.yml', 'global: { external_labels: { cluster: west } }\n')
+    await node.start(bucket.flag)
+    await node.delete('b')
+    if (isConfirmed) execFileSync(process.execPath, [launcher, 'tool', ...rename])
+    node.home.launcher = program
+    await node.start(bucket.flag)
+    expect([await node.ids(), await node.server.metric('promhive_history_renames_unconfirmed')]).toEqual(['cdef', isConfirmed ? 0 : 1])
+    await tool(...rename)
+    await node.delete('c')
+    await node.server.stop()
+    rmSync(node.home.dataDirectory, { recursive: true })
+    await node.start(bucket.flag)
+    expect(await node.server.query('old{cluster=""}', oldMs + 1_000)).toHaveLength(3)
+    expect((await tool('bucket', 'purge', bucket.flag)).stdout).toContain('deleted samples in 3 of 6 series')
+    // The older release ignores the claims
+    node.home.launcher = launcher
+    await node.start(bucket.flag)
+    expect(await node.ids()).toBe('def')
   })
 
   it.skipIf(natsMissing)('of a run without the bucket, through a backup and into a hive', async () => {

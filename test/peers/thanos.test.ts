@@ -1,5 +1,6 @@
 // Thanos reads the blocks that Promhive uploads, merges and downsamples, and gives the same answers.
 import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -13,14 +14,17 @@ import { SampleColumns } from '../../src/model/samples.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
+import { ulidFrom, ulidTimeMs } from '../../src/tsdb/block/ulid.ts'
 import { encodeChunks } from '../../src/tsdb/chunks/encode.ts'
 import { HistoryWorld, hour } from '../support/buckets/history.ts'
 import { freePort, temporaryDirectory } from '../support/processes.ts'
 import { node, program, ServerHome, type Server } from '../support/server.ts'
 import { histogramOf } from '../support/buckets/queries.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
-import { confirmRename, reloadLabels } from '../support/buckets/servers.ts'
+import { reloadLabels } from '../support/buckets/servers.ts'
+import { minioMissing, startMinio } from '../support/buckets/minio.ts'
+import { bucketOf, s3Yaml, testPorts } from '../support/buckets/objstore.ts'
+import { nodeHttp } from '../../src/ports/node/http/http.ts'
 import { runThanos, startThanos, thanosMissing, type Thanos } from '../support/buckets/thanos.ts'
 import { writeBlock, type Sample } from '../support/tsdb/blocks.ts'
 import { putDeletion } from '../../src/history/deletions.ts'
@@ -184,27 +188,41 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     }
   }, 240_000)
 
-  it('counts each sample once after a damaged block and new external labels', async () => {
-    const scraped = await Scraped.server(newStore(), {}, startMs)
-    await scraped.scrape(4)
-    const written = scraped.store.bucket
-    await written.remove(`${(await scraped.catalog()).blocks[0].ulid}/chunks/000001`)
-    await scraped.scrape(1)
-    await reloadLabels(scraped.system, { cluster: 'eu', env: 'prod' })
-    await confirmRename(scraped.system, { cluster: 'eu' })
-    await scraped.scrape(1)
-    await scraped.append(startMs + 3.1 * hour)
-    await scraped.scrape(9)
-    const { bucket, config } = newBucket('renamed')
-    for await (const page of written.list('')) for (const { key } of page) await bucket.put(key, uploadOf(await written.get(key)))
-    const flags = [`--data-dir=${join(path, 'compact renamed')}`, `--http-address=127.0.0.1:${await freePort()}`, '--consistency-delay=0s']
-    await runThanos('compact', `--objstore.config-file=${config}`, ...flags)
-    const reader = await startThanos(config, join(path, 'store renamed'))
-    onTestFinished(() => reader.close())
-    const counts = await ask(reader.url, 'sum by (env) (count_over_time(a[1d] offset 10m))', day, { max_source_resolution: '0s' })
-    const [before, after] = Object.values(counts).map((points) => points[1])
-    expect(before + after).toBe(48 + 1)
-  }, 240_000)
+  it.skipIf(minioMissing)(
+    'counts each sample in MinIO once after a damaged block and new external labels',
+    async () => {
+      const scraped = await Scraped.server(newStore(), {}, startMs)
+      await scraped.scrape(4)
+      const written = scraped.store.bucket
+      await written.remove(`${(await scraped.catalog()).blocks[0].ulid}/chunks/000001`)
+      await scraped.scrape(1)
+      await reloadLabels(scraped.system, { cluster: 'eu', env: 'prod' })
+      await scraped.scrape(8)
+      await scraped.append(startMs + 3.1 * hour)
+      await scraped.scrape(2)
+      const minio = await startMinio()
+      onTestFinished(() => minio.close())
+      const [config, yaml] = [join(path, 'minio.yml'), s3Yaml(minio.endpoint, minio.key, minio.secret, 'renamed')]
+      writeFileSync(config, yaml)
+      const bucket = bucketOf(yaml, testPorts(nodeClock(), nodeDisk(), nodeHttp({ environment: {}, userAgent: 'test' })))
+      for await (const page of written.list('')) for (const { key } of page) await bucket.put(key, uploadOf(await written.get(key)))
+      const flags = [
+        `--data-dir=${join(path, 'compact renamed')}`,
+        `--http-address=127.0.0.1:${await freePort()}`,
+        '--consistency-delay=0s',
+      ]
+      await runThanos('compact', `--objstore.config-file=${config}`, ...flags)
+      const { entries, claims } = await new CatalogReader(bucket, nodeClock()).read()
+      await bucket.close()
+      expect([claims.length, entries.some(({ block }) => ulidTimeMs(block.ulid) > Date.now() - hour)]).toEqual([2, true])
+      const reader = await startThanos(config, join(path, 'store renamed'))
+      onTestFinished(() => reader.close())
+      const counts = await ask(reader.url, 'sum by (env) (count_over_time(a[1d] offset 10m))', day, { max_source_resolution: '0s' })
+      const [before, after] = Object.values(counts).map((points) => points[1])
+      expect(before + after).toBe(48 + 1)
+    },
+    240_000,
+  )
 
   type Answer = Readonly<{ data: { result: { metric: Record<string, string>; values: [number, string][] }[] } }>
   const ask = async (url: string, query: string, stepMs: number, more = {}): Promise<Record<string, number[]>> => {

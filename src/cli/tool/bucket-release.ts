@@ -1,8 +1,8 @@
-// `bucket release`: lets another server take the external labels of one that is gone (src/history/claimant.ts).
+// `bucket release`: lets another server take the external labels of one that is gone (src/history/identity/claimant.ts).
 import { PromhiveError } from '../../base/errors.ts'
-import { holdersOf, missedRenewalsMax, putClaim, renewEveryMsUsual, type Claim } from '../../history/claims.ts'
-import { lineageOf } from '../../history/lineage.ts'
-import { isKnown } from '../../history/rename-check.ts'
+import { holdersOf, missedRenewalsMax, putClaim, renewEveryMsUsual, type Claim } from '../../history/identity/claims.ts'
+import { lineageOf } from '../../history/identity/lineage.ts'
+import { isKnown } from '../../history/identity/rename-check.ts'
 import { labelsEqual, printLabels } from '../../model/labels.ts'
 import { externalLabels } from './bucket-upload.ts'
 import type { OpenedBucket } from './bucket.ts'

@@ -15,9 +15,9 @@ export type HistoryBlock = Readonly<{
   maxTime: number
   /** The external labels of the server that wrote the block. Blocks with equal labels share one object. */
   labels: Labels
-  /** Those in its meta.json, if the server has been renamed since (../renames.ts). */
+  /** Those in its meta.json, if the server has been renamed since (../identity/renames.ts). */
   storedLabels?: Labels
-  /** For the past of a copy: the present labels of the block's owner, whose deletions before `untilMs` apply (../lineage.ts). */
+  /** For the past of a copy: the present labels of the block's owner, whose deletions before `untilMs` apply (../identity/lineage.ts). */
   sharedBy?: Readonly<{ labels: Labels; untilMs: number }>
   /** Distance of the points in ms; 0: samples as they were scraped. */
   resolutionMs: number

@@ -82,7 +82,7 @@ export function startUploadLoop({
     // a backlog is worked off job by job, until it is time for uploads again
     const untilMs = clock.monotonicMs() + uploadEveryMs
     try {
-      for (let hasMore = isAtWork && mayWrite(); hasMore && !closed && !isClockDoubted() && clock.monotonicMs() < untilMs;)
+      for (let hasMore = isAtWork; hasMore && !closed && !isClockDoubted() && clock.monotonicMs() < untilMs;)
         hasMore = await client.call('compact', null)
     } catch (thrown) {
       if (!closed) logger.warn({ err: messageOf(thrown) }, 'Blocks in the bucket are not compacted now: it is tried again in an hour')

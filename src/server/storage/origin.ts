@@ -7,7 +7,7 @@ import type { LogAppender } from '../../storage/main/appender.ts'
 import { readLedgers, recordOnly, requestsOf } from '../../storage/shared/ledger.ts'
 import type { SeriesHolders } from '../../storage/shared/operations.ts'
 import { readOrigin, writeOrigin } from '../../storage/shared/origin-file.ts'
-import { identityOfOrigin, noIdentity, readIdentityFile } from '../../history/identity-file.ts'
+import { identityOfOrigin, noIdentity, readIdentityFile } from '../../history/identity/identity-file.ts'
 import { messageOf } from '../../base/errors.ts'
 
 type Files = Readonly<{ disk: Disk; dataDirectory: string }>

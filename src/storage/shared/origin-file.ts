@@ -1,5 +1,5 @@
-// What a storage's blocks do not say about it: its external labels, id and ledger. Its bucket may still have deleted samples, and has
-// its blocks under those labels. Snapshots, backups and sealed blocks therefore come with origin/server.json. A new storage moves that folder
+// What a storage's blocks do not say about it: its external labels, id and ledger. Its bucket may still have deleted samples, and has its
+// blocks under those labels. Snapshots, backups and sealed blocks therefore come with origin/server.json. A new storage moves that folder
 // into promhive/. An existing one ignores it, because blocks that are copied there must not bring deletions for its own bucket.
 import { originFile } from '../../../protocols/http/backup-responses.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'

@@ -11,9 +11,10 @@ import { program, ServerHome } from '../server.ts'
 import { writeBlock } from '../tsdb/blocks.ts'
 import { hour } from './history.ts'
 
-const oldMs = Math.floor(Date.now() / (2 * hour)) * 2 * hour - 12 * hour
+export const oldMs = Math.floor(Date.now() / (2 * hour)) * 2 * hour - 12 * hour
 export const waitMs = 180_000
 
+export const tool = (...args) => promisify(execFile)(process.execPath, [program, 'tool', ...args])
 export const cluster = (...args) => promisify(execFile)(process.execPath, [program, 'cluster', ...args])
 
 export async function nodeOf(launcher, flags = []) {

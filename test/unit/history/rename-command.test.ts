@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { withBucket } from '../../../src/cli/tool/bucket.ts'
-import { duplicateWarning, renameQuestion } from '../../../src/history/renames.ts'
+import { duplicateWarning, renameQuestion } from '../../../src/history/identity/renames.ts'
 
 it.each([renameQuestion, duplicateWarning])('gives a shell each label as one argument', (message) => {
   const [, flags] = /run "promhive tool bucket rename (.*)" with the --objstore.config-file/.exec(

@@ -3,13 +3,13 @@
 //                   ─────── shared past ───────┐ copied
 //   original        ███████████████████████████████████████      the fork reads the left part as its own, and uploads none of it again
 //   fork                                 ░░░░░░████████████      ░ it has uploaded these before the original did: others skip them
-import { labelsEqual, type Labels } from '../model/labels.ts'
-import { interned, storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
-import type { Catalog } from './catalog.ts'
-import type { TimeRange } from './cover.ts'
+import { labelsEqual, type Labels } from '../../model/labels.ts'
+import { interned, storedLabelsOf, type HistoryBlock } from '../blocks/description.ts'
+import type { Catalog } from '../catalog.ts'
+import type { TimeRange } from '../cover.ts'
 import type { Lineage, SharedPast } from './lineage.ts'
-import { before, difference, intersection, rangeOf } from './ranges.ts'
-import { asReplica, kindOf, type HistoryIdentity } from './sources.ts'
+import { before, difference, intersection, rangeOf } from '../ranges.ts'
+import { asReplica, kindOf, type HistoryIdentity } from '../sources.ts'
 
 /** Gives blocks and deletions the present labels of the storages that own them. This is the list for changing blocks. */
 export function renamed(catalog: Catalog, { presentOf }: Lineage): Catalog {

@@ -4,12 +4,12 @@
 //   promhive/claims/‹hash of the labels›/‹node›.json
 //
 // Each node of a hive has its own object, so no two processes of one storage write the same key, and no conditional write is needed.
-import { utf8Bytes, utf8Text } from '../base/bytes.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import { count, flag, integer, list, object, text } from '../base/shape.ts'
-import { labelsEqual, type Labels } from '../model/labels.ts'
-import { ulidFrom } from '../tsdb/block/ulid.ts'
-import { uploadOf, type Bucket } from './buckets/bucket.ts'
+import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { count, flag, integer, list, object, text } from '../../base/shape.ts'
+import { labelsEqual, type Labels } from '../../model/labels.ts'
+import { ulidFrom } from '../../tsdb/block/ulid.ts'
+import { uploadOf, type Bucket } from '../buckets/bucket.ts'
 
 export type Claim = Readonly<{
   labels: Labels

@@ -8,25 +8,22 @@
 //   that of a related storage that has stopped             replaces that storage
 //   that of a related storage that may be running          waits until the claim expires
 //   renewed meanwhile, or that of an unrelated storage     writes nothing under these labels until `bucket release`
-import type { StorageOrigin } from '../../protocols/bus/peer-message.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import { largest } from '../base/extremes.ts'
-import type { Logger } from '../base/logger.ts'
-import { Serial } from '../base/serial.ts'
-import { labelsEqual, labelsKey, printLabels, type Labels } from '../model/labels.ts'
-import type { Clock, Timer } from '../ports/clock.ts'
-import type { Disk } from '../ports/disk.ts'
-import { ulidTimeMs } from '../tsdb/block/ulid.ts'
-import type { Bucket } from './buckets/bucket.ts'
-import { readServers } from './catalog-file.ts'
-import type { Catalog } from './catalog.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { largest } from '../../base/extremes.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Serial } from '../../base/serial.ts'
+import { labelsEqual, labelsKey, printLabels, type Labels } from '../../model/labels.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { Bucket } from '../buckets/bucket.ts'
+import { readServers } from '../catalog-file.ts'
 import { holdersOf, missedRenewalsMax, putClaim, readClaims, type Claim } from './claims.ts'
-import { deletionsPrefix } from './deletions.ts'
-import type { History } from './history.ts'
-import { identityOfOrigin, noIdentity, readIdentityFile, writeIdentityFile, type StoredIdentity } from './identity-file.ts'
+import type { History } from '../history.ts'
+import { identityOfOrigin, noIdentity, readIdentityFile, writeIdentityFile, type Origin, type StoredIdentity } from './identity-file.ts'
+import { hasBlocks, newRename, renamesBetween } from './label-change.ts'
 import { lineageOf } from './lineage.ts'
-import { labelFlags, putRename, renameKey, type Rename } from './renames.ts'
-import { holding, type Standing } from './standing.ts'
+import { putRename, renameKey, type Rename } from './renames.ts'
+import { holding, refusal, waiting, type Standing } from './standing.ts'
 
 export type ClaimOptions = Readonly<{
   /** Random, and new for each process. Ids and tokens are made of it. */
@@ -35,7 +32,7 @@ export type ClaimOptions = Readonly<{
   hive: string
   node: number
   renewEveryMs: number
-  origin: Omit<StorageOrigin, 'deletions'> | null
+  origin: Origin | null
 }>
 export type ClaimantDependencies = Readonly<{
   /** Without the history's guard, so that a server which may only read can still answer queries. */
@@ -49,6 +46,8 @@ export type ClaimantDependencies = Readonly<{
 
 /** The holders of some labels, and those of them that are neither this data directory nor another node of its hive. */
 type Holders = Readonly<{ all: readonly Claim[]; rivals: readonly Claim[] }>
+/** A change of labels. `isOwner`: this directory, or its hive, holds the claim on the old ones. */
+type Move = Readonly<{ from: Labels; old: Holders; isOwner: boolean }>
 
 /** A store may respond with an older version of an object, or a write may have failed. */
 const tokensMax = 16
@@ -68,7 +67,8 @@ export class Claimant {
   /** Null until a directory without a past has held a claim. */
   #stored: StoredIdentity | null
   #wanted: Labels
-  #held: Claim | null = null
+  /** The labels whose claim this process holds. */
+  #held: Labels | null = null
   #standing: Standing
   /** When the bucket last confirmed the standing, on the monotonic clock. */
   #checkedMs = -Infinity
@@ -88,7 +88,8 @@ export class Claimant {
     if (typeof found === 'string') logger.warn({ path: `${directory}/labels.json`, err: found }, 'the file is damaged: it is made again')
     this.#stored = (typeof found === 'string' ? null : found) ?? identityOfOrigin(options.origin)
     this.#rivalRenewals = this.#stored?.rivalRenewals ?? 0
-    this.#standing = this.#stand({ ...holding(this.#stored?.labels ?? labels), state: 'unchecked', appliesDeletions: false })
+    this.#standing = { ...holding(this.#stored?.labels ?? labels), state: 'unchecked', appliesDeletions: false }
+    this.#stand(this.#standing)
     this.#schedule()
   }
 
@@ -137,17 +138,16 @@ export class Claimant {
       const previous = this.#stored?.labels ?? this.#wanted
       const standing = labelsEqual(previous, this.#wanted) ? await this.#take(previous, isStopping) : await this.#move(previous, isStopping)
       this.#checkedMs = clock.monotonicMs()
-      this.#standing = this.#stand(standing)
+      this.#stand(standing)
     })
   }
 
-  #stand(standing: Standing): Standing {
+  #stand(standing: Standing): void {
     const { history, logger } = this.#deps
-    // The constructor has no earlier standing
     if (standing.problem !== '' && standing.problem !== this.#standing.problem)
       logger.warn({ problem: standing.problem }, 'the configured external labels cannot be used in the bucket now')
+    this.#standing = standing
     history.stand(standing, this.#stored?.unnamedMs ?? 0)
-    return standing
   }
 
   /** Changes the labels. If the new ones are not free, the owner of the old ones continues with those. */
@@ -164,7 +164,7 @@ export class Claimant {
   /** Takes or renews the claim on some labels, if this server may. */
   async #take(labels: Labels, isStopping: boolean, move?: Move): Promise<Standing> {
     const holders = await this.#holders(labels)
-    const isRenewal = this.#held !== null && labelsEqual(this.#held.labels, labels) && holders.rivals.length === 0
+    const isRenewal = this.#held !== null && labelsEqual(this.#held, labels) && holders.rivals.length === 0
     const successor = isRenewal ? labels : this.#successorOf(labels, holders)
     const rivals = [...holders.rivals, ...(labelsEqual(successor, labels) ? [] : (await this.#holders(successor)).rivals)]
     const obstacle = isRenewal ? null : this.#obstacle(labels, holders, rivals, move)
@@ -172,6 +172,21 @@ export class Claimant {
       if (move?.isOwner !== true) this.#held = null
       return obstacle
     }
+    // A server with read-only credentials gets no further
+    if (this.#standing.state === 'unchecked' && move === undefined) this.#stand({ ...this.#standing, appliesDeletions: true })
+    await this.#claim({ labels, isStopped: isStopping }, holders, rivals, move)
+    if (rivals.length > holders.rivals.length) await this.#putRename({ ...this.#rename(successor, labels), finalMs: 0 })
+    if (rivals.length > 0) this.#deps.logger.info({ labels: printLabels(labels) }, 'this server replaces an earlier one in the bucket')
+    return holding(labels)
+  }
+
+  /** Writes the claim, then the change of labels, and last the data directory, so that a start after a crash repeats the missing steps. */
+  async #claim(
+    { labels, isStopped }: Pick<Claim, 'labels' | 'isStopped'>,
+    holders: Holders,
+    rivals: readonly Claim[],
+    move?: Move,
+  ): Promise<void> {
     const { seed, hive, node } = this.#options
     const isFork = move !== undefined && !move.isOwner
     const id = (rivals[0] ?? holders.all[0])?.id || (isFork || !this.#stored?.id ? hive || seed : this.#stored.id)
@@ -181,14 +196,12 @@ export class Claimant {
     const renewedMs = largest([Math.ceil(this.#deps.clock.nowMs()), ...holders.all.map((claim) => claim.renewedMs + 1)])
     const rename = move && this.#renameOf(move, labels, rivals)
     const token = this.#newToken(labels, holders.all)
-    const claim = { labels, id, hive, node, term, token, renewedMs, isStopped: isStopping, isReleased: false }
+    const claim = { labels, id, hive, node, term, token, renewedMs, isStopped, isReleased: false }
     await this.#putClaim({ ...claim, replaced: [...replaced].slice(-replacedMax) })
     if (rename) await this.#putRename(rename)
-    if (rivals.length > holders.rivals.length) await this.#putRename({ ...this.#rename(successor, labels), finalMs: renewedMs })
-    if (rivals.length > 0) this.#deps.logger.info({ labels: printLabels(labels) }, 'this server replaces an earlier one in the bucket')
     if (labelsEqual(labels, this.#wanted)) this.#rivalRenewals = 0
-    if (move !== undefined || !isRenewal) this.#store({ ...this.#stored!, labels, id, rivalRenewals: this.#rivalRenewals, renames: [] })
-    return holding(labels)
+    const stored = { ...this.#stored!, labels, id, rivalRenewals: this.#rivalRenewals, renames: [] }
+    if (JSON.stringify(stored) !== JSON.stringify(this.#stored)) this.#store(stored)
   }
 
   /** The labels to which the last holder has changed. Its blocks went with it, so it also holds the old ones. */
@@ -202,11 +215,14 @@ export class Claimant {
   /** Why the labels cannot be taken now; null if they can. */
   #obstacle(labels: Labels, { all }: Holders, rivals: readonly Claim[], move: Move | undefined): Standing | null {
     const listed = this.#deps.history.listed!
-    const renames = listed.renames.filter(({ from, to }) => labelsEqual(to, labels) && labelsEqual(from, move?.from ?? labels))
-    const isConfirmed = renames.some(({ kind }) => kind === 'same' || kind === 'copy')
+    const refused = (): Standing => refusal(labels, this.#deps.history.unappliedDeletions(labels))
+    const renames = move === undefined ? [] : renamesBetween(move.from, labels, listed)
+    if (all.length + rivals.length === 0) {
+      // Thanos' sidecar and releases before 0.5 make no claims
+      const isKnown = move === undefined || renames.length + renamesBetween(labels, move.from, listed).length > 0
+      return isKnown || !hasBlocks(labels, listed) ? null : refused()
+    }
     if (rivals.length === 0) {
-      if (all.length === 0)
-        return move !== undefined && !isConfirmed && this.#isUsedWithoutClaim(labels, move) ? this.#refusal(labels) : null
       // After a crash, the last token is here. It also is in a copy of a running server's directory, until that server renews its claim.
       const mayBeRunning = this.#options.hive === '' && this.#held === null && move === undefined && !all[0]!.isStopped
       return mayBeRunning && !this.#haveExpired(labels, all) ? { ...holding(labels), state: 'recovering' } : null
@@ -214,32 +230,14 @@ export class Claimant {
     if (rivals.every(({ isReleased }) => isReleased)) return null
     const haveExpired = this.#haveExpired(labels, rivals)
     const { id = '', tokens = [] } = this.#stored ?? {}
+    const isConfirmed = renames.some(({ kind }) => kind === 'same' || kind === 'copy')
     const isRelated = isConfirmed || (id === '' ? move === undefined : rivals.every((rival) => rival.id === id))
     const wasReplaced = rivals.some((rival) => this.#isReplacedBy(rival))
     const hasRival = this.#rivalRenewals > (this.#stored === null ? overlappingRenewalsMax : 0)
-    if (!isRelated || hasRival || (wasReplaced && this.#deps.history.unappliedDeletions(labels).length > 0)) return this.#refusal(labels)
+    if (!isRelated || hasRival || (wasReplaced && this.#deps.history.unappliedDeletions(labels).length > 0)) return refused()
     if (haveExpired || rivals.every(({ isStopped }) => isStopped)) return null
-    const problem = `the server that had the labels ${printLabels(labels)} may still be running: uploads wait until its claim has expired`
     // A backup cannot be the original, so the deletions since it was made are meant for its samples
-    const isBackup = this.#stored !== null && tokens.length === 0
-    return { ...holding(labels), state: 'waiting', problem, appliesDeletions: isBackup }
-  }
-
-  /** Thanos' sidecar and releases before 0.5 make no claims. */
-  #isUsedWithoutClaim(labels: Labels, { from }: Move): boolean {
-    const { entries, renames } = this.#deps.history.listed!
-    const wereOwn = renames.some((rename) => labelsEqual(rename.from, labels) && labelsEqual(rename.to, from))
-    const haveMoved = renames.some((rename) => labelsEqual(rename.from, from) && labelsEqual(rename.to, labels))
-    return !wereOwn && !haveMoved && entries.some(({ block }) => labelsEqual(block.labels, labels))
-  }
-
-  #refusal(labels: Labels): Standing {
-    const files = this.#deps.history.unappliedDeletions(labels).map(({ id }) => `${deletionsPrefix}${id}.json`)
-    const deletions =
-      files.length === 0 ? '' : `. It will then apply these deletions to its samples, unless you remove them: ${files.join(', ')}`
-    const command = ['promhive tool bucket release', ...labelFlags('label', labels)].join(' ')
-    const problem = `another server has used the labels ${printLabels(labels)} in the bucket, so this one writes nothing under them. If it is a copy or a new server, give it other external labels. If it replaces the other one, stop that and run "${command}" with the --objstore.config-file of this server${deletions}`
-    return { labels, state: 'refused', problem, isRefused: true, appliesDeletions: false }
+    return waiting(labels, this.#stored !== null && tokens.length === 0)
   }
 
   /** Expiry is measured here, because the clocks of two servers may differ. */
@@ -264,21 +262,11 @@ export class Claimant {
     const shared = { ...rename, sharedUntilMs: Math.min(Math.ceil(this.#deps.clock.nowMs()), Math.ceil(copiedMs)) }
     if (isOwner) return { ...shared, isRelated: true, finalMs: this.#startedMs + renameFinalAfterMs }
     if (id !== '') return old.all[0]?.id === id && rivals[0]?.id !== id ? { ...shared, isRelated: true } : null
-    const hasBlocks = this.#deps.history.listed!.entries.some(({ block }) => labelsEqual(block.labels, from))
-    return hasBlocks && ['', this.#deps.bucket.name].includes(this.#olderBucket) ? shared : null
+    return hasBlocks(from, this.#deps.history.listed!) && ['', this.#deps.bucket.name].includes(this.#olderBucket) ? shared : null
   }
 
-  /** It is dated after all that the bucket has of the old labels, whatever the clocks say. */
   #rename(from: Labels, to: Labels): Rename {
-    const { claims, deletions, entries, renames }: Catalog = this.#deps.history.listed!
-    const atMs = largest([
-      Math.ceil(this.#deps.clock.nowMs()),
-      ...holdersOf(from, claims).map(({ renewedMs }) => renewedMs + 1),
-      ...deletions.flatMap(({ owner, id }) => (labelsEqual(owner, from) ? [ulidTimeMs(id) + 1] : [])),
-      ...renames.flatMap((one) => (labelsEqual(one.to, from) ? [one.atMs + 1] : [])),
-    ])
-    const ends = entries.flatMap(({ block }) => (labelsEqual(block.labels, from) ? [block.maxTime] : []))
-    return { from, to, kind: 'unconfirmed', atMs, untilMs: largest([atMs, ...ends]) }
+    return newRename({ from, to, kind: 'unconfirmed' }, this.#deps.history.listed!, this.#deps.clock.nowMs())
   }
 
   /** Stores the token before the bucket gets it, so that a crash in between leaves a known one in both places. */
@@ -328,7 +316,7 @@ export class Claimant {
 
   async #putClaim(claim: Claim): Promise<void> {
     await putClaim(this.#deps.bucket, claim)
-    this.#held = claim
+    this.#held = claim.labels
     this.#watched.delete(labelsKey(claim.labels))
     this.#deps.history.note({ claims: [claim] })
   }
@@ -338,6 +326,3 @@ export class Claimant {
     this.#deps.history.note({ renames: [rename] })
   }
 }
-
-/** A change of labels. `isOwner`: this directory, or its hive, holds the claim on the old ones. */
-type Move = Readonly<{ from: Labels; old: Holders; isOwner: boolean }>

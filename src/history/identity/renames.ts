@@ -3,13 +3,13 @@
 //
 // The owner of the old labels has proved that by its claim (claimant.ts), and its change becomes final by itself. A copy or a backup that
 // starts with new labels only shares the past of the old ones, unless the operator says that it replaces their owner (lineage.ts).
-import { utf8Bytes, utf8Text } from '../base/bytes.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import { shellWord } from '../base/escapes.ts'
-import { flag, integer, list, object, text, textOf, withDefault, type Shape } from '../base/shape.ts'
-import { labelPairs, printLabels, type Labels } from '../model/labels.ts'
-import { ulidFrom } from '../tsdb/block/ulid.ts'
-import { uploadOf, type Bucket } from './buckets/bucket.ts'
+import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { shellWord } from '../../base/escapes.ts'
+import { flag, integer, list, object, text, textOf, withDefault, type Shape } from '../../base/shape.ts'
+import { labelPairs, printLabels, type Labels } from '../../model/labels.ts'
+import { ulidFrom } from '../../tsdb/block/ulid.ts'
+import { uploadOf, type Bucket } from '../buckets/bucket.ts'
 
 /** Servers record `unconfirmed`, and the operator `same` or `copy`. Release 0.4 recorded `occupied` for labels that were in use. */
 const kinds = ['same', 'copy', 'unconfirmed', 'occupied'] as const

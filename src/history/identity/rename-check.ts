@@ -1,8 +1,8 @@
 // Checks the arguments of `bucket rename` against the bucket. A wrong rename takes blocks from their server: its queries then count samples
 // twice, and its deletions miss them. Servers record each change of their labels (renames.ts), so the bucket usually knows what is meant.
-import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../model/labels.ts'
-import { interned } from './blocks/description.ts'
-import type { Catalog } from './catalog.ts'
+import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../model/labels.ts'
+import { interned } from '../blocks/description.ts'
+import type { Catalog } from '../catalog.ts'
 import { renameCommand, type Rename } from './renames.ts'
 
 type Change = Pick<Rename, 'from' | 'to'>

@@ -1,9 +1,8 @@
 // ‹data›/promhive/history/labels.json: who a data directory is in its bucket, and the tokens that prove it (claimant.ts).
-import type { StorageOrigin } from '../../protocols/bus/peer-message.ts'
-import { count, integer, list, object, text, withDefault } from '../base/shape.ts'
-import type { Labels } from '../model/labels.ts'
-import type { Disk } from '../ports/disk.ts'
-import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
+import { count, integer, list, object, text, withDefault } from '../../base/shape.ts'
+import type { Labels } from '../../model/labels.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
 import { olderLabels } from './older-labels.ts'
 import { renameShape, type Rename } from './renames.ts'
 
@@ -23,6 +22,9 @@ export type StoredIdentity = Readonly<{
   /** See older-labels.ts. */
   unnamedMs: number
 }>
+
+/** What a backup says of its storage (src/storage/shared/origin-file.ts). */
+export type Origin = Readonly<{ labels: Labels; id?: string | undefined; takenMs?: number | undefined }>
 
 export const noIdentity: StoredIdentity = { labels: [], id: '', tokens: [], renewedMs: 0, rivalRenewals: 0, renames: [], unnamedMs: 0 }
 
@@ -51,7 +53,7 @@ export function writeIdentityFile(disk: Disk, directory: string, identity: Store
 }
 
 /** The identity that a backup has brought; null if its storage never had a bucket. */
-export function identityOfOrigin(origin: Omit<StorageOrigin, 'deletions'> | null | undefined): StoredIdentity | null {
-  if (!origin || origin.labels.length === 0) return null
+export function identityOfOrigin(origin: Origin | null): StoredIdentity | null {
+  if (origin === null || origin.labels.length === 0) return null
   return { ...noIdentity, labels: origin.labels, id: origin.id ?? '', renewedMs: origin.takenMs ?? 0 }
 }

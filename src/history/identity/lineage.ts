@@ -1,10 +1,10 @@
-// Works out from a bucket's renames (renames.ts) and claims (claims.ts) which sets of external labels are one storage's, and which are forks.
-import { labelsEqual, withoutLabels, type Labels } from '../model/labels.ts'
-import { interned } from './blocks/description.ts'
-import type { Catalog } from './catalog.ts'
+// Works out from a bucket's renames (renames.ts) and claims (claims.ts) which external labels are one storage's, and which are a fork's.
+import { labelsEqual, withoutLabels, type Labels } from '../../model/labels.ts'
+import { interned } from '../blocks/description.ts'
+import type { Catalog } from '../catalog.ts'
 import { holdersOf } from './claims.ts'
 import type { Rename } from './renames.ts'
-import { asReplica, type HistoryIdentity } from './sources.ts'
+import { asReplica, type HistoryIdentity } from '../sources.ts'
 
 /**
  * A storage whose past is in blocks that it may not change. `from` and `to` are present labels.
@@ -58,7 +58,8 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
   const shared = links.flatMap(({ last, shared: first, decision, isUsed }): SharedPast[] => {
     const [from, to] = [presentOf(last.from), presentOf(last.to)]
     const about = { from, to, atMs: (first ?? last).atMs, isRelated: first?.isRelated === true }
-    if (from === to) return []
+    // Without a common id, `--copy` may also mean that the two have nothing in common
+    if (from === to || (decision?.kind === 'copy' && !about.isRelated)) return []
     if (isUsed || decision !== undefined || isUsedSince(from, last, catalog))
       return first === undefined ? [] : [{ ...about, kind: 'fork', untilMs: first.sharedUntilMs! }]
     return [{ ...about, kind: last.finalMs === undefined ? 'open' : 'pending', untilMs: Infinity, atMs: last.atMs }]

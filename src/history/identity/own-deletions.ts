@@ -1,9 +1,10 @@
-// Relates a storage's deletions to those in the bucket (deletions.ts). It stores its own under the labels whose claim it holds (claims.ts).
-import { labelsEqual, type Labels } from '../model/labels.ts'
-import { ulidTimeMs } from '../tsdb/block/ulid.ts'
-import type { Catalog } from './catalog.ts'
+// Relates a storage's deletions to those in the bucket (../deletions.ts). It stores its own under the labels whose claim it holds (claims.ts).
+import { labelsEqual, type Labels } from '../../model/labels.ts'
+import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
+import type { Catalog } from '../catalog.ts'
 import { holdersOf } from './claims.ts'
-import type { Deletion } from './deletions.ts'
+import type { Deletion } from '../deletions.ts'
+import type { Origin } from './identity-file.ts'
 import { lineageOf, type Lineage, type SharedPast } from './lineage.ts'
 
 /**
@@ -18,11 +19,7 @@ export function withPresentOwner(deletion: Deletion, own: Labels, { presentOf }:
 }
 
 /** The deletions of the storage from which some blocks come. Without an id, as in backups of release 0.4, only equal labels show that. */
-export function deletionsOfOrigin(
-  { labels, id }: Readonly<{ labels: Labels; id?: string | undefined }>,
-  own: Labels,
-  catalog: Catalog,
-): Deletion[] {
+export function deletionsOfOrigin({ labels, id }: Origin, own: Labels, catalog: Catalog): Deletion[] {
   const { presentOf } = lineageOf(catalog, Infinity)
   const isOfOrigin = id ? holdersOf(labels, catalog.claims).some((claim) => claim.id === id) : presentOf(labels) === presentOf(own)
   return isOfOrigin ? catalog.deletions.filter(({ owner }) => presentOf(owner) === presentOf(labels)) : []

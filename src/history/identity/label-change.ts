@@ -1,0 +1,28 @@
+// Describes a server's change of external labels for the bucket (renames.ts).
+import { largest } from '../../base/extremes.ts'
+import { labelsEqual, type Labels } from '../../model/labels.ts'
+import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
+import type { Catalog } from '../catalog.ts'
+import { holdersOf } from './claims.ts'
+import type { Rename } from './renames.ts'
+
+/** It is dated after all that the bucket has of the old labels, whatever the clocks say. */
+export function newRename({ from, to, kind }: Pick<Rename, 'from' | 'to' | 'kind'>, listed: Catalog, nowMs: number): Rename {
+  const atMs = largest([
+    Math.ceil(nowMs),
+    ...holdersOf(from, listed.claims).map(({ renewedMs }) => renewedMs + 1),
+    ...listed.deletions.flatMap(({ owner, id }) => (labelsEqual(owner, from) ? [ulidTimeMs(id) + 1] : [])),
+    ...listed.renames.flatMap((rename) => (labelsEqual(rename.from, from) || labelsEqual(rename.to, from) ? [rename.atMs + 1] : [])),
+  ])
+  const ends = listed.entries.flatMap(({ block }) => (labelsEqual(block.labels, from) ? [block.maxTime] : []))
+  return { from, to, kind, atMs, untilMs: largest([atMs, ...ends]) }
+}
+
+export function hasBlocks(labels: Labels, { entries }: Catalog): boolean {
+  return entries.some(({ block }) => labelsEqual(block.labels, labels))
+}
+
+/** The recorded changes from one set of labels to another. */
+export function renamesBetween(from: Labels, to: Labels, { renames }: Catalog): Rename[] {
+  return renames.filter((rename) => labelsEqual(rename.from, from) && labelsEqual(rename.to, to))
+}

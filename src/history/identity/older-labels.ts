@@ -1,0 +1,40 @@
+// Release 0.3 recorded its external labels only as text, in the target of its coverage, and its backups do not name their server.
+import { utf8Text } from '../../base/bytes.ts'
+import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../model/labels.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { SourceExtent } from '../sources.ts'
+import { readServers } from '../catalog-file.ts'
+import type { Catalog } from '../catalog.ts'
+import { holdersOf } from './claims.ts'
+import { renamesBetween } from './label-change.ts'
+import { touches } from '../ranges.ts'
+
+/** How far the uploads of a running server may be behind those of this one. */
+const uploadLagMs = 4 * 3_600_000
+
+export function olderLabels(disk: Disk, directory: string): Labels | undefined {
+  const servers = readServers(disk, `${directory}/servers.json`)?.extents ?? []
+  const path = `${directory}/coverage.json`
+  const coverage = disk.exists(path) ? utf8Text(disk.read(path)) : ''
+  return servers.find(({ labels }) => coverage.includes(JSON.stringify(` ${printLabels(labels)}`).slice(1)))?.labels
+}
+
+/**
+ * The servers whose blocks may repeat this one's samples, although no rename gives them to it: those of which it may be a backup, because
+ * they have samples of the same time and none since, and its own old labels, if release 0.4 has changed them to some that were in use.
+ * @param unnamedMs when this data directory began a new history in the bucket without a known origin; 0 if it did not.
+ */
+export function possibleOrigins(servers: readonly SourceExtent[], labels: Labels, unnamedMs: number, listed: Catalog): SourceExtent[] {
+  const own = servers.filter((server) => labelsEqual(server.labels, labels))
+  // A server with another value of a label is usually a neighbour, so it gets time for its next upload
+  const isNeighbour = (server: SourceExtent): boolean =>
+    own.every(({ endMs }) => endMs < unnamedMs + uploadLagMs) &&
+    [...labelPairs(labels)].some(([name, value]) => !['', value].includes(labelValue(server.labels, name)))
+  const hasStopped = (server: SourceExtent): boolean =>
+    server.endMs < unnamedMs && holdersOf(server.labels, listed.claims).every(({ renewedMs }) => renewedMs < unnamedMs)
+  return servers.filter((server) => {
+    const renames = renamesBetween(server.labels, labels, listed)
+    if (renames.length > 0) return renames.every(({ kind, untilMs }) => kind === 'occupied' && server.endMs < untilMs)
+    return hasStopped(server) && touches(own, server) && !isNeighbour(server)
+  })
+}

@@ -1,0 +1,44 @@
+// What a server may do in its bucket, as claimant.ts has found out.
+import { printLabels, type Labels } from '../../model/labels.ts'
+import { deletionsPrefix, type Deletion } from '../deletions.ts'
+import { labelFlags } from './renames.ts'
+
+export type Standing = Readonly<{
+  /** The external labels that it has in the bucket. They follow the configured ones once these are claimed. */
+  labels: Labels
+  /**
+   * - `unchecked`: the bucket has not been read yet.
+   * - `recovering`: it has the last token, but may be a copy of a running server. It uploads samples, but stores no deletions.
+   * - `waiting`: for the claim of the server that it replaces to expire.
+   * - `refused`: the labels are another server's, until the operator decides.
+   */
+  state: 'unchecked' | 'held' | 'recovering' | 'waiting' | 'refused'
+  /** Whether the bucket's deletions under these labels are meant for its local samples. */
+  appliesDeletions: boolean
+  /** Whether the configured labels are another server's, even if it still holds its old ones. */
+  isRefused: boolean
+  /** For the operator; '' if there is none. */
+  problem: string
+}>
+
+export function holding(labels: Labels): Standing {
+  return { labels, state: 'held', appliesDeletions: true, isRefused: false, problem: '' }
+}
+
+export function waiting(labels: Labels, appliesDeletions: boolean): Standing {
+  const problem = `the server that had the labels ${printLabels(labels)} may still be running: uploads wait until its claim has expired`
+  return { labels, state: 'waiting', appliesDeletions, isRefused: false, problem }
+}
+
+/** @param unapplied the other server's deletions that this one would apply. */
+export function refusal(labels: Labels, unapplied: readonly Deletion[]): Standing {
+  const command = ['promhive tool bucket release', ...labelFlags('label', labels)].join(' ')
+  const files = unapplied.map(({ id }) => `${deletionsPrefix}${id}.json`).join(', ')
+  const sentences = [
+    `another server has used the labels ${printLabels(labels)} in the bucket, so this one writes nothing under them`,
+    'If it is a copy or a new server, give it other external labels',
+    `If it replaces the other one, stop that and run "${command}" with the --objstore.config-file of this server`,
+    ...(files === '' ? [] : [`It will then apply these deletions to its samples, unless you remove them: ${files}`]),
+  ]
+  return { labels, state: 'refused', appliesDeletions: false, isRefused: true, problem: sentences.join('. ') }
+}
