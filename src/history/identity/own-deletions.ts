@@ -1,4 +1,4 @@
-// Relates a storage's deletions to those in the bucket (../deletions.ts). It stores its own under the labels whose claim it holds (claims.ts).
+// Relates the deletions of a storage to those in the bucket. It stores its own under the labels whose claim it holds (claims.ts).
 import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
