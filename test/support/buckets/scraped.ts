@@ -19,6 +19,8 @@ export class Scraped {
   burst = 1
   /** Acknowledged samples of each series. */
   written = 0
+  /** Their times. */
+  times = []
   #handles = new WeakMap()
 
   static server(store = newStore(), blocks = {}, startMs = 1_700_000_000_000) {
@@ -57,6 +59,7 @@ export class Scraped {
     const [handles, { length }] = [this.#handles.get(storage), this.names]
     await this.run(storage.appender.append({ length, handles, values: new Float64Array(length).fill(1), times: null, timeMs }))
     this.written++
+    this.times.push(timeMs)
   }
 
   async #appendBurst() {
