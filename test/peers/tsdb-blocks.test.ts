@@ -14,7 +14,7 @@ import { isStaleAt, staleNaN } from '../../src/model/staleness.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import type { ChunkData } from '../../src/tsdb/chunks/encode.ts'
 import { joinChunks } from '../../src/tsdb/chunks/join.ts'
-import { newCompaction } from '../../src/tsdb/block/meta.ts'
+import { newCompaction, readMeta } from '../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../src/tsdb/block/reader.ts'
 import { BlockWriter } from '../../src/tsdb/block/writer.ts'
@@ -22,6 +22,10 @@ import { blockUlid } from '../../src/tsdb/block/ulid.ts'
 import { OpenHistogramChunk } from '../../src/tsdb/chunks/open-histogram.ts'
 import { xorChunks, type Sample } from '../support/tsdb/blocks.ts'
 import { histogramRunArbitrary } from '../support/tsdb/histograms.ts'
+import { HistoryWorld } from '../support/buckets/history.ts'
+import { findDamage } from '../../src/history/blocks/checksums.ts'
+import { uploadBlock } from '../../src/history/blocks/upload.ts'
+import { CatalogReader } from '../../src/history/catalog.ts'
 import { missingPrograms } from '../support/processes.ts'
 
 const promtool = process.env['PROMTOOL'] ?? 'promtool'
@@ -175,6 +179,21 @@ describe.skipIf(missingPrograms(promtool))('blocks and promtool (skipped where i
     const dump = theirDump(path)
     expect(dump.length).toBe(lists.reduce((sum, list) => sum + list.length, 0))
     expect(dump).toEqual(ourDump(path, ulid))
+  })
+
+  it.each([1, 2, 3, 4, 500])('a block of %i series that was created there passes the check in a bucket', async (series) => {
+    const [input, path] = [join(directory, 'checked.om'), join(directory, `checked-${series}`)]
+    const lines = Array.from({ length: series }, (_, i) => `m{a="${'x'.repeat(series % 7)}${i}",b="${i % 3}"} ${i} ${start / 1000}\n`)
+    writeFileSync(input, `${lines.join('')}# EOF\n`)
+    run('tsdb', 'create-blocks-from', 'openmetrics', input, path)
+    const [disk, { bucket }] = [nodeDisk(), new HistoryWorld()]
+    const block = join(
+      path,
+      disk.list(path).find((name) => name.length === 26),
+    )
+    await uploadBlock(bucket, disk, block, readMeta(disk, block), { labels: ['a', 'b'], source: 'sidecar', resolutionMs: 0, nowMs: 0 })
+    const { blocks } = await new CatalogReader(bucket, { nowMs: () => 0 }).read()
+    expect(await findDamage(bucket, blocks[0])).toBeNull()
   })
 
   it('blocks created there read equal here', () => {

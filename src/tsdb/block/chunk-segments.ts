@@ -17,8 +17,8 @@ import { bufferBytes, ReadBuffer, type ReadBuffers } from './read-buffers.ts'
 
 export type { ChunkData } from '../chunks/encode.ts'
 
-const magic = 0x85bd40dd
-const headerBytes = 8
+export const segmentMagic = 0x85bd40dd
+export const segmentHeaderBytes = 8
 export const segmentBytesDefault = 512 << 20
 /** Larger than a chunk of 65,535 samples can be. */
 const chunkBytesMax = 64 << 20
@@ -53,7 +53,7 @@ export class ChunkSegmentsWriter {
     head.u8(encoding)
     const size = head.length + data.length + 4
     let file = this.#file
-    if (file === null || (file.position + size > this.#segmentBytesMax && file.position > headerBytes)) file = this.#cut()
+    if (file === null || (file.position + size > this.#segmentBytesMax && file.position > segmentHeaderBytes)) file = this.#cut()
     const ref = this.#segment * refUnit + file.position
     for (let i = 0; i < head.length - 1; i++) file.u8(head.bytes[i]!)
     file.startCrc()
@@ -84,7 +84,7 @@ export class ChunkSegmentsWriter {
     if (this.#file !== null) this.#full.push(this.#file)
     this.#segment++
     const file = new FileWriter(this.#disk, `${this.#directory}/${segmentName(this.#segment)}`)
-    file.u32(magic)
+    file.u32(segmentMagic)
     file.u32(1 << 24)
     this.#file = file
     return file
@@ -201,13 +201,13 @@ export class ChunkSegmentsReader {
   }
 
   #checkHeader(file: PagedFile, segment: number): void {
-    const view = new DataView(file.readDirect(0, headerBytes).buffer)
-    if (view.getUint32(0) !== magic) throw corrupt(file.path, 0, `magic is 0x${view.getUint32(0).toString(16)}`)
+    const view = new DataView(file.readDirect(0, segmentHeaderBytes).buffer)
+    if (view.getUint32(0) !== segmentMagic) throw corrupt(file.path, 0, `magic is 0x${view.getUint32(0).toString(16)}`)
     if (view.getUint8(4) !== 1) throw corrupt(file.path, 4, `chunk segment version ${view.getUint8(4)} is not supported`)
     this.#checked[segment] = true
   }
 }
 
-function segmentName(segment: number): string {
+export function segmentName(segment: number): string {
   return String(segment + 1).padStart(6, '0')
 }

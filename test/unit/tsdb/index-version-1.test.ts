@@ -3,6 +3,10 @@
 import { describe, expect, it } from 'vitest'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { crc32c } from '../../../src/base/crc32c.ts'
+import { HistoryWorld } from '../../support/buckets/history.ts'
+import { findDamage } from '../../../src/history/blocks/checksums.ts'
+import { uploadBlock } from '../../../src/history/blocks/upload.ts'
+import { CatalogReader } from '../../../src/history/catalog.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import { writeBlock, readAll, type Row } from '../../support/tsdb/blocks.ts'
@@ -112,6 +116,13 @@ describe('index version 1', () => {
   const expected = readAll(newer.select(everything))
   disk.write(`${path}/index`, asVersion1(newer))
   const older = BlockReader.open(disk, new PageCache(1 << 20), path)
+
+  it('passes the check in a bucket', async () => {
+    const { bucket } = new HistoryWorld()
+    await uploadBlock(bucket, disk, path, older.meta, { labels: ['a', 'b'], source: 'sidecar', resolutionMs: 0, nowMs: 0 })
+    const { blocks } = await new CatalogReader(bucket, { nowMs: () => 0 }).read()
+    expect(await findDamage(bucket, blocks[0])).toBeNull()
+  })
 
   it('reads as version 2 does', () => {
     expect(older.index.version).toBe(1)
