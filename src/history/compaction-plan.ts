@@ -6,7 +6,8 @@
 // only downsampled points are left of that block, they are merged and downsampled among themselves.
 import { labelsKey, type Labels } from '../model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
-import { marks, type Catalog, type CatalogEntry } from './catalog.ts'
+import { marks } from './blocks/marks.ts'
+import type { Catalog, CatalogEntry } from './catalog.ts'
 import { resolutionsMs, type Resolutions } from './downsampling/resolutions.ts'
 import { storedLabelsOf } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'

@@ -5,20 +5,13 @@
 // marked, so that neither this compactor nor that of Thanos tries them again. A failure of the bucket or of the disk pauses everything.
 import { messageOf } from '../base/errors.ts'
 import { labelsEqual, labelsKey, printLabels, type Labels } from '../model/labels.ts'
-import { marks, type Catalog, type CatalogEntry } from './catalog.ts'
-import {
-  abandonedAfterMs,
-  cleanUp,
-  defaultDeleteDelayMs,
-  markExpired,
-  markForDeletion,
-  markForNoCompaction,
-  markForNoDownsampling,
-} from './blocks/marks.ts'
+import { readDeletionMark, stayingBlocks, type Catalog, type CatalogEntry } from './catalog.ts'
+import { abandonedAfterMs, defaultDeleteDelayMs, markForNoCompaction, markForNoDownsampling, marks, removeMark } from './blocks/marks.ts'
 import { blockGroups, blockOfOtherCompactor, dueJobs, overlappingRuns, type BlockGroup, type CompactionJob } from './compaction-plan.ts'
 import { compactHistory, hasRoomFor, type CompactorDependencies } from './compactor.ts'
 import { overlaps } from './overview.ts'
-import { removePartialBlock } from './blocks/remove.ts'
+import { removeBlocks, removePartialBlock, type BucketRemoval, type FromBucket } from './blocks/remove.ts'
+import { hasAll } from './duplicates.ts'
 import { keepAll, Resolutions, type HistoryRetention } from './downsampling/resolutions.ts'
 import { storedLabelsOf } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
@@ -49,7 +42,7 @@ export type HaltedBlocks = Readonly<{ overlapping: number; marked: number }>
 
 export class Maintenance {
   readonly #options: MaintenanceOptions
-  readonly #deps: CompactorDependencies
+  readonly #deps: CompactorDependencies & FromBucket
   /** Everything rests until then, on the monotonic clock. */
   #restsUntilMs = -Infinity
   /** The same for single blocks, and why. */
@@ -64,7 +57,7 @@ export class Maintenance {
   done = 0
   failed = 0
 
-  constructor(options: MaintenanceOptions, deps: CompactorDependencies) {
+  constructor(options: MaintenanceOptions, deps: CompactorDependencies & FromBucket) {
     this.#options = options
     this.#deps = deps
   }
@@ -89,25 +82,28 @@ export class Maintenance {
   }
 
   async #run(catalog: Catalog, labels: Labels): Promise<boolean> {
-    const { bucket, clock } = this.#deps
+    const { clock } = this.#deps
     const { retention = keepAll, deleteDelayMs = defaultDeleteDelayMs, mergesOverlapping = false, deletesOthers = false } = this.#options
-    for (const ulid of catalog.halfRemoved) await removePartialBlock(bucket, ulid)
+    for (const ulid of catalog.halfRemoved) await removePartialBlock(this.#deps, ulid, 'half removed')
     await this.#removeAbandoned(catalog)
     const nowMs = clock.nowMs()
     const planned: [BlockGroup, Iterable<CompactionJob>][] = []
     for (const group of this.#groups(catalog, labels)) {
-      await cleanUp(group.all, deleteDelayMs, this.#deps)
+      await this.#cleanUp(group.all, deleteDelayMs)
       const mayDelete = group.isOwn || deletesOthers
       const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
       const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
       const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, nowMs, endedMs)
-      await markExpired(resolutions, this.#deps)
+      const expired = resolutions
+        .expired()
+        .map(({ block: { ulid, resolutionMs, maxTime } }): BucketRemoval => ({ ulid, reason: 'expired', resolutionMs, maxTime }))
+      await removeBlocks(this.#deps, expired)
       planned.push([group, dueJobs(group.read, resolutions, mergesOverlapping && mayDelete)])
     }
     for (const [group, jobs] of planned)
       for (const job of jobs) {
         if (job.parents.some(({ block }) => clock.monotonicMs() < (this.#resting.get(block.ulid)?.untilMs ?? -Infinity))) continue
-        if (hasRoomFor(job, this.#deps)) return this.#carryOut(job, group, labels)
+        if (hasRoomFor(job, this.#deps)) return this.#carryOut(job, group, labels, catalog)
         // smaller blocks may still fit
         this.#rest(job, `too little space is free in ${this.#deps.directory}`)
       }
@@ -123,23 +119,43 @@ export class Maintenance {
     return this.#groups(catalog, labels).flatMap(({ read }) => read)
   }
 
-  /** Removes incomplete uploads of servers that have not continued them. */
-  async #removeAbandoned({ partial }: Catalog): Promise<void> {
-    const { bucket, clock, logger } = this.#deps
-    const nowMs = clock.monotonicMs()
-    this.#partialSinceMs = new Map(partial.map((ulid) => [ulid, this.#partialSinceMs.get(ulid) ?? nowMs]))
-    for (const [ulid, sinceMs] of this.#partialSinceMs) {
-      if (nowMs - sinceMs < abandonedAfterMs || !(await removePartialBlock(bucket, ulid))) continue
-      logger.info({ ulid }, 'a block that was half uploaded two days ago is removed from the bucket')
+  /** Marks those of the blocks that larger ones cover, and removes those whose delete delay is over. */
+  async #cleanUp(entries: readonly CatalogEntry[], deleteDelayMs: number): Promise<void> {
+    const { bucket, clock } = this.#deps
+    // a block that is itself marked for deletion cannot replace others
+    const needed = new Set(stayingBlocks(entries))
+    const nowMs = clock.nowMs()
+    const isDue = (markedMs: number | null): markedMs is number => markedMs !== null && nowMs - markedMs > deleteDelayMs
+    for (const { block, markedForDeletionMs } of entries) {
+      if (needed.has(block)) continue
+      const { ulid, resolutionMs, sources } = block
+      if (markedForDeletionMs === null) {
+        const larger = [...needed].filter((other) => other.resolutionMs === resolutionMs && hasAll(other.sources, sources))
+        await removeBlocks(this.#deps, [{ ulid, reason: 'superseded', by: larger.map((other) => other.ulid) }])
+      } else if (isDue(markedForDeletionMs)) {
+        // the mark is read again, because a user may have removed or renewed it since the bucket was listed
+        const markedMs = await readDeletionMark(bucket, ulid)
+        if (isDue(markedMs)) await removeBlocks(this.#deps, [{ ulid, reason: 'marked', markedMs }])
+      }
     }
   }
 
-  async #carryOut(job: CompactionJob, { labels, isOwn, all }: BlockGroup, own: Labels): Promise<boolean> {
+  /** Removes incomplete uploads of servers that have not continued them. */
+  async #removeAbandoned({ partial }: Catalog): Promise<void> {
+    const nowMs = this.#deps.clock.monotonicMs()
+    this.#partialSinceMs = new Map(partial.map((ulid) => [ulid, this.#partialSinceMs.get(ulid) ?? nowMs]))
+    for (const [ulid, sinceMs] of this.#partialSinceMs)
+      if (nowMs - sinceMs >= abandonedAfterMs) await removePartialBlock(this.#deps, ulid, 'abandoned')
+  }
+
+  async #carryOut(job: CompactionJob, { labels, isOwn, all }: BlockGroup, own: Labels, { damaged }: Catalog): Promise<boolean> {
     // another server may be merging its blocks at the same time, and two writers must never use one name
     const deps = isOwn ? this.#deps : { ...this.#deps, node: `${printLabels(own)} ${this.#deps.node ?? ''}` }
     const result = await compactHistory(job, labels, deps)
     if (result.kind === 'written') {
       this.done++
+      // A damaged block that was made of the same blocks has the same name, so its files have just been replaced
+      if (damaged.some(({ block }) => block.ulid === result.ulid)) await removeMark(deps.bucket, result.ulid, marks.damage)
       // The name follows from the old blocks. If it has a deletion mark, the job stays due until that block is removed.
       if (all.some(({ block }) => block.ulid === result.ulid)) this.#rest(job, `${result.ulid} is needed, but marked for deletion`)
       return true
@@ -150,7 +166,7 @@ export class Maintenance {
       // without a mark, these blocks would be due again and again
       for (const { block } of job.parents)
         if (!isMerge) await markForNoDownsampling(bucket, block.ulid, 'no sample is a number', clock.nowMs())
-        else if (block.samples === 0) await markForDeletion(bucket, block.ulid, 'it has no samples', clock.nowMs())
+        else if (block.samples === 0) await removeBlocks(this.#deps, [{ ulid: block.ulid, reason: 'empty' }])
         else await markForNoCompaction(bucket, block.ulid, 'none of its samples are within its time range', clock.nowMs())
       return true
     }

@@ -11,9 +11,9 @@ import { ulidFrom } from '../tsdb/block/ulid.ts'
 import type { ChunkData } from '../tsdb/chunks/encode.ts'
 import { withoutDeleted } from '../tsdb/compact/merge-chunks.ts'
 import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
-import { markForDeletion } from './blocks/marks.ts'
 import { isPatch, patchUlid } from './blocks/patches.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
+import { removeBlocks } from './blocks/remove.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { downloadBlock, openBlock, type CompactorDependencies } from './compactor.ts'
 import type { TimeRange } from './cover.ts'
@@ -47,11 +47,7 @@ export async function findDeleted(
 }
 
 /** Uploads the block without its deleted samples, and marks the old one. Returns the new name; null if nothing is left. */
-export async function purgeBlock(
-  block: HistoryBlock,
-  deletions: readonly Deletion[],
-  deps: Omit<CompactorDependencies, 'logger'>,
-): Promise<string | null> {
+export async function purgeBlock(block: HistoryBlock, deletions: readonly Deletion[], deps: CompactorDependencies): Promise<string | null> {
   const { bucket, disk, clock, directory } = deps
   let reader: BlockReader | null = null
   try {
@@ -70,8 +66,9 @@ export async function purgeBlock(
     const meta = finishSteps(writeSeries(disk, directory, ulid, description, remaining(reader, deletedIn(block, deletions)!)))
     const as = { labels: storedLabelsOf(block), source: 'compactor', resolutionMs: block.resolutionMs, nowMs: clock.nowMs() } as const
     if (meta !== null) await uploadBlock(bucket, disk, `${directory}/${ulid}`, meta, as)
-    await markForDeletion(bucket, block.ulid, 'it has deleted samples', clock.nowMs())
-    return meta && ulid
+    const by = meta && ulid
+    await removeBlocks(deps, [{ ulid: block.ulid, reason: 'purged', deletions: deletions.map(({ id }) => id), by }])
+    return by
   } finally {
     reader?.close()
     disk.remove(directory)

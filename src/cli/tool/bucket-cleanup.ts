@@ -1,26 +1,46 @@
 // `bucket mark` and `cleanup`, with the flags of `thanos tools bucket`. They work on the list of files, not on the catalog, so that damaged
 // blocks can be marked and removed too. Source: thanos cmd/thanos/tools_bucket.go, pkg/compact/clean.go.
 import { PromhiveError } from '../../base/errors.ts'
-import { abandonedAfterMs, markForDeletion, markForNoCompaction, markForNoDownsampling } from '../../history/blocks/marks.ts'
-import { lacksDescription, removeBlock } from '../../history/blocks/remove.ts'
+import { silentLogger } from '../../base/logger.ts'
+import {
+  abandonedAfterMs,
+  markAsDamaged,
+  markForNoCompaction,
+  markForNoDownsampling,
+  marks,
+  removeMark,
+  type Mark,
+} from '../../history/blocks/marks.ts'
+import { lacksDescription, removeBlocks, type BucketRemoval } from '../../history/blocks/remove.ts'
 import type { Bucket, BucketObject } from '../../history/buckets/bucket.ts'
-import { marks, readDeletionMark } from '../../history/catalog.ts'
+import { readDeletionMark } from '../../history/catalog.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
 import { exitCodes } from './check/io.ts'
 import { bytesText, timeText } from './tsdb/table.ts'
 
-export type MarkFlags = Readonly<{ id: readonly string[]; marker: (typeof marks)[keyof typeof marks]; details: string; remove: boolean }>
+export type MarkFlags = Readonly<{ id: readonly string[]; marker: Mark; details: string; remove: boolean; dryRun: boolean }>
 export type CleanupFlags = Readonly<{ deleteDelay: number; dryRun: boolean }>
 type Print = (line: string) => void
 
-const writers = {
-  [marks.deletion]: markForDeletion,
+/** The output of a tool is its log. */
+function removeBlock(bucket: Bucket, block: BucketRemoval, nowMs: number): Promise<void> {
+  return removeBlocks({ bucket, clock: { nowMs: () => nowMs }, logger: silentLogger }, [block])
+}
+
+const writers: Record<Mark, (bucket: Bucket, ulid: string, details: string, nowMs: number) => Promise<void>> = {
+  [marks.deletion]: (bucket, ulid, details, nowMs) => removeBlock(bucket, { ulid, reason: 'requested', details }, nowMs),
+  [marks.damage]: markAsDamaged,
   [marks.noCompaction]: markForNoCompaction,
   [marks.noDownsampling]: markForNoDownsampling,
 }
 
 /** Changes nothing unless all blocks exist. An existing mark is kept, so that its delete delay does not start again. */
-export async function markBlocks(bucket: Bucket, { id, marker, details, remove }: MarkFlags, nowMs: number, print: Print): Promise<number> {
+export async function markBlocks(
+  bucket: Bucket,
+  { id, marker, details, remove, dryRun }: MarkFlags,
+  nowMs: number,
+  print: Print,
+): Promise<number> {
   if (!remove && details === '') throw new PromhiveError('CONFIG_INVALID', 'cannot mark blocks without --details, which says why')
   const blocks = await filesByBlock(bucket)
   const ulids = new Set(id.map((ulid) => ulid.toUpperCase()))
@@ -30,8 +50,8 @@ export async function markBlocks(bucket: Bucket, { id, marker, details, remove }
     const isMarked = blocks.get(ulid)!.some(({ key }) => key === `${ulid}/${marker}`)
     if (isMarked !== remove) print(`${ulid} has ${isMarked ? `${marker} already` : `no ${marker}`}`)
     else {
-      await (remove ? bucket.remove(`${ulid}/${marker}`) : writers[marker](bucket, ulid, details, nowMs))
-      print(`${ulid}: ${marker} is ${remove ? 'removed' : 'written'}`)
+      if (!dryRun) await (remove ? removeMark(bucket, ulid, marker) : writers[marker](bucket, ulid, details, nowMs))
+      print(`${ulid}: ${marker} ${dryRun ? 'would be' : 'is'} ${remove ? 'removed' : 'written'}`)
     }
   }
   return exitCodes.success
@@ -55,7 +75,9 @@ export async function cleanBucket(bucket: Bucket, { deleteDelay, dryRun }: Clean
     else if (markedMs === null && !(await lacksDescription(bucket, ulid)))
       print(`${ulid}: stays because it has a meta.json, which the bucket did not list`)
     else {
-      if (!dryRun) await removeBlock(bucket, ulid)
+      const block: BucketRemoval =
+        markedMs === null ? { ulid, reason: 'partial', cause: 'abandoned' } : { ulid, reason: 'marked', markedMs }
+      if (!dryRun) await removeBlock(bucket, block, nowMs)
       print(`${ulid}: ${state}, ${done}`)
       count++
       for (const { sizeBytes } of files) bytes += sizeBytes

@@ -1,6 +1,7 @@
 // `bucket purge`: writes the blocks of a bucket again without the samples that the admin API has deleted.
 import { Cancel } from '../../base/cancel.ts'
 import { messageOf } from '../../base/errors.ts'
+import { silentLogger } from '../../base/logger.ts'
 import { RemoteBlock } from '../../history/blocks/reader.ts'
 import type { Catalog } from '../../history/catalog.ts'
 import { deletedIn } from '../../history/deletions.ts'
@@ -36,7 +37,7 @@ export async function purgeBucket(
       const about = `${block.ulid} ${printLabels(block.labels)}: deleted samples in ${series} of ${block.series} series`
       if (flags.dryRun) print(about)
       else {
-        const ulid = await purgeBlock(block, found, { ...ports, bucket, directory: `${temporary}/blocks` })
+        const ulid = await purgeBlock(block, found, { ...ports, bucket, logger: silentLogger, directory: `${temporary}/blocks` })
         print(`${about}, ${ulid === null ? 'nothing is left' : `replaced by ${ulid}`}`)
       }
       count++

@@ -5,7 +5,8 @@
 //
 // Unlike Thanos' compactor, this one removes no block before its coarser points have been made.
 import type { HistoryBlock } from '../blocks/description.ts'
-import { marks, type CatalogEntry } from '../catalog.ts'
+import { marks } from '../blocks/marks.ts'
+import type { CatalogEntry } from '../catalog.ts'
 import { isPatch } from '../blocks/patches.ts'
 
 const hourMs = 3_600_000

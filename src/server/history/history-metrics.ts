@@ -2,7 +2,7 @@ import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import { operationNames } from '../../history/buckets/guarded.ts'
 import type { HistoryStatus } from '../../history/history.ts'
 
-export function historyMetrics(status: HistoryStatus, waitingWindows: number): MetricFamily[] {
+export function historyMetrics(status: HistoryStatus, waitingWindows: number, expiredBlocks: number): MetricFamily[] {
   const { traffic } = status
   const single = (name: string, kind: 'counter' | 'gauge', help: string, value: number): MetricFamily =>
     singleMetric(kind, `promhive_history_${name}`, help, value)
@@ -36,6 +36,16 @@ export function historyMetrics(status: HistoryStatus, waitingWindows: number): M
       help: 'Blocks of this server that are not merged or downsampled: they have samples of the same time, or are marked.',
       kind: 'gauge',
       samples: Object.entries(status.compactions.halted).map(([reason, value]) => ({ suffix: '', labels: ['reason', reason], value })),
+    },
+    {
+      name: 'promhive_history_removals_total',
+      help: 'Blocks that were marked for deletion, removed from the bucket (marked, partial), or expired from the disk (local).',
+      kind: 'counter',
+      samples: Object.entries({ ...status.removals, local: expiredBlocks }).map(([reason, value]) => ({
+        suffix: '',
+        labels: ['reason', reason],
+        value,
+      })),
     },
     byOperation('requests_total', 'Requests to the bucket.', traffic.requests),
     byOperation('request_failures_total', 'Requests to the bucket that failed.', traffic.failures),

@@ -33,6 +33,7 @@ import { storageWorker } from './storage-worker.ts'
 import type { ReplayProgress, WorkersOptions } from '../../storage/main/workers-options.ts'
 import { StorageWorkers, type ReadableLog } from '../../storage/main/workers.ts'
 import { takeOrigin } from '../../storage/shared/origin-file.ts'
+import type { RemovalCounts } from '../../history/blocks/remove.ts'
 import { inheritDeletions } from './origin.ts'
 
 export type StorageDependencies = Readonly<{
@@ -82,6 +83,8 @@ export interface Storage {
   filesDamaged: number
   /** How often stale series were written to separate blocks. */
   readonly staleSeriesCompactions: number
+  /** The local blocks that retention has removed. */
+  readonly removals: Readonly<RemovalCounts>
   configure(settings: StorageSettings): Promise<void>
   /** Samples before this time may soon be removed, on this or another node, because the bucket contains them. */
   leavingUntilMs(): number
@@ -217,6 +220,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       get staleSeriesCompactions() {
         return maintenance.staleSeriesCompactions
       },
+      removals: maintenance.removals,
       get shipping() {
         return maintenance.shipping
       },
