@@ -5,9 +5,11 @@
 import type { TimeRange } from '../history/cover.ts'
 import { compared, neverMs, observed, type Comparison, type Coverage, type Observation } from '../history/coverage.ts'
 import type { HistoryStatus } from '../history/history.ts'
+import { markedAmong } from '../history/lost-blocks.ts'
 import { before, difference, intersection, rangeOf, touches } from '../history/ranges.ts'
 import type { CollectedWindow } from '../history/window.ts'
 import type { Clock } from '../ports/clock.ts'
+import type { BlockChecks } from './block-checks.ts'
 import type { HistoryState } from './state.ts'
 import { assert } from '../base/assert.ts'
 
@@ -32,6 +34,7 @@ export type ShippingDependencies = Readonly<{
   directory: string
   state: HistoryState
   storage: ShippedStorage
+  checks: Pick<BlockChecks, 'isIntact'>
   status: () => HistoryStatus
   /** Lists the bucket. */
   list: () => Promise<unknown>
@@ -61,12 +64,21 @@ export class Shipping {
   }
 
   /** Records the changes of the storage and of the bucket's last list. */
-  async observe(): Promise<Coverage> {
+  async observe(released?: ReadonlySet<string>): Promise<Coverage> {
     const { state } = this.#deps
     const { target } = state
-    const coverage = await this.#observed()
+    const coverage = await this.#observed(released)
     state.record(target, coverage)
     return coverage
+  }
+
+  /** Checks newly marked blocks first. This cannot be left to the background, because compaction may remove them right after this run. */
+  async #checkAndObserve(): Promise<Coverage> {
+    const { state, status, checks } = this.#deps
+    const released = new Set<string>()
+    for (const { ulid } of markedAmong(state.coverage.expected ?? [], status().ownBlocks))
+      if (await checks.isIntact(ulid)) released.add(ulid)
+    return this.observe(released)
   }
 
   /** Returns whether more windows are due at once. Throws if the bucket or the storage fails; the next call resumes. */
@@ -76,14 +88,14 @@ export class Shipping {
     this.#failed = this.#failed.filter((range) => touches(state.coverage.pending, range))
     if (!this.#failed.some((range) => this.#isNew(range))) this.#stalledSinceMs = Infinity
     if (status().listedMs === null) await list()
-    let coverage = await this.observe()
+    let coverage = await this.#checkAndObserve()
     if (this.#next(coverage) === null && this.#replaced(coverage).length === 0) return false
     // Another node may have uploaded since the bucket was listed
     await list()
     // Restored samples must not be uploaded before their deletions have been repeated
     if (state.unapplied(status().deletions).length > 0) return true
     const { target } = state
-    coverage = await this.observe()
+    coverage = await this.#checkAndObserve()
     for (let range = this.#next(coverage); range !== null; range = this.#next(coverage)) {
       const window = { startMs: range.startMs, endMs: range.endMs + 1 }
       assert(touches(coverage.pending, range), `the window at ${range.startMs} is uploaded, but not pending`)
@@ -99,7 +111,7 @@ export class Shipping {
       }
       if (clock.monotonicMs() - startedMs > runMs) return true
     }
-    if (this.#replaced(coverage).length > 0) for (const ulid of this.#replaced(await this.observe())) await discard(ulid)
+    if (this.#replaced(coverage).length > 0) for (const ulid of this.#replaced(await this.#checkAndObserve())) await discard(ulid)
     return false
   }
 
@@ -129,11 +141,11 @@ export class Shipping {
     return Array.from(starts, (startMs) => ({ startMs, endMs: startMs + rangeMs }))
   }
 
-  async #observed(): Promise<Coverage> {
+  async #observed(released: ReadonlySet<string> = new Set()): Promise<Coverage> {
     const { clock, state, storage, status } = this.#deps
     const times = { nowMs: clock.nowMs(), dueUntilMs: this.#windowAt(storage.dueUntilMs()).startMs }
     const survey = await storage.survey()
-    return observed(state.coverage, { ...survey, ...times, bucket: status().ownBlocks, deletions: state.deletions })
+    return observed(state.coverage, { ...survey, ...times, bucket: status().ownBlocks, released, deletions: state.deletions })
   }
 
   #noteFailure(range: TimeRange): void {

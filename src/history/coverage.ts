@@ -18,7 +18,7 @@
 // a new disk has sources of the same names with fewer samples. Without a record all sources are new, which costs time but no samples.
 import { largest } from '../base/extremes.ts'
 import type { TimeRange } from './cover.ts'
-import { expectedOf, lostTimes, type BucketBlock, type ExpectedBlock } from './lost-blocks.ts'
+import { asExpected, finestBlocks, lostTimes, markedAmong, type BucketBlock, type ExpectedBlock } from './lost-blocks.ts'
 import { before, difference, intersection, rangeOf, touches, union } from './ranges.ts'
 
 type Times = Readonly<{ minTime: number; maxTime: number }>
@@ -76,6 +76,8 @@ export type Observation = Readonly<{
   local: readonly LocalBlock[]
   /** This server's blocks. */
   bucket: readonly BucketBlock[]
+  /** The marked ones that a check has shown to be intact. They were removed on purpose, so they are no longer expected. */
+  released?: ReadonlySet<string>
   /** The time of the samples that are not in blocks. A shard whose series have ended keeps them there. */
   heads: TimeRange
   /** The samples of such shards, including late ones. `isSettled`: no more have come for a while. */
@@ -113,7 +115,7 @@ export function lostBy(coverage: Coverage, bucket: readonly BucketBlock[]): Time
 
 /** Notes all changes of both sides. Returns the same record if there are none. */
 export function observed(coverage: Coverage, observation: Observation): Coverage {
-  const { nowMs, local, bucket, heads, uncut, headLosses = [], deletions = [], dueUntilMs, leavingUntilMs } = observation
+  const { nowMs, local, bucket, released, heads, uncut, headLosses = [], deletions = [], dueUntilMs, leavingUntilMs } = observation
   const { kept, lost } = splitSources(coverage, local)
   const known = new Set(kept.map(([name]) => name))
   const added = local.flatMap(sourcesOf).filter(([name]) => !known.has(name))
@@ -124,6 +126,7 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
   const deleted = deletions.length === coverage.deletions ? [] : intersection(coverage.uncovered, deletions)
   const stored = union([heads, ...uncut, ...local.map(rangeOf)])
   const lostInBucket = intersection(lostBy(coverage, bucket), stored)
+  const unchecked = new Set(markedAmong(coverage.expected ?? [], bucket).filter(({ ulid }) => released?.has(ulid) !== true))
   const unknown = unknownIn(bucket, coverage)
   const pending = [
     ...settled.filter(({ key }) => !noted.has(key)),
@@ -144,7 +147,7 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
     headsUntilMs,
     uncovered: intersection([...uncoveredBy(coverage, local, bucket), ...unknown, ...expired, ...headLosses], bucket.map(rangeOf)),
     pending: intersection(pending, stored),
-    expected: expectedOf(bucket).filter((block) => touches(stored, block)),
+    expected: [...finestBlocks(bucket), ...unchecked].map(asExpected).filter((block) => touches(stored, block)),
     lost: lostInBucket,
   }
   const isSame = coverage.revision > 0 && JSON.stringify(next) === JSON.stringify(coverage)

@@ -1,5 +1,6 @@
 // Tells the blocks that a bucket has lost from those that were merged or removed on purpose, by comparing two of its lists.
 // Compactors, retention and the tools all mark a block before they remove it, so a block that goes without a mark is lost.
+// Operators also mark blocks because they are damaged. So a marked block stays expected until a check shows that it is intact.
 import type { TimeRange } from './cover.ts'
 import { rangeOf } from './ranges.ts'
 
@@ -12,19 +13,56 @@ export type BucketBlock = Readonly<{
   sources: Float64Array
   state: 'intact' | 'marked' | 'damaged'
 }>
-/** A raw block that the bucket should still have. `ulid` is missing between its upload and the next observation. */
-export type ExpectedBlock = TimeRange & Readonly<{ ulid?: string; sources: readonly number[] }>
+/** A block that the bucket should still have. `ulid` is missing between its upload and the next observation, `resolutionMs` if it is 0. */
+export type ExpectedBlock = TimeRange & Readonly<{ ulid?: string; resolutionMs?: number; sources: readonly number[] }>
 
-export function expectedOf(bucket: readonly BucketBlock[]): ExpectedBlock[] {
-  return bucket
-    .filter(({ state, resolutionMs }) => state === 'intact' && resolutionMs === 0)
-    .map((block) => ({ ...rangeOf(block), ulid: block.ulid, sources: [...block.sources] }))
+export function asExpected(block: BucketBlock): ExpectedBlock {
+  const { ulid, resolutionMs, sources } = block
+  return { ...rangeOf(block), ulid, ...(resolutionMs > 0 && { resolutionMs }), sources: [...sources] }
 }
 
-/** The times of the expected blocks that are neither marked, nor intact, nor part of an intact raw block. */
+export function rawBlocks(bucket: readonly BucketBlock[]): BucketBlock[] {
+  return bucket.filter(({ state, resolutionMs }) => state === 'intact' && resolutionMs === 0)
+}
+
+/** The intact blocks with the best copy of some samples: raw ones, and downsampled ones of which no finer blocks are left. */
+export function finestBlocks(bucket: readonly BucketBlock[]): BucketBlock[] {
+  const isHeld = holdingTest(bucket, 'intact')
+  return bucket.filter(({ state, sources, resolutionMs }) => state === 'intact' && !isHeld({ sources, resolutionMs: resolutionMs - 1 }))
+}
+
+/** The expected blocks that are marked for deletion, although no other block has their samples. */
+export function markedAmong(expected: readonly ExpectedBlock[], bucket: readonly BucketBlock[]): BucketBlock[] {
+  return absentAmong(expected, bucket).flatMap(({ marked }) => marked)
+}
+
+/** The times of the expected blocks that are neither marked, nor intact, nor part of an intact block of their resolution. */
 export function lostTimes(expected: readonly ExpectedBlock[], bucket: readonly BucketBlock[]): TimeRange[] {
-  const intact = new Set(expectedOf(bucket).flatMap(({ sources }) => sources))
-  const isMarked = ({ ulid, sources }: ExpectedBlock): boolean =>
-    bucket.some((block) => block.state === 'marked' && (ulid === undefined ? block.sources.includes(sources[0]!) : block.ulid === ulid))
-  return expected.filter((block) => !block.sources.every((source) => intact.has(source)) && !isMarked(block))
+  return absentAmong(expected, bucket).flatMap(({ block, marked }) => (marked.length === 0 ? [block] : []))
+}
+
+/** The expected blocks whose samples no intact block has, each with its marked counterpart in the bucket. */
+function absentAmong(
+  expected: readonly ExpectedBlock[],
+  bucket: readonly BucketBlock[],
+): { block: ExpectedBlock; marked: BucketBlock[] }[] {
+  const [isIntact, isDamaged] = [holdingTest(bucket, 'intact'), holdingTest(bucket, 'damaged')]
+  // The mark of a block that was merged into a damaged one does not mean that its samples are unwanted
+  const markedAs = (block: ExpectedBlock): BucketBlock[] =>
+    isDamaged(block) ? [] : bucket.filter((one) => one.state === 'marked' && isSameBlock(block, one))
+  return expected.filter((block) => !isIntact(block)).map((block) => ({ block, marked: markedAs(block) }))
+}
+
+function isSameBlock({ ulid, sources }: ExpectedBlock, block: BucketBlock): boolean {
+  return ulid === undefined ? block.sources.includes(sources[0]!) : block.ulid === ulid
+}
+
+type Content = Readonly<{ sources: readonly number[] | Float64Array; resolutionMs?: number }>
+
+/** Returns a test of whether the blocks in this state have all of some sources, in that resolution or a finer one. */
+function holdingTest(bucket: readonly BucketBlock[], state: BucketBlock['state']): (content: Content) => boolean {
+  const finestMs = new Map<number, number>()
+  for (const block of bucket.filter((one) => one.state === state))
+    for (const source of block.sources) finestMs.set(source, Math.min(block.resolutionMs, finestMs.get(source) ?? Infinity))
+  return ({ sources, resolutionMs = 0 }) => sources.every((source) => (finestMs.get(source) ?? Infinity) <= resolutionMs)
 }

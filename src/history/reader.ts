@@ -3,6 +3,7 @@ import { Cancel, type Cancellation } from '../base/cancel.ts'
 import { PageCache } from '../tsdb/block/pages.ts'
 import type { DamagedBlock, HistoryBlock } from './blocks/description.ts'
 import { RemoteBlock } from './blocks/reader.ts'
+import { hasAll } from './duplicates.ts'
 import { unlessAborted, type Fetcher } from './fetcher.ts'
 import { Reading, type ReadScope, type Unlisted } from './reading.ts'
 import { blocksBySource, type HistoryIdentity, type SourceBlocks, type SourceExtent } from './sources.ts'
@@ -27,8 +28,13 @@ export class HistoryReader {
   }
 
   /** Sets the blocks to read from now on. */
-  use(blocks: readonly HistoryBlock[], damaged: readonly DamagedBlock[] = []): void {
-    this.#sources = blocksBySource(blocks, damaged)
+  use(intact: readonly HistoryBlock[], damaged: readonly DamagedBlock[] = []): void {
+    // One changed byte must not hide weeks of all series. Queries compare checksums themselves, and report what they cannot read.
+    const { readable = [], unreadable = [] } = Object.groupBy(damaged, (one) => (one.isReadable === true ? 'readable' : 'unreadable'))
+    const isNeeded = ({ labels, resolutionMs, sources }: HistoryBlock): boolean =>
+      !intact.some((other) => other.labels === labels && other.resolutionMs <= resolutionMs && hasAll(other.sources, sources))
+    const blocks = [...intact, ...readable.map(({ block }) => block).filter(isNeeded)]
+    this.#sources = blocksBySource(blocks, unreadable)
     const names = new Set(blocks.map(({ ulid }) => ulid))
     for (const ulid of this.#open.keys()) if (!names.has(ulid)) this.#close(ulid)
     this.#fetcher.files.forget((key) => !names.has(key.slice(0, 26)))

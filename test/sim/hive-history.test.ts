@@ -37,8 +37,9 @@ it('answers every sample once', { timeout: 120_000 * seeds }, async () => {
     const at = (fromMs, task) => clock.after(fromMs + rng.below(20_000), task)
     // whoever uploads dies in the middle, and comes back later
     let diesAtWrite = Infinity
-    store.onWrite = (node) => {
-      if (--diesAtWrite > 0) return
+    store.onWrite = (node, path) => {
+      // Any node may record a check, which is no upload
+      if (path.includes('promhive-check.json') || --diesAtWrite > 0) return
       diesAtWrite = Infinity
       const { name } = world.nodes.find(({ membership }) => String(membership.number) === node)
       world.say(`${name} dies while it writes to the bucket`)

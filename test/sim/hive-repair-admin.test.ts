@@ -115,6 +115,7 @@ it('an uploaded foreign block that retention removes before its import leaves no
   storage.shipping = {
     onCut: null,
     uploaded: (blocks) => blocks,
+    copiesOf: () => [],
     inBucketUntilMs: () => Infinity,
     noticeMs: 0,
     isDown: () => false,

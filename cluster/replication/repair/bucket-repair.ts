@@ -8,7 +8,7 @@ import { Serial } from '../../../src/base/serial.ts'
 import type { TimeRange } from '../../../src/history/cover.ts'
 import type { LocalBlock } from '../../../src/history/coverage.ts'
 import type { HistoryStatus } from '../../../src/history/history.ts'
-import { expectedOf } from '../../../src/history/lost-blocks.ts'
+import { rawBlocks } from '../../../src/history/lost-blocks.ts'
 import { difference, intersection, rangeOf, touches, union } from '../../../src/history/ranges.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
@@ -119,9 +119,9 @@ export class BucketRepair {
 
   #sourcesEver(range: TimeRange): number[] {
     const { state, status } = this.#deps
-    const present = expectedOf(status().ownBlocks).filter((block) => touches([block], range))
+    const present = rawBlocks(status().ownBlocks).filter((block) => touches([rangeOf(block)], range))
     const earlier = state.uploaded.filter(({ ranges }) => touches(ranges, range))
-    return [...new Set([...present, ...earlier].flatMap(({ sources = [] }) => sources))]
+    return [...new Set([...present, ...earlier].flatMap(({ sources = [] }) => [...sources]))]
   }
 
   async #repair(block: UploadedBlock): Promise<'done' | 'incomplete'> {
@@ -158,7 +158,7 @@ export class BucketRepair {
     const { state, status, workers, firstShards } = this.#deps
     const hasSplit = shard !== null && workers.modulusOf(shard.shard) !== Math.max(firstShards, shard.generation)
     const hasDeleted = state.deletions.slice(deletions).some((deletion) => touches(ranges, deletion))
-    const present = new Set(expectedOf(status().ownBlocks).flatMap((block) => block.sources))
+    const present = new Set(rawBlocks(status().ownBlocks).flatMap((block) => [...block.sources]))
     const hasAllBlocks = !hasGaps && sources.every((source) => present.has(source))
     return (samples !== null && copied >= samples) || (hasAllBlocks && (samples === null || hasSplit || hasDeleted))
   }

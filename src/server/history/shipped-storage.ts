@@ -1,5 +1,6 @@
 // Connects the storage of a server or of a hive to the uploads: they read its windows, and its retention waits for them.
 import { restPart } from '../../../cluster/replication/bucket/hive-shipping.ts'
+import type { BlockChecks } from '../../history-thread/block-checks.ts'
 import type { ShippedStorage } from '../../history-thread/shipping.ts'
 import type { HistoryState } from '../../history-thread/state.ts'
 import { operations } from '../../storage/shared/operations.ts'
@@ -22,6 +23,7 @@ export type ShippedStorageDependencies = Readonly<{
   disk: Disk
   clock: Clock
   state: HistoryState
+  checks: Pick<BlockChecks, 'copiesOf'>
   status: () => HistoryStatus
   list: () => Promise<unknown>
   listEveryMs: number
@@ -33,7 +35,7 @@ export type ShippedStorageDependencies = Readonly<{
 const settlingPart = 1 / 12
 
 export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage {
-  const { storage, hive, disk, clock, state, status, list, listEveryMs, freeBytes } = deps
+  const { storage, hive, disk, clock, state, checks, status, list, listEveryMs, freeBytes } = deps
   const { workers, holders, chunkRangeMs } = storage
   const noticeMs = hive === null ? noticeMsMin : noticeMsMin + listEveryMs + outdatedMs
   let cutUntilMs = -Infinity
@@ -46,6 +48,7 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
     list,
     onCut: hive === null ? (untilMs) => (cutUntilMs = untilMs) : null,
     inBucketUntilMs: () => (hive !== null && status().isOutdated ? Infinity : status().uploadedUntilMs),
+    copiesOf: (block) => checks.copiesOf(rangeOf(block)),
     uploaded(blocks) {
       const replicated = hive === null ? [] : blocks.filter(({ shard }) => shard !== null)
       replicatedMs = new Map(replicated.map(({ ulid }) => [ulid, replicatedMs.get(ulid) ?? clock.nowMs() + noticeMs]))

@@ -22,6 +22,7 @@ import type { BlockMeta } from '../../tsdb/block/meta.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import { affecting } from '../../storage/shared/losses.ts'
 import { importKey, isForeign } from '../../storage/worker/block-owners.ts'
+import { noRemovals, removeBlocks, type BucketCopy, type LocalRemoval } from '../../history/blocks/remove.ts'
 import type { LocalBlock } from '../../history/coverage.ts'
 
 /** Uploads of blocks to a bucket, which retention must wait for. */
@@ -35,6 +36,8 @@ export interface Shipping {
   freeBytes(): number
   /** Those of the storage's blocks whose samples are all in the bucket, according to its last list. */
   uploaded<Block extends LocalBlock & Pick<BlockMeta, 'shard'>>(blocks: readonly Block[]): Block[]
+  /** The bucket's blocks of an uploaded block's time, if they have passed a recent check. Otherwise null, and the check begins. */
+  copiesOf(block: BlockMeta): readonly BucketCopy[] | null
   /** The end of the uploaded samples; Infinity if this node can't determine what the hive's other nodes have uploaded. */
   inBucketUntilMs(): number
   /** How long before their removal blocks are announced. After this time, every node knows that the bucket contains them. */
@@ -67,6 +70,7 @@ export class Maintenance {
   shipping: Shipping | null = null
   /** How often stale series were written to separate blocks. */
   staleSeriesCompactions = 0
+  readonly removals = noRemovals()
 
   constructor(deps: MaintenanceDependencies) {
     this.#deps = deps
@@ -181,17 +185,33 @@ export class Maintenance {
     const { shipping } = this
     this.#blocks = blocks
     const uploaded = shipping === null ? [] : await this.#checked(shipping, new Set([...wanted.beyondTime, ...wanted.beyondSize]))
+    // The checks run during the notice
+    const copies = new Map(uploaded.map((meta) => [meta.ulid, shipping!.copiesOf(meta)]))
     const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, uploaded, shipping.noticeMs)
     hive?.horizon.publish(this.#sizeLimit, plan.roomFromMs)
-    const removed = new Set([...plan.beyondTime, ...plan.beyondSize])
+    const beyondTime = new Set(plan.beyondTime)
+    const expiring = [...new Set([...plan.beyondTime, ...plan.beyondSize])]
+      .map((ulid): LocalRemoval => ({
+        ulid,
+        reason: 'local',
+        limit: beyondTime.has(ulid) ? 'time' : 'size',
+        copies: copies.get(ulid) ?? null,
+      }))
+      .filter((block) => shipping === null || block.copies !== null)
+    const removed = new Set(expiring.map(({ ulid }) => ulid))
     const ends = blocks.map(({ meta }) => meta.maxTime)
     const byTimeMs = retentionMs > 0 && !hasJumped && !this.#isClockDoubted ? Math.min(nowMs, largest(ends)) - retentionMs : -Infinity
     const expiredMs = Math.max(byTimeMs, plan.roomFromMs, largest(ends.filter((_, i) => removed.has(blocks[i]!.meta.ulid))))
     // With a bucket, samples beyond the retention are still needed
     const ended = shipping === null ? workers.losses.all.filter(({ endMs }) => endMs < expiredMs) : this.#inBucket(uploaded, removed)
-    if (removed.size > 0) await workers.requestAll(operations.dropBlocks, plan)
+    await removeBlocks({ logger, removals: this.removals, drop: (some) => this.#drop(some) }, expiring)
     if (ended.length > 0) await workers.requestAll(repairOperations.endLosses, ended)
     return removed
+  }
+
+  #drop(blocks: readonly LocalRemoval[]): Promise<unknown> {
+    const beyond = (limit: LocalRemoval['limit']): string[] => blocks.filter((block) => block.limit === limit).map(({ ulid }) => ulid)
+    return this.#deps.workers.requestAll(operations.dropBlocks, { beyondTime: beyond('time'), beyondSize: beyond('size') })
   }
 
   /** Those of the expired blocks that a new list of the bucket shows to be there. */

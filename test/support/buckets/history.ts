@@ -19,6 +19,7 @@ import type { SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { writeBlock } from '../tsdb/blocks.ts'
+import { BlockChecks } from '../../../src/history-thread/block-checks.ts'
 import { Shipping } from '../../../src/history-thread/shipping.ts'
 import { HistoryState } from '../../../src/history-thread/state.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -107,5 +108,6 @@ export function shippingOf(history, { disk, clock }, rangeMs: number, storageOf)
     list: () => history.listAgain(),
     freeBytes: () => disk.space('/').freeBytes,
   }
-  return new Shipping({ ...deps, storage: storageOf(deps), ship: (window) => history.ship(window) })
+  const checks = new BlockChecks({ ...deps, logger: silentLogger, check: (request) => history.check(request) })
+  return new Shipping({ ...deps, checks, storage: storageOf({ ...deps, checks }), ship: (window) => history.ship(window) })
 }

@@ -23,7 +23,7 @@ export class HiveBucket {
   isAway = false
   /** The external labels with which servers start. */
   labels = { cluster: 'eu' }
-  /** Called before a file is written, with the name of the node. */
+  /** Called before a file is written, with the name of the node and the path. */
   onWrite = () => {}
 
   /** By storage. */
@@ -83,7 +83,7 @@ export class HiveBucket {
       (_, name) =>
       (path, ...more) => {
         if (!path.startsWith(place)) return machine.disk[name](path, ...more)
-        if (name === 'open' && more[0] !== 'read') this.onWrite(node)
+        if (name === 'open' && more[0] !== 'read') this.onWrite(node, path)
         return bucket()[name](path, ...more)
       }
     return new Proxy({}, { get: member })

@@ -12,6 +12,13 @@ it('does not read a damaged block that was replaced after the list', () => {
   expect(uncoveredBy({ ...record, expected: [] }, [], [block('damaged')])).toEqual([window])
 })
 
+it('counts a marked block as lost if it was merged into a damaged one', () => {
+  const merged = { ...block('damaged'), ulid: 'merged', sources: Float64Array.of(1, 2) }
+  const before = { ...record, expected: [{ ...window, ulid: 'old', sources: [1] }] }
+  expect(knownLosses(before, [block('marked')])).toEqual([])
+  expect(knownLosses(before, [block('marked'), merged])).toMatchObject([window])
+})
+
 it('does not report the time before the first block as lost while release 0.3 uploads', () => {
   expect(knownLosses({ ...record, expected: undefined }, [block('intact')])).toEqual([])
   expect(knownLosses(record, [block('intact')])).toMatchObject([window])

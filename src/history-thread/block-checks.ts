@@ -1,0 +1,102 @@
+// Decides when the bucket's blocks are checked (src/history/blocks/check.ts): before the local samples of their time expire, when they
+// are marked for deletion while the storage still has those samples, and for `cluster verify`.
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import type { CheckRequest, CheckResult } from '../history/blocks/check.ts'
+import type { BucketCopy } from '../history/blocks/remove.ts'
+import type { TimeRange } from '../history/cover.ts'
+import type { HistoryStatus } from '../history/history.ts'
+import { finestBlocks, markedAmong, type BucketBlock } from '../history/lost-blocks.ts'
+import { rangeOf, touches } from '../history/ranges.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { HistoryState } from './state.ts'
+
+export type BlockChecksDependencies = Readonly<{
+  clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
+  logger: Logger
+  state: Pick<HistoryState, 'coverage'>
+  status: () => HistoryStatus
+  check: (request: CheckRequest) => Promise<CheckResult>
+}>
+
+const hourMs = 3_600_000
+/** How long a block is not downloaded again after its check has failed although the bucket works. */
+const restMs = hourMs
+
+/** The local blocks of a merged block expire one by one, over its whole length. This limits their checks to two, or five for two weeks. */
+function validMs({ minTime, maxTime }: BucketBlock): number {
+  return Math.min(Math.max(2 * hourMs, (maxTime - minTime) / 2), 72 * hourMs)
+}
+
+export class BlockChecks {
+  readonly #deps: BlockChecksDependencies
+  /** By block: the wall time of the last check that it has passed. */
+  readonly #checkedMs = new Map<string, number>()
+  /** By block, on the monotonic clock. */
+  readonly #restsUntilMs = new Map<string, number>()
+  /** The blocks for which retention waits. The first one is being checked. */
+  readonly #queue = new Map<string, BucketBlock>()
+
+  constructor(deps: BlockChecksDependencies) {
+    this.#deps = deps
+  }
+
+  /** The blocks with the samples of this time, if each has passed a recent check. Otherwise null, and the missing checks begin. */
+  copiesOf(range: TimeRange): BucketCopy[] | null {
+    const { clock, state, status } = this.#deps
+    const { ownBlocks } = status()
+    const isMeant = (block: BucketBlock): boolean => touches([range], rangeOf(block))
+    if (markedAmong(state.coverage.expected ?? [], ownBlocks).some(isMeant)) return null
+    const blocks = finestBlocks(ownBlocks).filter(isMeant)
+    const unchecked = blocks.filter((block) => Math.abs(clock.nowMs() - (this.#checkedMs.get(block.ulid) ?? Infinity)) >= validMs(block))
+    if (unchecked.length === 0) return blocks.map(({ ulid }) => ({ ulid, checkedMs: this.#checkedMs.get(ulid)! }))
+    const isIdle = this.#queue.size === 0
+    for (const block of unchecked) this.#queue.set(block.ulid, block)
+    if (isIdle) void this.#checkQueued()
+    return null
+  }
+
+  /** Whether a new download shows the block to be intact. */
+  async isIntact(ulid: string): Promise<boolean> {
+    return (await this.#attempt({ ulid, ageMsMax: 0 })).kind === 'intact'
+  }
+
+  /** Downloads all blocks in the storage's time. Damaged ones are in the next status. Returns what could not be checked. */
+  async verify(): Promise<string[]> {
+    const { state, status, check } = this.#deps
+    const problems: string[] = []
+    for (const block of finestBlocks(status().ownBlocks)) {
+      if (status().trouble !== null || !touches(state.coverage.expected ?? [], rangeOf(block))) continue
+      await check({ ulid: block.ulid, ageMsMax: 0 }).catch((thrown: unknown) => {
+        this.#checkedMs.delete(block.ulid)
+        problems.push(`block ${block.ulid} in the bucket cannot be checked: ${messageOf(thrown)}`)
+      })
+    }
+    return problems
+  }
+
+  async #checkQueued(): Promise<void> {
+    for (const [ulid, block] of this.#queue) {
+      await this.#attempt({ ulid, ageMsMax: validMs(block) })
+      this.#queue.delete(ulid)
+    }
+  }
+
+  /** Logs a failure instead of throwing. */
+  async #attempt(request: CheckRequest): Promise<CheckResult> {
+    const { clock, logger, status, check } = this.#deps
+    const { ulid } = request
+    const listed = new Set(status().ownBlocks.map((block) => block.ulid))
+    for (const map of [this.#checkedMs, this.#restsUntilMs]) for (const name of map.keys()) if (!listed.has(name)) map.delete(name)
+    if (status().trouble !== null || clock.monotonicMs() < (this.#restsUntilMs.get(ulid) ?? -Infinity)) return { kind: 'unknown' }
+    try {
+      const result = await check(request)
+      if (result.kind === 'intact') this.#checkedMs.set(ulid, result.checkedMs)
+      return result
+    } catch (thrown) {
+      if (!(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE')) this.#restsUntilMs.set(ulid, clock.monotonicMs() + restMs)
+      logger.warn({ ulid, err: messageOf(thrown) }, 'A block in the bucket cannot be checked now: its local samples stay until it is')
+      return { kind: 'unknown' }
+    }
+  }
+}

@@ -1,0 +1,67 @@
+// Checks a block in the bucket (checksums.ts), and stores the outcome beside it. There it outlasts restarts, reaches all nodes of a hive,
+// and is removed with the block. Thanos ignores both files.
+//
+//   ULID/promhive-check.json   when the last check began, and whether it has passed. It only saves downloads, so it need not be written
+//   ULID/damage-mark.json      makes the block a damaged one in the catalog, so that its local samples are uploaded again
+import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { isDamage } from '../../tsdb/block/corrupt.ts'
+import { uploadOf, type Bucket } from '../buckets/bucket.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { findDamage } from './checksums.ts'
+import type { HistoryBlock } from './description.ts'
+import { markAsDamaged } from './marks.ts'
+import { lacksDescription } from './remove.ts'
+
+/** `ageMsMax`: an earlier check of this age counts too. With 0, the block is always downloaded. */
+export type CheckRequest = Readonly<{ ulid: string; ageMsMax: number }>
+/** `unknown`: another node is checking the block, or it has left the bucket. */
+export type CheckResult = Readonly<{ kind: 'intact'; checkedMs: number } | { kind: 'damaged' | 'unknown' }>
+type CheckRecord = Readonly<{ bucket: string; startedMs: number; hasPassed: boolean }>
+
+/** A check that has not ended after a minute plus the time for a download at this speed was interrupted. */
+const bytesPerMsMin = 10_000
+const startMsMax = 60_000
+
+/** Throws as the bucket does. */
+export async function checkBlock(
+  block: HistoryBlock,
+  ageMsMax: number,
+  { bucket, clock }: Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'> }>,
+): Promise<CheckResult> {
+  const { ulid, indexBytes, segmentBytes } = block
+  const key = `${ulid}/promhive-check.json`
+  const last = ageMsMax === 0 ? null : await readRecord(bucket, key)
+  const startedMs = Math.floor(clock.nowMs())
+  if (last !== null) {
+    const ageMs = Math.abs(startedMs - last.startedMs)
+    const sizeBytes = segmentBytes.reduce((sum, bytes) => sum + bytes, indexBytes)
+    if (last.hasPassed && ageMs < ageMsMax) return { kind: 'intact', checkedMs: last.startedMs }
+    if (!last.hasPassed && ageMs < startMsMax + sizeBytes / bytesPerMsMin) return { kind: 'unknown' }
+  }
+  /** False if the block is gone: a file that is written after its removal would look like an abandoned upload. */
+  const record = async (hasPassed: boolean): Promise<boolean> => {
+    if (await lacksDescription(bucket, ulid)) return false
+    const written: CheckRecord = { bucket: bucket.name, startedMs, hasPassed }
+    // A full bucket must not hold up the expiry of what it has
+    await bucket.put(key, uploadOf(utf8Bytes(JSON.stringify(written)))).catch(() => {})
+    return true
+  }
+  if (!(await record(false))) return { kind: 'unknown' }
+  // The bytes may have changed on their way here, so damage is confirmed by a second download
+  const damage = (await findDamage(bucket, block)) && (await findDamage(bucket, block))
+  if (!(await record(damage === null))) return { kind: 'unknown' }
+  if (damage === null) return { kind: 'intact', checkedMs: startedMs }
+  await markAsDamaged(bucket, ulid, damage, clock.nowMs())
+  return { kind: 'damaged' }
+}
+
+/** Null if there is none, or it cannot be understood, or it was copied here from another bucket. */
+async function readRecord(bucket: Bucket, key: string): Promise<CheckRecord | null> {
+  try {
+    const { bucket: name, startedMs, hasPassed } = (JSON.parse(utf8Text(await bucket.get(key))) ?? {}) as Record<string, unknown>
+    return name === bucket.name && typeof startedMs === 'number' ? { bucket: name, startedMs, hasPassed: hasPassed === true } : null
+  } catch (thrown) {
+    if (!(thrown instanceof SyntaxError) && !isDamage(thrown)) throw thrown
+    return null
+  }
+}
