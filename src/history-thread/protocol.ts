@@ -13,6 +13,7 @@ import type { Leaf } from '../promql/engine.ts'
 import type { LeafOverlay, LeavesRequest } from '../storage/shared/query-protocol.ts'
 import type { RangeRequest, SeriesColumns } from '../storage/shared/operations.ts'
 import type { Resolution } from './leaf-selector.ts'
+import type { CheckRequest, CheckResult } from '../history/blocks/check.ts'
 import type { Comparison } from '../history/coverage.ts'
 import type { Deletion } from '../history/deletions.ts'
 import type { BucketExtraction } from '../history/extract.ts'
@@ -73,6 +74,7 @@ export type HistoryCalls = Readonly<{
   ship: [CollectedWindow, Comparison]
   /** Marks a damaged block whose samples were all uploaded again. */
   discard: [string, null]
+  check: [CheckRequest, CheckResult]
   extract: [BucketExtraction, null]
   /** Sets the storage's deletions, which reads apply from then on. */
   hide: [readonly Deletion[], null]

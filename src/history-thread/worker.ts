@@ -49,6 +49,7 @@ export function startHistory(
     upload: async () => (await history.upload(), null),
     ship: (window) => history.ship(window),
     discard: async (ulid) => (await history.discard(ulid), null),
+    check: (request) => history.check(request),
     extract: async (request) => (await history.extract(request), null),
     hide: (deletions) => (history.hide(deletions), null),
     uploadDeletions: async () => (await history.uploadDeletions(), null),

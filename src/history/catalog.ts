@@ -7,6 +7,7 @@ import { utf8Text } from '../base/bytes.ts'
 import type { Clock } from '../ports/clock.ts'
 import { isUlid } from '../tsdb/block/ulid.ts'
 import { readDescription, type DamagedBlock, type HistoryBlock } from './blocks/description.ts'
+import { marks } from './blocks/marks.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import type { KnownBlock } from './catalog-file.ts'
 import { withoutDuplicates } from './duplicates.ts'
@@ -22,12 +23,6 @@ import { decodeRename, renamesPrefix, type Rename } from './renames.ts'
 const readAfterMarkMsMax = 24 * 3_600_000
 const descriptionsAtOnce = 32
 
-export const marks = {
-  deletion: 'deletion-mark.json',
-  noCompaction: 'no-compact-mark.json',
-  noDownsampling: 'no-downsample-mark.json',
-} as const
-
 type Files = { metaBytes: number; indexBytes: number; segmentBytes: number[]; marks: Set<string>; bytes: number }
 
 export type CatalogEntry = Readonly<{ block: HistoryBlock; bytes: number; marks: ReadonlySet<string>; markedForDeletionMs: number | null }>
@@ -40,7 +35,7 @@ export type Catalog = Readonly<{
   partial: readonly string[]
   /** Partial blocks whose removal was interrupted: they are marked for deletion, and the description is removed first. */
   halfRemoved: readonly string[]
-  /** Blocks with missing or truncated files, unless they are marked for deletion. Queries report their time ranges. */
+  /** Blocks with missing or truncated files or a damage mark, unless they are marked for deletion. */
   damaged: readonly DamagedBlock[]
   /** Those of all servers. */
   deletions: readonly Deletion[]
@@ -107,14 +102,15 @@ export class CatalogReader {
     const whole = [...found].filter(([, { metaBytes }]) => metaBytes >= 0)
     await inParallel(whole, descriptionsAtOnce, async ([ulid, files]) => {
       const before = this.#known.get(ulid)
-      if (before !== undefined && hasSameSizes(before, files)) return void known.set(ulid, before)
+      if (before !== undefined && hasSameSizes(before, files) && !files.marks.has(marks.damage)) return void known.set(ulid, before)
       const path = `${ulid}/meta.json`
       try {
         const { block, damage } = readDescription(await this.#bucket.get(path, undefined, signal), `${this.#bucket.name}/${path}`, files)
-        if (damage !== null) {
+        if (damage !== null || files.marks.has(marks.damage)) {
           if (files.marks.has(marks.deletion)) return
-          problems.push(damage)
-          damaged.push({ block, why: damage })
+          const why = damage ?? `block ${ulid} is damaged: its ${marks.damage} says how`
+          problems.push(why)
+          damaged.push({ block, why, isReadable: damage === null })
           return
         }
         known.set(ulid, { block, metaBytes: files.metaBytes })

@@ -28,7 +28,8 @@ import { presentLabels, renamed, separatedByRename } from './renamed-catalog.ts'
 import { duplicateWarning, putRename, renameKey, renameQuestion, type Rename } from './renames.ts'
 import { interned, storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch, withPatches } from './blocks/patches.ts'
-import { markForDeletion } from './blocks/marks.ts'
+import { checkBlock, type CheckRequest, type CheckResult } from './blocks/check.ts'
+import { noRemovals, removeBlocks, type RemovalCounts } from './blocks/remove.ts'
 import type { Comparison } from './coverage.ts'
 import type { BucketBlock } from './lost-blocks.ts'
 import { putDeletion, type Deletion } from './deletions.ts'
@@ -86,6 +87,7 @@ export type HistoryStatus = Readonly<{
   cachedBytes: number
   uploads: Readonly<{ done: number; failed: number }>
   compactions: Readonly<{ done: number; failed: number; halted: HaltedBlocks }>
+  removals: Readonly<RemovalCounts>
   traffic: Traffic
 }>
 
@@ -112,6 +114,7 @@ export class History {
   readonly #files: FetchedFiles
   readonly #reader: HistoryReader
   readonly #uploader: Uploader
+  readonly #removals = noRemovals()
   #identity: HistoryIdentity
   readonly #labels: OwnLabels
   /** The last list: as it is, with the renames that hold for reading, and with the confirmed ones, which hold for changing blocks. */
@@ -157,6 +160,7 @@ export class History {
     this.#maintenance = new Maintenance(options.maintenance ?? { compacts: 'off' }, {
       ...deps,
       bucket: this.#bucket,
+      removals: this.#removals,
       directory: `${options.directory}/compacting`,
       ...(options.node !== undefined && { node: options.node }),
     })
@@ -164,6 +168,7 @@ export class History {
     this.#uploader = new Uploader({
       ...deps,
       bucket: this.#bucket,
+      removals: this.#removals,
       directory: waitingDirectory(options.directory),
       labelsOf: (meta) => {
         // A patch can only be merged into a block with the same labels
@@ -206,10 +211,19 @@ export class History {
 
   /** Marks a damaged block whose samples were all uploaded again. Throws as the bucket does. */
   async discard(ulid: string): Promise<void> {
-    if (!this.#confirmed.damaged.some(({ block }) => block.ulid === ulid && this.#isOwn(block))) return
-    await markForDeletion(this.#bucket, ulid, 'it is damaged, and its samples were uploaded again', this.#deps.clock.nowMs())
-    this.#deps.logger.info({ ulid }, 'a damaged block in the bucket is replaced')
+    const damage = this.#confirmed.damaged.find(({ block }) => block.ulid === ulid && this.#isOwn(block))?.why
+    if (damage === undefined) return
+    await removeBlocks({ ...this.#deps, bucket: this.#bucket, removals: this.#removals }, [{ ulid, reason: 'replaced', damage }])
     await this.listAgain()
+  }
+
+  /** Downloads a block and compares its checksums. If it is damaged, the status says so afterwards. Throws as the bucket does. */
+  async check({ ulid, ageMsMax }: CheckRequest): Promise<CheckResult> {
+    const block = this.#catalog.entries.find((entry) => entry.block.ulid === ulid)?.block
+    if (block === undefined) return { kind: 'unknown' }
+    const result = await checkBlock(block, ageMsMax, { ...this.#deps, bucket: this.#bucket })
+    if (result.kind === 'damaged') await this.listAgain()
+    return result
   }
 
   /** Writes a shard's samples as a block, without those that this server has deleted. Throws as the bucket and the disk do. */
@@ -435,6 +449,7 @@ export class History {
         failed: this.#maintenance.failed,
         halted: this.#maintenance.halted(this.#confirmed, this.#identity.externalLabels),
       },
+      removals: this.#removals,
       traffic: this.#bucket.traffic,
     }
   }

@@ -9,7 +9,7 @@ import { blockNames, deleteBlock } from '../tsdb/block/directory.ts'
 import { readMeta, type BlockMeta } from '../tsdb/block/meta.ts'
 import { sourceNumber } from './blocks/description.ts'
 import type { Bucket } from './buckets/bucket.ts'
-import { removePartialBlock } from './blocks/remove.ts'
+import { removePartialBlock, type RemovalCounts } from './blocks/remove.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { PromhiveError } from '../base/errors.ts'
 
@@ -21,6 +21,7 @@ export type UploaderDependencies = Readonly<{
   disk: Disk
   clock: Pick<Clock, 'nowMs'>
   logger: Logger
+  removals: RemovalCounts
   directory: string
   /** Lists the bucket again. */
   list: () => Promise<Uploaded>
@@ -58,8 +59,8 @@ export class Uploader {
 
   /** Removes a block here, and what was uploaded of it unless it is complete. */
   async #forget(ulid: string, there: Uploaded): Promise<void> {
-    const { bucket, disk, directory } = this.#deps
-    if (!there.names.has(ulid)) await removePartialBlock(bucket, ulid)
+    const { disk, directory } = this.#deps
+    if (!there.names.has(ulid)) await removePartialBlock(this.#deps, ulid, 'not needed')
     deleteBlock(disk, directory, ulid)
   }
 

@@ -31,8 +31,8 @@ export type HistoryBlock = Readonly<{
   segmentBytes: readonly number[]
 }>
 
-/** A block whose description can be read, but whose files are not those that were uploaded. */
-export type DamagedBlock = Readonly<{ block: HistoryBlock; why: string }>
+/** A block whose description can be read, but whose files are not those that were uploaded. `isReadable`: they have their sizes. */
+export type DamagedBlock = Readonly<{ block: HistoryBlock; why: string; isReadable?: boolean }>
 
 const ulid = textOf(isUlid, 'a ULID')
 const stringMap: Shape<Record<string, string>> = (value, path) => {

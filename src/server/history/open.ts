@@ -19,6 +19,7 @@ import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { taskItem } from '../../../cluster/placement/work-owner.ts'
 import { collectingBytes } from '../../../cluster/replication/bucket/window-collector.ts'
 import { printSpan } from '../../storage/shared/losses.ts'
+import { BlockChecks } from '../../history-thread/block-checks.ts'
 import { HistoryClient } from '../../history-thread/client.ts'
 import { HiveShipping, type HiveShippingDependencies } from '../../../cluster/replication/bucket/hive-shipping.ts'
 import { Deleting, type DeletingDependencies } from '../../history-thread/deleting.ts'
@@ -176,11 +177,13 @@ export async function openHistory(
   })
   const shared = { ...ports, state, status, list: () => client.call('list', null) }
   const freeBytes = (): number => (membership === null ? disk.space(dataDirectory).freeBytes : collectingBytes(membership))
+  const checks = new BlockChecks({ ...shared, check: (request) => client.call('check', request) })
   const shipping = new Shipping({
     ...shared,
+    checks,
     rangeMs: storage.chunkRangeMs,
     directory: `${directory}/collected`,
-    storage: connectStorage({ ...shared, storage, hive: member?.storage ?? null, listEveryMs, freeBytes }),
+    storage: connectStorage({ ...shared, checks, storage, hive: member?.storage ?? null, listEveryMs, freeBytes }),
     discard: (ulid) => client.call('discard', ulid),
     ship: (window) => client.call('ship', window),
   })
@@ -214,13 +217,16 @@ export async function openHistory(
   })
   const uploads = startUploadLoop({ ...ports, client, shipping, deleting, repair, hive })
   const withTrouble = (problems: readonly string[]): string[] => [...new Set([uploads.trouble(), ...problems])].filter((one) => one !== '')
-  ports.metrics.collect(async () => historyMetrics(await client.call('status', null).catch(status), shipping.waiting().length))
+  ports.metrics.collect(async () =>
+    historyMetrics(await client.call('status', null).catch(status), shipping.waiting().length, storage.removals.local),
+  )
   return {
     deleting,
     async repair() {
       await repair.run(true)
       await shared.list().catch(() => {})
-      return bucketLosses(status(), state)
+      // One node downloads the blocks for the whole hive
+      return [...(membership === null || shareOf(membership).isOwn() ? await checks.verify() : []), ...bucketLosses(status(), state)]
     },
     queries: new HistoryQueries({
       client,
