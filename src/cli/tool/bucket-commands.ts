@@ -1,5 +1,5 @@
 // The commands and flags of `promhive tool bucket`.
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type * as BucketVerbs from './bucket.ts'
 import type { BucketFlags } from './bucket.ts'
 import type { CleanupFlags, MarkFlags } from './bucket-cleanup.ts'
@@ -13,6 +13,13 @@ type BucketTool = BucketVerbs.OpenedBucket & Readonly<{ of: typeof BucketVerbs }
 
 function labelsOption(name: string, about: string): Option {
   return new Option(`--${name} <name=value>`, `${about}; may be repeated`).argParser(gatherPairs).default({}, 'none')
+}
+
+function gatherDistinct(text: string, before: Readonly<Record<string, string>>): Record<string, string> {
+  const pairs = gatherPairs(text, before)
+  const changed = Object.keys(before).find((name) => before[name] !== pairs[name])
+  if (changed !== undefined) throw new InvalidArgumentError(`${changed} has another value already`)
+  return pairs
 }
 
 export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
@@ -35,17 +42,18 @@ export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
   bucketVerb('verify', 'Reads the index of each block, and lists damaged and overlapping blocks.', async ({ of, ports, bucket: opened, catalog }, { chunks }: { chunks: boolean }) =>
     of.verifyBucket(opened, catalog, chunks, ports, ports.temporary, io.print),
   ).option('--chunks', 'also read all chunks', false) // prettier-ignore
-  bucketVerb('mark', 'Marks blocks for deletion, or excludes them from compaction or downsampling.', async ({ ports, bucket: opened }, flags: MarkFlags) =>
+  bucketVerb('mark', 'Marks blocks for deletion or as damaged, or excludes them from compaction or downsampling.', async ({ ports, bucket: opened }, flags: MarkFlags) =>
     (await import('./bucket-cleanup.ts')).markBlocks(opened, flags, ports.clock.nowMs(), io.print),
   ) // prettier-ignore
     .requiredOption('--id <ulid>', 'a block; may be repeated', (id: string, before?: string[]) => [...(before ?? []), id])
     .addOption(
       new Option('--marker <file>', 'the mark')
-        .choices(['deletion-mark.json', 'no-compact-mark.json', 'no-downsample-mark.json'])
+        .choices(['deletion-mark.json', 'no-compact-mark.json', 'no-downsample-mark.json', 'damage-mark.json'])
         .makeOptionMandatory(),
     )
     .option('--details <text>', 'the reason, which is stored in the mark', '')
     .option('--remove', 'remove the mark instead', false)
+    .option('--dry-run', 'only check the blocks, and print what would be changed', false)
   bucketVerb('cleanup', 'Removes marked blocks of all servers, and abandoned uploads.', async ({ ports, bucket: opened }, flags: CleanupFlags) =>
     (await import('./bucket-cleanup.ts')).cleanBucket(opened, flags, ports.clock.nowMs(), io.print),
   ) // prettier-ignore
@@ -58,7 +66,8 @@ export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
       (await import('./bucket-upload.ts')).uploadDirectory(tool, from!, flags, { print: io.print, progress: progressBar(io) }),
   )
     .argument('<directory>', 'the directory with the blocks')
-    .addOption(labelsOption('label', 'external label of the server'))
+    .addOption(labelsOption('label', 'external label of the server').argParser(gatherDistinct))
+    .option('--dry-run', 'only compare the blocks with the bucket, and print what would be uploaded', false)
   bucketVerb('rename', 'Gives a server the blocks that it uploaded with other external labels.', async (tool, flags: RenameFlags) =>
     (await import('./bucket-rename.ts')).renameServer(tool, flags, io.print),
   )

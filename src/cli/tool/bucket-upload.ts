@@ -25,7 +25,7 @@ import type { OpenedBucket } from './bucket.ts'
 import { exitCodes } from './check/io.ts'
 import type { ProgressBar } from './tool-io.ts'
 
-export type UploadFlags = Readonly<{ label: Readonly<Record<string, string>> }>
+export type UploadFlags = Readonly<{ label: Readonly<Record<string, string>>; dryRun: boolean }>
 /** Blocks of which each overlaps an earlier one. */
 type Group = { readonly metas: BlockMeta[]; readonly minTime: number; maxTime: number; bytes: number }
 
@@ -37,6 +37,10 @@ export async function uploadDirectory(
 ): Promise<number> {
   const { disk, clock, temporary } = ports
   const labels = externalLabels(flags.label, 'upload', 'label')
+  // Labels that are copied from a query would otherwise become one label with a strange name
+  const wrong = Object.keys(flags.label).find((name) => /^[\s{]|\s$/.test(name))
+  if (wrong !== undefined)
+    throw new PromhiveError('CONFIG_INVALID', `cannot upload with a label named "${wrong}": give one --label=NAME=VALUE for each label`)
   const catalog = renamed(listed, presentLabels(listed, labels))
   const groups = groupsIn(disk, from)
   const present = new Set(stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])))
@@ -54,6 +58,7 @@ export async function uploadDirectory(
         await prepareUpload(window, ready, { disk, clock, catalog, labels, node: '', open: (block) => reader.open(block) })
       const [ulid] = disk.exists(ready) ? blockNames(disk, ready) : []
       if (ulid === undefined) skipped += metas.length
+      else if (flags.dryRun) uploaded += metas.length
       else {
         const counting = countingBytes(bucket, (sent) => progress(doneBytes + Math.min(sent, bytes - 1), totalBytes))
         const as = { labels, source: 'sidecar', resolutionMs: 0, nowMs: clock.nowMs() } as const
@@ -71,8 +76,12 @@ export async function uploadDirectory(
     disk.remove(temporary)
   }
   print(
-    `${uploaded} of ${uploaded + skipped} blocks uploaded as ${printLabels(labels)}${skipped > 0 ? '; the bucket had the samples of the others' : ''}`,
+    `${uploaded} of ${uploaded + skipped} blocks ${flags.dryRun ? 'would be ' : ''}uploaded as ${printLabels(labels)}${skipped > 0 ? '; the bucket had the samples of the others' : ''}`,
   )
+  const servers = new Set(catalog.entries.map(({ block }) => printLabels(block.labels)))
+  // A label that is mistyped or left out cannot be told from that of a new server
+  if (flags.dryRun && servers.size > 0 && !servers.has(printLabels(labels)))
+    print(`these labels would be those of a new server: the bucket has ${[...servers].sort().join(', ')}`)
   for (const deletion of catalog.deletions)
     if ((deletion.ofAllServers || labelsEqual(deletion.owner, labels)) && touches(groups.map(rangeOf), deletion))
       print(`samples that match ${deletionsPrefix}${deletion.id}.json stay deleted: to replace them, backfill the server's data directory`)

@@ -182,6 +182,25 @@ it('`bucket upload` joins overlapping blocks, applies tombstones, and resumes', 
   await world.expectSame([kept, ...outside([gone], hour, 2 * hour)])
 })
 
+it('`bucket upload --dry-run` changes nothing, and points out labels that the bucket does not know', async () => {
+  const world = new World()
+  world.disk.makeDirectory('/old')
+  writeBlock(world.disk, '/old', [gone])
+  const upload = async (label, dryRun) => {
+    const lines = []
+    await uploadDirectory(await world.opened(), '/old', { label, dryRun }, { print: (line) => lines.push(line), progress: () => {} })
+    return lines
+  }
+  const label = { cluster: 'eu', replica: 'a' }
+  expect(await upload(label, true)).toEqual([expect.stringContaining('1 of 1 blocks would be uploaded')])
+  await expect(upload({ '{cluster': '"eu"}' }, false)).rejects.toThrow('one --label=NAME=VALUE for each label')
+  expect(world.disk.list('/bucket')).toEqual([])
+  await upload(label, false)
+  expect(await upload(label, true)).toEqual([expect.stringContaining('0 of 1 blocks would be uploaded')])
+  expect((await upload({ cluster: 'eu' }, true))[1]).toContain('a new server: the bucket has {cluster="eu", replica="a"}')
+  expect(world.disk.list('/bucket')).toHaveLength(1)
+})
+
 it('`bucket upload` names the deletions that also apply to its samples', async () => {
   const world = new World()
   world.disk.makeDirectory('/old')

@@ -187,3 +187,31 @@ it.each(['cleanup', 'a server', 'a server that finds a new mark'])('%s keeps a b
   }
   expect(await keys()).toEqual(before)
 })
+
+it('`bucket mark --dry-run` checks the blocks, and changes nothing', async () => {
+  const { mark, names, staying } = await worldAt(day)
+  await expect(mark([names[0], 'mistyped'], { dryRun: true })).rejects.toThrow('has no such block')
+  expect(await mark([names[0]], { dryRun: true })).toEqual([`${names[0]}: deletion-mark.json would be written`])
+  expect(await staying()).toEqual(untouched)
+  await mark([names[0]])
+  expect(await mark([names[0]], { dryRun: true, remove: true })).toEqual([`${names[0]}: deletion-mark.json would be removed`])
+  expect(await staying()).toEqual(untouched.slice(1))
+})
+
+it('`bucket mark --remove` takes back a damage mark', async () => {
+  const { mark, names, catalog } = await worldAt(day)
+  await mark([names[0]], { marker: 'damage-mark.json' })
+  expect((await catalog()).damaged.map(({ block }) => block.ulid)).toEqual([names[0]])
+  await mark([names[0]], { marker: 'damage-mark.json', remove: true })
+  expect((await catalog()).problems).toEqual([])
+})
+
+it('a server counts what it removes, by reason', async () => {
+  const { server, clock } = await worldAt(2 * day + 8 * hour)
+  const { history, run } = server({ compacts: 'on', deleteDelayMs: hour })
+  await run()
+  expect(history.status().removals).toMatchObject({ superseded: 3, marked: 0 })
+  await clock.advance(2 * hour)
+  await run()
+  expect(history.status().removals).toMatchObject({ superseded: 3, marked: 3, expired: 0 })
+})
