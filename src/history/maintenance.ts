@@ -13,7 +13,7 @@ import { overlaps } from './overview.ts'
 import { removeBlocks, removePartialBlock, type BucketRemoval, type FromBucket } from './blocks/remove.ts'
 import { hasAll } from './duplicates.ts'
 import { keepAll, Resolutions, type HistoryRetention } from './downsampling/resolutions.ts'
-import { storedLabelsOf } from './blocks/description.ts'
+import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
 
 const restMs = 3_600_000
@@ -89,7 +89,7 @@ export class Maintenance {
     const nowMs = clock.nowMs()
     const planned: [BlockGroup, Iterable<CompactionJob>][] = []
     for (const group of this.#groups(catalog, labels)) {
-      await this.#cleanUp(group.all, deleteDelayMs)
+      await this.#cleanUp(group.all, deleteDelayMs, catalog)
       const mayDelete = group.isOwn || deletesOthers
       const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
       const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
@@ -120,7 +120,7 @@ export class Maintenance {
   }
 
   /** Marks those of the blocks that larger ones cover, and removes those whose delete delay is over. */
-  async #cleanUp(entries: readonly CatalogEntry[], deleteDelayMs: number): Promise<void> {
+  async #cleanUp(entries: readonly CatalogEntry[], deleteDelayMs: number, { damaged }: Catalog): Promise<void> {
     const { bucket, clock } = this.#deps
     // a block that is itself marked for deletion cannot replace others
     const needed = new Set(stayingBlocks(entries))
@@ -128,11 +128,14 @@ export class Maintenance {
     const isDue = (markedMs: number | null): markedMs is number => markedMs !== null && nowMs - markedMs > deleteDelayMs
     for (const { block, markedForDeletionMs } of entries) {
       if (needed.has(block)) continue
-      const { ulid, resolutionMs, sources } = block
+      const { ulid, labels, resolutionMs, sources } = block
+      const replaces = (other: HistoryBlock): boolean => other.resolutionMs === resolutionMs && hasAll(other.sources, sources)
       if (markedForDeletionMs === null) {
-        const larger = [...needed].filter((other) => other.resolutionMs === resolutionMs && hasAll(other.sources, sources))
+        const larger = [...needed].filter(replaces)
         await removeBlocks(this.#deps, [{ ulid, reason: 'superseded', by: larger.map((other) => other.ulid) }])
       } else if (isDue(markedForDeletionMs)) {
+        // it may be the last intact copy of a part of the block into which it was merged
+        if (damaged.some((one) => labelsEqual(one.block.labels, labels) && replaces(one.block))) continue
         // the mark is read again, because a user may have removed or renewed it since the bucket was listed
         const markedMs = await readDeletionMark(bucket, ulid)
         if (isDue(markedMs)) await removeBlocks(this.#deps, [{ ulid, reason: 'marked', markedMs }])

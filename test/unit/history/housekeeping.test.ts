@@ -215,3 +215,16 @@ it('a server counts what it removes, by reason', async () => {
   await run()
   expect(history.status().removals).toMatchObject({ superseded: 3, marked: 3, expired: 0 })
 })
+
+it.each([false, true])('keeps the parts of a merged block beyond the delete delay only if it is damaged: %s', async (isDamaged) => {
+  const { server, clock, mark, names, catalog, staying } = await worldAt(2 * day + 8 * hour)
+  const { run } = server({ compacts: 'on', deleteDelayMs: hour })
+  await run()
+  if (isDamaged) await mark([(await catalog()).blocks[0].ulid], { marker: 'damage-mark.json' })
+  await clock.advance(2 * hour)
+  await run()
+  expect((await catalog()).entries).toHaveLength(isDamaged ? 3 : 1)
+  if (isDamaged) await mark(names, { remove: true })
+  await run()
+  expect([await staying(), (await catalog()).problems]).toEqual([['ruler 0m 0-6'], []])
+})
