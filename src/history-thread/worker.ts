@@ -59,6 +59,7 @@ export function startHistory(
     },
     ship: (window) => writing(() => history.ship(window)),
     discard: async (ulid) => (await writing(() => history.discard(ulid)), null),
+    check: (request) => history.check(request),
     extract: async (request) => (await history.extract(request), null),
     hide: (deletions) => (history.hide(deletions), null),
     async uploadDeletions() {
