@@ -6,7 +6,7 @@ import { operations } from '../../src/storage/shared/operations.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { markForDeletion } from '../../src/history/blocks/marks.ts'
-import { withPatches } from '../../src/history/blocks/patches.ts'
+import { isPatch, withPatches } from '../../src/history/blocks/patches.ts'
 import { CatalogReader } from '../../src/history/catalog.ts'
 import { overlaps } from '../../src/history/overview.ts'
 import { labelsFromObject } from '../../src/model/labels.ts'
@@ -96,6 +96,20 @@ class Life {
     return new Map(Object.entries(series).flatMap(([name, text]) => text.split(' ').map((one) => entry(name, one.split(':')))))
   }
 
+  /** The raw blocks in the bucket of which the storage has all samples. */
+  async alsoLocal() {
+    const fromMs = Math.max(this.restoredMs, this.retainedFromMs())
+    const { blocks } = await this.catalog()
+    return blocks.filter(({ labels, minTime, resolutionMs }) => labels[1] !== 'us' && minTime > fromMs && resolutionMs === 0)
+  }
+
+  /** Runs `cluster verify`. Without it, a changed byte is found only when the local samples are about to expire. */
+  async verify() {
+    for (const { history } of this.system.nodes) await this.run(history.repair())
+    this.hasChangedByte = false
+    await this.system.world.clock.advance(3 * this.store.everyMs)
+  }
+
   /** Loses all disks. `safe` has the values in the backup. */
   async loseDisks({ safe, restore }) {
     await this.risk((_, value) => !safe.has(value))
@@ -109,6 +123,7 @@ class Life {
     // A rename or a repair that has not reached the bucket would need an operator
     if (this.isUnsettled) await this.system.world.clock.advance(3 * this.store.everyMs)
     this.isUnsettled = false
+    if (this.hasChangedByte) await this.verify()
     const uploaded = await this.inBucket()
     for (const [key, value] of this.samples) if (!uploaded.has(key) && isLost(Number(key.split(' ')[1]), value)) this.optional.add(value)
   }
@@ -170,14 +185,20 @@ class Life {
       this.ofNeighbour++
     },
     damage: async () => {
-      const fromMs = Math.max(this.restoredMs, this.retainedFromMs())
-      const stored = (await this.catalog()).blocks.filter(
-        ({ labels, minTime, resolutionMs }) => labels[1] !== 'us' && minTime > fromMs && resolutionMs === 0,
-      )
+      const stored = await this.alsoLocal()
       if (stored.length === 0) return
       const [{ ulid }, files] = [this.pick(stored), ['index', 'chunks/000001', 'meta.json']]
       for (const file of this.rng.chance(0.3) ? files : [this.pick(files)]) await withPatches(this.store.bucket).remove(`${ulid}/${file}`)
       this.isUnsettled = true
+    },
+    changedByte: async () => {
+      const stored = await this.alsoLocal()
+      if (stored.length === 0) return
+      const [{ ulid }, { disk }] = [this.pick(stored), this.store]
+      const path = `/bucket/${isPatch(ulid) ? 'promhive/patches/' : ''}${ulid}/${this.pick(['index', 'chunks/000001'])}`
+      // In the symbols or the first chunk
+      disk.damage(path, 14, Uint8Array.of(disk.read(path)[14] ^ 1))
+      this.hasChangedByte = true
     },
     fullDisk: async () => {
       const { disk } = this.pick(this.system.nodes)
@@ -307,6 +328,7 @@ class Life {
     store.isAway = false
     const endMs = this.nowMs
     for (let round = 0; round < 18; round++) await this.scrape()
+    if (this.hasChangedByte) await this.verify()
     // The server leaves a damaged block to the operator if it cannot prove that it has replaced all its samples, or that it owns it
     for (const { block } of (await this.catalog()).damaged) await markForDeletion(withPatches(store.bucket), block.ulid, '', this.nowMs)
     await this.system.world.clock.advance(2 * store.everyMs)
