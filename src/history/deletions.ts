@@ -84,7 +84,8 @@ export function deletedIn(block: HistoryBlock, deletions: readonly Deletion[], s
 }
 
 function isOwnerOf({ labels, sharedBy }: HistoryBlock, { id, owner, isInherited }: Deletion, shownAs: Labels): boolean {
-  if (sharedBy !== undefined && labelsEqual(owner, sharedBy.labels)) return isInherited === true || ulidTimeMs(id) <= sharedBy.untilMs
+  const original = sharedBy?.find((one) => labelsEqual(owner, one.labels))
+  if (original !== undefined) return isInherited === true || ulidTimeMs(id) <= original.untilMs
   return isInherited !== true && (labelsEqual(owner, labels) || labelsEqual(owner, shownAs))
 }
 

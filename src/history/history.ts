@@ -7,6 +7,7 @@ import { labelsEqual, type Labels } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
+import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import { readCatalog, readServers, writeCatalog, writeServers, type KnownServers } from './catalog-file.ts'
 import { type Catalog, CatalogReader, emptyCatalog, withRecords, type Records } from './catalog.ts'
@@ -22,8 +23,7 @@ import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
 import { asReplica, kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
 import { deletionsBefore, withPresentOwner } from './identity/own-deletions.ts'
-import { hasBlocks } from './identity/label-change.ts'
-import { lineageOf, separatedByRename, type Lineage, type SharedPast } from './identity/lineage.ts'
+import { lineageOf, separatedByRename, unlinkedRelatives, type Lineage, type SharedPast } from './identity/lineage.ts'
 import { possibleOrigins } from './identity/older-labels.ts'
 import { holding, type Standing } from './identity/standing.ts'
 import { rangeOf, touches } from './ranges.ts'
@@ -325,10 +325,11 @@ export class History {
   #use(listed: Catalog): void {
     const own = this.#identity.externalLabels
     this.#listed = listed
-    this.#lineage = lineageOf(listed, this.#deps.clock.nowMs(), own)
+    // Reading can be undone, so it does not wait until a change of labels is final
+    this.#lineage = lineageOf(listed, Infinity, own)
     this.#pasts = pastsOf(this.#lineage.shared, this.#identity).filter(({ to }) => labelsEqual(to, own))
-    this.#confirmed = renamed(listed, this.#lineage)
-    this.#catalog = withSharedPast(this.#confirmed, this.#lineage, this.#identity)
+    this.#confirmed = renamed(listed, lineageOf(listed, this.#deps.clock.nowMs(), own))
+    this.#catalog = withSharedPast(renamed(listed, this.#lineage), this.#lineage, this.#identity)
     this.#reader.use(this.#catalog.blocks, this.#catalog.damaged)
     this.#hideDeleted()
     this.#noteQuestions()
@@ -339,14 +340,20 @@ export class History {
     const own = this.#identity.externalLabels
     const logged = new Set(this.#labelProblems())
     const isOther = (labels: Labels): boolean => kindOf(labels, this.#identity) === 'other'
+    const isRead = (labels: Labels): boolean => this.#listed.blocks.some((block) => this.#lineage.presentOf(block.labels) === labels)
     // A replica label may change with each start, and the old blocks then count as those of a partner
-    const open = this.#pasts.filter(({ kind, from }) => kind === 'open' && isOther(from) && hasBlocks(from, this.#confirmed))
+    const open = this.#pasts.filter(({ kind, from }) => kind === 'open' && isOther(from) && isRead(from))
     this.#questions = open.map(({ from }) => renameQuestion(from, own))
     const servers = this.#reader.extents()
     const origins = possibleOrigins(servers, own, this.#unnamedMs, this.#listed)
+    const isRelative = unlinkedRelatives(own, this.#listed)
     const isSeparated = separatedByRename(this.#listed, this.#lineage, this.#identity, this.#options.node !== undefined)
     this.#duplicates = servers.flatMap((server) => {
-      const to = isSeparated(server.labels) ? asReplica(server.labels, this.#identity) : origins.includes(server) ? own : null
+      const to = isSeparated(server.labels)
+        ? asReplica(server.labels, this.#identity)
+        : origins.includes(server) || isRelative(server.labels)
+          ? own
+          : null
       return to !== null && isOther(server.labels) ? [{ ...server, problem: duplicateWarning(server.labels, to) }] : []
     })
     for (const problem of this.#labelProblems())
@@ -354,14 +361,16 @@ export class History {
   }
 
   #deletionsForStorage(): Pick<HistoryStatus, 'deletions' | 'unprovenDeletions'> {
-    const { state, appliesDeletions } = this.#standing
+    const { state, deletionsUntilMs } = this.#standing
     const { deletions } = this.#catalog
     const own = deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels))
     const related = this.#pasts.filter(({ isRelated }) => isRelated)
     const undecided = this.#pasts.filter(({ isRelated, kind }) => !isRelated && kind === 'open')
     const [proven, unproven] = [[...own, ...deletionsBefore(related, deletions)], deletionsBefore(undecided, deletions)]
-    if (appliesDeletions) return { deletions: proven, unprovenDeletions: unproven }
-    return { deletions: [], unprovenDeletions: state === 'refused' ? [] : [...proven, ...unproven] }
+    const { due = [], later = [] } = Object.groupBy(proven, ({ id }) =>
+      deletionsUntilMs === null || ulidTimeMs(id) <= deletionsUntilMs ? 'due' : 'later',
+    )
+    return { deletions: due, unprovenDeletions: state === 'refused' ? [] : [...later, ...unproven] }
   }
 
   #labelProblems(): string[] {

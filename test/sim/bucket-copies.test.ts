@@ -90,6 +90,18 @@ describe.each(['backup', 'disk'])('a copy from a %s', (source) => {
     expect([await copy.ruleCount('b'), await copy.localCount('b')]).toEqual([[2], 2])
   })
 
+  it.each(['the same labels', 'no bucket'])('that has started with %s does not repeat later deletions', async (start) => {
+    const original = await aged()
+    const copy = await copyOf(original, source, start === 'no bucket' ? staging : eu, { hasBucket: start !== 'no bucket' })
+    await together([copy, original], 0.5)
+    await original.delete('b')
+    await together([copy, original], 0.25)
+    Object.assign(copy.system, { hasBucket: true }).store.labels = staging
+    await copy.system.crash()
+    await together([copy, original], 0.5)
+    expect(await copy.ruleCount('b')).toEqual([copy.written])
+  })
+
   it('with the same labels writes nothing, also while the original is down, until it gets others', async () => {
     const original = await aged()
     const copy = await copyOf(original, source, eu)
@@ -176,6 +188,33 @@ it('the original of a disk that was copied while it was stopped keeps its blocks
   await copy.runTool(purgeBucket, {})
   await together([copy, original], 0.25)
   expect([await original.ruleCount('b'), await copy.ruleCount('b')]).toEqual([[original.written], [61]])
+})
+
+it('a deletion under labels that the original has for a while reaches its old blocks for all readers, but not its copy', async () => {
+  const original = await aged()
+  const copy = await copyOf(original, 'backup', staging)
+  await together([copy, original], 0.5)
+  await reloadLabels(original.system, us)
+  await original.delete('b')
+  await together([copy, original], 0.5)
+  expect(await copy.count('b{cluster!=""}')).toEqual([0])
+  await reloadLabels(original.system, eu)
+  await together([copy, original], 0.5)
+  expect(await copy.ruleCount('b')).toEqual([copy.written])
+})
+
+it('a server that returns to its bucket with labels from another one warns until the operator links them', async () => {
+  const server = await aged()
+  const first = server.store
+  for (const store of [Object.assign(newStore(), { labels: us }), first.sharedWith(us)]) {
+    server.store = server.system.store = store
+    await server.system.crash()
+    await server.scrape(0.25)
+  }
+  expect((await server.count()).slice(1)).toEqual([expect.stringContaining('may be counted twice')])
+  await server.runTool(renameServer, { from: eu, to: us })
+  await server.scrape(0.5)
+  expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
 })
 
 it('a copy of a running server stores no deletion, although it has the last token', async () => {

@@ -236,6 +236,9 @@ class Life {
       const owner = bucket.owners.get(cluster) ?? storage
       // It would replace a relative that is down
       if (owner !== storage && !this.holds(owner)) return
+      // A copy and its original that meet in another bucket have their common past twice there (docs/internals/bucket.md)
+      const familyOf = (one) => one.ancestors.at(-1) ?? one
+      if ([...bucket.owners.values()].some((one) => one !== storage && familyOf(one) === familyOf(storage))) return
       this.tell(`${storage} moves to ${bucket.name} with ${cluster}`)
       const local = await storage.localValues()
       storage.risk((value) => !local.has(value))

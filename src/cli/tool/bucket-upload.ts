@@ -42,7 +42,7 @@ export async function uploadDirectory(
   const wrong = Object.keys(flags.label).find((name) => /^[\s{]|\s$/.test(name))
   if (wrong !== undefined)
     throw new PromhiveError('CONFIG_INVALID', `cannot upload with a label named "${wrong}": give one --label=NAME=VALUE for each label`)
-  const lineage = lineageOf(listed, clock.nowMs(), labels)
+  const lineage = lineageOf(listed, Infinity, labels)
   const catalog = withSharedPast(renamed(listed, lineage), lineage, { externalLabels: labels, replicaLabels: [] })
   const groups = groupsIn(disk, from)
   const present = new Set(stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])))

@@ -17,8 +17,8 @@ export type HistoryBlock = Readonly<{
   labels: Labels
   /** Those in its meta.json, if the server has been renamed since (../identity/renames.ts). */
   storedLabels?: Labels
-  /** For the past of a copy: the present labels of the block's owner, whose deletions before `untilMs` apply (../identity/lineage.ts). */
-  sharedBy?: Readonly<{ labels: Labels; untilMs: number }>
+  /** For the past of a copy: its originals, whose deletions up to `untilMs` apply (../identity/lineage.ts). */
+  sharedBy?: readonly Readonly<{ labels: Labels; untilMs: number }>[]
   /** Distance of the points in ms; 0: samples as they were scraped. */
   resolutionMs: number
   level: number

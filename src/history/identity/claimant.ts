@@ -17,7 +17,7 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Bucket } from '../buckets/bucket.ts'
 import { readServers } from '../catalog-file.ts'
-import { holdersOf, missedRenewalsMax, putClaim, readClaims, type Claim } from './claims.ts'
+import { derivedId, holdersOf, missedRenewalsMax, putClaim, readClaims, type Claim } from './claims.ts'
 import type { History } from '../history.ts'
 import { identityOfOrigin, noIdentity, readIdentityFile, writeIdentityFile, type Origin, type StoredIdentity } from './identity-file.ts'
 import { hasBlocks, newRename, renamesBetween } from './label-change.ts'
@@ -88,7 +88,7 @@ export class Claimant {
     if (typeof found === 'string') logger.warn({ path: `${directory}/labels.json`, err: found }, 'the file is damaged: it is made again')
     this.#stored = (typeof found === 'string' ? null : found) ?? identityOfOrigin(options.origin)
     this.#rivalRenewals = this.#stored?.rivalRenewals ?? 0
-    this.#standing = { ...holding(this.#stored?.labels ?? labels), state: 'unchecked', appliesDeletions: false }
+    this.#standing = { ...holding(this.#stored?.labels ?? labels), state: 'unchecked', deletionsUntilMs: -Infinity }
     this.#stand(this.#standing)
     this.#schedule()
   }
@@ -173,7 +173,7 @@ export class Claimant {
       return obstacle
     }
     // A server with read-only credentials gets no further
-    if (this.#standing.state === 'unchecked' && move === undefined) this.#stand({ ...this.#standing, appliesDeletions: true })
+    if (this.#standing.state === 'unchecked' && move === undefined) this.#stand({ ...this.#standing, deletionsUntilMs: null })
     await this.#claim({ labels, isStopped: isStopping }, holders, rivals, move)
     if (rivals.length > holders.rivals.length) await this.#putRename({ ...this.#rename(successor, labels), finalMs: 0 })
     if (rivals.length > 0) this.#deps.logger.info({ labels: printLabels(labels) }, 'this server replaces an earlier one in the bucket')
@@ -188,8 +188,9 @@ export class Claimant {
     move?: Move,
   ): Promise<void> {
     const { seed, hive, node } = this.#options
+    const known = this.#stored?.id ?? ''
     const isFork = move !== undefined && !move.isOwner
-    const id = (rivals[0] ?? holders.all[0])?.id || (isFork || !this.#stored?.id ? hive || seed : this.#stored.id)
+    const id = (rivals[0] ?? holders.all[0])?.id || (isFork || known === '' ? derivedId(known, hive || seed) : known)
     const allies = holders.all.filter((claim) => claim.hive === hive && (hive !== '' || holders.rivals.length === 0))
     const term = allies[0]?.term ?? (holders.all[0]?.term ?? 0) + 1
     const replaced = new Set([...holders.all, ...rivals].flatMap((claim) => claim.replaced).concat(rivals.map(({ token }) => token)))
@@ -200,7 +201,7 @@ export class Claimant {
     await this.#putClaim({ ...claim, replaced: [...replaced].slice(-replacedMax) })
     if (rename) await this.#putRename(rename)
     if (labelsEqual(labels, this.#wanted)) this.#rivalRenewals = 0
-    const stored = { ...this.#stored!, labels, id, rivalRenewals: this.#rivalRenewals, renames: [] }
+    const stored = { ...this.#stored!, labels, id, startedMs: 0, rivalRenewals: this.#rivalRenewals, renames: [] }
     if (JSON.stringify(stored) !== JSON.stringify(this.#stored)) this.#store(stored)
   }
 
@@ -236,8 +237,8 @@ export class Claimant {
     const hasRival = this.#rivalRenewals > (this.#stored === null ? overlappingRenewalsMax : 0)
     if (!isRelated || hasRival || (wasReplaced && this.#deps.history.unappliedDeletions(labels).length > 0)) return refused()
     if (haveExpired || rivals.every(({ isStopped }) => isStopped)) return null
-    // A backup cannot be the original, so the deletions since it was made are meant for its samples
-    return waiting(labels, this.#stored !== null && tokens.length === 0)
+    // A backup cannot be the original, so the deletions from before its restore are meant for its samples
+    return waiting(labels, this.#stored !== null && tokens.length === 0 ? this.#stored.startedMs || this.#startedMs : -Infinity)
   }
 
   /** Expiry is measured here, because the clocks of two servers may differ. */
@@ -255,11 +256,12 @@ export class Claimant {
 
   /** Null if the blocks with the old labels have nothing to do with this storage, as in another bucket. */
   #renameOf({ from, old, isOwner }: Move, to: Labels, rivals: readonly Claim[]): Rename | null {
-    const { id, renewedMs, tokens } = this.#stored!
+    const { id, renewedMs, startedMs, tokens } = this.#stored!
     const rename = this.#rename(from, to)
     // A copy has its original's samples up to the renewal that it has missed
     const copiedMs = renewedMs === 0 ? Infinity : renewedMs + (tokens.length === 0 ? 0 : this.#options.renewEveryMs)
-    const shared = { ...rename, sharedUntilMs: Math.min(Math.ceil(this.#deps.clock.nowMs()), Math.ceil(copiedMs)) }
+    const forkedMs = startedMs || rename.atMs
+    const shared = { ...rename, forkedMs, sharedUntilMs: Math.ceil(Math.min(this.#deps.clock.nowMs(), forkedMs, copiedMs)) }
     if (isOwner) return { ...shared, isRelated: true, finalMs: this.#startedMs + renameFinalAfterMs }
     if (id !== '') return old.all[0]?.id === id && rivals[0]?.id !== id ? { ...shared, isRelated: true } : null
     return hasBlocks(from, this.#deps.history.listed!) && ['', this.#deps.bucket.name].includes(this.#olderBucket) ? shared : null

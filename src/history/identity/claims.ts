@@ -23,8 +23,9 @@ export type Claim = Readonly<{
   /** Changes with each renewal. The data directory stores it first, so a copy of the directory soon lacks it. */
   token: string
   renewedMs: number
-  /** `stopped`: the server was shut down in order. `released`: the operator lets any server take the labels. */
+  /** The server was shut down in order. */
   isStopped: boolean
+  /** The operator lets any server take the labels. */
   isReleased: boolean
   /** The last tokens of the servers that were replaced, by which these know it if they return. */
   replaced: readonly string[]
@@ -47,6 +48,15 @@ const claimShape = object({
   isReleased: flag,
   replaced: list(text),
 })
+
+/** The id of a fork begins with that of its first original, so that relatives know each other in any bucket. */
+export function derivedId(original: string, random: string): string {
+  return original === '' ? random : `${familyOf(original)}/${random}`
+}
+
+export function familyOf(id: string): string {
+  return id.split('/')[0]!
+}
 
 function prefixOf(labels: Labels): string {
   return `${claimsPrefix}${ulidFrom(0, JSON.stringify(labels)).slice(10)}/`

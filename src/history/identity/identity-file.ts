@@ -15,6 +15,8 @@ export type StoredIdentity = Readonly<{
   tokens: readonly string[]
   /** A copy of this directory has the same samples as its original up to about this time; 0 if it is unknown. */
   renewedMs: number
+  /** Its first start since then; 0 if there was none. If it is a copy, the later deletions of its original are not its own. */
+  startedMs: number
   /** How often another server has renewed the claim while this one was waiting for it. */
   rivalRenewals: number
   /** Changes of labels that release 0.4 may not have written to the bucket yet. */
@@ -26,7 +28,16 @@ export type StoredIdentity = Readonly<{
 /** What a backup says of its storage (src/storage/shared/origin-file.ts). */
 export type Origin = Readonly<{ labels: Labels; id?: string | undefined; takenMs?: number | undefined }>
 
-export const noIdentity: StoredIdentity = { labels: [], id: '', tokens: [], renewedMs: 0, rivalRenewals: 0, renames: [], unnamedMs: 0 }
+export const noIdentity: StoredIdentity = {
+  labels: [],
+  id: '',
+  tokens: [],
+  renewedMs: 0,
+  startedMs: 0,
+  rivalRenewals: 0,
+  renames: [],
+  unnamedMs: 0,
+}
 
 const format: StateFormat<StoredIdentity> = {
   shape: object({
@@ -34,6 +45,7 @@ const format: StateFormat<StoredIdentity> = {
     id: withDefault(text, ''),
     tokens: withDefault(list(text), []),
     renewedMs: withDefault(integer, 0),
+    startedMs: withDefault(integer, 0),
     rivalRenewals: withDefault(count, 0),
     renames: list(renameShape),
     unnamedMs: integer,

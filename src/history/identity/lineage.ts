@@ -2,7 +2,7 @@
 import { labelsEqual, withoutLabels, type Labels } from '../../model/labels.ts'
 import { interned } from '../blocks/description.ts'
 import type { Catalog } from '../catalog.ts'
-import { holdersOf } from './claims.ts'
+import { familyOf, holdersOf } from './claims.ts'
 import type { Rename } from './renames.ts'
 import { asReplica, type HistoryIdentity } from '../sources.ts'
 
@@ -17,8 +17,8 @@ export type SharedPast = Readonly<{
   to: Labels
   kind: 'fork' | 'pending' | 'open'
   untilMs: number
-  /** The owner's deletions before this time also apply to the shared samples. */
-  atMs: number
+  /** The owner's deletions up to this time also apply to the shared samples. */
+  forkedMs: number
   /** Whether both had the same id. If not, those deletions are not applied to local samples. */
   isRelated: boolean
 }>
@@ -57,14 +57,23 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
   }
   const shared = links.flatMap(({ last, shared: first, decision, isUsed }): SharedPast[] => {
     const [from, to] = [presentOf(last.from), presentOf(last.to)]
-    const about = { from, to, atMs: (first ?? last).atMs, isRelated: first?.isRelated === true }
+    const about = { from, to, forkedMs: first?.forkedMs ?? last.atMs, isRelated: first?.isRelated === true }
     // Without a common id, `--copy` may also mean that the two have nothing in common
     if (from === to || (decision?.kind === 'copy' && !about.isRelated)) return []
     if (isUsed || decision !== undefined || isUsedSince(from, last, catalog))
       return first === undefined ? [] : [{ ...about, kind: 'fork', untilMs: first.sharedUntilMs! }]
-    return [{ ...about, kind: last.finalMs === undefined ? 'open' : 'pending', untilMs: Infinity, atMs: last.atMs }]
+    return [{ ...about, kind: last.finalMs === undefined ? 'open' : 'pending', untilMs: Infinity }]
   })
   return { presentOf, shared }
+}
+
+/** Returns a test for the labels of storages with a common origin that was not recorded here, because they parted in another bucket. */
+export function unlinkedRelatives(own: Labels, { claims, renames }: Catalog): (labels: Labels) => boolean {
+  const family = (labels: Labels): string => familyOf(holdersOf(labels, claims)[0]?.id ?? '')
+  const linked = new Set([interned(own)])
+  const pairs = renames.map(({ from, to }) => [interned(from), interned(to)])
+  for (const labels of linked) for (const pair of pairs) if (pair.includes(labels)) for (const other of pair) linked.add(other)
+  return (labels) => family(own) !== '' && family(labels) === family(own) && !linked.has(interned(labels))
 }
 
 /** Thanos' sidecar and releases before 0.5 make no claims, so only their blocks show that they run. */

@@ -25,7 +25,7 @@ export function deletionsOfOrigin({ labels, id }: Origin, own: Labels, catalog: 
   return isOfOrigin ? catalog.deletions.filter(({ owner }) => presentOf(owner) === presentOf(labels)) : []
 }
 
-/** The deletions that the owners of these pasts had made when they were copied. */
+/** The deletions that the owners of these pasts had made when their copies first started. */
 export function deletionsBefore(pasts: readonly SharedPast[], deletions: readonly Deletion[]): Deletion[] {
-  return deletions.filter(({ id, owner }) => pasts.some(({ from, atMs }) => labelsEqual(from, owner) && ulidTimeMs(id) <= atMs))
+  return deletions.filter(({ id, owner }) => pasts.some(({ from, forkedMs }) => labelsEqual(from, owner) && ulidTimeMs(id) <= forkedMs))
 }

@@ -3,6 +3,7 @@
 import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../model/labels.ts'
 import { interned } from '../blocks/description.ts'
 import type { Catalog } from '../catalog.ts'
+import { lineageOf, unlinkedRelatives } from './lineage.ts'
 import { renameCommand, type Rename } from './renames.ts'
 
 type Change = Pick<Rename, 'from' | 'to'>
@@ -17,6 +18,8 @@ export function isKnown(labels: Labels, { entries, damaged, deletions, renames, 
 export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, catalog: Catalog): string | null {
   const changes = catalog.renames.filter((one) => one.kind !== 'copy')
   if (leadsTo(from, to, changes) || changes.some((one) => isChangeOfPartner(one, { from, to }))) return null
+  const isShared = lineageOf(catalog, Infinity).shared.some((past) => labelsEqual(past.from, from) && labelsEqual(past.to, to))
+  if (isShared || unlinkedRelatives(to, catalog)(from)) return null
   const related = changes.findLast((one) => [one.from, one.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)))
   const hint = related === undefined ? '' : `. The bucket knows of this change: ${renameCommand(related.from, related.to)}`
   if (!isKnown(to, catalog)) return `no server has used the bucket with exactly the labels ${printLabels(to)}${hint}`

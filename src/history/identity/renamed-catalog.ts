@@ -3,12 +3,13 @@
 //                   ─────── shared past ───────┐ copied
 //   original        ███████████████████████████████████████      the fork reads the left part as its own, and uploads none of it again
 //   fork                                 ░░░░░░████████████      ░ it has uploaded these before the original did: others skip them
+import { largest } from '../../base/extremes.ts'
 import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { interned, storedLabelsOf, type HistoryBlock } from '../blocks/description.ts'
 import type { Catalog } from '../catalog.ts'
 import type { TimeRange } from '../cover.ts'
 import type { Lineage, SharedPast } from './lineage.ts'
-import { before, difference, intersection, rangeOf } from '../ranges.ts'
+import { allTime, before, difference, intersection, rangeOf, union } from '../ranges.ts'
 import { asReplica, kindOf, type HistoryIdentity } from '../sources.ts'
 
 /** Gives blocks and deletions the present labels of the storages that own them. This is the list for changing blocks. */
@@ -22,19 +23,44 @@ export function renamed(catalog: Catalog, { presentOf }: Lineage): Catalog {
 export function withSharedPast(catalog: Catalog, { shared }: Lineage, identity: HistoryIdentity): Catalog {
   if (shared.length === 0) return catalog
   const pasts = pastsOf(shared, identity)
-  const timesOf = (labels: Labels): TimeRange[] => catalog.blocks.flatMap((block) => (block.labels === labels ? [rangeOf(block)] : []))
-  const repeated = shared
-    .filter(({ kind, to }) => kind === 'fork' && kindOf(to, identity) === 'other')
-    .map(({ from, to, untilMs }) => ({ to, times: intersection(timesOf(from), before(untilMs + 1)) }))
+  const sharedBy = pasts.map(({ from, forkedMs }) => ({ labels: from, untilMs: forkedMs }))
+  const repeated = repeatedTimes(catalog, shared, identity)
   return withBlocks(catalog, (block) => {
     const range = [rangeOf(block)]
     const past = pasts.find((one) => one.from === block.labels) ?? pastOfPartner(block.labels, pasts, identity)
-    const skipped = repeated.flatMap(({ to, times }) => (to === block.labels ? times : []))
+    const skipped = repeated.get(block.labels) ?? []
     if (past === undefined) return skipped.length === 0 ? [block] : clipped(block, difference(range, skipped))
-    const inherited = { ...relabelled(block, past.to), sharedBy: { labels: block.labels, untilMs: past.atMs } }
+    const inherited = { ...relabelled(block, past.to), sharedBy: [{ labels: block.labels, untilMs: past.forkedMs }, ...sharedBy] }
     const times = before(past.untilMs + 1)
     return [...clipped(inherited, intersection(range, times)), ...clipped(block, difference(range, [...times, ...skipped]))]
   })
+}
+
+/**
+ * For each other server: the times at which a preferred relative has the same samples. This server is preferred, because it also has
+ * samples that are not uploaded yet, and then originals before their copies.
+ */
+function repeatedTimes({ blocks }: Catalog, shared: readonly SharedPast[], identity: HistoryIdentity): Map<Labels, TimeRange[]> {
+  const own = interned(identity.externalLabels)
+  const relatives = Array.from(new Set(shared.flatMap(({ from, to }) => [from, to])), (labels) => {
+    const pasts = pastsOf(shared, { externalLabels: labels, replicaLabels: [] })
+    return {
+      labels,
+      rank: labels === own ? -1 : pasts.filter(({ kind }) => kind === 'fork').length,
+      times: labels === own ? [allTime] : union(blocks.flatMap((block) => (block.labels === labels ? [rangeOf(block)] : []))),
+      /** By original: the time up to which it has the samples of that one. */
+      untilMs: new Map([[labels, Infinity], ...pasts.map(({ from, untilMs }) => [from, untilMs] as const)]),
+    }
+  }).sort((a, b) => a.rank - b.rank)
+  const repeated = relatives.map(({ labels, untilMs }, i) => {
+    const times = relatives.slice(0, i).flatMap((preferred) => {
+      const commonMs = largest(Array.from(untilMs, ([original, ms]) => Math.min(ms, preferred.untilMs.get(original) ?? -Infinity)))
+      // While the original has not been seen, its copy uploads only what that lacks
+      return Number.isFinite(commonMs) ? intersection(preferred.times, before(commonMs + 1)) : []
+    })
+    return [labels, times] as const
+  })
+  return new Map(repeated.filter(([labels]) => kindOf(labels, identity) === 'other'))
 }
 
 /** The pasts that this server and its partners share, also through earlier copies and changes. `to` is always one of these servers. */
@@ -47,8 +73,8 @@ export function pastsOf(shared: readonly SharedPast[], identity: HistoryIdentity
     for (const past of usable) {
       if (past.to !== later.from || pasts.some(({ from }) => from === past.from)) continue
       const kind = later.kind === 'fork' ? later.kind : past.kind
-      const isRelated = past.isRelated && later.isRelated
-      pasts.push({ ...past, to: later.to, kind, untilMs: Math.min(past.untilMs, later.untilMs), isRelated })
+      const [untilMs, forkedMs] = [Math.min(past.untilMs, later.untilMs), Math.min(past.forkedMs, later.forkedMs)]
+      pasts.push({ from: past.from, to: later.to, kind, untilMs, forkedMs, isRelated: past.isRelated && later.isRelated })
     }
   return pasts
 }

@@ -22,6 +22,8 @@ export type Rename = Readonly<{
   untilMs: number
   /** If it is a copy, it has the samples of its original up to this time. Release 0.4 ignores this field and those below. */
   sharedUntilMs?: number | undefined
+  /** If it is a copy, it has run by itself since this time. */
+  forkedMs?: number | undefined
   /** Whether it had the id of the storage that held the old labels. */
   isRelated?: boolean | undefined
   /** Only if it held the old labels itself: when the change becomes final. */
@@ -38,6 +40,7 @@ export const renameShape: Shape<Rename> = object({
   atMs: integer,
   untilMs: integer,
   sharedUntilMs: optional(integer),
+  forkedMs: optional(integer),
   isRelated: optional(flag),
   finalMs: optional(integer),
 })

@@ -13,8 +13,8 @@ export type Standing = Readonly<{
    * - `refused`: the labels are another server's, until the operator decides.
    */
   state: 'unchecked' | 'held' | 'recovering' | 'waiting' | 'refused'
-  /** Whether the bucket's deletions under these labels are meant for its local samples. */
-  appliesDeletions: boolean
+  /** The bucket's deletions under these labels are meant for its local samples if they were made by this time; null: all are. */
+  deletionsUntilMs: number | null
   /** Whether the configured labels are another server's, even if it still holds its old ones. */
   isRefused: boolean
   /** For the operator; '' if there is none. */
@@ -22,12 +22,12 @@ export type Standing = Readonly<{
 }>
 
 export function holding(labels: Labels): Standing {
-  return { labels, state: 'held', appliesDeletions: true, isRefused: false, problem: '' }
+  return { labels, state: 'held', deletionsUntilMs: null, isRefused: false, problem: '' }
 }
 
-export function waiting(labels: Labels, appliesDeletions: boolean): Standing {
+export function waiting(labels: Labels, deletionsUntilMs: number): Standing {
   const problem = `the server that had the labels ${printLabels(labels)} may still be running: uploads wait until its claim has expired`
-  return { labels, state: 'waiting', appliesDeletions, isRefused: false, problem }
+  return { labels, state: 'waiting', deletionsUntilMs, isRefused: false, problem }
 }
 
 /** @param unapplied the other server's deletions that this one would apply. */
@@ -40,5 +40,5 @@ export function refusal(labels: Labels, unapplied: readonly Deletion[]): Standin
     `If it replaces the other one, stop that and run "${command}" with the --objstore.config-file of this server`,
     ...(files === '' ? [] : [`It will then apply these deletions to its samples, unless you remove them: ${files}`]),
   ]
-  return { labels, state: 'refused', appliesDeletions: false, isRefused: true, problem: sentences.join('. ') }
+  return { labels, state: 'refused', deletionsUntilMs: -Infinity, isRefused: true, problem: sentences.join('. ') }
 }

@@ -5,7 +5,8 @@ import { cacheBytes } from '../../base/memory/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { renewEveryMsUsual } from '../../history/identity/claims.ts'
 import { knownLosses } from '../../history/coverage.ts'
-import type { HistoryStatus } from '../../history/history.ts'
+import type { HistorySetup } from '../../history-thread/protocol.ts'
+import type { HistoryOptions, HistoryStatus } from '../../history/history.ts'
 import type { HistoryRetention } from '../../history/downsampling/resolutions.ts'
 import { pageCacheBytesDefault } from '../../history/reader.ts'
 import type { HistoryIdentity, SourceExtent } from '../../history/sources.ts'
@@ -131,6 +132,22 @@ function retentionOf({ flags }: Settings): HistoryRetention {
   }
 }
 
+function setupOf(settings: Settings, storage: Storage, options: Omit<HistoryOptions, 'cacheBytes'>): Omit<HistorySetup, 'claim'> {
+  const { flags } = settings
+  return {
+    options: {
+      ...options,
+      cacheBytes: flags['history.cache-size'],
+      pageCacheBytes: cacheBytes(settings.memory, 'history', pageCacheBytesDefault),
+      maintenance: maintenanceOf(settings),
+    },
+    config: flags['objstore.config'],
+    configFile: flags['objstore.config-file'],
+    queryPool: storage.workers.queryMemory.pool.setup,
+    userAgent: `Promhive/${buildInfo.version}`,
+  }
+}
+
 /** The first start with a bucket fails if the bucket cannot be used. Later starts continue with the files that are on this machine. */
 export async function openHistory(
   settings: Settings,
@@ -148,26 +165,9 @@ export async function openHistory(
   const directory = `${dataDirectory}/promhive/history`
   makeDurableDirectory(disk, directory)
   const origin = readOrigin(disk, dataDirectory, logger)
-  const client = new HistoryClient({
-    entry: historyWorker,
-    ...ports,
-    setup: {
-      options: {
-        directory,
-        cacheBytes: flags['history.cache-size'],
-        pageCacheBytes: cacheBytes(settings.memory, 'history', pageCacheBytesDefault),
-        listEveryMs,
-        identity: identityOf(externalLabels),
-        maintenance: maintenanceOf(settings),
-        ...(membership !== null && { node: String(membership.number) }),
-      },
-      claim: { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0, renewEveryMs, origin },
-      config: flags['objstore.config'],
-      configFile: flags['objstore.config-file'],
-      queryPool: storage.workers.queryMemory.pool.setup,
-      userAgent: `Promhive/${buildInfo.version}`,
-    },
-  })
+  const options = { directory, listEveryMs, identity: identityOf(externalLabels), ...(membership && { node: String(membership.number) }) }
+  const claim = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0, renewEveryMs, origin }
+  const client = new HistoryClient({ entry: historyWorker, ...ports, setup: { ...setupOf(settings, storage, options), claim } })
   await firstList(client, directory, ports).catch((thrown: Error) => client.close().then(() => Promise.reject(thrown)))
   const status = (): HistoryStatus => client.status!
   const state = new HistoryState({
@@ -236,7 +236,7 @@ export async function openHistory(
       clock,
       scope: readScopes({ ...shared, storage, downtime }),
       lacksDeletions: () => deleting.lacksDeletions(),
-      sharesLabels: () => status().standing.state === 'refused' && state.coverage.pending.length > 0,
+      sharesLabels: () => status().standing.state === 'refused',
       ofOtherNodes: () => (hive === null ? [] : blocksOfOtherNodes(status(), hive.exchange)),
       rulesReadOthers: flags['history.rules-read-other-servers'],
       rawSamplesMax: flags['query.raw-samples-max'],

@@ -2,15 +2,23 @@
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { silentLogger, type Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { readLedgers, recordOnly, requestsOf } from '../../storage/shared/ledger.ts'
 import type { SeriesHolders } from '../../storage/shared/operations.ts'
 import { readOrigin, writeOrigin } from '../../storage/shared/origin-file.ts'
-import { identityOfOrigin, noIdentity, readIdentityFile } from '../../history/identity/identity-file.ts'
+import {
+  identityOfOrigin,
+  noIdentity,
+  readIdentityFile,
+  writeIdentityFile,
+  type StoredIdentity,
+} from '../../history/identity/identity-file.ts'
 import { messageOf } from '../../base/errors.ts'
 
 type Files = Readonly<{ disk: Disk; dataDirectory: string }>
+
+const historyDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/history`
 
 /** To be called before the blocks are written, so that these have all its deletions. Null if there is nothing to pass on. */
 export async function originOf(
@@ -18,15 +26,31 @@ export async function originOf(
   holders: Pick<SeriesHolders, 'requestAll'>,
 ): Promise<StorageOrigin | null> {
   const earlier = readOrigin(disk, dataDirectory, silentLogger)
-  const stored = readIdentityFile(disk, `${dataDirectory}/promhive/history`)
-  const { labels, id, tokens, renewedMs } = (typeof stored === 'string' ? null : stored) ?? identityOfOrigin(earlier) ?? noIdentity
-  // A restored backup that has not held a claim yet shares only the earlier samples with the storage of that id
-  const takenMs = tokens.length === 0 && renewedMs > 0 ? renewedMs : Math.ceil(clock.nowMs())
+  const { labels, id, tokens, renewedMs, startedMs } = identityOf({ disk, dataDirectory })
+  // A storage that has not held its claim since its start may be a copy, which shares only the earlier samples with its original
+  const takenMs = startedMs === 0 ? Math.ceil(clock.nowMs()) : tokens.length === 0 && renewedMs > 0 ? renewedMs : startedMs
   const requests = new Map([...(earlier?.deletions ?? []), ...requestsOf(await readLedgers(holders))].map((one) => [one.id, one]))
   const deletions = Array.from(requests.values(), ({ owner = labels, ...request }) =>
     owner.length === 0 ? request : { ...request, owner, isInherited: true },
   )
   return labels.length + deletions.length === 0 ? null : { labels, id, takenMs, deletions }
+}
+
+function identityOf({ disk, dataDirectory }: Files): StoredIdentity {
+  const stored = readIdentityFile(disk, historyDirectory(dataDirectory))
+  return (typeof stored === 'string' ? null : stored) ?? identityOfOrigin(readOrigin(disk, dataDirectory, silentLogger)) ?? noIdentity
+}
+
+/** Records the first start since the claim on the external labels was renewed. A copy may run for a long time before it gets the bucket. */
+export function noteStart({ disk, dataDirectory }: Files, nowMs: number, logger: Logger): void {
+  const identity = identityOf({ disk, dataDirectory })
+  if (identity.id === '' || identity.startedMs > 0) return
+  try {
+    makeDurableDirectory(disk, historyDirectory(dataDirectory))
+    writeIdentityFile(disk, historyDirectory(dataDirectory), { ...identity, startedMs: Math.ceil(nowMs) })
+  } catch (thrown) {
+    logger.debug({ err: messageOf(thrown) }, 'Cannot record the start for the bucket: the next start tries again')
+  }
 }
 
 /** Moves the deletions of the storage's origin to its ledger. */

@@ -34,7 +34,7 @@ import type { ReplayProgress, WorkersOptions } from '../../storage/main/workers-
 import { StorageWorkers, type ReadableLog } from '../../storage/main/workers.ts'
 import { takeOrigin } from '../../storage/shared/origin-file.ts'
 import type { RemovalCounts } from '../../history/blocks/remove.ts'
-import { inheritDeletions } from './origin.ts'
+import { inheritDeletions, noteStart } from './origin.ts'
 
 export type StorageDependencies = Readonly<{
   disk: Disk
@@ -196,6 +196,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const openedMs = clock.monotonicMs() - startedMs
     const maintenance = new Maintenance({ options, disk, clock, logger: deps.logger, workers, appender: opened, logFiles, hive })
     const holders = hive?.opened(workers, opened, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
+    noteStart({ disk, dataDirectory }, clock.nowMs(), deps.logger)
     const inherited = inheritDeletions({ disk, dataDirectory }, opened, deps.logger)
     // The shards of a hive may be unavailable
     if (hive === undefined) await inherited

@@ -52,7 +52,7 @@ export class HistoryWorld {
 
   async reader(identity: HistoryIdentity, nowMs = 0): Promise<HistoryReader> {
     const listed = await new CatalogReader(this.bucket, { nowMs: () => nowMs }).read()
-    const lineage = lineageOf(listed, nowMs, identity.externalLabels)
+    const lineage = lineageOf(listed, Infinity, identity.externalLabels)
     const catalog = withSharedPast(renamed(listed, lineage), lineage, identity)
     const reader = new HistoryReader(new Fetcher(this.bucket, new FetchedFiles(this.disk, '/fetched', 1 << 30)), identity)
     reader.use(catalog.blocks, catalog.damaged)
