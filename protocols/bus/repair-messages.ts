@@ -31,9 +31,20 @@ export type ReplicaSummary = Readonly<{
   deletions: number
 }>
 
+/** What the import of a block adds to each shard that has series in it, while the hive has this number of shards. */
+export type ImportSizes = Readonly<{ shards: number; bytes: readonly (readonly [shard: ShardId, bytes: number])[] }>
+
 /** `key` identifies a foreign block and its copies on other nodes, whatever tombstones they have. Release 0.3 sends no `arrivedMs`. */
 export type ForeignBlock = TimeSpan &
-  Readonly<{ key: string; ulid: string; bytes: number; isDamaged: boolean; arrivedMs?: number | undefined }>
+  Readonly<{
+    key: string
+    ulid: string
+    bytes: number
+    isDamaged: boolean
+    arrivedMs?: number | undefined
+    /** Null until they are measured. Missing if the node has no retention by size, or runs release 0.4 or older. */
+    sizes?: ImportSizes | null
+  }>
 
 /** The foreign blocks on a node, and for each of its replicas the keys of those that it has imported. */
 export type ImportState = Readonly<{

@@ -3,32 +3,24 @@
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
-import type { ForeignBlock, ImportState } from '../../../protocols/bus/repair-messages.ts'
-import type { Logger } from '../../../src/base/logger.ts'
+import type { ForeignBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId } from '../../../src/model/ids.ts'
-import type { Clock } from '../../../src/ports/clock.ts'
 import type { Peers } from '../peers/peers.ts'
 import { isEstablished } from '../../../actors/membership/member-machine.ts'
-import type { Membership } from '../../../actors/membership/membership.ts'
 import { lostMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
-import type { StorageWorkers } from '../../../src/storage/main/workers.ts'
 import { operations } from '../../../src/storage/shared/operations.ts'
 import { repairOperations } from '../../../src/storage/shared/repair-operations.ts'
 import { foreignBlocksWorker } from '../../../src/storage/shared/worker-protocol.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
+import { MeasuredSizes, type MeasuredSizesDependencies } from './measured-sizes.ts'
 
-export type BlockImportsDependencies = Readonly<{
-  membership: Membership
-  workers: StorageWorkers
-  peers: Pick<Peers, 'request'>
-  clock: Clock
-  logger: Logger
-  /** The size above which retention deletes history; 0 if there is none. */
-  limitBytes: () => number
-}>
+export type BlockImportsDependencies = MeasuredSizesDependencies & Readonly<{ peers: Pick<Peers, 'request'> }>
 
 export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
+
+/** What an import adds to a replica. A `bound` is the size of the whole block, whose node is still measuring. */
+type AddedSize = Readonly<{ kind: 'measured' | 'estimated' | 'bound'; bytes: number }>
 
 /** How long replicas remember an import after its block is gone, so that a late announcement does not start it again. */
 const rememberMs = 4 * requestDeadlineMs
@@ -36,8 +28,10 @@ const rememberMs = 4 * requestDeadlineMs
 const idleMs = 60_000
 /** How long imports that would displace older samples wait for the next node to join. */
 const growingMs = 15 * 60_000
-/** Leaves room for the head to grow until the shards have moved. */
-const limitShare = 0.9
+/** Leaves room for the head to grow until more nodes have joined: a node that keeps a day of samples gains 1 % in `growingMs`. */
+const limitShare = 0.99
+/** Shards differ in size, so an estimate needs more room. */
+const estimateShare = 0.9
 /** The backup of a full hive is a little larger than its limit, because its heads have become blocks with an index. */
 const excessShare = 1.05
 const nothing = { blocks: [], deletions: [] }
@@ -54,11 +48,14 @@ export class BlockImports {
   #waitMs = 0
   /** The keys of the blocks that an operator wants imported although they do not fit. */
   readonly #accepted = new Set<string>()
-  /** The share of this node's foreign blocks that is no duplicate, and the keys of the blocks for which it is measured. */
-  #distinct = { share: 1, keys: new Set<string>(), isBusy: false }
+  /** The replicas and imports that were found to fit into this limit together. */
+  #fitting = { limitBytes: 0, parts: new Set<string>() }
+  readonly #sizes: MeasuredSizes
 
-  constructor(deps: BlockImportsDependencies) {
+  /** @param directory for temporary files. */
+  constructor(deps: BlockImportsDependencies, directory: string) {
     this.#deps = deps
+    this.#sizes = new MeasuredSizes(deps, directory)
     deps.membership.holdDrainsBy((node) => this.#isNeeded(node))
   }
 
@@ -92,12 +89,13 @@ export class BlockImports {
   }
 
   /**
-   * Whether imports wait for more nodes. The first nodes of a restored hive have more shards than they will keep, and if they imported
-   * these now, retention by size would delete history that fits in the end.
+   * Whether imports wait for their sizes or for more nodes. The first nodes of a restored hive have more shards than they will keep, and
+   * if they imported these now, retention by size would delete history that fits in the end.
    */
   async awaitsRoom(): Promise<boolean> {
     const { logger } = this.#deps
     const waitMs = await this.#roomWaitMs()
+    if (waitMs === 'measuring') return true
     if (this.isOn && waitMs > 0 && this.#waitMs === 0)
       logger.warn(
         {},
@@ -124,21 +122,41 @@ export class BlockImports {
    * Blocks that exceed the limit by themselves come from a larger hive, and wait without a deadline. Others must not, because a hive
    * whose history is limited by size is always nearly full. Negative if the deadline has passed.
    */
-  async #roomWaitMs(): Promise<number> {
-    const { membership, workers, clock, limitBytes } = this.#deps
-    const pending = workers.losses.all.filter(({ id, isImport }) => isImport && !this.#accepted.has(id))
-    if (pending.length === 0 || limitBytes() === 0) return 0
+  async #roomWaitMs(): Promise<number | 'measuring'> {
+    const { membership, workers, clock } = this.#deps
+    const limitBytes = this.#deps.limitBytes()
+    const pending = workers.losses.all.filter(({ id, isImport }) => isImport && !this.#accepted.has(id) && this.holders(id).length > 0)
+    if (pending.length === 0 || limitBytes === 0) {
+      this.#fitting.parts.clear()
+      return 0
+    }
+    const held = [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
+    const parts = new Set([...held.map(String), ...pending.map(({ shard, id }) => `${shard} ${id}`)])
+    // The decision stands until the end, because halfway the samples that two blocks share would count as both stored and pending.
+    if (limitBytes >= this.#fitting.limitBytes && parts.isSubsetOf(this.#fitting.parts)) return 0
+    const added = pending.map((loss) => this.#addedBy(loss))
+    const addedBytes = added.reduce((sum, { bytes }) => sum + bytes, 0)
     const sizes = (await workers.requestAll(operations.replicaSizes, null)).flat()
     const { rows, nodes, copies } = membership.table
     const ownBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
-    let addedBytes = 0
-    for (const { id, shard } of pending) addedBytes += (this.holders(id)[0]?.block.bytes ?? 0) / modulusOf(shard, rows.length)
     // The planner sees only empty replicas, and may give this node more of them.
     const isMoving = rows.some(({ learning, verified }) => learning.length > 0 || verified !== undefined)
     const share = isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
-    const roomBytes = limitBytes() / Math.max(1, (share * rows.length) / sizes.length)
-    if (addedBytes > excessShare * roomBytes) return Infinity
-    return ownBytes + addedBytes > limitShare * roomBytes ? this.#grown.atMs + growingMs - clock.monotonicMs() : 0
+    const roomBytes = limitBytes / Math.max(1, (share * rows.length) / sizes.length)
+    if (ownBytes + addedBytes <= (added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare) * roomBytes) {
+      this.#fitting = { limitBytes, parts }
+      return 0
+    }
+    if (added.some(({ kind }) => kind === 'bound')) return 'measuring'
+    return addedBytes > excessShare * roomBytes ? Infinity : this.#grown.atMs + growingMs - clock.monotonicMs()
+  }
+
+  #addedBy({ id, shard }: Loss): AddedSize {
+    const { length: shards } = this.#deps.membership.table.rows
+    const { bytes, sizes } = this.holders(id)[0]!.block
+    if (sizes === undefined) return { kind: 'estimated', bytes: bytes / modulusOf(shard, shards) }
+    if (sizes?.shards !== shards) return { kind: 'bound', bytes }
+    return { kind: 'measured', bytes: sizes.bytes.find(([its]) => its === shard)?.[1] ?? 0 }
   }
 
   /** The foreign blocks to which a deletion applies: all that a live node knows, and others that have arrived before, by any clock. */
@@ -201,7 +219,7 @@ export class BlockImports {
     if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
     const isDue = this.#idleUntilMs === -Infinity
     const state = await this.#update(nothing)
-    void this.#measure(state.blocks)
+    void this.#sizes.measure(state.blocks)
     const keys = new Set(keysOf(state))
     this.#idleUntilMs = keys.size === 0 ? clock.monotonicMs() + idleMs : -Infinity
     if (keys.size === 0 && !isDue) return
@@ -215,15 +233,6 @@ export class BlockImports {
     }
     // A drain must not wait for a member that is down.
     if (haveAllResponded || this.#isAboutToLeave) await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
-  }
-
-  /** Reads all foreign blocks, so it runs beside the polls. Until it ends, new blocks count with their full size. */
-  async #measure(blocks: readonly ForeignBlock[]): Promise<void> {
-    const { workers, limitBytes } = this.#deps
-    if (limitBytes() === 0 || this.#distinct.isBusy || blocks.every(({ key }) => this.#distinct.keys.has(key))) return
-    this.#distinct.isBusy = true
-    const share = await workers.request(foreignBlocksWorker, repairOperations.distinctShare, null).catch(() => null)
-    this.#distinct = { share: share ?? 1, keys: new Set(share === null ? [] : blocks.map(({ key }) => key)), isBusy: false }
   }
 
   get #isAboutToLeave(): boolean {
@@ -257,9 +266,8 @@ export class BlockImports {
   async #update({ blocks, deletions }: Pick<ImportState, 'blocks' | 'deletions'>, gone: readonly string[] = []): Promise<ImportState> {
     const { workers, membership } = this.#deps
     const responses = await workers.requestAll(repairOperations.imports, { blocks, deletions, gone })
-    const { keys, share } = this.#distinct
     const state = {
-      blocks: responses.flatMap((one) => one.blocks).map((block) => ({ ...block, bytes: block.bytes * (keys.has(block.key) ? share : 1) })),
+      blocks: responses.flatMap((one) => one.blocks).map((block) => this.#sizes.announced(block)),
       imported: responses.flatMap((one) => one.imported),
       pending: responses.flatMap((one) => one.pending),
       deletions: responses.flatMap((one) => one.deletions),

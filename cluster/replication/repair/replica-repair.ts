@@ -61,7 +61,7 @@ export class ReplicaRepair {
 
   constructor(deps: ReplicaRepairDependencies) {
     this.#deps = deps
-    this.imports = new BlockImports(deps)
+    this.imports = new BlockImports(deps, `${this.#root}/sizes`)
     this.#comparison = new ReplicaComparison(deps)
     deps.disk.remove(this.#root)
     this.#stops = [every(deps.clock, pollEveryMs, this.#poll), deps.membership.onChange(this.#poll), deps.workers.losses.onNew(this.#poll)]

@@ -1,10 +1,12 @@
 // The operations of storage workers for verification, repair and imports (docs/internals/repair.md). See operations.ts for all others.
-import type { ForeignBlock, ImportState, Loss, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import type { ForeignBlock, ImportSizes, ImportState, Loss, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { operation } from './operations.ts'
 
 export type Extraction = Readonly<{ shard: number; modulus: number; span: TimeSpan; directory: string }>
 /** `id` names the loss. `path` is null if the source has no samples. `rest` is the range that the source may lack too. */
 export type Installation = Readonly<{ shard: number; id: string; path: string | null; rest: TimeSpan | null }>
+/** `shards` is the number in the hive. `directory` is for temporary files. */
+export type Measurement = Readonly<{ shards: number; directory: string }>
 type OfShard = Readonly<{ shard: number }>
 
 /** Those whose response can be null return that from the workers that do not have the shard. */
@@ -13,7 +15,7 @@ export const repairOperations = {
   scrub: operation<Readonly<{ shard: number | null }>, null>('scrub'),
   summary: operation<OfShard, ReplicaSummary | null>('summary'),
   countSamples: operation<OfShard & Readonly<{ span: TimeSpan }>, number | null>('countSamples'),
-  distinctShare: operation<null, number>('distinctShare'),
+  importSizes: operation<Measurement, readonly (readonly [key: string, sizes: ImportSizes])[]>('importSizes'),
   addLoss: operation<OfShard & Readonly<{ id?: string; span: TimeSpan; cause: string }>, null>('addLoss'),
   /** Both write a block to the directory, and return the times in which it may be incomplete. */
   extract: operation<Extraction, readonly TimeSpan[] | null>('extract'),

@@ -101,9 +101,14 @@ export function hashFilterOf(shards: readonly Pick<Shard, 'id' | 'modulus'>[], s
 }
 
 export function passes({ total, isMeant }: HashFilter, labels: Labels): boolean {
+  return isMeant(hashOfLabels(labels) & (total - 1))
+}
+
+/** The hash that determines the shard of a series. */
+export function hashOfLabels(labels: Labels): number {
   labelBytes.length = 0
   encodeLabels(labels, labelBytes)
-  return isMeant(placementHash(labelBytes) & (total - 1))
+  return placementHash(labelBytes)
 }
 
 /** Limits a part to the series that pass a filter. */

@@ -71,7 +71,7 @@ function isMergeable(blocks: readonly BlockMeta[]): boolean {
 }
 
 /** Divides the blocks into runs in which each block overlaps one before it. */
-function overlappingRuns(sorted: readonly BlockMeta[]): BlockMeta[][] {
+export function overlappingRuns(sorted: readonly BlockMeta[]): BlockMeta[][] {
   const runs: BlockMeta[][] = []
   let end = -Infinity
   for (const meta of sorted) {

@@ -15,15 +15,15 @@ import { mergedSeries } from '../../../tsdb/compact/merge.ts'
 import { overlaps, spanOf } from '../../shared/losses.ts'
 import type { StoredLoss } from '../../shared/manifest-file.ts'
 import type { Extraction, Installation } from '../../shared/repair-operations.ts'
-import { byStart, importKey, isForeign } from '../block-owners.ts'
+import { importKey, isForeign } from '../block-owners.ts'
 import { hashFilterOf, passes } from '../foreign-blocks.ts'
 import type { Shard } from '../shard.ts'
 import type { WorkerState } from '../state.ts'
 import { deletionsFor } from '../../shared/ledger.ts'
 import { assert } from '../../../base/assert.ts'
 
-const cacheBytes = 1 << 20
-const seriesPerStep = 64
+export const cacheBytes = 1 << 20
+export const seriesPerStep = 64
 
 /** The time of the oldest sample in a shard's head. */
 export function headFromMs({ id, minTime, head }: Shard): number {
@@ -66,22 +66,7 @@ export function countSamples(state: WorkerState, shard: Shard, span: TimeSpan): 
   return withBlocks(state, find, (blocks) => countSteps(blocks, span, seriesOf(state, shard)))
 }
 
-/** The share of the foreign blocks' samples that an import keeps. A backup has the heads and the repaired blocks of all replicas. */
-export function distinctShare(state: WorkerState): Steps<number> {
-  const find = (): BlockReader[] => state.blocks.foreign()
-  return withBlocks(state, find, function* (blocks) {
-    let samples = 0
-    // Only blocks that overlap are read at once
-    const runs: BlockReader[][] = []
-    for (const block of blocks.toSorted(byStart))
-      if (runs.at(-1)?.some(({ meta }) => meta.maxTime > block.meta.minTime) === true) runs.at(-1)!.push(block)
-      else runs.push([block])
-    for (const run of runs) samples += yield* countSteps(run, { startMs: -Infinity, endMs: Infinity })
-    return Math.min(1, samples / blocks.reduce((sum, { meta }) => sum + meta.stats.numSamples, 0) || 1)
-  })
-}
-
-function* countSteps(blocks: readonly BlockReader[], span: TimeSpan, keeps?: (labels: Labels) => boolean): Steps<number> {
+function* countSteps(blocks: readonly BlockReader[], span: TimeSpan, keeps: (labels: Labels) => boolean): Steps<number> {
   let samples = 0
   let series = 0
   for (const { chunks } of mergedSeries(blocks, span.startMs, span.endMs + 1, keeps)) {
@@ -106,12 +91,9 @@ export function* install(state: WorkerState, shard: Shard, { id, path, rest }: I
   compaction.start()
 }
 
-function addBlock(
-  { ports: { disk }, setup, blocks, manifests, compaction }: WorkerState,
-  shard: Shard,
-  path: string,
-  loss: StoredLoss,
-): void {
+function addBlock(state: WorkerState, shard: Shard, path: string, loss: StoredLoss): void {
+  const { ports, setup, blocks, manifests } = state
+  const { disk } = ports
   const block = BlockReader.open(disk, new PageCache(cacheBytes), path)
   try {
     for (const { matchers, startMs, endMs } of deletionsFor(loss, manifests.of(shard.id).ledger)) block.delete(matchers, startMs, endMs)
@@ -125,26 +107,33 @@ function addBlock(
   const taken = new Set([...blocks.of(shard.id)].flatMap((one) => one.meta.compaction.sources))
   for (const { source } of manifests.of(shard.id).blocks) taken.add(source)
   while (taken.has(ulid) || disk.exists(`${setup.dataDirectory}/${ulid}`)) ulid = derivedUlid(ulid, '')
-  // Like a block of late samples, it may overlap the head and other blocks. Retention must not count duplicates that are about to go.
-  const hints =
-    loss.isImport === true && !compaction.options.mergeOverlapping ? [blockHints.outOfOrder] : [blockHints.outOfOrder, repairHint]
+  const hints = hintsOfAdded(state, loss.isImport === true)
   writeMeta(disk, path, { ...meta, ulid, shard: { ...meta.shard!, hive: setup.hive }, compaction: newCompaction(ulid, hints) })
   disk.rename(path, `${setup.dataDirectory}/${ulid}`)
   blocks.addWritten(ulid)
   disk.syncDirectory(setup.dataDirectory)
 }
 
+/** Like a block of late samples, it may overlap the head and other blocks. Retention must not count duplicates that are about to go. */
+export function hintsOfAdded({ compaction }: WorkerState, isImport: boolean): string[] {
+  return isImport && !compaction.options.mergeOverlapping ? [blockHints.outOfOrder] : [blockHints.outOfOrder, repairHint]
+}
+
 function blocksIn({ blocks }: WorkerState, shard: Shard, span: TimeSpan): BlockReader[] {
   return [...blocks.of(shard.id)].filter(({ meta }) => !isForeign(meta) && overlaps(spanOf(meta), span))
 }
 
-function seriesOf({ setup }: WorkerState, shard: Pick<Shard, 'id' | 'modulus'>): (labels: Labels) => boolean {
+export function seriesOf({ setup }: WorkerState, shard: Pick<Shard, 'id' | 'modulus'>): (labels: Labels) => boolean {
   const filter = hashFilterOf([shard], setup.shardsTotal)
   return (labels) => passes(filter, labels)
 }
 
 /** Runs steps that read open blocks, and starts over when one of these is closed or turns out to be damaged. */
-function* withBlocks<T>(state: WorkerState, find: () => BlockReader[], steps: (blocks: readonly BlockReader[]) => Steps<T>): Steps<T> {
+export function* withBlocks<T>(
+  state: WorkerState,
+  find: () => BlockReader[],
+  steps: (blocks: readonly BlockReader[]) => Steps<T>,
+): Steps<T> {
   const { damage } = state
   for (;;) {
     const blocks = find().sort((a, b) => byPrecedence(a.meta, b.meta))

@@ -5,7 +5,8 @@ import type { RequestOf, ResponseOf } from '../../shared/operations.ts'
 import type { repairOperations } from '../../shared/repair-operations.ts'
 import { foreignBlocksWorker } from '../../shared/worker-protocol.ts'
 import { isForeign } from '../block-owners.ts'
-import { countSamples, distinctShare, extractFromForeign, extractFromReplica, headFromMs, install } from './repair-blocks.ts'
+import { countSamples, extractFromForeign, extractFromReplica, headFromMs, install } from './repair-blocks.ts'
+import { importSizes } from './import-sizes.ts'
 import type { Shard } from '../shard.ts'
 import type { RequestHandler, WorkerState } from '../state.ts'
 import { precedes } from '../../shared/ledger.ts'
@@ -27,7 +28,7 @@ export function repairRequests(state: WorkerState): RepairHandlers {
     scrub: ({ shard }) => scrub.now(shard).then(() => done),
     summary: ({ shard }) => ifHere(shard, (found) => summaryOf(state, found)),
     countSamples: ({ shard, span }) => ifHere(shard, (found) => scrub.run(countSamples(state, found, span))),
-    distinctShare: async () => ({ body: await scrub.run(distinctShare(state)) }),
+    importSizes: async (request) => ({ body: await scrub.run(importSizes(state, request)) }),
     addLoss({ shard, span, cause, id = `${span.startMs} ${span.endMs}` }) {
       manifests.addLoss(shard, { ...span, id, cause })
       manifests.save(shard)

@@ -1,0 +1,81 @@
+// Measures what foreign blocks will take in each shard, by writing the blocks that the import and its compaction will leave. Their own
+// sizes do not tell: shards differ in size, each repeats a part of the index, and a backup has the heads and repaired blocks of all replicas.
+import type { ImportSizes } from '../../../../protocols/bus/repair-messages.ts'
+import { modulusOf, shardOfHash } from '../../../../protocols/bus/shard-numbers.ts'
+import type { Steps } from '../../../base/steps.ts'
+import type { ShardId } from '../../../model/ids.ts'
+import { newCompaction } from '../../../tsdb/block/meta.ts'
+import { PageCache } from '../../../tsdb/block/pages.ts'
+import { BlockReader } from '../../../tsdb/block/reader.ts'
+import { BlockWriter } from '../../../tsdb/block/writer.ts'
+import { joinChunks } from '../../../tsdb/chunks/join.ts'
+import { mergedSeries } from '../../../tsdb/compact/merge.ts'
+import { mergedDescription, overlappingRuns } from '../../../tsdb/compact/plan.ts'
+import type { Measurement } from '../../shared/repair-operations.ts'
+import { byStart, importKey } from '../block-owners.ts'
+import { hashOfLabels } from '../foreign-blocks.ts'
+import type { WorkerState } from '../state.ts'
+import { cacheBytes, hintsOfAdded, seriesOf, seriesPerStep, withBlocks } from './repair-blocks.ts'
+
+/** Returns the sizes by the keys of the blocks. */
+export function* importSizes(state: WorkerState, request: Measurement): Steps<[key: string, sizes: ImportSizes][]> {
+  const { shards } = request
+  const find = (keys: readonly string[]) => (): BlockReader[] => state.blocks.foreign().filter(({ meta }) => keys.includes(importKey(meta)))
+  const metas = state.blocks.foreign().toSorted(byStart).map(({ meta }) => meta) // prettier-ignore
+  const series = new Map<string, Float64Array>()
+  for (const key of metas.map(importKey)) series.set(key, yield* withBlocks(state, find([key]), (blocks) => countSeries(blocks, shards)))
+  const sizes = new Map(metas.map((meta) => [importKey(meta), [] as [ShardId, number][]]))
+  for (let shard = 0; shard < shards; shard++) {
+    const ofShard = metas.filter((meta) => series.get(importKey(meta))![shard]! > 0)
+    for (const run of state.compaction.options.mergeOverlapping ? overlappingRuns(ofShard) : ofShard.map((meta) => [meta])) {
+      const keys = run.map(importKey)
+      const bytes = yield* withBlocks(state, find(keys), (blocks) => mergedBytes(state, blocks, shard, request))
+      // Blocks that are merged share the result by their numbers of samples in this shard
+      const weights = run.map(({ stats }, i) => (stats.numSamples * series.get(keys[i]!)![shard]!) / stats.numSeries || 1)
+      const total = weights.reduce((sum, weight) => sum + weight, 0)
+      keys.forEach((key, i) => sizes.get(key)!.push([shard, Math.ceil((bytes * weights[i]!) / total)]))
+    }
+  }
+  return Array.from(sizes, ([key, bytes]) => [key, { shards, bytes }])
+}
+
+/** The number of series in each shard. */
+function* countSeries(blocks: readonly BlockReader[], shards: number): Steps<Float64Array> {
+  const counts = new Float64Array(shards)
+  let series = 0
+  for (const block of blocks)
+    for (const ref of block.allSeries()) {
+      counts[shardOfHash(hashOfLabels(block.labelsOf(ref)), shards)]!++
+      if (++series % seriesPerStep === 0) yield
+    }
+  return counts
+}
+
+/** The size of a block with a shard's series from all these blocks. */
+function* mergedBytes(state: WorkerState, blocks: readonly BlockReader[], id: ShardId, { shards, directory }: Measurement): Steps<number> {
+  if (blocks.length === 0) return 0
+  const { ports, setup, compaction } = state
+  const modulus = modulusOf(id, shards)
+  const shard = { shard: id, generation: modulus, hive: setup.hive }
+  const parts = blocks.map(({ meta }) => ({ ...meta, shard, compaction: newCompaction(meta.ulid, hintsOfAdded(state, true)) }))
+  const { ulid, ...first } = parts[0]!
+  const description = parts.length === 1 ? first : mergedDescription(parts)
+  const writer = new BlockWriter(ports.disk, directory, ulid, setup.blockSegmentBytesMax)
+  try {
+    let series = 0
+    for (const { labels, chunks } of mergedSeries(blocks, description.minTime, description.maxTime, seriesOf(state, { id, modulus }))) {
+      writer.add(labels, parts.length === 1 ? chunks : joinChunks(chunks, undefined, false, compaction.options.floatEncoding))
+      if (++series % seriesPerStep === 0) yield
+    }
+    if ((yield* writer.finishing(() => description)) === null) return 0
+    const block = BlockReader.open(ports.disk, new PageCache(cacheBytes), `${directory}/${ulid}`)
+    try {
+      return block.sizeBytes
+    } finally {
+      block.close()
+    }
+  } finally {
+    writer.abort()
+    ports.disk.remove(directory)
+  }
+}
