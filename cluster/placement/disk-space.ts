@@ -14,6 +14,8 @@ export type DiskReport = Readonly<{
   replicas: readonly ReplicaSize[]
   /** The number of shards in the hive when the replicas were measured. */
   shards: number
+  /** Its replicas had yet to import foreign blocks, so their sizes are not final. Release 0.4 does not send it. */
+  isImporting?: boolean
 }>
 
 /** The part of a disk's space that replicas may take. Compactions and snapshots need the rest. */
@@ -60,6 +62,10 @@ export class DiskSpace {
   /** The fraction of a node's retention limit that this size takes; 0 if it has no limit. */
   fill(node: NodeId, bytes: number): number {
     return bytes / (this.#reports.get(node)?.report.limitBytes || Infinity)
+  }
+
+  isImporting(node: NodeId): boolean {
+    return this.#reports.get(node)?.report.isImporting === true
   }
 
   isFull(node: NodeId): boolean {

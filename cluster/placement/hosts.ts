@@ -41,6 +41,7 @@ export class Hosts {
   readonly has = (node: NodeId): boolean => this.#loads.has(node)
   readonly zoneOf = (node: NodeId): string | undefined => this.#zones.get(node)
   readonly isNearLimit = (node: NodeId): boolean => this.fillOf(node) > watermarks.high
+  readonly isImporting = (node: NodeId): boolean => this.#space.isImporting(node)
 
   replicasOf(node: NodeId): number {
     return this.#loads.get(node)?.replicas ?? 0

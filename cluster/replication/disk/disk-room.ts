@@ -14,7 +14,7 @@ import { operations } from '../../../src/storage/shared/operations.ts'
 import { filesBelow } from '../replicas/replica-fetcher.ts'
 
 export type DiskRoomDependencies = Readonly<{
-  workers: Pick<StorageWorkers, 'requestAll' | 'holds'>
+  workers: Pick<StorageWorkers, 'requestAll' | 'holds' | 'losses'>
   membership: Membership
   disk: Disk
   clock: Clock
@@ -29,7 +29,7 @@ const rememberMs = 600_000
 export class DiskRoom {
   readonly #deps: DiskRoomDependencies
   readonly #measuring = new Serial()
-  #sizes: Pick<DiskReport, 'replicas' | 'shards'> | null = null
+  #sizes: Pick<DiskReport, 'replicas' | 'shards' | 'isImporting'> | null = null
   #measured = { inputs: '', atMs: -Infinity }
   readonly #rejected = new Map<ShardId, Readonly<{ bytes: number; atMs: number }>>()
   #timer: Timer | null = null
@@ -47,9 +47,13 @@ export class DiskRoom {
     return [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
   }
 
+  get #isImporting(): boolean {
+    return this.#deps.workers.losses.all.some(({ isImport }) => isImport)
+  }
+
   async #poll(): Promise<void> {
     const { membership, clock } = this.#deps
-    const inputs = [membership.table.revision, ...this.#held()].join()
+    const inputs = [membership.table.revision, this.#isImporting, ...this.#held()].join()
     if (inputs !== this.#measured.inputs || clock.monotonicMs() - this.#measured.atMs >= housekeepingEveryMs) {
       this.#measured = { inputs, atMs: clock.monotonicMs() }
       // While a worker restarts, the last sizes stay in use.
@@ -62,7 +66,8 @@ export class DiskRoom {
     const { membership, workers } = this.#deps
     return this.#measuring.run(async () => {
       const shards = membership.table.rows.length
-      this.#sizes = { shards, replicas: (await workers.requestAll(operations.replicaSizes, null)).flat() }
+      const isImporting = this.#isImporting
+      this.#sizes = { shards, isImporting, replicas: (await workers.requestAll(operations.replicaSizes, null)).flat() }
     })
   }
 
