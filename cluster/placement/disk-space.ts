@@ -6,6 +6,7 @@ import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 /** `splitBytes` estimates what a split adds: both halves of a block repeat parts of its index. */
 export type ReplicaSize = readonly [shard: ShardId, bytes: number, splitBytes: number]
+export type PendingSize = readonly [shard: ShardId, bytes: number]
 
 export type DiskReport = Readonly<{
   /** The size above which retention deletes history; 0 if there is none. */
@@ -14,8 +15,8 @@ export type DiskReport = Readonly<{
   replicas: readonly ReplicaSize[]
   /** The number of shards in the hive when the replicas were measured. */
   shards: number
-  /** Its replicas had yet to import foreign blocks, so their sizes are not final. Release 0.4 does not send it. */
-  isImporting?: boolean
+  /** What the replicas have yet to import from foreign blocks. Release 0.4 does not send it. */
+  pending?: readonly PendingSize[]
 }>
 
 /** The part of a disk's space that replicas may take. Compactions and snapshots need the rest. */
@@ -34,7 +35,9 @@ export function capacityBytes(report: DiskReport): number {
 export class DiskSpace {
   readonly #reports = new Map<NodeId, Readonly<{ report: DiskReport; sizes: ReadonlyMap<ShardId, number> }>>()
   readonly #sizes = new Map<ShardId, number>()
-  readonly #averageBytes: number
+  /** For shards with pending imports: their sizes afterwards. */
+  readonly #finalSizes = new Map<ShardId, number>()
+  readonly #averageBytes: number = 0
 
   constructor(table: ClusterTable, reportOf: (node: NodeId) => DiskReport | undefined = () => undefined) {
     for (const { number } of table.nodes) {
@@ -44,6 +47,8 @@ export class DiskSpace {
       const inSync = report.replicas.filter(([shard]) => table.rows[shard]?.ready.includes(number))
       this.#reports.set(number, { report, sizes: new Map(inSync.map(([shard, bytes]) => [shard, bytes])) })
       for (const [shard, bytes] of inSync) this.#sizes.set(shard, Math.max(bytes, this.#sizes.get(shard) ?? 0))
+      for (const [shard, bytes] of report.pending ?? [])
+        this.#finalSizes.set(shard, Math.max(this.sizeOf(number, shard) + bytes, this.#finalSizes.get(shard) ?? 0))
     }
     this.#averageBytes = this.#sizes.values().reduce((sum, bytes) => sum + bytes, 0) / Math.max(1, this.#sizes.size)
   }
@@ -51,6 +56,11 @@ export class DiskSpace {
   /** The size of a shard's replica on a node, or the size that it would have there. */
   sizeOf(node: NodeId, shard: ShardId): number {
     return this.#reports.get(node)?.sizes.get(shard) ?? this.#sizes.get(shard) ?? this.#averageBytes
+  }
+
+  /** Like `sizeOf`, after the pending imports. */
+  finalSizeOf(node: NodeId, shard: ShardId): number {
+    return Math.max(this.sizeOf(node, shard), this.#finalSizes.get(shard) ?? 0)
   }
 
   /** Whether a node can hold replicas of this total size. */
@@ -62,10 +72,6 @@ export class DiskSpace {
   /** The fraction of a node's retention limit that this size takes; 0 if it has no limit. */
   fill(node: NodeId, bytes: number): number {
     return bytes / (this.#reports.get(node)?.report.limitBytes || Infinity)
-  }
-
-  isImporting(node: NodeId): boolean {
-    return this.#reports.get(node)?.report.isImporting === true
   }
 
   isFull(node: NodeId): boolean {

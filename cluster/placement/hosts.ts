@@ -11,7 +11,7 @@ const learningMax = 2
  */
 const watermarks = { low: 0.8, high: 0.9 } as const
 
-type Load = { replicas: number; learning: number; bytes: number }
+type Load = { replicas: number; learning: number; bytes: number; finalBytes: number }
 
 export class Hosts {
   readonly all: readonly NodeId[]
@@ -21,7 +21,7 @@ export class Hosts {
 
   constructor({ nodes, rows }: ClusterTable, isThere: (node: NodeId) => boolean, space: DiskSpace) {
     this.all = nodes.filter(({ number, state }) => state === 'member' && isThere(number)).map(({ number }) => number)
-    this.#loads = new Map(this.all.map((node) => [node, { replicas: 0, learning: 0, bytes: 0 }]))
+    this.#loads = new Map(this.all.map((node) => [node, { replicas: 0, learning: 0, bytes: 0, finalBytes: 0 }]))
     this.#zones = new Map(nodes.map(({ number, zone }) => [number, zone]))
     this.#space = space
     rows.forEach(({ ready, learning }, shard) => {
@@ -36,28 +36,29 @@ export class Hosts {
     load.replicas += replicas
     load.learning += learning
     load.bytes += replicas * this.#space.sizeOf(node, shard)
+    load.finalBytes += replicas * this.#space.finalSizeOf(node, shard)
   }
 
   readonly has = (node: NodeId): boolean => this.#loads.has(node)
   readonly zoneOf = (node: NodeId): string | undefined => this.#zones.get(node)
   readonly isNearLimit = (node: NodeId): boolean => this.fillOf(node) > watermarks.high
-  readonly isImporting = (node: NodeId): boolean => this.#space.isImporting(node)
 
   replicasOf(node: NodeId): number {
     return this.#loads.get(node)?.replicas ?? 0
   }
 
-  #bytesOf(node: NodeId, added?: ShardId): number {
-    return (this.#loads.get(node)?.bytes ?? 0) + (added === undefined ? 0 : this.#space.sizeOf(node, added))
-  }
-
-  /** The fraction of its retention limit that a node uses, or would use with one more replica. */
+  /**
+   * The fraction of its retention limit that a node uses, or would use with one more replica. Pending imports count, because a node that
+   * imports later than the others only seems to have room.
+   */
   fillOf(node: NodeId, added?: ShardId): number {
-    return this.#space.fill(node, this.#bytesOf(node, added))
+    const addedBytes = added === undefined ? 0 : this.#space.finalSizeOf(node, added)
+    return this.#space.fill(node, (this.#loads.get(node)?.finalBytes ?? 0) + addedBytes)
   }
 
+  /** Pending imports do not count here: one that has no room waits, and must not keep a shard from getting its replicas. */
   fits(shard: ShardId, node: NodeId): boolean {
-    return this.#space.fits(node, this.#bytesOf(node, shard))
+    return this.#space.fits(node, (this.#loads.get(node)?.bytes ?? 0) + this.#space.sizeOf(node, shard))
   }
 
   hasAmpleRoom(shard: ShardId, node: NodeId): boolean {

@@ -79,15 +79,11 @@ function partZones(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[]
   return parted.some((row, shard) => row !== rows[shard]) ? parted : rows
 }
 
-/**
- * Moves one replica off a node that is near its retention limit, so that a small disk does not shorten the history of all nodes. Nodes
- * that import blocks take no part: one that is slower than the others only seems to have room.
- */
+/** Moves one replica off a node that is near its retention limit, so that a small disk does not shorten the history of all nodes. */
 function relieve(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
-  const measured = hosts.all.filter((node) => !hosts.isImporting(node))
   for (const [shard, row] of rows.entries())
-    for (const from of row.ready.filter((node) => hosts.isNearLimit(node) && measured.includes(node))) {
-      const targets = measured.filter((to) => hosts.hasAmpleRoom(shard, to) && hosts.mostDispensable([...row.ready, to]) === from)
+    for (const from of row.ready.filter(hosts.isNearLimit)) {
+      const targets = hosts.all.filter((to) => hosts.hasAmpleRoom(shard, to) && hosts.mostDispensable([...row.ready, to]) === from)
       const to = hosts.placeFor(shard, row, targets)
       if (to !== undefined) return rows.with(shard, hosts.learn(shard, row, to))
     }

@@ -17,8 +17,8 @@ const samplesPerSeries = 50
 const windows = 4
 const samples = windows * ids.length * samplesPerSeries
 
-async function hiveOf(names: string, retentionBytes = 0) {
-  const hive = await new StoredHive(1, { shards: 4, storage: { blocks: { retentionBytes } } }).start(...names.split(''))
+async function hiveOf(names: string, retentionBytes = 0, shards = 4) {
+  const hive = await new StoredHive(1, { shards, storage: { blocks: { retentionBytes } } }).start(...names.split(''))
   onTestFinished(() => hive.world.end())
   return hive
 }
@@ -40,15 +40,15 @@ async function fullestBytes({ world }) {
   return Math.max(...sizes)
 }
 
-let backup
+const backups = []
 
 /** The backup of four nodes. After a repair, it has the blocks of node `a` twice. */
-async function backUp() {
-  const old = await hiveOf('abcd')
+async function backUp(shards: number) {
+  const old = await hiveOf('abcd', 0, shards)
   for (let window = 0; window < windows; window++) backfill(old, window)
   await old.maintain()
   await old.settle()
-  for (const shard of [0, 1, 2, 3]) for (const block of old.blocks('a', shard)) old.flip('a', `${block}/chunks/000001`)
+  for (let shard = 0; shard < shards; shard++) for (const block of old.blocks('a', shard)) old.flip('a', `${block}/chunks/000001`)
   await old.scrub()
   await old.settle()
   const files = new Map()
@@ -63,9 +63,9 @@ async function backUp() {
 }
 
 /** Puts the backup into the first node of a hive whose fullest node it fills to this share. */
-async function restored(names: string, share: number) {
-  const { files, bytes } = (backup ??= await backUp())
-  const hive = await hiveOf(names, bytes / share)
+async function restored(names: string, share: number, shards = 4) {
+  const { files, bytes } = (backups[shards] ??= await backUp(shards))
+  const hive = await hiveOf(names, bytes / share, shards)
   for (const [path, content] of files) {
     makeDurableDirectory(hive.world.disk('a'), directoryOf(path))
     replaceFile(hive.world.disk('a'), path, content)
@@ -100,7 +100,8 @@ it.each([0.6, 0.9, 0.97])('the backup of four nodes at %d of retention.size fits
   expect(await count(hive)).toBe(samples)
 })
 
-it.each([0.6, 0.9, 0.97])('the backup of four nodes at %d of retention.size waits only until its nodes have joined', async (share) => {
+// Nodes that join one by one get other pairs of shards, and with so few series these differ by several percent
+it.each([0.6, 0.9])('the backup of four nodes at %d of retention.size waits only until its nodes have joined', async (share) => {
   const hive = await restored('a', share)
   await retain(hive, 5)
   expect(status(hive)).toContain('a has no room to import')
@@ -111,6 +112,18 @@ it.each([0.6, 0.9, 0.97])('the backup of four nodes at %d of retention.size wait
   await retain(hive, 40)
   expect([status(hive), hive.losses]).toEqual(['', []])
   expect(await count(hive)).toBe(samples)
+})
+
+it('the replicas of 8 shards even out among nodes that join one by one, and import at different times', async () => {
+  const hive = await restored('a', 0.9, 8)
+  for (const name of 'bcd') {
+    await hive.wait(4)
+    hive.world.startNode(name)
+  }
+  await hive.wait(5)
+  await hive.settle()
+  await retain(hive, 4)
+  expect([status(hive), await count(hive)]).toEqual(['', samples])
 })
 
 // Merging the duplicates makes these small blocks 1 % larger, because meta.json lists their parents

@@ -1,7 +1,7 @@
 // Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner goes by the same
 // reports, but may have old ones or run an older release, so the node checks for itself: before a copy by the source's report, and
 // afterwards by the real size. Retention does not count a replica until it has passed the second check and become in-sync.
-import type { DiskReport } from '../../placement/disk-space.ts'
+import type { DiskReport, PendingSize } from '../../placement/disk-space.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { Serial } from '../../../src/base/serial.ts'
 import type { ShardId } from '../../../src/model/ids.ts'
@@ -14,7 +14,7 @@ import { operations } from '../../../src/storage/shared/operations.ts'
 import { filesBelow } from '../replicas/replica-fetcher.ts'
 
 export type DiskRoomDependencies = Readonly<{
-  workers: Pick<StorageWorkers, 'requestAll' | 'holds' | 'losses'>
+  workers: Pick<StorageWorkers, 'requestAll' | 'holds'>
   membership: Membership
   disk: Disk
   clock: Clock
@@ -29,11 +29,12 @@ const rememberMs = 600_000
 export class DiskRoom {
   readonly #deps: DiskRoomDependencies
   readonly #measuring = new Serial()
-  #sizes: Pick<DiskReport, 'replicas' | 'shards' | 'isImporting'> | null = null
+  #sizes: Pick<DiskReport, 'replicas' | 'shards' | 'pending'> | null = null
   #measured = { inputs: '', atMs: -Infinity }
   readonly #rejected = new Map<ShardId, Readonly<{ bytes: number; atMs: number }>>()
   #timer: Timer | null = null
   #stopped = false
+  #pending: () => readonly PendingSize[] = () => []
 
   constructor(deps: DiskRoomDependencies) {
     this.#deps = deps
@@ -42,18 +43,18 @@ export class DiskRoom {
     void this.#poll()
   }
 
+  countImportsBy(pending: () => readonly PendingSize[]): void {
+    this.#pending = pending
+  }
+
   #held(): ShardId[] {
     const { membership, workers } = this.#deps
     return [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
   }
 
-  get #isImporting(): boolean {
-    return this.#deps.workers.losses.all.some(({ isImport }) => isImport)
-  }
-
   async #poll(): Promise<void> {
     const { membership, clock } = this.#deps
-    const inputs = [membership.table.revision, this.#isImporting, ...this.#held()].join()
+    const inputs = [membership.table.revision, ...this.#held(), ...this.#pending()].join()
     if (inputs !== this.#measured.inputs || clock.monotonicMs() - this.#measured.atMs >= housekeepingEveryMs) {
       this.#measured = { inputs, atMs: clock.monotonicMs() }
       // While a worker restarts, the last sizes stay in use.
@@ -66,8 +67,8 @@ export class DiskRoom {
     const { membership, workers } = this.#deps
     return this.#measuring.run(async () => {
       const shards = membership.table.rows.length
-      const isImporting = this.#isImporting
-      this.#sizes = { shards, isImporting, replicas: (await workers.requestAll(operations.replicaSizes, null)).flat() }
+      const pending = this.#pending()
+      this.#sizes = { shards, pending, replicas: (await workers.requestAll(operations.replicaSizes, null)).flat() }
     })
   }
 

@@ -4,7 +4,8 @@ import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { ForeignBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
-import type { NodeId } from '../../../src/model/ids.ts'
+import type { PendingSize } from '../../placement/disk-space.ts'
+import type { NodeId, ShardId } from '../../../src/model/ids.ts'
 import type { Peers } from '../peers/peers.ts'
 import { isEstablished } from '../../../actors/membership/member-machine.ts'
 import { lostMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
@@ -125,7 +126,7 @@ export class BlockImports {
   async #roomWaitMs(): Promise<number | 'measuring'> {
     const { membership, workers, clock } = this.#deps
     const limitBytes = this.#deps.limitBytes()
-    const pending = workers.losses.all.filter(({ id, isImport }) => isImport && !this.#accepted.has(id) && this.holders(id).length > 0)
+    const pending = this.#pending.filter(({ id }) => !this.#accepted.has(id))
     if (pending.length === 0 || limitBytes === 0) {
       this.#fitting.parts.clear()
       return 0
@@ -149,6 +150,22 @@ export class BlockImports {
     }
     if (added.some(({ kind }) => kind === 'bound')) return 'measuring'
     return addedBytes > excessShare * roomBytes ? Infinity : this.#grown.atMs + growingMs - clock.monotonicMs()
+  }
+
+  /** What this node's replicas have yet to import, as far as that is known. */
+  pendingSizes(): PendingSize[] {
+    if (this.#deps.limitBytes() === 0) return []
+    const sizes = new Map<ShardId, number>()
+    for (const loss of this.#pending) {
+      const { kind, bytes } = this.#addedBy(loss)
+      if (kind !== 'bound') sizes.set(loss.shard, (sizes.get(loss.shard) ?? 0) + Math.ceil(bytes))
+    }
+    return [...sizes]
+  }
+
+  /** The imports whose blocks a live node has. */
+  get #pending(): Loss[] {
+    return this.#deps.workers.losses.all.filter(({ id, isImport }) => isImport && this.holders(id).length > 0)
   }
 
   #addedBy({ id, shard }: Loss): AddedSize {

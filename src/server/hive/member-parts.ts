@@ -114,6 +114,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     exchangeImports: (...given) => repair.imports.exchange(...given),
   })
   const repair = new ReplicaRepair({ ...deps, replicas, own, fetcher, responder })
+  diskRoom.countImportsBy(() => repair.imports.pendingSizes())
   const lossReports = new LossReports(deps, workers.losses, repair.imports, origins)
   const stops = [
     origins.watch(clock, () => void openBlocks().catch(() => {})),
