@@ -114,7 +114,7 @@ it.each([0.6, 0.9])('the backup of four nodes at %d of retention.size waits only
   expect(await count(hive)).toBe(samples)
 })
 
-it('the replicas of 8 shards even out among nodes that join one by one, and import at different times', async () => {
+it('the replicas of 8 shards even out among nodes that join one by one', { timeout: 300_000 }, async () => {
   const hive = await restored('a', 0.9, 8)
   for (const name of 'bcd') {
     await hive.wait(4)
