@@ -156,7 +156,7 @@ it.each([
 it('a node that has imported its share gives no replica to one that is slower', async () => {
   const hive = await restored('abcd', 0.97)
   const { membership } = hive.world.node('a')
-  const placement = () => membership.table.rows.map(({ ready, learning }) => [...ready, ...learning].sort())
+  const placement = () => membership.table.rows.map(({ ready, learning }) => [...ready, ...learning].sort((a, b) => a - b))
   const before = placement()
   const slow = ['b', 'd'].map((name) => vi.spyOn(hive.world.node(name).member.repair.imports, 'awaitsRoom').mockResolvedValue(true))
   await retain(hive, 40)

@@ -1,5 +1,5 @@
 // Measures what foreign blocks will take in each shard, by writing the blocks that the import and its compaction will leave. Their own
-// sizes do not tell: shards differ in size, each repeats a part of the index, and a backup has the heads and repaired blocks of all replicas.
+// sizes do not tell: shards differ in size, each repeats a part of the index, and a backup has many samples once for each replica.
 import type { ImportSizes } from '../../../../protocols/bus/repair-messages.ts'
 import { modulusOf, shardOfHash } from '../../../../protocols/bus/shard-numbers.ts'
 import type { Steps } from '../../../base/steps.ts'
