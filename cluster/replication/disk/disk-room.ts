@@ -1,7 +1,7 @@
 // Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner goes by the same
 // reports, but may have old ones or run an older release, so the node checks for itself: before a copy by the source's report, and
 // afterwards by the real size. Retention does not count a replica until it has passed the second check and become in-sync.
-import type { DiskReport } from '../../placement/disk-space.ts'
+import type { DiskReport, PendingSize } from '../../placement/disk-space.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { Serial } from '../../../src/base/serial.ts'
 import type { ShardId } from '../../../src/model/ids.ts'
@@ -29,17 +29,22 @@ const rememberMs = 600_000
 export class DiskRoom {
   readonly #deps: DiskRoomDependencies
   readonly #measuring = new Serial()
-  #sizes: Pick<DiskReport, 'replicas' | 'shards'> | null = null
+  #sizes: Pick<DiskReport, 'replicas' | 'shards' | 'pending'> | null = null
   #measured = { inputs: '', atMs: -Infinity }
   readonly #rejected = new Map<ShardId, Readonly<{ bytes: number; atMs: number }>>()
   #timer: Timer | null = null
   #stopped = false
+  #pending: () => readonly PendingSize[] = () => []
 
   constructor(deps: DiskRoomDependencies) {
     this.#deps = deps
     if (this.#held().length === 0) this.#sizes = { replicas: [], shards: deps.membership.table.rows.length }
     deps.membership.reportDiskBy(() => this.#report())
     void this.#poll()
+  }
+
+  countImportsBy(pending: () => readonly PendingSize[]): void {
+    this.#pending = pending
   }
 
   #held(): ShardId[] {
@@ -49,7 +54,7 @@ export class DiskRoom {
 
   async #poll(): Promise<void> {
     const { membership, clock } = this.#deps
-    const inputs = [membership.table.revision, ...this.#held()].join()
+    const inputs = [membership.table.revision, ...this.#held(), ...this.#pending()].join()
     if (inputs !== this.#measured.inputs || clock.monotonicMs() - this.#measured.atMs >= housekeepingEveryMs) {
       this.#measured = { inputs, atMs: clock.monotonicMs() }
       // While a worker restarts, the last sizes stay in use.
@@ -62,7 +67,8 @@ export class DiskRoom {
     const { membership, workers } = this.#deps
     return this.#measuring.run(async () => {
       const shards = membership.table.rows.length
-      this.#sizes = { shards, replicas: (await workers.requestAll(operations.replicaSizes, null)).flat() }
+      const pending = this.#pending()
+      this.#sizes = { shards, pending, replicas: (await workers.requestAll(operations.replicaSizes, null)).flat() }
     })
   }
 
