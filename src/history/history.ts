@@ -230,7 +230,8 @@ export class History {
     // The block as it is stored: a copy reads only a part of its time
     const block = this.#listed.entries.find((entry) => entry.block.ulid === ulid)?.block
     if (block === undefined) return { kind: 'unknown' }
-    const result = await checkBlock(block, ageMsMax, { ...this.#deps, bucket: this.#bucket })
+    const isOwn = this.#standing.state === 'held' && labelsEqual(this.#lineage.presentOf(block.labels), this.#identity.externalLabels)
+    const result = await checkBlock(block, { ageMsMax, isOwn }, { ...this.#deps, bucket: this.#bucket })
     if (result.kind === 'damaged') await this.listAgain()
     return result
   }

@@ -206,7 +206,10 @@ it('a deletion under labels that the original has for a while reaches its old bl
 it('a server that returns to its bucket with labels from another one warns until the operator links them', async () => {
   const server = await aged()
   const first = server.store
-  for (const store of [Object.assign(newStore(), { labels: us }), first.sharedWith(us)]) {
+  const second = Object.assign(newStore(), { labels: us })
+  // Both have the same path, so an empty one would count as not mounted
+  second.disk.write('/bucket/mounted', new Uint8Array(0))
+  for (const store of [second, first.sharedWith(us)]) {
     server.store = server.system.store = store
     await server.system.crash()
     await server.scrape(0.25)

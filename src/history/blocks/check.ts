@@ -22,10 +22,10 @@ type CheckRecord = Readonly<{ bucket: string; startedMs: number; hasPassed: bool
 const bytesPerMsMin = 10_000
 const startMsMax = 60_000
 
-/** Throws as the bucket does. */
+/** Throws as the bucket does. @param isOwn beside the block of another server, only damage is recorded. */
 export async function checkBlock(
   block: HistoryBlock,
-  ageMsMax: number,
+  { ageMsMax, isOwn }: Readonly<{ ageMsMax: number; isOwn: boolean }>,
   { bucket, clock }: Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'> }>,
 ): Promise<CheckResult> {
   const { ulid, indexBytes, segmentBytes } = block
@@ -43,7 +43,7 @@ export async function checkBlock(
     if (await lacksDescription(bucket, ulid)) return false
     const written: CheckRecord = { bucket: bucket.name, startedMs, hasPassed }
     // A full bucket must not hold up the expiry of what it has
-    await bucket.put(key, uploadOf(utf8Bytes(JSON.stringify(written)))).catch(() => {})
+    if (isOwn) await bucket.put(key, uploadOf(utf8Bytes(JSON.stringify(written)))).catch(() => {})
     return true
   }
   if (!(await record(false))) return { kind: 'unknown' }

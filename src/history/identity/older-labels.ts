@@ -31,7 +31,7 @@ export function possibleOrigins(servers: readonly SourceExtent[], labels: Labels
     own.every(({ endMs }) => endMs < unnamedMs + uploadLagMs) &&
     [...labelPairs(labels)].some(([name, value]) => !['', value].includes(labelValue(server.labels, name)))
   const hasStopped = (server: SourceExtent): boolean =>
-    server.endMs < unnamedMs && holdersOf(server.labels, listed.claims).every(({ renewedMs }) => renewedMs < unnamedMs)
+    server.endMs < unnamedMs && holdersOf(server.labels, listed.claims).every(({ renewedMs }) => renewedMs <= unnamedMs)
   return servers.filter((server) => {
     const renames = renamesBetween(server.labels, labels, listed)
     if (renames.length > 0) return renames.every(({ kind, untilMs }) => kind === 'occupied' && server.endMs < untilMs)
