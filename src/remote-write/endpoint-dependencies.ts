@@ -8,6 +8,7 @@ import type { Base } from '../storage/shared/announced.ts'
 import type { ReadDecisions } from './decision-reader.ts'
 import type { SendableLog } from './log-merge.ts'
 import type { EndpointMetrics } from './metrics.ts'
+import type { OtherShards } from './pace.ts'
 import type { EndpointPositions } from './positions.ts'
 import type { SeriesMetadata } from './series-metadata.ts'
 
@@ -30,6 +31,8 @@ export type EndpointDependencies = Readonly<{
   metadata?: Pick<SeriesMetadata, 'of' | 'since' | 'mayLack'> | undefined
   /** Whether labels contain the type and unit of series. */
   typeAndUnitLabels?: boolean
+  /** In a hive, the endpoint keeps pace with those of the other shards. */
+  otherShards?: OtherShards | undefined
   /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */
   onSend: () => void | Promise<boolean>
 }>

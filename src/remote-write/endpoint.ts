@@ -1,6 +1,7 @@
 // An endpoint serves one entry of `remote_write`. It reads all log shards from its own position, oldest record first, and passes the
 // samples to its write shards, which send in parallel. It reads only while they have room, so a receiver that is down costs disk space but
-// no memory. A position is a record's offset and the index of an entry (a sample) in that record, see entry-order.ts.
+// no memory. A position is a record's offset and the index of an entry (a sample) in that record, see entry-order.ts. No write shard gets
+// far ahead of the others, see pace.ts.
 //
 //   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels (sample-router.ts) ─▶ requests (write-shard.ts)
 import { messageOf } from '../base/errors.ts'
@@ -14,9 +15,10 @@ import { WriteRequestV1, WriteRequestV2, type WriteRequestBuilder } from '../../
 import { AnnouncedSeries } from '../storage/shared/announced.ts'
 import type { EndpointDependencies } from './endpoint-dependencies.ts'
 import { WriteShard } from './write-shard.ts'
-import { later, type EndpointPositions, type Positions } from './positions.ts'
+import { later, type EndpointPositions, type Mark, type Positions } from './positions.ts'
 import { desiredWriteShards, WriteShardRates, ratesEveryMs } from './write-shard-count.ts'
 import { LogMerge, type DecidedRecord } from './log-merge.ts'
+import { Pace } from './pace.ts'
 import { begun, readTo, repeated, type Reading } from './reading.ts'
 import { SampleRouter, type RoutedRecord } from './sample-router.ts'
 import { SentSeries } from './sent-series.ts'
@@ -46,6 +48,7 @@ export class Endpoint {
   readonly #former: WriteRequestBuilder
   readonly #rates = new WriteShardRates()
   readonly #router: SampleRouter
+  readonly #pace: Pace
   /** Null if series of unknown type are sent too. */
   readonly #stateless: StatelessSeries | null
   #wantedWriteShards: number
@@ -57,13 +60,15 @@ export class Endpoint {
 
   constructor(deps: EndpointDependencies) {
     this.#deps = deps
-    const { positions, shards, options, clock, metrics } = deps
-    const { minShards, maxShards, capacity, maxSamplesPerSend } = options.queue
+    const { positions, shards, options, clock, logger, metrics, otherShards, onSend } = deps
+    const { minShards, maxShards, capacity, maxSamplesPerSend, batchSendDeadlineMs } = options.queue
     this.#wake = new Wake(clock)
     this.#stateless = options.mode === 'none' ? null : new StatelessSeries(options.mode === 'stateless-st', deps.metadata?.of)
     this.#former = this.#builder()
     this.#at = new Float64Array(shards * 2)
     this.#router = new SampleRouter({ ...deps, at: this.#at, former: this.#former, rates: this.#rates, stateless: this.#stateless })
+    const pending = (): (Mark | undefined)[] => this.#writeShards.map((writeShard) => writeShard.oldest)
+    this.#pace = new Pace({ clock, logger, batchSendDeadlineMs, pending, otherShards, publish: onSend }, positions.unsent)
     this.#reading = begun(positions)
     this.#merge = this.#open(positions.done)
     this.#wantedWriteShards =
@@ -113,16 +118,17 @@ export class Endpoint {
   /** The positions from which to continue after a restart. The receiver has not acknowledged the samples after them. */
   positions(): EndpointPositions {
     const reading = this.#reading
-    if (reading.state === 'repeating') return reading.positions
+    const { unsent } = this.#pace
+    if (reading.state === 'repeating') return { ...reading.positions, unsent }
     const at = this.#at.slice()
     if (reading.state === 'following' && this.#writeShards.every((writeShard) => writeShard.pending === 0))
-      return { done: [at], sending: [at] }
+      return { done: [at], sending: [at], unsent }
     const done = this.#writeShards.map((writeShard, i) => {
       const row = writeShard.pending === 0 ? at : writeShard.positions
       // Samples that were acknowledged before the restart are not sent again.
       return reading.state === 'following' ? row : later(row, reading.done[i] ?? reading.done[0]!)
     })
-    return { done, sending: this.#writeShards.map((writeShard, i) => writeShard.sendingTo ?? done[i]!) }
+    return { done, sending: this.#writeShards.map((writeShard, i) => writeShard.sendingTo ?? done[i]!), unsent }
   }
 
   /** The first record of a log shard that is still needed. */
@@ -166,12 +172,29 @@ export class Endpoint {
 
   #setWriteShards(positions: readonly Positions[]): void {
     const { options, client, clock, logger, metrics, userAgent, onSend, log } = this.#deps
-    const onRoom = (): void => this.#wake.now()
+    const pace = this.#pace
+    const onRoom = (): void => {
+      this.#wake.now()
+      for (const writeShard of this.#writeShards) writeShard.checkPace()
+    }
     this.#writeShards = Array.from(
       { length: this.#wantedWriteShards },
       (_, writeShard) =>
         new WriteShard(
-          { options, newBuilder: () => this.#builder(), client, clock, logger, metrics, userAgent, at: this.#at, onRoom, onSend, log },
+          {
+            options,
+            newBuilder: () => this.#builder(),
+            client,
+            clock,
+            logger,
+            metrics,
+            userAgent,
+            at: this.#at,
+            pace,
+            onRoom,
+            onSend,
+            log,
+          },
           (positions[writeShard] ?? positions[0]!).slice(),
           this.#reading.state === 'repeating',
         ),
@@ -271,6 +294,7 @@ export class Endpoint {
         }
         const next = await this.#next()
         if (next === null) {
+          if (this.#merge.isAtEnd) this.#pace.reachedEnd()
           await this.#wake.wait(this.#deps.log.pollMs ?? pollMs)
           continue
         }
@@ -342,7 +366,12 @@ export class Endpoint {
   }
 
   #route(record: RoutedRecord): void {
-    const { shard, batch } = record
+    const { shard, batch, decisions } = record
+    // After the repeated requests, the reader returns to the slowest write shard. So only their first record counts.
+    if (this.#reading.state !== 'repeating' || this.#pace.unsent === undefined) {
+      this.#pace.read(batch, decisions)
+      for (const writeShard of this.#writeShards) writeShard.limitSpan()
+    }
     const reader = { series: this.#series, announced: this.#announced[shard]!, reading: this.#reading, writeShards: this.#writeShards }
     this.#router.route(record, reader)
     this.#samplesInSlice += batch.length

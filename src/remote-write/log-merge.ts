@@ -73,6 +73,11 @@ export class LogMerge {
     return this.#sources.some(({ shard, next }) => this.#log.end(shard) - next > behindRecords)
   }
 
+  /** Whether the log has no further record. */
+  get isAtEnd(): boolean {
+    return this.#sources.every(({ shard, next, head }) => head === null && next > this.#log.end(shard))
+  }
+
   /** Whether all wanted records have been read. */
   get hasAll(): boolean {
     return this.#sources.every(({ shard, next, head }) => head === null && next > (this.until?.[shard] ?? -1))

@@ -28,7 +28,7 @@ import type { SendableLog } from './log-merge.ts'
 import { MetadataSender } from './metadata.ts'
 import { SeriesMetadata } from './series-metadata.ts'
 import { EndpointMetrics, RemoteWriteMetrics } from './metrics.ts'
-import type { EndpointPositions } from './positions.ts'
+import type { EndpointPositions, Mark } from './positions.ts'
 import { PositionsFile, type PositionStore } from './positions-file.ts'
 import { reportRemoved } from './removed-sections.ts'
 import { matchProgress, wantedSections, type Progress, type Section } from './sections.ts'
@@ -59,6 +59,8 @@ export type RemoteWriteDependencies = Readonly<{
   dataDirectory: string
   /** Default: files in the data directory. */
   positions?: PositionStore
+  /** In a hive: what the other shards have yet to send to an endpoint, see `OtherShards` in pace.ts. */
+  otherShards?: (key: string, section: Section) => Promise<ReadonlyMap<number, Mark>>
   disk: Disk
   clock: Clock
   http: Http
@@ -261,9 +263,10 @@ export class RemoteWrite {
     // The stateless modes cannot work without metadata, so they override `metadata_config.send`.
     const wantsMetadata = options.metadata.send || options.mode !== 'none'
     const beside = isMetadataInline && wantsMetadata ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
+    const otherShards = this.#deps.otherShards?.bind(null, key, section)
     const start = (wanted: EndpointPositions): Endpoint => {
       const { bases, from } = this.#basesFor(wanted, child)
-      return new Endpoint({ options, relabel, log, decisions, shards: this.#shards, bases, positions: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, onSend }) // prettier-ignore
+      return new Endpoint({ options, relabel, log, decisions, shards: this.#shards, bases, positions: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, otherShards, onSend }) // prettier-ignore
     }
     const metadata =
       options.metadata.send && !isMetadataInline
@@ -275,7 +278,7 @@ export class RemoteWrite {
 
   /** Finds the last base before the positions in each shard. If there is none, the endpoint skips ahead to the oldest readable base. */
   #basesFor(positions: EndpointPositions, logger: Logger): Readonly<{ bases: Base[]; from: EndpointPositions }> {
-    const from = { done: positions.done.map((row) => row.slice()), sending: positions.sending.map((row) => row.slice()) }
+    const from = { ...positions, done: positions.done.map((row) => row.slice()), sending: positions.sending.map((row) => row.slice()) }
     const bases = this.#bases.map((known, shard) => {
       const first = smallest(positions.done.map((row) => row[shard * 2]!))
       if (this.#deps.log.isRebuilt?.(first) === true) {

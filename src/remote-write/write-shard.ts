@@ -2,9 +2,10 @@
 // into requests, and sends these one at a time from a bounded queue. All samples of a series go through the same write shard, so they
 // arrive in order. After each request, it advances its positions in the log, from which a restart resumes.
 //
-//   sample ─▶ request being built ──full, or old enough──▶ queue ─▶ POST ──2xx──▶ positions
-//                                                                      │ ▲
-//                                5xx, no response, 429 if configured ──┘ │ the same request after a wait, which doubles each time
+//   sample ─▶ request being built ──full, or old enough──▶ queue ──not ahead of others (pace.ts)──▶ POST ──2xx──▶ positions
+//                                                                      ┌────────────────────────────┘ ▲
+//                                5xx, no response, 429 if configured ──┴──────────────────────────────┘
+//                                the same request after a wait, which doubles each time
 //
 // A receiver may refuse a whole request for one sample. So the old and the late samples of a batch go in requests of their own, and a
 // refused request with such samples, or doubtful ones, is sent again in halves.
@@ -18,7 +19,8 @@ import { splitRequest } from '../../protocols/remote/split-request.ts'
 import type { WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
 import type { EndpointMetrics, SampleKind } from './metrics.ts'
 import type { SendableLog } from './log-merge.ts'
-import { later, type Positions } from './positions.ts'
+import { spanMs, type Pace } from './pace.ts'
+import { later, type Mark, type Positions } from './positions.ts'
 import { post } from './post.ts'
 import { Wake } from './wake.ts'
 
@@ -41,8 +43,8 @@ type Request = Readonly<{
   isDoubtful: boolean
 }>
 
-/** Up to three requests, and the write shard's positions in the log after them. */
-type Batch = Readonly<{ requests: readonly Request[]; after: Positions }>
+/** Up to three requests, the mark of their first record, and the write shard's positions in the log after them. */
+type Batch = Readonly<{ requests: readonly Request[]; mark: Mark; after: Positions }>
 
 /** What the receiver has refused of all parts of a request, and its first reason. */
 type Refused = { count: number; exemplarCount: number; err: string }
@@ -58,6 +60,8 @@ type Draft = { readonly builder: WriteRequestBuilder; counts: Record<SampleKind,
 const [splitsMax, splitsPerBatch, lateSplitsAtStart] = [8_192, 8, 32]
 /** The statuses with which receivers refuse samples. Thanos uses the second. */
 const sampleRefusals = [400, 409]
+/** A write shard that is ahead checks again after a tenth of the time that it has waited, within these bounds. */
+const [paceCheckMsMin, paceCheckMsMax] = [50, 5_000]
 
 export type WriteShardDependencies = Readonly<{
   options: RemoteWriteOptions
@@ -69,6 +73,7 @@ export type WriteShardDependencies = Readonly<{
   userAgent: string
   /** The reader's positions, which the reader updates. */
   at: Positions
+  pace: Pace
   /** Called before a request is sent for the first time, see EndpointDependencies. */
   onSend: () => void | Promise<boolean>
   /** Called when the queue has room again. */
@@ -92,12 +97,16 @@ export class WriteShard {
   /** The number of samples and exemplars in all drafts. */
   #built = 0
   #builtSinceMs = 0
+  /** The mark of the first record in the drafts; undefined while they are empty. */
+  #builtFrom: Mark | undefined
   readonly #splitsLeft: Record<Timing, number> = { old: lateSplitsAtStart, inOrder: splitsMax, late: lateSplitsAtStart }
   /** The number of samples and exemplars in the queue and in the request that is being built. */
   pending = 0
   readonly #wake: Wake
   /** Ends the wait before the next attempt. */
   readonly #hurry: Wake
+  /** Ends the wait for slower senders. */
+  readonly #paceWake: Wake
   readonly #cancel = new Cancel()
   #stopping = false
   /** The write shard's positions after the request that is being sent. */
@@ -117,7 +126,23 @@ export class WriteShard {
     this.positions = positions
     this.#wake = new Wake(deps.clock)
     this.#hurry = new Wake(deps.clock)
+    this.#paceWake = new Wake(deps.clock)
     this.ended = this.#run()
+  }
+
+  /** The mark of the oldest unsent samples, if there are any. */
+  get oldest(): Mark | undefined {
+    return this.#queue[0]?.mark ?? this.#builtFrom
+  }
+
+  /** Must be called when another write shard has made progress. */
+  checkPace(): void {
+    this.#paceWake.now()
+  }
+
+  /** Must be called before the entries of each record. A write shard with few series would otherwise put hours into one request. */
+  limitSpan(): void {
+    if (this.#builtFrom !== undefined && this.#deps.pace.reading.sampleMs - this.#builtFrom.sampleMs > spanMs) this.release()
   }
 
   get isFull(): boolean {
@@ -146,6 +171,7 @@ export class WriteShard {
     const draft = this.#selected
     if (this.#built === 0) {
       this.#builtSinceMs = this.#deps.clock.monotonicMs()
+      this.#builtFrom = this.#deps.pace.reading
       this.#wake.now()
     }
     draft.counts[kind]++
@@ -175,7 +201,8 @@ export class WriteShard {
       requests.push({ body, bytes, described, counts, newestMs, isDoubtful, timing })
       Object.assign(draft, emptyDraft(builder))
     }
-    this.#queue.push({ requests, after: later(this.#deps.at, this.positions) })
+    this.#queue.push({ requests, mark: this.#builtFrom!, after: later(this.#deps.at, this.positions) })
+    this.#builtFrom = undefined
     this.#built = 0
     this.#inOrderFromMs = Infinity
   }
@@ -196,7 +223,9 @@ export class WriteShard {
         }
         this.#seal()
       }
-      const { requests, after } = this.#queue[0]!
+      const { requests, mark, after } = this.#queue[0]!
+      // A request that waits does not count as being sent, because a restart would repeat it at once.
+      if (!this.#isHeld && !(await this.#keepPace(mark))) return
       this.sendingTo = after
       if (!(await this.#mayBegin())) return
       this.#allowSplits('inOrder', splitsPerBatch)
@@ -207,6 +236,7 @@ export class WriteShard {
         if (refused.err !== '') this.#log(refused)
         if (!isDone) return
       }
+      this.#deps.pace.responded(mark)
       this.#queue.shift()
       this.sendingTo = null
       this.positions = after
@@ -216,6 +246,21 @@ export class WriteShard {
       }
       this.#deps.onRoom()
     }
+  }
+
+  /** Waits while the request is too far ahead of other senders. Returns false if the write shard ends first. */
+  async #keepPace(mark: Mark): Promise<boolean> {
+    const { clock, pace, newBuilder } = this.#deps
+    const startedMs = clock.monotonicMs()
+    while (!(await pace.allows(mark))) {
+      if (this.#stopping) return false
+      if (pace.claimProbe(mark)) {
+        const empty = newBuilder()
+        if ((await post(this.#deps, empty, empty.finish().body, 0, this.#cancel)).kind !== 'retry') pace.responded()
+      }
+      await this.#paceWake.wait(Math.min(Math.max(paceCheckMsMin, (clock.monotonicMs() - startedMs) / 10), paceCheckMsMax))
+    }
+    return true
   }
 
   /** Returns false if the write shard ends before the request may be sent. */
@@ -314,6 +359,7 @@ export class WriteShard {
     this.#stopping = true
     this.#wake.now()
     this.#hurry.now()
+    this.#paceWake.now()
   }
 
   /** Ends immediately. */

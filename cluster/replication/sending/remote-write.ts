@@ -16,11 +16,12 @@ import { reportRemoved } from '../../../src/remote-write/removed-sections.ts'
 import { operations } from '../../../src/storage/shared/operations.ts'
 import { encodeSent, readSent } from './sent-positions.ts'
 import { ShardSender, type SenderConfig, type ShardSenderDependencies } from './shard-sender.ts'
+import { UnsentMarks } from './unsent-marks.ts'
 import { sharedRequest } from '../reading/shared-request.ts'
 import { pollEveryMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../../src/model/ids.ts'
 
-export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' | 'shards' | 'value' | 'file' | 'remoteWrite'> &
+export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' | 'shards' | 'value' | 'marks' | 'file' | 'remoteWrite'> &
   Readonly<{
     remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'decisions' | 'positions' | 'bounds'>
     /** Metadata of the targets of all nodes. */
@@ -33,6 +34,7 @@ export class HiveRemoteWrite {
   readonly #deps: HiveRemoteWriteDependencies
   readonly #metrics: RemoteWriteMetrics
   readonly #file: PositionsFile
+  readonly #marks: UnsentMarks
   /** Sends the metadata of this node's targets, and no samples. */
   readonly #own: RemoteWrite
   #senders: ShardSender[] = []
@@ -50,6 +52,7 @@ export class HiveRemoteWrite {
     this.#allMetadata = sharedRequest(clock, metadataGapMs, deps.allMetadata)
     this.#metrics = metrics instanceof RemoteWriteMetrics ? metrics : new RemoteWriteMetrics(metrics)
     this.#file = new PositionsFile(disk, dataDirectory, logger)
+    this.#marks = new UnsentMarks(clock, deps.membership, deps.sent)
     const noShard = (): Promise<never> => Promise.reject(new Error('BUG: there is no shard'))
     this.#own = new RemoteWrite({
       ...deps.remoteWrite,
@@ -114,7 +117,7 @@ export class HiveRemoteWrite {
     const shards = membership.table.rows.length
     for (let shard = this.#senders.length; shard < shards && this.#config !== null; shard++) {
       const common = { ...remoteWrite, metrics: this.#metrics, metadata: this.#allMetadata }
-      const deps = { ...this.#deps, shard, shards, value: sent(shard), file: this.#file, remoteWrite: common }
+      const deps = { ...this.#deps, shard, shards, value: sent(shard), marks: this.#marks, file: this.#file, remoteWrite: common }
       this.#senders.push(new ShardSender(deps, this.#config))
     }
     await Promise.all(this.#senders.map((sender) => sender.poll()))

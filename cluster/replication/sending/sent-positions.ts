@@ -1,6 +1,6 @@
 // Stores the remote-write progress of one shard as a value in NATS, so that another node can take over the sending. The value names the
 // sending node, and has two positions in the log for each write shard of each endpoint: all samples before `done` are handled, and those
-// from there to `sending` are in the HTTP request that is in flight.
+// from there to `sending` are in the HTTP request that is in flight. `unsent` lets the other shards keep pace (unsent-marks.ts).
 //
 // The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has overwritten them.
 // So only one node makes new requests. If it fails, its successor builds the same request again from the two positions.
@@ -11,9 +11,10 @@ import { count, integer, list, object, text, withDefault } from '../../../src/ba
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { VersionedValue } from '../../ports.ts'
 import type { Base } from '../../../src/storage/shared/announced.ts'
-import { isBefore, type EndpointPositions } from '../../../src/remote-write/positions.ts'
+import { isSameMark } from '../../../src/remote-write/pace.ts'
+import { isBefore, type EndpointPositions, type Mark } from '../../../src/remote-write/positions.ts'
 import type { PositionsFile, PositionStore } from '../../../src/remote-write/positions-file.ts'
-import { sectionShape, type Progress, type Section } from '../../../src/remote-write/sections.ts'
+import { sectionShape, urlOf, type Progress, type Section } from '../../../src/remote-write/sections.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../../src/model/ids.ts'
 
@@ -28,14 +29,15 @@ export type Sent = Readonly<{ owner: NodeId; epoch?: number | undefined; endpoin
 export type Taken = Sent & Readonly<{ version: number }>
 
 const rows = list(list(integer))
+const markShape = withDefault<Mark | undefined>(object({ sampleMs: integer, writtenMs: integer }), undefined)
 const shape = object({
   owner: count,
   epoch: withDefault<number | undefined>(count, undefined),
-  endpoints: list(object({ key: text, done: rows, sending: rows, section: sectionShape })),
+  endpoints: list(object({ key: text, done: rows, sending: rows, section: sectionShape, unsent: markShape })),
 })
 
 export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
-  const all = Array.from(endpoints, ([key, { done, sending, section }]) => ({ key, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]), section })) // prettier-ignore
+  const all = Array.from(endpoints, ([key, { done, sending, section, unsent }]) => ({ key, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]), section, unsent })) // prettier-ignore
   return utf8Bytes(JSON.stringify({ owner, epoch, endpoints: all }))
 }
 
@@ -48,7 +50,7 @@ export function decodeSent(bytes: Uint8Array): Sent {
   const { owner, epoch, endpoints } = shape(JSON.parse(utf8Text(bytes)), '')
   const columns = (all: readonly (readonly number[])[]): Float64Array[] => all.map((row) => Float64Array.from(row))
   const byKey = endpoints.map(
-    ({ key, done, sending, section }) => [key, { done: columns(done), sending: columns(sending), section }] as const,
+    ({ key, done, sending, ...rest }) => [key, { ...rest, done: columns(done), sending: columns(sending) }] as const,
   )
   return { owner, epoch, endpoints: new Map(byKey) }
 }
@@ -58,15 +60,21 @@ export function neededOf({ endpoints }: Sent): number {
   return Math.min(Infinity, smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map((row) => row[0]!)))))
 }
 
+/** Another shard's progress for an endpoint. While a new name is rolled out, its sender may know the endpoint by another key. */
+export function progressTo({ endpoints }: Sent, key: string, section: Section | undefined): Progress[] {
+  const hasKey = endpoints.has(key)
+  return [...endpoints].filter(([other, one]) => (hasKey ? other === key : urlOf(other, one) === section?.url)).map(([, one]) => one)
+}
+
 function isSending({ done, sending }: EndpointPositions): boolean {
   return done.some((row, i) => isBefore(row, sending[i] ?? row))
 }
 
 /** Forgets in-flight requests whose records were in a lost log. `begin` is the first offset of the log that replaced it. */
 export function sentInLog(sent: Taken, begin: Offset): Taken {
-  const all = Array.from(sent.endpoints, ([key, { done, sending, section }]) => {
-    const isLost = done.some((row) => row[0]! < begin)
-    return [key, { done, sending: isLost ? done : sending, section }] as const
+  const all = Array.from(sent.endpoints, ([key, progress]) => {
+    const isLost = progress.done.some((row) => row[0]! < begin)
+    return [key, isLost ? { ...progress, sending: progress.done } : progress] as const
   })
   return { ...sent, endpoints: new Map(all) }
 }
@@ -136,7 +144,9 @@ export class SentPositions implements PositionStore {
     // The end of a request is stored at once, because the child of a split sends nothing until the stored positions show that its parent
     // has sent the older samples.
     const hasEnded = [...this.#stored].some(([key, stored]) => isSending(stored) && !isSending(endpoints.get(key) ?? stored))
-    if (isNew || hasEnded || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
+    // Other shards may be waiting for this one.
+    const hasMoved = [...this.#stored].some(([key, { unsent }]) => !isSameMark(unsent, endpoints.get(key)?.unsent))
+    if (isNew || hasEnded || hasMoved || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
     return this.#stored
   }
 

@@ -24,6 +24,7 @@ import type { HiveLog } from '../writing/hive-log.ts'
 import { SplitSending } from './split-sending.ts'
 import { SentLog } from './sent-log.ts'
 import type { StoredRecordsDependencies } from './stored-records.ts'
+import type { UnsentMarks } from './unsent-marks.ts'
 import { decodeSent, encodeSent, neededOf, readSent, sentInLog, SentPositions, type Sent, type Taken } from './sent-positions.ts'
 import { abandonedMs, absentPeerMs, housekeepingEveryMs, requestDeadlineMs, takeOverMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../../src/model/ids.ts'
@@ -39,6 +40,7 @@ export type ShardSenderDependencies = Readonly<{
   value: VersionedValue
   /** The progress of any shard in NATS. The child of a split must read that of its ancestors (split-sending.ts). */
   sent: (shard: ShardId) => VersionedValue
+  marks: UnsentMarks
   /** Stores the bases on this node's disk, and a copy of the progress at shutdown. */
   file: PositionsFile
   request: (node: NodeId, request: PeerRequest, timeoutMs: number) => Promise<unknown>
@@ -255,6 +257,7 @@ export class ShardSender {
       ...remoteWrite,
       log: own,
       positions,
+      otherShards: (key, section) => this.#deps.marks.besides(shard, key, section),
       announced: () => this.#announced(),
       decisions: (_, from) => workers.decisions(shard, from),
       bounds: { ...defaultBounds, bytesMax: defaultBounds.bytesMax / shards, newBaseBytes, newBaseAgeMs },

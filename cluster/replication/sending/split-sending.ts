@@ -12,11 +12,11 @@ import type { ShardId } from '../../../src/model/ids.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import type { EndpointPositions } from '../../../src/remote-write/positions.ts'
-import { urlOf, type Section } from '../../../src/remote-write/sections.ts'
+import type { Section } from '../../../src/remote-write/sections.ts'
 import { longDeadlineMs } from '../../../actors/membership/timers.ts'
 import { operations, type SamplesRequest, type SeriesColumns } from '../../../src/storage/shared/operations.ts'
 import type { Peers } from '../peers/peers.ts'
-import { readSent, type Taken } from './sent-positions.ts'
+import { progressTo, readSent, type Taken } from './sent-positions.ts'
 
 export type SplitSendingDependencies = Readonly<{
   shard: ShardId
@@ -61,14 +61,10 @@ export class SplitSending {
       const split = splitLogOf(membership.table.rows[shard]!)
       if (split === undefined) break
       const parent = await readSent(sent(parentOf(shard)))
-      // While a new name is rolled out, the parent's sender may know the endpoint by another key.
-      const endpoints = [...(parent?.endpoints ?? [])]
-      const hasKey = parent?.endpoints.has(key) === true
-      const same = endpoints.filter(([other, progress]) => (hasKey ? other === key : urlOf(other, progress) === section?.url))
       // `split.base` is the parent's offset at the split. Being past it is not enough if the parent's log was lost: rebuilt records have
       // higher offsets (stored-records.ts), even for samples from before the split. So the parent must also have reached its current log.
       const passed = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
-      if (parent === null || same.some(([, positions]) => neededBy(positions) < passed)) return false
+      if (parent === null || progressTo(parent, key, section).some((positions) => neededBy(positions) < passed)) return false
     }
     this.#passed.add(key)
     return true

@@ -1,10 +1,13 @@
 // The receiver of a simulated hive's remote write. It refuses a whole request if the request has samples that it knows, or late ones,
-// together with others. Prometheus does the same, and would lose those others.
+// together with others. Prometheus does the same, and would lose those others. Like Prometheus, it also refuses a request with a sample
+// that is an hour behind the newest one of any series.
 import { WriteReceiver } from '../../write-receiver/remote-write.ts'
 import { silentLogger } from '../../base/logger.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import type { Appender } from '../../model/appender.ts'
 import { decodeLabels } from '../../model/label-bytes.ts'
+import { receiverBoundMs } from '../../storage/shared/decisions.ts'
+
 export class Receiver {
   /** By labels, the times of accepted samples. */
   readonly times = new Map<string, Set<number>>()
@@ -13,6 +16,10 @@ export class Receiver {
   readonly mixed: string[] = []
   /** Number of requests that had only known samples. */
   repeated = 0
+  /** The time of the newest accepted sample. */
+  newestMs = -Infinity
+  /** The most that an accepted sample was behind the newest one. */
+  behindMsMax = 0
 
   readonly #nowMs: () => number
 
@@ -39,6 +46,8 @@ export class Receiver {
       typeAndUnitLabels: false, startTimestampZeros: false,
     }) // prettier-ignore
     await receiver.receive('prometheus.WriteRequest', body)
+    const behindMs = samples.reduce((most, [, timeMs]) => Math.max(most, this.newestMs - timeMs), 0)
+    if (behindMs > receiverBoundMs) return 400
     const old = samples.filter(([series, timeMs]) => timeMs <= (this.#newest.get(series) ?? 0))
     if (old.length > 0 && old.length < samples.length) {
       this.mixed.push(`${from} sends ${samples.length} samples, ${old.length} of them late or again: ${old[0]!.join(' @')}`)
@@ -48,7 +57,9 @@ export class Receiver {
       this.repeated++
       return 400
     }
+    this.behindMsMax = Math.max(this.behindMsMax, behindMs)
     for (const [series, timeMs] of samples) {
+      this.newestMs = Math.max(this.newestMs, timeMs)
       this.#newest.set(series, Math.max(timeMs, this.#newest.get(series) ?? 0))
       const known = this.times.get(series)
       if (known === undefined) this.times.set(series, new Set([timeMs]))

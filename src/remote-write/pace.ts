@@ -1,0 +1,174 @@
+// Keeps all senders to one receiver within minutes of each other. A receiver such as Prometheus refuses samples that are an hour behind its
+// newest one, so after an outage the fastest sender would make it refuse the backlog of all others. The senders are the write shards of an
+// endpoint, and in a hive also those of the other shards, whose oldest unsent samples are part of their stored progress.
+//
+//   slowest sender   ──────────●━━━━━━━━━━━━━━━━━━━━━━━━━━━━━▶ unsent samples, by time
+//   another sender   ───────────────●━━━━━┳━━━━━━━━━━━━━━━━━━▶
+//                              └ leadMs ──┘ a request that begins after this waits
+//
+// The slowest sender never waits, so there is no deadlock. The times at which records were written would be simpler to compare, but a
+// client can write hours of samples in seconds.
+import { assert } from '../base/assert.ts'
+import type { Logger } from '../base/logger.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
+import { decision, receiverBoundMs } from '../storage/shared/decisions.ts'
+import type { Mark } from './positions.ts'
+
+/** A request has the samples of records whose marks are at most this far apart. */
+export const spanMs = 300_000
+/** How far a request may begin ahead of the oldest unsent samples. */
+const leadMs = 2 * spanMs
+/**
+ * How long another shard may make no progress while the receiver responds, before it is left behind. Without a backlog, the others
+ * notice its mark within `spanMs`, and so never wait for it.
+ */
+const patienceMs = 240_000
+assert(spanMs + patienceMs < leadMs, 'new samples must not wait for a shard that has failed')
+/** Without a backlog, a record is sent within this time after `batch_send_deadline`. */
+const sendMsMax = 30_000
+/** A sender that waits checks this often whether the receiver responds. */
+const probeEveryMs = 15_000
+
+/** Fetches the marks of the oldest unsent samples of the hive's other shards. Those without such samples are missing. Never rejects. */
+export type OtherShards = () => Promise<ReadonlyMap<number, Mark>>
+
+export type PaceDependencies = Readonly<{
+  clock: Clock
+  logger: Logger
+  batchSendDeadlineMs: number
+  /** The marks of the oldest unsent samples of the endpoint's write shards. */
+  pending: () => readonly (Mark | undefined)[]
+  /** Undefined outside a hive. */
+  otherShards: OtherShards | undefined
+  /** Stores the endpoint's progress, where the other shards find it. */
+  publish: () => void | Promise<boolean>
+}>
+
+/** `sinceUpMs` is the value of `Pace.#upMs` when the shard was first seen at this mark. */
+type OtherShard = { readonly mark: Mark; readonly sinceUpMs: number; isLeftBehind: boolean }
+
+export const isSameMark = (a: Mark | undefined, b: Mark | undefined): boolean =>
+  a?.sampleMs === b?.sampleMs && a?.writtenMs === b?.writtenMs
+
+export class Pace {
+  readonly #deps: PaceDependencies
+  /** The mark of the record that was read last. */
+  reading: Mark
+  /** Whether the log may have unsent samples after that record. */
+  #hasUnread: boolean
+  #others: ReadonlyMap<number, OtherShard> = new Map()
+  /** A request that begins after this time needs newer marks of the other shards, because an idle one may have got a backlog. */
+  #othersUntilMs = -Infinity
+  #published: Mark | undefined
+  /** The mark's `sampleMs` of the newest request that the receiver has responded to. */
+  #sentMs = -Infinity
+  /** A clock that runs only while the receiver responds. During an outage, no shard can be expected to make progress. */
+  #upMs = 0
+  #respondedMs: number
+  #probedMs = -Infinity
+
+  /** @param stored the mark in the progress from which the endpoint continues. */
+  constructor(deps: PaceDependencies, stored: Mark | undefined) {
+    this.#deps = deps
+    this.reading = stored ?? { sampleMs: 0, writtenMs: 0 }
+    this.#hasUnread = stored !== undefined
+    this.#respondedMs = deps.clock.monotonicMs()
+  }
+
+  /** Must be called for each record before its samples go to the write shards. */
+  read({ appendedMs, length, times, histograms }: WriteBatch, decisions: Uint8Array | null): void {
+    let newestMs = -Infinity
+    for (let i = 0; i < length + histograms.length; i++) {
+      const timeMs = i < length ? times[i]! : histograms[i - length]!.timeMs
+      if (timeMs > newestMs && decisions?.[i] !== decision.dropped) newestMs = timeMs
+    }
+    if (newestMs === -Infinity) return
+    const writtenMs = Math.floor(appendedMs)
+    this.reading = { sampleMs: Math.max(this.reading.sampleMs, Math.min(Math.floor(newestMs), writtenMs)), writtenMs }
+    this.#hasUnread = true
+  }
+
+  /** Must be called when the reader finds no further record. */
+  reachedEnd(): void {
+    this.#hasUnread = false
+  }
+
+  /**
+   * The mark that the other shards keep pace with. Without a backlog, it is dated to when the samples are due, so that a shard that gets
+   * only old timestamps delays nobody. Omitting it would not do, because the node may crash and return hours later.
+   */
+  get unsent(): Mark | undefined {
+    const oldest = this.#oldest()
+    if (oldest === undefined || this.#hasUnread || this.reading.sampleMs - oldest.sampleMs > spanMs) return oldest
+    const dueMs = oldest.writtenMs + Math.ceil(this.#deps.batchSendDeadlineMs) + sendMsMax
+    return this.#deps.clock.nowMs() < dueMs ? { ...oldest, writtenMs: dueMs } : oldest
+  }
+
+  /** The mark of the endpoint's oldest unsent samples; undefined if it has none. */
+  #oldest(): Mark | undefined {
+    let oldest = this.#hasUnread ? this.reading : undefined
+    for (const mark of this.#deps.pending())
+      if (mark !== undefined && (oldest === undefined || (mark.sampleMs - oldest.sampleMs || mark.writtenMs - oldest.writtenMs) < 0))
+        oldest = mark
+    return oldest
+  }
+
+  /** Whether a request that begins at this mark may be sent now. Never rejects. */
+  async allows(mark: Mark): Promise<boolean> {
+    const { otherShards, publish } = this.#deps
+    const isAheadHere = (): boolean => mark.sampleMs - (this.#oldest() ?? mark).sampleMs > leadMs
+    if (otherShards === undefined) return !isAheadHere()
+    if (!isAheadHere() && mark.sampleMs <= this.#othersUntilMs && !this.#isAheadOfOthers(mark)) return true
+    // Otherwise progress is stored before a request, and two shards could wait for each other's outdated marks.
+    const { unsent } = this
+    if (!isSameMark(unsent, this.#published) && (await publish()) === true) this.#published = unsent
+    if (isAheadHere()) return false
+    this.#see(await otherShards())
+    this.#othersUntilMs = mark.sampleMs + spanMs
+    return !this.#isAheadOfOthers(mark)
+  }
+
+  #see(marks: ReadonlyMap<number, Mark>): void {
+    const known = (shard: number, mark: Mark): OtherShard => {
+      const before = this.#others.get(shard)
+      return before !== undefined && isSameMark(before.mark, mark) ? before : { mark, sinceUpMs: this.#upMs, isLeftBehind: false }
+    }
+    this.#others = new Map(Array.from(marks, ([shard, mark]) => [shard, known(shard, mark)]))
+  }
+
+  #isAheadOfOthers({ sampleMs, writtenMs }: Mark): boolean {
+    // A mark is in the future after the clock was set back.
+    const fromMs = Math.min(sampleMs, this.#deps.clock.nowMs()) - leadMs
+    let isAhead = false
+    for (const [shard, other] of this.#others) {
+      // Waiting would not save samples that the receiver refuses already.
+      const isBehind = other.mark.sampleMs < fromMs && other.mark.sampleMs >= this.#sentMs - receiverBoundMs
+      // A shard that gets only old timestamps is always behind, so only the records that were written earlier count.
+      if (!isBehind || other.mark.writtenMs > writtenMs || other.isLeftBehind) continue
+      other.isLeftBehind = this.#upMs - other.sinceUpMs >= patienceMs
+      if (!other.isLeftBehind) isAhead = true
+      else this.#deps.logger.warn({ shard }, 'remote write no longer waits for a shard that sends nothing: the receiver may refuse its backlog') // prettier-ignore
+    }
+    return isAhead
+  }
+
+  /** Must be called when the receiver has accepted or refused a request. `mark` is undefined for a probe. */
+  responded(mark?: Mark): void {
+    const nowMs = this.#deps.clock.monotonicMs()
+    this.#upMs += Math.min(nowMs - this.#respondedMs, 2 * probeEveryMs)
+    this.#respondedMs = nowMs
+    if (mark !== undefined) this.#sentMs = Math.max(this.#sentMs, mark.sampleMs)
+  }
+
+  /**
+   * Whether a write shard that has to wait should now send a probe: a request without samples, which tells a shard that has failed from a
+   * receiver that is down. Its own samples would not do, because the receiver might return just in time to accept them.
+   */
+  claimProbe(mark: Mark): boolean {
+    const nowMs = this.#deps.clock.monotonicMs()
+    if (nowMs - Math.max(this.#respondedMs, this.#probedMs) < probeEveryMs || !this.#isAheadOfOthers(mark)) return false
+    this.#probedMs = nowMs
+    return true
+  }
+}
