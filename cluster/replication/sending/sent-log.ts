@@ -2,7 +2,8 @@
 // with a backlog reads from NATS.
 //
 // If NATS loses the log, a new one replaces it at much higher offsets. Unsent records of the lost log then come from the cache if it has
-// them all, and are otherwise rebuilt from the samples that the replica has stored (stored-records.ts).
+// them all, and are otherwise rebuilt from the samples that the replica has stored (stored-records.ts). The new log may
+// continue from another node's replica, which has more records than the local one. Then reading pauses until the local one is replaced.
 import type { LogRecord, SharedLog } from '../../ports.ts'
 import { readFailureOf } from '../../read-failure.ts'
 import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
@@ -26,6 +27,10 @@ export type SentLogDependencies = Readonly<{
   hiveLog: HiveLog
   /** Reads the samples of a lost log from the storage. */
   stored: StoredRecordsDependencies
+  /** The last offset of the lost log from which the current log continues. */
+  lostEnd: () => Offset
+  /** The last offset that the local replica has; 0 without one. */
+  replicaEnd: () => Offset
   /** The offset at which endpoints without a stored position begin. By default, they get only new records. */
   beginNew?: number | undefined
   /** Whether a split has created the shard. */
@@ -127,7 +132,9 @@ export class SentLog implements RetainedLog {
     }
     const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
     if (next < begin) {
-      if (next - 1 !== before.at(-1)?.offset) {
+      const lostEnd = this.#deps.lostEnd()
+      if (next - 1 !== before.at(-1)?.offset || next <= lostEnd) {
+        if (this.#deps.replicaEnd() < lostEnd) return
         yield* storedRecords(this.#deps.stored, next, begin, ++this.#made)
         this.#rebuiltAt = this.end()
       }

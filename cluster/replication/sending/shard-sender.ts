@@ -252,7 +252,16 @@ export class ShardSender {
       },
       ageMsMax: remoteWrite.ageMsMax ?? defaultBounds.ageMsMax,
     }
-    const own = new SentLog({ shard, log, hiveLog, stored, beginNew, isChild: splitLogOf(membership.table.rows[shard]!) !== undefined })
+    const own = new SentLog({
+      shard,
+      log,
+      hiveLog,
+      stored,
+      lostEnd: () => membership.table.rows[shard]!.logs?.at(-1)?.base ?? 0,
+      replicaEnd: () => workers.positionOf(shard)?.offset ?? 0,
+      beginNew,
+      isChild: splitLogOf(membership.table.rows[shard]!) !== undefined,
+    })
     const sender = new RemoteWrite({
       ...remoteWrite,
       log: own,

@@ -30,8 +30,10 @@ function logs() {
   const since = async (offset) => ({ fromMs: offset < 6 ? startMs : Infinity, toMs: times.at(-1) })
   const base = () => ({ offset: 5, publishers: [{ publisher: 7, sequence: 40, records: [] }] })
   const stored = { since, samples, base, ageMsMax: 1e9 }
-  const sent = new SentLog({ shard: 0, log, hiveLog, stored })
+  const ends = { lost: 7, replica: 7 }
+  const sent = new SentLog({ shard: 0, log, hiveLog, stored, lostEnd: () => ends.lost, replicaEnd: () => ends.replica })
   return {
+    ends,
     sent,
     take: (...offsets) => offsets.forEach((offset) => hear(recordOf(offset))),
     replace(...offsets) {
@@ -65,6 +67,18 @@ it('reads from the servers what a replica that was made anew did not hear', asyn
   expect(await read(7)).toEqual([7, first, first + 1, first + 2])
   await sent.keepFrom(0, 8)
   expect(await read(7)).toEqual([first - 1, first, first + 1, first + 2])
+})
+
+it('stays in the lost log until its replica has all records from which the new log continues', async () => {
+  const { take, replace, read, ends } = logs()
+  take(5, 6, 7)
+  ends.lost = 9
+  replace(first)
+  expect(await read(8)).toEqual([])
+  ends.replica = first
+  take(first)
+  // The cache lacks records 8 and 9, so they are rebuilt.
+  expect(await read(7)).toEqual([7, first - 1, first])
 })
 
 it('makes records of the samples where those of the old log are gone, and goes on from each of them', async () => {
