@@ -3,7 +3,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { hourMs, launcher, realHive, waitMs, write } from '../support/hive/real-hive.ts'
-import { isLong } from '../support/long-tests.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { launcherOf } from '../support/releases.ts'
@@ -87,7 +86,7 @@ describe.skipIf(missingPrograms('prometheus') || natsMissing)('a backlog of six 
     expect(await receiver.received(Object.values(hive.servers))).toBe(written)
   })
 
-  it.runIf(isLong)('of a hive that loses a node meanwhile', async () => {
+  it('of a hive that loses a node meanwhile', async () => {
     const { hive, receiver } = await hiveWithBacklog()
     receiver.start()
     await until('the first hour has arrived', async () => (await receiver.count()) > written / hours, waitMs)
@@ -95,7 +94,7 @@ describe.skipIf(missingPrograms('prometheus') || natsMissing)('a backlog of six 
     expect(await receiver.received([hive.servers.a, hive.servers.b])).toBe(written)
   })
 
-  it.runIf(isLong)('of a hive whose last node of release 0.4.0 is upgraded during the outage', async ({ skip }) => {
+  it('of a hive whose last node of release 0.4.0 is upgraded during the outage', async ({ skip }) => {
     const directory = temporaryDirectory()
     onTestFinished(directory.remove)
     const { hive, receiver } = await hiveWithBacklog(launcherOf('397c80a7', directory.path) || skip())

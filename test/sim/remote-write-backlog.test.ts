@@ -8,7 +8,7 @@ import { calm, scheduleFaults } from '../../src/server/simulation/faults.ts'
 import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
 import { Receiver } from '../../src/server/simulation/receiver.ts'
 import { parseScript } from '../../src/server/simulation/script.ts'
-import { isLong } from '../support/long-tests.ts'
+import { isLong, variants } from '../support/long-tests.ts'
 
 const [minuteMs, hourMs] = [60_000, 3_600_000]
 const seed = Number(process.env['SEED'] ?? 1)
@@ -99,11 +99,11 @@ async function start(nodes: string, { series = 24, queue = '' } = {}) {
 
 const shapes = [
   ['a hive', 'abc', ''],
-  ['a hive with several write shards for each shard', 'abc', 'min_shards: 12, max_samples_per_send: 20, capacity: 100'],
   ['a lone server with several write shards', 'a', 'min_shards: 8'],
+  ['a hive with several write shards for each shard', 'abc', 'min_shards: 12, max_samples_per_send: 20, capacity: 100'],
 ]
 
-describe.each(shapes)('%s', { timeout: 300_000 }, (_, nodes, queue) => {
+describe.each(variants(shapes, 2))('%s', { timeout: 300_000 }, (_, nodes, queue) => {
   it('delivers a backlog of six hours', async () => {
     const life = await start(nodes, { queue })
     await life.writeBacklog()
