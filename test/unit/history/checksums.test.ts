@@ -15,7 +15,7 @@ async function stored() {
   const { ulid } = await world.put(rows, { cluster: 'eu' })
   const catalog = () => new CatalogReader(bucket, clock).read()
   const [block] = (await catalog()).blocks
-  const check = async (ageMsMax = hour) => (await checkBlock(block, ageMsMax, { bucket, clock })).kind
+  const check = async (ageMsMax = hour) => (await checkBlock(block, { ageMsMax, isOwn: true }, { bucket, clock })).kind
   return { disk, bucket, clock, block, catalog, check, directory: `/bucket/${ulid}` }
 }
 
