@@ -196,7 +196,6 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const openedMs = clock.monotonicMs() - startedMs
     const maintenance = new Maintenance({ options, disk, clock, logger: deps.logger, workers, appender: opened, logFiles, hive })
     const holders = hive?.opened(workers, opened, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
-    noteStart({ disk, dataDirectory }, clock.nowMs(), deps.logger)
     const inherited = inheritDeletions({ disk, dataDirectory }, opened, deps.logger)
     // The shards of a hive may be unavailable
     if (hive === undefined) await inherited
@@ -257,11 +256,12 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
 /** Reads the layout, and notes that a run has begun: it says `clean` again when the storage is closed in order. */
 function beginLayout(
   { dataDirectory, shards, replicaTags }: StorageOptions,
-  { disk, logger, hive }: StorageDependencies,
+  { disk, clock, logger, hive }: StorageDependencies,
 ): ReturnType<typeof openLayout> {
   const own = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, own)
   if (!disk.exists(`${own}/layout.json`)) takeOrigin(disk, dataDirectory, dataDirectory)
+  noteStart({ disk, dataDirectory }, clock.nowMs(), logger)
   const found = openLayout(disk, own, shards, logger, hive !== undefined)
   const known = { ...found.layout, hive: hive?.id }
   const layout = replicaTags === true ? { ...known, version: layoutVersion } : known
