@@ -21,14 +21,13 @@ import { Uploader } from './uploader.ts'
 import { prepareUpload, type CollectedWindow } from './window.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
-import { asReplica, kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
+import { type HistoryIdentity, type SourceExtent } from './sources.ts'
 import { deletionsBefore, withPresentOwner } from './identity/own-deletions.ts'
-import { lineageOf, separatedByRename, unlinkedRelatives, type Lineage, type SharedPast } from './identity/lineage.ts'
-import { possibleOrigins } from './identity/older-labels.ts'
+import { openQuestions, possibleDuplicates, type Duplicate } from './identity/questions.ts'
+import { lineageOf, type Lineage, type SharedPast } from './identity/lineage.ts'
 import { holding, type Standing } from './identity/standing.ts'
 import { rangeOf, touches } from './ranges.ts'
 import { pastsOf, renamed, withSharedPast } from './identity/renamed-catalog.ts'
-import { duplicateWarning, renameQuestion } from './identity/renames.ts'
 import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch, withPatches } from './blocks/patches.ts'
 import { checkBlock, type CheckRequest, type CheckResult } from './blocks/check.ts'
@@ -134,7 +133,7 @@ export class History {
   /** What the operator has to say about renames. */
   #questions: readonly string[] = []
   /** These are guesses, so they raise no alert. */
-  #duplicates: readonly (SourceExtent & Readonly<{ problem: string }>)[] = []
+  #duplicates: readonly Duplicate[] = []
   #listedMs: number | null = null
   #servers: KnownServers | null
   #savedServers = ''
@@ -338,24 +337,13 @@ export class History {
 
   /** Finds the labels about which the operator has to decide, and logs the new ones. */
   #noteQuestions(): void {
-    const own = this.#identity.externalLabels
     const logged = new Set(this.#labelProblems())
-    const isOther = (labels: Labels): boolean => kindOf(labels, this.#identity) === 'other'
-    const isRead = (labels: Labels): boolean => this.#listed.blocks.some((block) => this.#lineage.presentOf(block.labels) === labels)
-    // A replica label may change with each start, and the old blocks then count as those of a partner
-    const open = this.#pasts.filter(({ kind, from }) => kind === 'open' && isOther(from) && isRead(from))
-    this.#questions = open.map(({ from }) => renameQuestion(from, own))
-    const servers = this.#reader.extents()
-    const origins = possibleOrigins(servers, own, this.#unnamedMs, this.#listed)
-    const isRelative = unlinkedRelatives(own, this.#listed)
-    const isSeparated = separatedByRename(this.#listed, this.#lineage, this.#identity, this.#options.node !== undefined)
-    this.#duplicates = servers.flatMap((server) => {
-      const to = isSeparated(server.labels)
-        ? asReplica(server.labels, this.#identity)
-        : origins.includes(server) || isRelative(server.labels)
-          ? own
-          : null
-      return to !== null && isOther(server.labels) ? [{ ...server, problem: duplicateWarning(server.labels, to) }] : []
+    const view = { listed: this.#listed, lineage: this.#lineage, identity: this.#identity }
+    this.#questions = openQuestions(this.#pasts, view)
+    this.#duplicates = possibleDuplicates(this.#reader.extents(), {
+      ...view,
+      unnamedMs: this.#unnamedMs,
+      isInHive: this.#options.node !== undefined,
     })
     for (const problem of this.#labelProblems())
       if (!logged.has(problem)) this.#deps.logger.warn({ problem }, 'a change of external labels needs a decision')

@@ -275,8 +275,8 @@ export class Claimant {
   #newToken(labels: Labels, inBucket: readonly Claim[]): string {
     const nowMs = Math.ceil(this.#deps.clock.nowMs())
     const token = `${this.#options.seed}-${Math.floor(this.#deps.clock.monotonicMs())}-${nowMs}`
-    const isUnnamed = this.#options.origin === null && inBucket.length === 0
-    const stored = this.#stored ?? { ...noIdentity, labels, unnamedMs: isUnnamed ? nowMs : 0 }
+    const isUnnamed = (): boolean => this.#options.origin === null && !hasBlocks(labels, this.#deps.history.listed!)
+    const stored = this.#stored ?? { ...noIdentity, labels, unnamedMs: isUnnamed() ? nowMs : 0 }
     // The last token for other labels stays too, so that a change can be taken back
     const inUse = new Set([...inBucket, ...this.#deps.history.listed!.claims].map((claim) => claim.token))
     const kept = stored.tokens.filter((one, i) => inUse.has(one) || i > stored.tokens.length - tokensMax)

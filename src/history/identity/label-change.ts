@@ -4,6 +4,7 @@ import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
 import { holdersOf } from './claims.ts'
+import { lineageOf } from './lineage.ts'
 import type { Rename } from './renames.ts'
 
 /** It is dated after all that the bucket has of the old labels, whatever the clocks say. */
@@ -18,8 +19,10 @@ export function newRename({ from, to, kind }: Pick<Rename, 'from' | 'to' | 'kind
   return { from, to, kind, atMs, untilMs: largest([atMs, ...ends]) }
 }
 
-export function hasBlocks(labels: Labels, { entries }: Catalog): boolean {
-  return entries.some(({ block }) => labelsEqual(block.labels, labels))
+/** Those with earlier labels of the same storage count too. */
+export function hasBlocks(labels: Labels, listed: Catalog): boolean {
+  const { presentOf } = lineageOf(listed, Infinity)
+  return listed.entries.some(({ block }) => labelsEqual(block.labels, labels) || labelsEqual(presentOf(block.labels), labels))
 }
 
 /** The recorded changes from one set of labels to another. */

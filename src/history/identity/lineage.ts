@@ -67,13 +67,22 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
   return { presentOf, shared }
 }
 
-/** Returns a test for the labels of storages with a common origin that was not recorded here, because they parted in another bucket. */
-export function unlinkedRelatives(own: Labels, { claims, renames }: Catalog): (labels: Labels) => boolean {
-  const family = (labels: Labels): string => familyOf(holdersOf(labels, claims)[0]?.id ?? '')
-  const linked = new Set([interned(own)])
+/**
+ * The labels of the storages that have a common origin with this one, which is not recorded here because they parted in another bucket.
+ * Those that were in use last come first.
+ */
+export function unlinkedRelatives(labels: Labels, { claims, renames }: Catalog): Labels[] {
+  const family = familyOf(holdersOf(labels, claims)[0]?.id ?? '')
+  const relatives = claims.filter(({ id }) => family !== '' && familyOf(id) === family).sort((a, b) => b.renewedMs - a.renewedMs)
   const pairs = renames.map(({ from, to }) => [interned(from), interned(to)])
-  for (const labels of linked) for (const pair of pairs) if (pair.includes(labels)) for (const other of pair) linked.add(other)
-  return (labels) => family(own) !== '' && family(labels) === family(own) && !linked.has(interned(labels))
+  const linked = reachable(interned(labels), pairs)
+  return relatives.map((claim) => interned(claim.labels)).filter((one) => !linked.has(one))
+}
+
+function reachable(start: Labels, links: readonly (readonly Labels[])[]): Set<Labels> {
+  const reached = new Set([start])
+  for (const labels of reached) for (const link of links) if (link.includes(labels)) for (const other of link) reached.add(other)
+  return reached
 }
 
 /** Thanos' sidecar and releases before 0.5 make no claims, so only their blocks show that they run. */
@@ -105,8 +114,7 @@ export function separatedByRename(
   const areApart = (groups: readonly Labels[]): boolean => apart.some((link) => groups.every((group) => groupsOf(link).includes(group)))
   const links = renames.flatMap((rename) => (rename.kind === 'occupied' || areApart(groupsOf(rename)) ? [] : [groupsOf(rename)]))
   const own = groupOf(identity.externalLabels)
-  const linked = new Set([own])
-  for (const group of linked) for (const groups of links) if (groups.includes(group)) for (const other of groups) linked.add(other)
+  const linked = reachable(own, links)
   // A single server has one set of labels at a time, so whoever uses the other set is its copy or its original
   const isCopy = (labels: Labels): boolean => !isInHive && labelsEqual(asReplica(labels, identity), identity.externalLabels)
   return (labels) => linked.has(groupOf(labels)) && !areApart([own, groupOf(labels)]) && !isCopy(labels)

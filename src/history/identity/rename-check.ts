@@ -19,7 +19,7 @@ export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, c
   const changes = catalog.renames.filter((one) => one.kind !== 'copy')
   if (leadsTo(from, to, changes) || changes.some((one) => isChangeOfPartner(one, { from, to }))) return null
   const isShared = lineageOf(catalog, Infinity).shared.some((past) => labelsEqual(past.from, from) && labelsEqual(past.to, to))
-  if (isShared || unlinkedRelatives(to, catalog)(from)) return null
+  if (isShared || unlinkedRelatives(from, catalog).includes(interned(to))) return null
   const related = changes.findLast((one) => [one.from, one.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)))
   const hint = related === undefined ? '' : `. The bucket knows of this change: ${renameCommand(related.from, related.to)}`
   if (!isKnown(to, catalog)) return `no server has used the bucket with exactly the labels ${printLabels(to)}${hint}`

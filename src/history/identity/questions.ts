@@ -1,0 +1,44 @@
+// What a bucket's records leave open about its servers, so that the operator has to decide.
+import { labelsEqual, type Labels } from '../../model/labels.ts'
+import type { Catalog } from '../catalog.ts'
+import { asReplica, kindOf, type HistoryIdentity, type SourceExtent } from '../sources.ts'
+import { holdersOf } from './claims.ts'
+import { hasBlocks } from './label-change.ts'
+import { separatedByRename, unlinkedRelatives, type Lineage, type SharedPast } from './lineage.ts'
+import { possibleOrigins } from './older-labels.ts'
+import { duplicateWarning, renameQuestion } from './renames.ts'
+
+type View = Readonly<{ listed: Catalog; lineage: Lineage; identity: HistoryIdentity }>
+export type Duplicate = SourceExtent & Readonly<{ problem: string }>
+
+/** Asks for each of this server's pasts whose owner has not been seen whether it replaces that one. */
+export function openQuestions(pasts: readonly SharedPast[], { listed, identity }: View): string[] {
+  // A replica label may change with each start, and the old blocks then count as those of a partner
+  const open = pasts.filter(({ kind, from }) => kind === 'open' && kindOf(from, identity) === 'other' && hasBlocks(from, listed))
+  return open.map(({ from, to }) => renameQuestion(from, to))
+}
+
+/** The servers whose blocks may repeat the samples of another one. @param unnamedMs see older-labels.ts. */
+export function possibleDuplicates(
+  servers: readonly SourceExtent[],
+  { listed, lineage, identity, unnamedMs, isInHive }: View & Readonly<{ unnamedMs: number; isInHive: boolean }>,
+): Duplicate[] {
+  const own = identity.externalLabels
+  const origins = possibleOrigins(servers, own, unnamedMs, listed)
+  const isSeparated = separatedByRename(listed, lineage, identity, isInHive)
+  const renewedMs = (labels: Labels): number => holdersOf(labels, listed.claims)[0]?.renewedMs ?? 0
+  const counterpartOf = (server: SourceExtent): Labels | undefined => {
+    const { labels } = server
+    if (isSeparated(labels)) return asReplica(labels, identity)
+    if (origins.includes(server)) return own
+    const isLater = (other: Labels): boolean => labelsEqual(other, own) || renewedMs(other) >= renewedMs(labels)
+    // Replicas are merged anyway
+    return unlinkedRelatives(labels, listed).find(
+      (other) => isLater(other) && kindOf(other, { ...identity, externalLabels: labels }) === 'other',
+    )
+  }
+  return servers.flatMap((server) => {
+    const to = kindOf(server.labels, identity) === 'other' ? counterpartOf(server) : undefined
+    return to === undefined ? [] : [{ ...server, problem: duplicateWarning(server.labels, to) }]
+  })
+}
