@@ -263,8 +263,13 @@ export class History {
 
   /** The bucket's deletions under these labels that the storage has not applied. */
   unappliedDeletions(labels: Labels): Deletion[] {
-    const [applied, { presentOf }] = [new Set(this.#deletions.map(({ id }) => id)), lineageOf(this.#listed, Infinity)]
-    return this.#listed.deletions.filter(({ id, owner }) => presentOf(owner) === presentOf(labels) && !applied.has(id))
+    const { presentOf } = lineageOf(this.#listed, Infinity)
+    // The ledger drops a deletion when a later one covers it
+    const isApplied = ({ id, matchers, startMs, endMs }: Deletion): boolean =>
+      this.#deletions.some(
+        (one) => one.id >= id && one.startMs <= startMs && one.endMs >= endMs && JSON.stringify(one.matchers) === JSON.stringify(matchers),
+      )
+    return this.#listed.deletions.filter((one) => presentOf(one.owner) === presentOf(labels) && !isApplied(one))
   }
 
   /** Writes the unlisted deletions to the bucket. Throws as the bucket does. */

@@ -86,7 +86,7 @@ export class Maintenance {
     const { retention = keepAll, deleteDelayMs = defaultDeleteDelayMs, mergesOverlapping = false, deletesOthers = false } = this.#options
     for (const ulid of catalog.halfRemoved) await removePartialBlock(this.#deps, ulid, 'half removed')
     await this.#removeAbandoned(catalog)
-    const nowMs = clock.nowMs()
+    const [nowMs, before] = [clock.nowMs(), JSON.stringify(this.#deps.removals)]
     const planned: [BlockGroup, Iterable<CompactionJob>][] = []
     for (const group of this.#groups(catalog, labels)) {
       await this.#cleanUp(group.all, deleteDelayMs, catalog)
@@ -107,7 +107,8 @@ export class Maintenance {
         // smaller blocks may still fit
         this.#rest(job, `too little space is free in ${this.#deps.directory}`)
       }
-    return false
+    // With the old list, the next run would mark and count the same blocks again
+    return JSON.stringify(this.#deps.removals) !== before
   }
 
   /** The blocks that this server maintains. */

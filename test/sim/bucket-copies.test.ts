@@ -4,6 +4,7 @@ import { seededRng } from '../../src/base/rng.ts'
 import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
 import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
 import { renameServer } from '../../src/cli/tool/bucket-rename.ts'
+import { lineageOf } from '../../src/history/identity/lineage.ts'
 import { hour } from '../support/buckets/history.ts'
 import { aged, newStore, Scraped, together } from '../support/buckets/scraped.ts'
 import { reloadLabels } from '../support/buckets/servers.ts'
@@ -218,6 +219,76 @@ it('a server that returns to its bucket with labels from another one warns until
   await server.runTool(renameServer, { from: eu, to: us })
   await server.scrape(0.5)
   expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
+})
+
+it('a rename takes no blocks from a server that is running, or from an unrelated one', async () => {
+  const original = await aged()
+  const [copy, other] = [await copyOf(original, 'backup', staging), await aged(original.store.sharedWith(us))]
+  await together([copy, original, other], 0.25)
+  // Simulated servers renew their claims less often than real ones
+  await original.system.crash()
+  while ((await original.catalog()).claims.find(({ labels }) => labels[1] === 'eu').renewedMs < original.nowMs - 60_000)
+    await original.system.world.clock.advance(30_000)
+  await expect(original.runTool(renameServer, { from: eu, to: staging })).rejects.toThrow('{cluster="eu"} was running at')
+  await original.system.stop()
+  await expect(other.runTool(renameServer, { from: eu, to: us })).rejects.toThrow('add --force')
+})
+
+it('a server that has run without a bucket does not replace a stopped one with its labels', async () => {
+  const resident = await aged()
+  await resident.delete('a')
+  await resident.system.stop()
+  const added = new Scraped(Object.assign(resident.system.on(resident.store.sharedWith(eu)), { hasBucket: false }))
+  await added.startOn([])
+  await added.scrape(1)
+  await added.delete('b')
+  await Object.assign(added.system, { hasBucket: true }).crash()
+  await added.scrape(1)
+  expect([await added.localCount('a'), await owners(added), await added.problems()]).toEqual([added.written, ['cluster=eu'], [refused]])
+})
+
+it('an original takes its labels back when a new server that had them by mistake gets others', async () => {
+  const original = await aged()
+  await original.system.stop()
+  const added = await new Scraped(original.system.on(original.store.sharedWith(eu))).startOn([])
+  expect(await added.problems()).toEqual([expect.stringContaining('may still be running')])
+  await added.scrape(0.25)
+  await original.system.start()
+  await together([added, original], 0.5)
+  expect([await added.problems(), await original.problems()]).toEqual([[], [refused]])
+  await reloadLabels(added.system, us)
+  await added.delete('b')
+  await together([added, original], 14)
+  await added.runTool(purgeBucket, {})
+  await together([added, original], 0.25)
+  expect([await original.ruleCount('b'), await original.problems()]).toEqual([[original.written], []])
+})
+
+it.each(['a newer backup of a copy', 'a backup from before the bucket'])('%s shares all its past', async (kind) => {
+  const original = await Scraped.server(newStore(), { retentionMs: 24 * hour, maxBlockMs: 2 * hour })
+  const hasBucket = kind.includes('newer')
+  await Object.assign(original.system, { hasBucket }).restore([])
+  await original.scrape(2)
+  if (hasBucket) await (await copyOf(original, 'backup', staging)).system.stop()
+  await original.scrape(4)
+  const backup = await original.system.snapshot()
+  await Object.assign(original.system, { hasBucket: true }).crash()
+  const copy = await new Scraped(original.system.on(original.store.sharedWith(staging))).startOn(backup)
+  await together([copy, original], 3)
+  for (const server of [copy, original])
+    expect([await server.countOf(`a[30d] @ ${original.startMs / 1000 + 11.75 * 3600}`), await server.problems()]).toEqual([[24], []])
+})
+
+it('a change of labels in a hive becomes final although a node stops instead of following', async () => {
+  const hive = await Scraped.hive()
+  await hive.scrape(3)
+  const { nodes, store, world } = hive.system
+  await reloadLabels({ store, world, nodes: nodes.slice(0, 2) }, us)
+  await hive.scrape(1)
+  world.crash('c')
+  await hive.scrape(4)
+  expect(lineageOf(await hive.catalog(), Infinity).presentOf(['cluster', 'eu'])).toEqual(['cluster', 'us'])
+  expect([await hive.count('a{cluster=""}'), await hive.problems()]).toEqual([[hive.written], []])
 })
 
 it('a copy of a running server stores no deletion, although it has the last token', async () => {

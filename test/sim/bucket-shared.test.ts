@@ -185,7 +185,7 @@ describe('new external labels', () => {
     await server.scrape(0.5)
     expect(await server.problems()).toEqual([expect.stringContaining('bucket release --label=cluster=eu --label=env=prod')])
     expect(await server.ruleCount()).toEqual([server.written])
-    await (verb === 'release' ? runTool(server, releaseLabels, { label: to }) : runTool(server, renameServer, { from, to }))
+    await (verb === 'release' ? runTool(server, releaseLabels, { label: to }) : runTool(server, renameServer, { from, to, force: true }))
     expect([await server.ruleCount(), await server.problems()]).toEqual([[server.written + ofRetired], []])
   })
 
@@ -211,7 +211,7 @@ describe('new external labels', () => {
     expect((await a.problems()).join()).toContain('--from=replica=b --to=cluster=eu --to=env=prod --to=replica=b')
     const copy = outcome === 'stays apart'
     if (outcome === 'follows') await reloadLabels(b.system, { ...to, replica: 'b' }).then(() => b.scrape(0.5))
-    else await b.runTool(renameServer, { from: b.store.labels, to: { ...to, replica: 'b' }, copy })
+    else await b.runTool(renameServer, { from: b.store.labels, to: { ...to, replica: 'b' }, copy, force: !copy })
     if (copy) await b.scrape(0.5)
     await a.scrape(0.5)
     for (const server of outcome === 'is retired' ? [a] : pair) expect(await server.count()).toEqual([copy ? expect.any(Number) : 30])

@@ -1,6 +1,6 @@
 // `bucket release`: lets another server take the external labels of one that is gone (src/history/identity/claimant.ts).
 import { PromhiveError } from '../../base/errors.ts'
-import { holdersOf, missedRenewalsMax, putClaim, renewEveryMsUsual, type Claim } from '../../history/identity/claims.ts'
+import { holdersOf, putClaim, runningAmong, type Claim } from '../../history/identity/claims.ts'
 import { lineageOf } from '../../history/identity/lineage.ts'
 import { isKnown } from '../../history/identity/rename-check.ts'
 import { labelsEqual, printLabels } from '../../model/labels.ts'
@@ -21,12 +21,7 @@ export async function releaseLabels(
   // A server that has changed its labels still holds the old ones
   const present = lineageOf(catalog, Infinity).presentOf(labels)
   const claims = [...holdersOf(labels, catalog.claims), ...(labelsEqual(present, labels) ? [] : holdersOf(present, catalog.claims))]
-  const expiredMs = ports.clock.nowMs() - missedRenewalsMax * renewEveryMsUsual
-  const running = claims.find(({ isStopped, isReleased, renewedMs }) => !isStopped && !isReleased && renewedMs > expiredMs)
-  if (running !== undefined && !flags.force) {
-    const evidence = `a server with the labels ${printLabels(running.labels)} was running at ${new Date(running.renewedMs).toISOString()}`
-    throw new PromhiveError('UNAVAILABLE', `cannot release ${name}: ${evidence}. Stop it, and wait three minutes or add --force`)
-  }
+  if (!flags.force) refuseIfRunning(`release ${name}`, claims, ports.clock.nowMs())
   if (flags.dryRun) {
     print(`the next server with the labels ${name} would take their blocks and deletions; nothing is changed`)
     return exitCodes.success
@@ -46,4 +41,12 @@ export async function releaseLabels(
   for (const claim of claims.length === 0 ? [unclaimed] : claims) await putClaim(bucket, { ...claim, isReleased: true })
   print(`the next server with the labels ${name} takes their blocks and deletions; a running one notices this within a minute`)
   return exitCodes.success
+}
+
+/** @param action for the error message. */
+export function refuseIfRunning(action: string, claims: readonly Claim[], nowMs: number): void {
+  const running = runningAmong(claims, nowMs)
+  if (running === undefined) return
+  const evidence = `a server with the labels ${printLabels(running.labels)} was running at ${new Date(running.renewedMs).toISOString()}`
+  throw new PromhiveError('UNAVAILABLE', `cannot ${action}: ${evidence}. Stop it, and wait three minutes or add --force`)
 }

@@ -1,9 +1,13 @@
 // `bucket rename`: records whether two sets of external labels are those of one server (src/history/identity/renames.ts).
 import { PromhiveError } from '../../base/errors.ts'
+import { deletionsPrefix } from '../../history/deletions.ts'
+import { holdersOf } from '../../history/identity/claims.ts'
+import { lineageOf } from '../../history/identity/lineage.ts'
 import { newRename } from '../../history/identity/label-change.ts'
 import { isKnown, objectionTo } from '../../history/identity/rename-check.ts'
 import { putRename } from '../../history/identity/renames.ts'
 import { labelsEqual, printLabels } from '../../model/labels.ts'
+import { refuseIfRunning } from './bucket-release.ts'
 import { externalLabels } from './bucket-upload.ts'
 import type { OpenedBucket } from './bucket.ts'
 import { exitCodes } from './check/io.ts'
@@ -22,9 +26,15 @@ export async function renameServer(
   const objection = flags.force ? null : objectionTo({ from, to, kind }, catalog)
   if (objection !== null)
     throw new PromhiveError('NOT_FOUND', `cannot rename ${printLabels(from)}: ${objection}. If your labels are right, add --force`)
+  const { presentOf } = lineageOf(catalog, Infinity)
+  // After a change by their owner, only other nodes of its hive can still be using the old labels
+  if (kind === 'same' && !flags.force && presentOf(from) !== presentOf(to))
+    refuseIfRunning(`rename ${printLabels(from)}`, holdersOf(from, catalog.claims), ports.clock.nowMs())
   if (flags.dryRun) {
     const { length } = catalog.entries.filter(({ block }) => labelsEqual(block.labels, from))
     const blocks = `${length} ${length === 1 ? 'block' : 'blocks'} of ${printLabels(from)}`
+    for (const { id, owner } of flags.copy ? [] : catalog.deletions)
+      if (labelsEqual(owner, from) || labelsEqual(owner, to)) print(`${deletionsPrefix}${id}.json would apply to the samples of both`)
     print(`${blocks} would ${flags.copy ? 'not ' : ''}belong to ${printLabels(to)}; nothing is changed`)
     return exitCodes.success
   }

@@ -8,7 +8,7 @@
 //   that of a related storage that has stopped             replaces that storage
 //   that of a related storage that may be running          waits until the claim expires
 //   renewed meanwhile, or that of an unrelated storage     writes nothing under these labels until `bucket release`
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Serial } from '../../base/serial.ts'
@@ -17,9 +17,10 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Bucket } from '../buckets/bucket.ts'
 import { readServers } from '../catalog-file.ts'
-import { derivedId, holdersOf, missedRenewalsMax, putClaim, readClaims, type Claim } from './claims.ts'
+import { derivedId, familyOf, holdersOf, lastLabelsOf, missedRenewalsMax, putClaim, readClaims, type Claim } from './claims.ts'
 import type { History } from '../history.ts'
-import { identityOfOrigin, noIdentity, readIdentityFile, writeIdentityFile, type Origin, type StoredIdentity } from './identity-file.ts'
+import { DirectoryIdentity } from './directory-identity.ts'
+import type { Origin } from './identity-file.ts'
 import { hasBlocks, newRename, renamesBetween } from './label-change.ts'
 import { lineageOf } from './lineage.ts'
 import { putRename, renameKey, type Rename } from './renames.ts'
@@ -49,8 +50,6 @@ type Holders = Readonly<{ all: readonly Claim[]; rivals: readonly Claim[] }>
 /** A change of labels. `isOwner`: this directory, or its hive, holds the claim on the old ones. */
 type Move = Readonly<{ from: Labels; old: Holders; isOwner: boolean }>
 
-/** A store may respond with an older version of an object, or a write may have failed. */
-const tokensMax = 16
 const replacedMax = 32
 /** Until then, the original of a data directory that was copied while it was stopped may return, and keeps its blocks. */
 const renameFinalAfterMs = 86_400_000
@@ -64,8 +63,7 @@ export class Claimant {
   readonly #startedMs: number
   /** The bucket that a release without claims has used last; '' if that is unknown. */
   readonly #olderBucket: string
-  /** Null until a directory without a past has held a claim. */
-  #stored: StoredIdentity | null
+  readonly #identity: DirectoryIdentity
   #wanted: Labels
   /** The labels whose claim this process holds. */
   #held: Labels | null = null
@@ -74,21 +72,18 @@ export class Claimant {
   #checkedMs = -Infinity
   /** By labels: the claims whose expiry is awaited, and since when they are unchanged. */
   readonly #watched = new Map<string, Readonly<{ versions: string; sinceMs: number }>>()
-  #rivalRenewals: number
   #timer: Timer | null = null
 
   constructor(options: ClaimOptions, labels: Labels, deps: ClaimantDependencies) {
-    const { disk, directory, clock, logger } = deps
+    const { disk, directory, clock } = deps
     this.#options = options
     this.#deps = deps
     this.#wanted = labels
     this.#startedMs = Math.ceil(clock.nowMs())
     this.#olderBucket = readServers(disk, `${directory}/servers.json`)?.bucket ?? ''
-    const found = readIdentityFile(disk, directory)
-    if (typeof found === 'string') logger.warn({ path: `${directory}/labels.json`, err: found }, 'the file is damaged: it is made again')
-    this.#stored = (typeof found === 'string' ? null : found) ?? identityOfOrigin(options.origin)
-    this.#rivalRenewals = this.#stored?.rivalRenewals ?? 0
-    this.#standing = { ...holding(this.#stored?.labels ?? labels), state: 'unchecked', deletionsUntilMs: -Infinity }
+    this.#identity = new DirectoryIdentity(options.origin, deps)
+    const last = this.#identity.hasLabels ? this.#identity.stored.labels : labels
+    this.#standing = { ...holding(last), state: 'unchecked', deletionsUntilMs: -Infinity }
     this.#stand(this.#standing)
     this.#schedule()
   }
@@ -134,12 +129,19 @@ export class Claimant {
       const { clock, history } = this.#deps
       if (history.listed === null) await history.list()
       const listed = new Set(history.listed!.renames.map(renameKey))
-      for (const rename of this.#stored?.renames ?? []) if (!listed.has(renameKey(rename))) await this.#putRename(rename)
-      const previous = this.#stored?.labels ?? this.#wanted
+      for (const rename of this.#identity.stored.renames) if (!listed.has(renameKey(rename))) await this.#putRename(rename)
+      const previous = this.#previousLabels()
       const standing = labelsEqual(previous, this.#wanted) ? await this.#take(previous, isStopping) : await this.#move(previous, isStopping)
       this.#checkedMs = clock.monotonicMs()
       this.#stand(standing)
     })
+  }
+
+  /** A backup from a time without the bucket has no labels, but its original may have claimed some since. */
+  #previousLabels(): Labels {
+    const { labels, id, renewedMs } = this.#identity.stored
+    if (this.#identity.hasLabels) return labels
+    return (renewedMs === 0 ? undefined : lastLabelsOf(id, this.#deps.history.listed!.claims)) ?? this.#wanted
   }
 
   #stand(standing: Standing): void {
@@ -147,7 +149,7 @@ export class Claimant {
     if (standing.problem !== '' && standing.problem !== this.#standing.problem)
       logger.warn({ problem: standing.problem }, 'the configured external labels cannot be used in the bucket now')
     this.#standing = standing
-    history.stand(standing, this.#stored?.unnamedMs ?? 0)
+    history.stand(standing, this.#identity.stored.unnamedMs)
   }
 
   /** Changes the labels. If the new ones are not free, the owner of the old ones continues with those. */
@@ -172,7 +174,7 @@ export class Claimant {
       if (move?.isOwner !== true) this.#held = null
       return obstacle
     }
-    // A server with read-only credentials gets no further
+    // Queries need not wait for the write, which fails for good with read-only credentials
     if (this.#standing.state === 'unchecked' && move === undefined) this.#stand({ ...this.#standing, deletionsUntilMs: null })
     await this.#claim({ labels, isStopped: isStopping }, holders, rivals, move)
     if (rivals.length > holders.rivals.length) await this.#putRename({ ...this.#rename(successor, labels), finalMs: 0 })
@@ -188,28 +190,34 @@ export class Claimant {
     move?: Move,
   ): Promise<void> {
     const { seed, hive, node } = this.#options
-    const known = this.#stored?.id ?? ''
+    const { bucket, clock, history } = this.#deps
+    const { id: known, renewedMs: knownMs } = this.#identity.stored
     const isFork = move !== undefined && !move.isOwner
     const id = (rivals[0] ?? holders.all[0])?.id || (isFork || known === '' ? derivedId(known, hive || seed) : known)
     const allies = holders.all.filter((claim) => claim.hive === hive && (hive !== '' || holders.rivals.length === 0))
     const term = allies[0]?.term ?? (holders.all[0]?.term ?? 0) + 1
     const replaced = new Set([...holders.all, ...rivals].flatMap((claim) => claim.replaced).concat(rivals.map(({ token }) => token)))
-    const renewedMs = largest([Math.ceil(this.#deps.clock.nowMs()), ...holders.all.map((claim) => claim.renewedMs + 1)])
+    const renewedMs = largest([Math.ceil(clock.nowMs()), ...holders.all.map((claim) => claim.renewedMs + 1)])
     const rename = move && this.#renameOf(move, labels, rivals)
-    const token = this.#newToken(labels, holders.all)
+    if (!this.#identity.hasLabels)
+      this.#identity.update({
+        labels: move?.from ?? labels,
+        unnamedMs: knownMs === 0 && !hasBlocks(labels, history.listed!) ? renewedMs : 0,
+      })
+    const token = this.#identity.newToken(seed, history.listed!.claims)
     const claim = { labels, id, hive, node, term, token, renewedMs, isStopped, isReleased: false }
     await this.#putClaim({ ...claim, replaced: [...replaced].slice(-replacedMax) })
     if (rename) await this.#putRename(rename)
-    if (labelsEqual(labels, this.#wanted)) this.#rivalRenewals = 0
-    const stored = { ...this.#stored!, labels, id, startedMs: 0, rivalRenewals: this.#rivalRenewals, renames: [] }
-    if (JSON.stringify(stored) !== JSON.stringify(this.#stored)) this.#store(stored)
+    // Its token stays, because the original of a copy must still recognize it
+    for (const old of move?.old.all ?? []) if (this.#identity.hasWritten(old)) await putClaim(bucket, { ...old, isStopped: true })
+    this.#identity.update({ labels, id, startedMs: 0, renames: [], ...(labelsEqual(labels, this.#wanted) && { rivalRenewals: 0 }) })
   }
 
   /** The labels to which the last holder has changed. Its blocks went with it, so it also holds the old ones. */
   #successorOf(labels: Labels, { all }: Holders): Labels {
     const { history, clock } = this.#deps
     // Until the change is final, a directory that had the labels before may take them back: the other one was then only a copy
-    const isOriginal = all.some((claim) => this.#isOwn(claim) || this.#isReplacedBy(claim))
+    const isOriginal = all.some((claim) => this.#identity.hasWritten(claim) || this.#identity.wasReplacedBy(claim))
     return lineageOf(history.listed!, isOriginal ? clock.nowMs() : Infinity).presentOf(labels)
   }
 
@@ -230,15 +238,31 @@ export class Claimant {
     }
     if (rivals.every(({ isReleased }) => isReleased)) return null
     const haveExpired = this.#haveExpired(labels, rivals)
-    const { id = '', tokens = [] } = this.#stored ?? {}
+    if (!this.#mayReplace(labels, rivals, renames, move)) return refused()
+    const { id, tokens, startedMs } = this.#identity.stored
+    const haveStopped = rivals.every(({ isStopped }) => isStopped)
+    // An empty disk may also be a new server that has these labels by mistake, and starts while their owner restarts
+    if (haveExpired || (haveStopped && (id !== '' || this.#identity.hasLabels))) return null
+    // A restored backup has no tokens. Unlike a data directory, it cannot be the original, whose samples the other's deletions would destroy.
+    const isRestored = tokens.length === 0 && (haveStopped || id !== '' || this.#identity.hasLabels)
+    return waiting(labels, isRestored ? startedMs || this.#startedMs : -Infinity)
+  }
+
+  /** Whether this server replaces the holders by itself once they have stopped. @param renames those that `move` repeats. */
+  #mayReplace(labels: Labels, rivals: readonly Claim[], renames: readonly Rename[], move: Move | undefined): boolean {
+    const { history } = this.#deps
+    const { id, rivalRenewals } = this.#identity.stored
     const isConfirmed = renames.some(({ kind }) => kind === 'same' || kind === 'copy')
-    const isRelated = isConfirmed || (id === '' ? move === undefined : rivals.every((rival) => rival.id === id))
-    const wasReplaced = rivals.some((rival) => this.#isReplacedBy(rival))
-    const hasRival = this.#rivalRenewals > (this.#stored === null ? overlappingRenewalsMax : 0)
-    if (!isRelated || hasRival || (wasReplaced && this.#deps.history.unappliedDeletions(labels).length > 0)) return refused()
-    if (haveExpired || rivals.every(({ isStopped }) => isStopped)) return null
-    // A backup cannot be the original, so the deletions from before its restore are meant for its samples
-    return waiting(labels, this.#stored !== null && tokens.length === 0 ? this.#stored.startedMs || this.#startedMs : -Infinity)
+    // A newer backup may replace an earlier copy of the same original
+    const isSame = (rival: Claim): boolean => rival.id === id || (renames.length > 0 && familyOf(rival.id) === familyOf(id))
+    if (!isConfirmed && !(id === '' ? move === undefined : rivals.every(isSame))) return false
+    const isEmpty = id === '' && !this.#identity.hasLabels
+    const hasRunBeside = rivalRenewals > (isEmpty ? overlappingRenewalsMax : 0)
+    if (!rivals.some((rival) => this.#identity.wasReplacedBy(rival))) return !hasRunBeside
+    // This is the original. The other one may have had its labels by mistake, and have got its own since.
+    const hasMoved = !labelsEqual(lineageOf(history.listed!, Infinity).presentOf(labels), labels)
+    const haveLeft = hasMoved && rivals.every((rival) => labelsEqual(rival.labels, labels))
+    return (haveLeft || !hasRunBeside) && history.unappliedDeletions(labels).length === 0
   }
 
   /** Expiry is measured here, because the clocks of two servers may differ. */
@@ -248,17 +272,16 @@ export class Claimant {
     const watched = this.#watched.get(labelsKey(labels))
     if (watched?.versions === versions) return nowMs - watched.sinceMs >= missedRenewalsMax * this.#options.renewEveryMs
     this.#watched.set(labelsKey(labels), { versions, sinceMs: nowMs })
-    if (watched === undefined || this.#rivalRenewals > overlappingRenewalsMax) return false
-    this.#rivalRenewals++
-    if (this.#stored !== null) this.#store({ ...this.#stored, rivalRenewals: this.#rivalRenewals })
+    const { rivalRenewals } = this.#identity.stored
+    if (watched !== undefined && rivalRenewals <= overlappingRenewalsMax) this.#identity.update({ rivalRenewals: rivalRenewals + 1 })
     return false
   }
 
   /** Null if the blocks with the old labels have nothing to do with this storage, as in another bucket. */
   #renameOf({ from, old, isOwner }: Move, to: Labels, rivals: readonly Claim[]): Rename | null {
-    const { id, renewedMs, startedMs, tokens } = this.#stored!
+    const { id, renewedMs, startedMs, tokens } = this.#identity.stored
     const rename = this.#rename(from, to)
-    // A copy has its original's samples up to the renewal that it has missed
+    // A data directory was copied before its original's next renewal, and a backup says when it was made
     const copiedMs = renewedMs === 0 ? Infinity : renewedMs + (tokens.length === 0 ? 0 : this.#options.renewEveryMs)
     const forkedMs = startedMs || rename.atMs
     const shared = { ...rename, forkedMs, sharedUntilMs: Math.ceil(Math.min(this.#deps.clock.nowMs(), forkedMs, copiedMs)) }
@@ -271,50 +294,20 @@ export class Claimant {
     return newRename({ from, to, kind: 'unconfirmed' }, this.#deps.history.listed!, this.#deps.clock.nowMs())
   }
 
-  /** Stores the token before the bucket gets it, so that a crash in between leaves a known one in both places. */
-  #newToken(labels: Labels, inBucket: readonly Claim[]): string {
-    const nowMs = Math.ceil(this.#deps.clock.nowMs())
-    const token = `${this.#options.seed}-${Math.floor(this.#deps.clock.monotonicMs())}-${nowMs}`
-    const isUnnamed = (): boolean => this.#options.origin === null && !hasBlocks(labels, this.#deps.history.listed!)
-    const stored = this.#stored ?? { ...noIdentity, labels, unnamedMs: isUnnamed() ? nowMs : 0 }
-    // The last token for other labels stays too, so that a change can be taken back
-    const inUse = new Set([...inBucket, ...this.#deps.history.listed!.claims].map((claim) => claim.token))
-    const kept = stored.tokens.filter((one, i) => inUse.has(one) || i > stored.tokens.length - tokensMax)
-    if (this.#store({ ...stored, tokens: [...kept, token], renewedMs: nowMs }) || kept.length === 0) return token
-    // Uploads must continue on a full disk, because retention waits for them
-    this.#stored = stored
-    return kept.at(-1)!
-  }
-
-  #store(stored: StoredIdentity): boolean {
-    const { disk, directory, logger } = this.#deps
-    this.#stored = stored
-    try {
-      writeIdentityFile(disk, directory, stored)
-      return true
-    } catch (thrown) {
-      logger.debug({ err: messageOf(thrown) }, 'cannot store the claim on the external labels: the next renewal tries again')
-      return false
-    }
-  }
-
-  #isOwn({ token }: Claim): boolean {
-    return this.#stored?.tokens.includes(token) === true
-  }
-
-  #isReplacedBy({ replaced }: Claim): boolean {
-    return replaced.some((token) => this.#stored?.tokens.includes(token) === true)
-  }
-
   async #holders(labels: Labels): Promise<Holders> {
     const { hive, node } = this.#options
     const { bucket, history } = this.#deps
     const claims = await readClaims(bucket, labels)
-    // Only a whole list tells a bucket without claims from a disk that is not mounted
-    if (claims.length === 0 && holdersOf(labels, history.listed!.claims).length > 0) await history.list()
+    const listed = holdersOf(labels, history.listed!.claims)
+    // A node that joins may bring a rename. And only a whole list tells a bucket without claims from a disk that is not mounted.
+    const hasNewNode = this.#held !== null && holdersOf(labels, claims).length > listed.length && listed.length > 0
+    if (hasNewNode || (claims.length === 0 && listed.length > 0)) await history.list()
     history.note({ claims })
     const all = holdersOf(labels, claims)
-    return { all, rivals: all.filter((claim) => !this.#isOwn(claim) && (hive === '' || claim.hive !== hive || claim.node === node)) }
+    return {
+      all,
+      rivals: all.filter((claim) => !this.#identity.hasWritten(claim) && (hive === '' || claim.hive !== hive || claim.node === node)),
+    }
   }
 
   async #putClaim(claim: Claim): Promise<void> {

@@ -23,7 +23,7 @@ export type Claim = Readonly<{
   /** Changes with each renewal. The data directory stores it first, so a copy of the directory soon lacks it. */
   token: string
   renewedMs: number
-  /** The server was shut down in order. */
+  /** The server was shut down in order, or has other labels now. */
   isStopped: boolean
   /** The operator lets any server take the labels. */
   isReleased: boolean
@@ -88,6 +88,17 @@ export async function readClaims(bucket: Bucket, labels: Labels): Promise<Claim[
       }
     }
   return claims
+}
+
+/** The labels that a storage has claimed last; undefined if it has no claim. */
+export function lastLabelsOf(id: string, claims: readonly Claim[]): Labels | undefined {
+  return claims.filter((claim) => claim.id === id).sort((a, b) => b.renewedMs - a.renewedMs)[0]?.labels
+}
+
+/** One of these claims whose server was running a moment ago, by the clock of this machine. */
+export function runningAmong(claims: readonly Claim[], nowMs: number): Claim | undefined {
+  const expiredMs = nowMs - missedRenewalsMax * renewEveryMsUsual
+  return claims.find(({ isStopped, isReleased, renewedMs }) => !isStopped && !isReleased && renewedMs > expiredMs)
 }
 
 /** The claims that count for these labels: that of a single server, or those of a hive's nodes. */

@@ -9,7 +9,7 @@ import { renameShape, type Rename } from './renames.ts'
 export type StoredIdentity = Readonly<{
   /** The external labels with which the samples were last uploaded. */
   labels: Labels
-  /** '' if no claim was ever made for these samples, as before release 0.5. */
+  /** '' for an empty disk, and for the samples of a release before 0.5. */
   id: string
   /** The newest tokens that were made here, oldest first. Empty in a restored backup. */
   tokens: readonly string[]
@@ -64,8 +64,8 @@ export function writeIdentityFile(disk: Disk, directory: string, identity: Store
   writeState(disk, `${directory}/labels.json`, format, identity)
 }
 
-/** The identity that a backup has brought; null if its storage never had a bucket. */
+/** The identity that a backup has brought; null if it has none, as before release 0.4. */
 export function identityOfOrigin(origin: Origin | null): StoredIdentity | null {
-  if (origin === null || origin.labels.length === 0) return null
+  if (origin === null || (origin.labels.length === 0 && !origin.id)) return null
   return { ...noIdentity, labels: origin.labels, id: origin.id ?? '', renewedMs: origin.takenMs ?? 0 }
 }

@@ -1,8 +1,9 @@
 // Works out from a bucket's renames (renames.ts) and claims (claims.ts) which external labels are one storage's, and which are a fork's.
+import { largest } from '../../base/extremes.ts'
 import { labelsEqual, withoutLabels, type Labels } from '../../model/labels.ts'
 import { interned } from '../blocks/description.ts'
 import type { Catalog } from '../catalog.ts'
-import { familyOf, holdersOf } from './claims.ts'
+import { familyOf, holdersOf, runningAmong } from './claims.ts'
 import type { Rename } from './renames.ts'
 import { asReplica, type HistoryIdentity } from '../sources.ts'
 
@@ -41,7 +42,7 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
     const isRetaken = renames.some(({ kind, to, atMs }) => kind !== 'copy' && atMs > last.atMs && labelsEqual(to, last.from))
     const isUsed = isRetaken || (own !== undefined && labelsEqual(last.from, own)) || isUsedSince(last.from, last, catalog)
     const isFinal = decision === undefined ? all.some(({ finalMs }) => finalMs !== undefined && finalMs <= nowMs) : decision.kind === 'same'
-    return [{ last, shared: all.find(({ sharedUntilMs }) => sharedUntilMs !== undefined), decision, isUsed, isFinal }]
+    return [{ last, shared: all.findLast(({ sharedUntilMs }) => sharedUntilMs !== undefined), decision, isUsed, isFinal }]
   })
   // The operator's last decision counts, or else the first change
   const moves = links.filter(({ isUsed, isFinal }) => isFinal && !isUsed).sort((a, b) => (b.decision?.atMs ?? 0) - (a.decision?.atMs ?? 0))
@@ -58,8 +59,7 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
   const shared = links.flatMap(({ last, shared: first, decision, isUsed }): SharedPast[] => {
     const [from, to] = [presentOf(last.from), presentOf(last.to)]
     const about = { from, to, forkedMs: first?.forkedMs ?? last.atMs, isRelated: first?.isRelated === true }
-    // Without a common id, `--copy` may also mean that the two have nothing in common
-    if (from === to || (decision?.kind === 'copy' && !about.isRelated)) return []
+    if (from === to) return []
     if (isUsed || decision !== undefined || isUsedSince(from, last, catalog))
       return first === undefined ? [] : [{ ...about, kind: 'fork', untilMs: first.sharedUntilMs! }]
     return [{ ...about, kind: last.finalMs === undefined ? 'open' : 'pending', untilMs: Infinity }]
@@ -86,11 +86,13 @@ function reachable(start: Labels, links: readonly (readonly Labels[])[]): Set<La
 }
 
 /** Thanos' sidecar and releases before 0.5 make no claims, so only their blocks show that they run. */
-function isUsedSince(labels: Labels, { atMs, untilMs }: Rename, { claims, entries }: Catalog): boolean {
-  return (
-    holdersOf(labels, claims).some(({ renewedMs }) => renewedMs > atMs) ||
-    entries.some(({ block }) => block.maxTime > untilMs && labelsEqual(block.labels, labels))
-  )
+function isUsedSince(labels: Labels, { to, atMs, untilMs }: Rename, { claims, entries }: Catalog): boolean {
+  const [users, moved] = [holdersOf(labels, claims), holdersOf(to, claims)]
+  const renewing = users.filter(({ renewedMs }) => renewedMs > atMs)
+  // The nodes of a hive change their labels one by one, and some stop for good instead
+  if (users[0]?.hive && users[0].hive === moved[0]?.hive)
+    return runningAmong(renewing, largest(moved.map(({ renewedMs }) => renewedMs))) !== undefined
+  return renewing.length > 0 || entries.some(({ block }) => block.maxTime > untilMs && labelsEqual(block.labels, labels))
 }
 
 /**

@@ -20,8 +20,9 @@ export function olderLabels(disk: Disk, directory: string): Labels | undefined {
 }
 
 /**
- * The servers whose blocks may repeat this one's samples, although no rename gives them to it: those of which it may be a backup, because
- * they have samples of the same time and none since, and its own old labels, if release 0.4 has changed them to some that were in use.
+ * The servers whose blocks may repeat this one's samples, although no rename gives them to it:
+ * - a stopped server with samples of the same time, because this one may be its backup;
+ * - this server's old labels, if release 0.4 has changed them to labels that were in use.
  * @param unnamedMs when this data directory began a new history in the bucket without a known origin; 0 if it did not.
  */
 export function possibleOrigins(servers: readonly SourceExtent[], labels: Labels, unnamedMs: number, listed: Catalog): SourceExtent[] {

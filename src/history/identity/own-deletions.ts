@@ -2,7 +2,7 @@
 import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
-import { holdersOf } from './claims.ts'
+import { lastLabelsOf } from './claims.ts'
 import type { Deletion } from '../deletions.ts'
 import type { Origin } from './identity-file.ts'
 import { lineageOf, type Lineage, type SharedPast } from './lineage.ts'
@@ -21,8 +21,8 @@ export function withPresentOwner(deletion: Deletion, own: Labels, { presentOf }:
 /** The deletions of the storage from which some blocks come. Without an id, as in backups of release 0.4, only equal labels show that. */
 export function deletionsOfOrigin({ labels, id }: Origin, own: Labels, catalog: Catalog): Deletion[] {
   const { presentOf } = lineageOf(catalog, Infinity)
-  const isOfOrigin = id ? holdersOf(labels, catalog.claims).some((claim) => claim.id === id) : presentOf(labels) === presentOf(own)
-  return isOfOrigin ? catalog.deletions.filter(({ owner }) => presentOf(owner) === presentOf(labels)) : []
+  const last = id ? lastLabelsOf(id, catalog.claims) : labels.length > 0 && presentOf(labels) === presentOf(own) ? labels : undefined
+  return last === undefined ? [] : catalog.deletions.filter(({ owner }) => presentOf(owner) === presentOf(last))
 }
 
 /** The deletions that the owners of these pasts had made when their copies first started. */

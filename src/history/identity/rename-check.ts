@@ -3,6 +3,7 @@
 import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../model/labels.ts'
 import { interned } from '../blocks/description.ts'
 import type { Catalog } from '../catalog.ts'
+import { familyOf, holdersOf } from './claims.ts'
 import { lineageOf, unlinkedRelatives } from './lineage.ts'
 import { renameCommand, type Rename } from './renames.ts'
 
@@ -23,8 +24,12 @@ export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, c
   const related = changes.findLast((one) => [one.from, one.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)))
   const hint = related === undefined ? '' : `. The bucket knows of this change: ${renameCommand(related.from, related.to)}`
   if (!isKnown(to, catalog)) return `no server has used the bucket with exactly the labels ${printLabels(to)}${hint}`
+  const [first, second] = [from, to].map((labels) => holdersOf(labels, catalog.claims)[0]?.id)
   // A backup of release 0.3 does not name its server, so no change is on record. `--copy` moves no blocks.
-  return related === undefined || kind === 'copy' ? null : `no server has changed these labels to ${printLabels(to)}${hint}`
+  const areUnrelated = Boolean(first && second) && familyOf(first!) !== familyOf(second!)
+  return (related === undefined && !areUnrelated) || kind === 'copy'
+    ? null
+    : `no server has changed these labels to ${printLabels(to)}${hint}`
 }
 
 function leadsTo(from: Labels, to: Labels, changes: readonly Change[]): boolean {

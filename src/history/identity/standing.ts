@@ -26,7 +26,7 @@ export function holding(labels: Labels): Standing {
 }
 
 export function waiting(labels: Labels, deletionsUntilMs: number): Standing {
-  const problem = `the server that had the labels ${printLabels(labels)} may still be running: uploads wait until its claim has expired`
+  const problem = `the server that had the labels ${printLabels(labels)} may still be running: uploads wait until its claim has expired. If this server does not replace it, give it other external labels`
   return { labels, state: 'waiting', deletionsUntilMs, isRefused: false, problem }
 }
 

@@ -43,7 +43,7 @@ import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { connectStorage, type HiveWindows } from './shipped-storage.ts'
 import { BucketRepair } from '../../../cluster/replication/repair/bucket-repair.ts'
 import type { MaintenanceOptions } from '../../history/maintenance.ts'
-import { readLedgers } from '../../storage/shared/ledger.ts'
+import { readLedgers, requestsOf } from '../../storage/shared/ledger.ts'
 import { readOrigin } from '../../storage/shared/origin-file.ts'
 
 export type HistoryPorts = Readonly<{
@@ -167,7 +167,10 @@ export async function openHistory(
   const origin = readOrigin(disk, dataDirectory, logger)
   const options = { directory, listEveryMs, identity: identityOf(externalLabels), ...(membership && { node: String(membership.number) }) }
   const claim = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0, renewEveryMs, origin }
-  const client = new HistoryClient({ entry: historyWorker, ...ports, setup: { ...setupOf(settings, storage, options), claim } })
+  const ledger = await readLedgers(storage.workers)
+  // The first check of the claim must know which deletions are the storage's own
+  const deletions = requestsOf(ledger).map((one) => ({ ...one, owner: one.owner ?? externalLabels, isInherited: one.isInherited === true }))
+  const client = new HistoryClient({ entry: historyWorker, ...ports, setup: { ...setupOf(settings, storage, options), claim, deletions } })
   await firstList(client, directory, ports).catch((thrown: Error) => client.close().then(() => Promise.reject(thrown)))
   const status = (): HistoryStatus => client.status!
   const state = new HistoryState({
@@ -202,7 +205,7 @@ export async function openHistory(
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),
   })
-  await deleting.load(await readLedgers(storage.workers), origin?.deletions)
+  await deleting.load(ledger, origin?.deletions)
   try {
     if (hive !== null) await hive.exchange.pull()
     else if (status().listedMs !== null) await shipping.observe().then(() => deleting.repeatMissed())

@@ -75,6 +75,8 @@ import { SavedGroups } from '../rules/saved-groups.ts'
 import { TeamRules } from '../rules/team-rules.ts'
 import { ruleChecks } from './rule-checks.ts'
 import type { FallbackFiles } from '../fallback-files.ts'
+import { randomId } from '../../ports/random.ts'
+import { noteRunWithoutBucket } from '../storage/origin.ts'
 
 export type ServerDependencies = Readonly<{
   loaded: Loaded
@@ -295,7 +297,12 @@ export class Server {
       const { openHistory } = await import('../history/open.ts')
       const ports = { compute, disk, clock, random, metrics, logger: logger.child({ component: 'history' }) }
       history = await openHistory(this.#settings, loaded.config.global.externalLabels, storage, ports, member)
-    }
+    } else if (!isAgent)
+      noteRunWithoutBucket(
+        { disk, dataDirectory: this.#settings.dataDirectory },
+        member?.hive.membership.table.hive ?? randomId(random),
+        logger,
+      )
     const roles = new Roles(this.#settings, storage, loaded, {
       clock,
       random,

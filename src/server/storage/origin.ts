@@ -33,7 +33,7 @@ export async function originOf(
   const deletions = Array.from(requests.values(), ({ owner = labels, ...request }) =>
     owner.length === 0 ? request : { ...request, owner, isInherited: true },
   )
-  return labels.length + deletions.length === 0 ? null : { labels, id, takenMs, deletions }
+  return labels.length + id.length + deletions.length === 0 ? null : { labels, id, takenMs, deletions }
 }
 
 function identityOf({ disk, dataDirectory }: Files): StoredIdentity {
@@ -44,12 +44,23 @@ function identityOf({ disk, dataDirectory }: Files): StoredIdentity {
 /** Records the first start since the claim on the external labels was renewed. A copy may run for a long time before it gets the bucket. */
 export function noteStart({ disk, dataDirectory }: Files, nowMs: number, logger: Logger): void {
   const identity = identityOf({ disk, dataDirectory })
-  if (identity.id === '' || identity.startedMs > 0) return
+  if (identity.renewedMs === 0 || identity.startedMs > 0) return
   try {
     makeDurableDirectory(disk, historyDirectory(dataDirectory))
     writeIdentityFile(disk, historyDirectory(dataDirectory), { ...identity, startedMs: Math.ceil(nowMs) })
   } catch (thrown) {
     logger.debug({ err: messageOf(thrown) }, 'Cannot record the start for the bucket: the next start tries again')
+  }
+}
+
+/** Gives an id to a storage that runs without a bucket. It is then no empty disk, which might replace any server in a bucket. */
+export function noteRunWithoutBucket({ disk, dataDirectory }: Files, id: string, logger: Logger): void {
+  const known = identityOf({ disk, dataDirectory })
+  if (known.id !== '' || known.labels.length > 0) return
+  try {
+    writeOrigin(disk, `${dataDirectory}/promhive`, { deletions: [], ...readOrigin(disk, dataDirectory, silentLogger), labels: [], id })
+  } catch (thrown) {
+    logger.debug({ err: messageOf(thrown) }, 'Cannot give the storage an id: the next start tries again')
   }
 }
 

@@ -16,8 +16,9 @@ import { finishSteps } from '../../../src/base/steps.ts'
 import { makeForeign } from '../../../src/tsdb/block/foreign.ts'
 import { smallWorld, StorageWorld } from '../storage/world.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { randomId } from '../../../src/ports/random.ts'
 import { Admin } from '../../../src/server/prometheus/admin.ts'
-import { originOf } from '../../../src/server/storage/origin.ts'
+import { noteRunWithoutBucket, originOf } from '../../../src/server/storage/origin.ts'
 import { writeOrigin } from '../../../src/storage/shared/origin-file.ts'
 import { renameServer } from '../../../src/cli/tool/bucket-rename.ts'
 import { withPatches } from '../../../src/history/blocks/patches.ts'
@@ -102,6 +103,7 @@ export class BucketServer {
     this.#machine = { disk, clock, isDead: false }
     if (this.hasBucket)
       await world.run(store.open({ machine: this.#machine, storage, logger: { ...silentLogger, info: say, warn: say, error: say } }))
+    else noteRunWithoutBucket({ disk, dataDirectory: '/data' }, randomId(random), silentLogger)
     const history = store.histories.get(storage) ?? null
     const local = shardsQueryable(storage)
     const service = (queryable) => new QueryService({

@@ -1,0 +1,73 @@
+// The identity of this data directory while its server runs (identity-file.ts). It makes the tokens, and recognizes them in claims.
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { Claim } from './claims.ts'
+import { identityOfOrigin, noIdentity, readIdentityFile, writeIdentityFile, type Origin, type StoredIdentity } from './identity-file.ts'
+
+export type DirectoryIdentityDependencies = Readonly<{ disk: Disk; clock: Clock; logger: Logger; directory: string }>
+
+/** A store may respond with an older version of an object, or a write may have failed. */
+const tokensMax = 16
+
+export class DirectoryIdentity {
+  readonly #deps: DirectoryIdentityDependencies
+  #stored: StoredIdentity
+
+  constructor(origin: Origin | null, deps: DirectoryIdentityDependencies) {
+    const { disk, directory, logger } = deps
+    this.#deps = deps
+    const found = readIdentityFile(disk, directory)
+    if (typeof found === 'string') logger.warn({ path: `${directory}/labels.json`, err: found }, 'the file is damaged: it is made again')
+    this.#stored = (typeof found === 'string' ? null : found) ?? identityOfOrigin(origin) ?? noIdentity
+  }
+
+  get stored(): StoredIdentity {
+    return this.#stored
+  }
+
+  /** Whether its samples were ever uploaded under some labels, by this directory or by the one from which it was restored. */
+  get hasLabels(): boolean {
+    return this.#stored.labels.length + this.#stored.tokens.length > 0
+  }
+
+  hasWritten({ token }: Claim): boolean {
+    return this.#stored.tokens.includes(token)
+  }
+
+  wasReplacedBy({ replaced }: Claim): boolean {
+    return replaced.some((token) => this.#stored.tokens.includes(token))
+  }
+
+  /**
+   * Stores a token before the bucket gets it, so that a crash in between leaves a known one in both places.
+   * @param inBucket their tokens are kept, so that a change of labels can be taken back.
+   */
+  newToken(seed: string, inBucket: readonly Claim[]): string {
+    const { clock } = this.#deps
+    const [before, renewedMs] = [this.#stored, Math.ceil(clock.nowMs())]
+    const token = `${seed}-${Math.floor(clock.monotonicMs())}-${renewedMs}`
+    const inUse = new Set(inBucket.map((claim) => claim.token))
+    const kept = before.tokens.filter((one, i) => inUse.has(one) || i > before.tokens.length - tokensMax)
+    if (this.update({ tokens: [...kept, token], renewedMs }) || kept.length === 0) return token
+    // Uploads must continue on a full disk, because retention waits for them
+    this.#stored = before
+    return kept.at(-1)!
+  }
+
+  /** Returns whether the disk has the change. This process keeps it either way. */
+  update(change: Partial<StoredIdentity>): boolean {
+    const { disk, directory, logger } = this.#deps
+    const stored = { ...this.#stored, ...change }
+    if (JSON.stringify(stored) === JSON.stringify(this.#stored)) return true
+    this.#stored = stored
+    try {
+      writeIdentityFile(disk, directory, stored)
+      return true
+    } catch (thrown) {
+      logger.debug({ err: messageOf(thrown) }, 'cannot store the claim on the external labels: the next renewal tries again')
+      return false
+    }
+  }
+}
