@@ -191,7 +191,9 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
   it.skipIf(minioMissing)(
     'counts each sample in MinIO once after a damaged block and new external labels',
     async () => {
-      const scraped = await Scraped.server(newStore(), {}, startMs)
+      const store = newStore()
+      store.settings = { ...store.settings, flags: { ...store.settings.flags, 'history.compact': 'off' } }
+      const scraped = await Scraped.server(store, {}, startMs)
       await scraped.scrape(4)
       const written = scraped.store.bucket
       await written.remove(`${(await scraped.catalog()).blocks[0].ulid}/chunks/000001`)

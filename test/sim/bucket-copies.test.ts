@@ -6,7 +6,7 @@ import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
 import { renameServer } from '../../src/cli/tool/bucket-rename.ts'
 import { lineageOf } from '../../src/history/identity/lineage.ts'
 import { hour } from '../support/buckets/history.ts'
-import { aged, newStore, Scraped, together } from '../support/buckets/scraped.ts'
+import { advanceTogether, aged, newStore, Scraped, together } from '../support/buckets/scraped.ts'
 import { reloadLabels } from '../support/buckets/servers.ts'
 
 const [eu, us, staging] = [{ cluster: 'eu' }, { cluster: 'us' }, { env: 'staging' }]
@@ -230,6 +230,7 @@ it('a rename takes no blocks from a server that is running, or from an unrelated
   while ((await original.catalog()).claims.find(({ labels }) => labels[1] === 'eu').renewedMs < original.nowMs - 60_000)
     await original.system.world.clock.advance(30_000)
   await expect(original.runTool(renameServer, { from: eu, to: staging })).rejects.toThrow('{cluster="eu"} was running at')
+  await original.delete('b')
   await original.system.stop()
   await expect(other.runTool(renameServer, { from: eu, to: us })).rejects.toThrow('add --force')
 })
@@ -253,6 +254,7 @@ it('an original takes its labels back when a new server that had them by mistake
   const added = await new Scraped(original.system.on(original.store.sharedWith(eu))).startOn([])
   expect(await added.problems()).toEqual([expect.stringContaining('may still be running')])
   await added.scrape(0.25)
+  await advanceTogether([added.system, original.system], 0)
   await original.system.start()
   await together([added, original], 0.5)
   expect([await added.problems(), await original.problems()]).toEqual([[], [refused]])
@@ -267,6 +269,7 @@ it('an original takes its labels back when a new server that had them by mistake
 it.each(['a newer backup of a copy', 'a backup from before the bucket'])('%s shares all its past', async (kind) => {
   const original = await Scraped.server(newStore(), { retentionMs: 24 * hour, maxBlockMs: 2 * hour })
   const hasBucket = kind.includes('newer')
+  if (!hasBucket) original.store.disk.remove('/bucket/promhive')
   await Object.assign(original.system, { hasBucket }).restore([])
   await original.scrape(2)
   if (hasBucket) await (await copyOf(original, 'backup', staging)).system.stop()

@@ -151,7 +151,9 @@ describe('new external labels', () => {
     const wrong = [{ from, to: { env: 'prod' } }, { from, to: { env: 'prod' }, copy: true }, { from: to, to: from }, { from, to: us.store.labels }, { from: us.store.labels, to }, { from: us.store.labels, to: { cluster: 'us', env: 'prod' } }] // prettier-ignore
     for (const flags of wrong) await expect(runTool(server, renameServer, flags)).rejects.toThrow(/no server has .* add --force/)
     await expect(runTool(server, renameServer, wrong[0])).rejects.toThrow('--from=cluster=eu --to=cluster=eu --to=env=prod')
-    expect(await runTool(server, renameServer, { from, to, dryRun: true })).toMatch(/^\d+ blocks of .* would belong to/)
+    expect(await runTool(server, renameServer, { from, to, dryRun: true })).toMatch(
+      /would apply to the samples of both\n\d+ blocks of .* would belong to/,
+    )
     expect([await server.ruleCount(), await server.ruleCount('b'), await server.problems()]).toEqual([[server.written], [2], []])
     await runTool(server, renameServer, { ...wrong[0], force: true })
     await runTool(server, renameServer, { from, to })

@@ -24,12 +24,18 @@ export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, c
   const related = changes.findLast((one) => [one.from, one.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)))
   const hint = related === undefined ? '' : `. The bucket knows of this change: ${renameCommand(related.from, related.to)}`
   if (!isKnown(to, catalog)) return `no server has used the bucket with exactly the labels ${printLabels(to)}${hint}`
-  const [first, second] = [from, to].map((labels) => holdersOf(labels, catalog.claims)[0]?.id)
   // A backup of release 0.3 does not name its server, so no change is on record. `--copy` moves no blocks.
-  const areUnrelated = Boolean(first && second) && familyOf(first!) !== familyOf(second!)
-  return (related === undefined && !areUnrelated) || kind === 'copy'
+  return (related === undefined && !mixesDeletions({ from, to }, catalog)) || kind === 'copy'
     ? null
     : `no server has changed these labels to ${printLabels(to)}${hint}`
+}
+
+/** Whether the two are unrelated storages, of which one would apply the other's deletions to its own disk. */
+function mixesDeletions({ from, to }: Change, { claims, deletions }: Catalog): boolean {
+  const [first, second] = [from, to].map((labels) => familyOf(holdersOf(labels, claims)[0]?.id ?? ''))
+  return (
+    first !== '' && second !== '' && first !== second && deletions.some(({ owner }) => labelsEqual(owner, from) || labelsEqual(owner, to))
+  )
 }
 
 function leadsTo(from: Labels, to: Labels, changes: readonly Change[]): boolean {
