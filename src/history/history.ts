@@ -261,15 +261,16 @@ export class History {
     return this.#owned(this.#deletions).filter(({ id, isInherited }) => !listed.has(id) && isInherited !== true)
   }
 
-  /** The bucket's deletions under these labels that the storage has not applied. */
-  unappliedDeletions(labels: Labels): Deletion[] {
-    const { presentOf } = lineageOf(this.#listed, Infinity)
+  /** The bucket's deletions of the servers with these labels that the storage has not applied. */
+  unappliedDeletions(servers: readonly Labels[]): Deletion[] {
+    const { presentOf } = lineageOf(this.#listed, this.#deps.clock.nowMs())
+    const owners = new Set(servers.map(presentOf))
     // The ledger drops a deletion when a later one covers it
     const isApplied = ({ id, matchers, startMs, endMs }: Deletion): boolean =>
       this.#deletions.some(
         (one) => one.id >= id && one.startMs <= startMs && one.endMs >= endMs && JSON.stringify(one.matchers) === JSON.stringify(matchers),
       )
-    return this.#listed.deletions.filter((one) => presentOf(one.owner) === presentOf(labels) && !isApplied(one))
+    return this.#listed.deletions.filter((one) => owners.has(presentOf(one.owner)) && !isApplied(one))
   }
 
   /** Writes the unlisted deletions to the bucket. Throws as the bucket does. */

@@ -192,7 +192,6 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     'counts each sample in MinIO once after a damaged block and new external labels',
     async () => {
       const store = newStore()
-      store.settings = { ...store.settings, flags: { ...store.settings.flags, 'history.compact': 'off' } }
       const scraped = await Scraped.server(store, {}, startMs)
       await scraped.scrape(4)
       const written = scraped.store.bucket
@@ -202,6 +201,10 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
       await scraped.scrape(8)
       await scraped.append(startMs + 3.1 * hour)
       await scraped.scrape(2)
+      // The following blocks are left to Thanos
+      store.settings = { ...store.settings, flags: { ...store.settings.flags, 'history.compact': 'off' } }
+      await scraped.system.crash()
+      await scraped.scrape(12)
       const minio = await startMinio()
       onTestFinished(() => minio.close())
       const [config, yaml] = [join(path, 'minio.yml'), s3Yaml(minio.endpoint, minio.key, minio.secret, 'renamed')]

@@ -224,7 +224,7 @@ export class Claimant {
   /** Why the labels cannot be taken now; null if they can. */
   #obstacle(labels: Labels, { all }: Holders, rivals: readonly Claim[], move: Move | undefined): Standing | null {
     const listed = this.#deps.history.listed!
-    const refused = (): Standing => refusal(labels, this.#deps.history.unappliedDeletions(labels))
+    const refused = (): Standing => refusal(labels, this.#deps.history.unappliedDeletions([labels, ...rivals.map((rival) => rival.labels)]))
     const renames = move === undefined ? [] : renamesBetween(move.from, labels, listed)
     if (all.length + rivals.length === 0) {
       // Thanos' sidecar and releases before 0.5 make no claims
@@ -262,7 +262,7 @@ export class Claimant {
     // This is the original. The other one may have had its labels by mistake, and have got its own since.
     const hasMoved = !labelsEqual(lineageOf(history.listed!, Infinity).presentOf(labels), labels)
     const haveLeft = hasMoved && rivals.every((rival) => labelsEqual(rival.labels, labels))
-    return (haveLeft || !hasRunBeside) && history.unappliedDeletions(labels).length === 0
+    return (haveLeft || !hasRunBeside) && history.unappliedDeletions(rivals.map((rival) => rival.labels)).length === 0
   }
 
   /** Expiry is measured here, because the clocks of two servers may differ. */
