@@ -117,10 +117,11 @@ export function alertmanagerSurface(
         : json({ code: 404, message: `path ${path} was not found` }, 404),
     observer(label, method) {
       const values = [label, method.toLowerCase()]
-      const [duration, size] = [durations.labels(...values), sizes.labels(...values)]
+      // The other routes get their histograms with their first request, because most never have one
+      if (label === `${apiPrefix}alerts`) for (const histogram of [durations, sizes]) histogram.labels(...values)
       return (_status, seconds, bytes) => {
-        duration.observe(seconds)
-        size.observe(bytes)
+        durations.labels(...values).observe(seconds)
+        sizes.labels(...values).observe(bytes)
       }
     },
   }

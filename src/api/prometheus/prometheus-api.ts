@@ -152,13 +152,13 @@ function prometheusSurface(edge: Edge): Surface {
         : failure(404, 'not_found', `path ${JSON.stringify(path)} not found`),
     observer(label) {
       const ok = requests.labels(label, '200')
-      const duration = durations.labels(label)
-      const size = sizes.labels(label)
+      // Histograms of all routes would be most of a small server's series. Queries have theirs in advance, so that rates include the first.
+      if (/^\/api\/v1\/query(_range)?$/.test(label)) for (const histogram of [durations, sizes]) histogram.labels(label)
       return (status, seconds, bytes) => {
         if (status === 200) ok.inc()
         else requests.labels(label, String(status)).inc()
-        duration.observe(seconds)
-        size.observe(bytes)
+        durations.labels(label).observe(seconds)
+        sizes.labels(label).observe(bytes)
       }
     },
   }

@@ -339,6 +339,10 @@ describe('request metrics', () => {
       ]) {
         expect(lines).toContain(line)
       }
+      // A route without requests has only its counter
+      expect(lines.filter((line) => line.includes('handler="/api/v1/rules"'))).toEqual([
+        'prometheus_http_requests_total{handler="/api/v1/rules",code="200"} 0',
+      ])
     }))
   it('in OpenMetrics for those who ask', () =>
     withRig({}, async ({ backend, url }) => {
