@@ -68,7 +68,7 @@ export class Endpoint {
     this.#at = new Float64Array(shards * 2)
     this.#router = new SampleRouter({ ...deps, at: this.#at, former: this.#former, rates: this.#rates, stateless: this.#stateless })
     const pending = (): (Mark | undefined)[] => this.#writeShards.map((writeShard) => writeShard.oldest)
-    this.#pace = new Pace({ clock, logger, batchSendDeadlineMs, pending, otherShards, publish: onSend }, positions.unsent)
+    this.#pace = new Pace({ clock, logger, batchSendDeadlineMs, pending, otherShards, publish: onSend }, positions)
     this.#reading = begun(positions)
     this.#merge = this.#open(positions.done)
     this.#wantedWriteShards =
@@ -118,17 +118,17 @@ export class Endpoint {
   /** The positions from which to continue after a restart. The receiver has not acknowledged the samples after them. */
   positions(): EndpointPositions {
     const reading = this.#reading
-    const { unsent } = this.#pace
-    if (reading.state === 'repeating') return { ...reading.positions, unsent }
+    const pace = { unsent: this.#pace.unsent, sentMs: this.#pace.sentMs }
+    if (reading.state === 'repeating') return { ...reading.positions, ...pace }
     const at = this.#at.slice()
     if (reading.state === 'following' && this.#writeShards.every((writeShard) => writeShard.pending === 0))
-      return { done: [at], sending: [at], unsent }
+      return { done: [at], sending: [at], ...pace }
     const done = this.#writeShards.map((writeShard, i) => {
       const row = writeShard.pending === 0 ? at : writeShard.positions
       // Samples that were acknowledged before the restart are not sent again.
       return reading.state === 'following' ? row : later(row, reading.done[i] ?? reading.done[0]!)
     })
-    return { done, sending: this.#writeShards.map((writeShard, i) => writeShard.sendingTo ?? done[i]!), unsent }
+    return { done, sending: this.#writeShards.map((writeShard, i) => writeShard.sendingTo ?? done[i]!), ...pace }
   }
 
   /** The first record of a log shard that is still needed. */

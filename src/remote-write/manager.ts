@@ -28,7 +28,8 @@ import type { SendableLog } from './log-merge.ts'
 import { MetadataSender } from './metadata.ts'
 import { SeriesMetadata } from './series-metadata.ts'
 import { EndpointMetrics, RemoteWriteMetrics } from './metrics.ts'
-import type { EndpointPositions, Mark } from './positions.ts'
+import type { HiveProgress } from './pace.ts'
+import type { EndpointPositions } from './positions.ts'
 import { PositionsFile, type PositionStore } from './positions-file.ts'
 import { reportRemoved } from './removed-sections.ts'
 import { matchProgress, wantedSections, type Progress, type Section } from './sections.ts'
@@ -60,7 +61,7 @@ export type RemoteWriteDependencies = Readonly<{
   /** Default: files in the data directory. */
   positions?: PositionStore
   /** In a hive: what the other shards have yet to send to an endpoint, see `OtherShards` in pace.ts. */
-  otherShards?: (key: string, section: Section) => Promise<ReadonlyMap<number, Mark>>
+  otherShards?: (key: string, section: Section) => Promise<HiveProgress>
   disk: Disk
   clock: Clock
   http: Http

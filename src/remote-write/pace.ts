@@ -8,30 +8,44 @@
 //
 // The slowest sender never waits, so there is no deadlock. The times at which records were written would be simpler to compare, but a
 // client can write hours of samples in seconds.
+//
+// A shard that makes no progress is left behind only on evidence that the receiver takes samples. So after a while, a waiting request that
+// is not far ahead is sent as a trial. If the receiver is down, the trial fails, and the others keep waiting.
 import { assert } from '../base/assert.ts'
+import { smallest } from '../base/extremes.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { decision, receiverBoundMs } from '../storage/shared/decisions.ts'
-import type { Mark } from './positions.ts'
+import type { EndpointPositions, Mark } from './positions.ts'
 
 /** A request has the samples of records whose marks are at most this far apart. */
 export const spanMs = 300_000
 /** How far a request may begin ahead of the oldest unsent samples. */
 const leadMs = 2 * spanMs
 /**
- * How long another shard may make no progress while the receiver responds, before it is left behind. Without a backlog, the others
- * notice its mark within `spanMs`, and so never wait for it.
+ * How long another shard may make no progress before a trial. Without a backlog, the others notice its mark within `spanMs`, and so
+ * never wait for it.
  */
 const patienceMs = 240_000
 assert(spanMs + patienceMs < leadMs, 'new samples must not wait for a shard that has failed')
+/** How far a trial may begin ahead of a shard without progress. Only a sender that has left that shard behind gets `leftBehindMs` ahead. */
+const [trialLeadMs, leftBehindMs] = [2 * leadMs + spanMs, 3 * leadMs]
+assert(leftBehindMs + spanMs < receiverBoundMs, 'a trial must not make the receiver refuse the backlog of others')
 /** Without a backlog, a record is sent within this time after `batch_send_deadline`. */
 const sendMsMax = 30_000
-/** A sender that waits checks this often whether the receiver responds. */
+/** A receiver that is up responds to a trial within this time, which is the default of `remote_timeout`. */
+const trialMsMax = 30_000
+/** A sender that is too far ahead for a trial checks this often whether the receiver responds. */
 const probeEveryMs = 15_000
 
-/** Fetches the marks of the oldest unsent samples of the hive's other shards. Those without such samples are missing. Never rejects. */
-export type OtherShards = () => Promise<ReadonlyMap<number, Mark>>
+/**
+ * `marks`: those of the oldest unsent samples of the hive's other shards, unless they have none. `sentMs`: the highest of all shards, as
+ * in `EndpointPositions`.
+ */
+export type HiveProgress = Readonly<{ marks: ReadonlyMap<number, Mark>; sentMs: number }>
+/** Never rejects. */
+export type OtherShards = () => Promise<HiveProgress>
 
 export type PaceDependencies = Readonly<{
   clock: Clock
@@ -45,8 +59,14 @@ export type PaceDependencies = Readonly<{
   publish: () => void | Promise<boolean>
 }>
 
-/** `sinceUpMs` is the value of `Pace.#upMs` when the shard was first seen at this mark. */
-type OtherShard = { readonly mark: Mark; readonly sinceUpMs: number; isLeftBehind: boolean }
+type OtherShard = {
+  readonly mark: Mark
+  /** Since when it could have made progress, on the monotonic clock and on `Pace.#upMs`. */
+  since: Readonly<{ ms: number; upMs: number }>
+  /** When the running trial began. */
+  triedMs: number | null
+  isLeftBehind: boolean
+}
 
 export const isSameMark = (a: Mark | undefined, b: Mark | undefined): boolean =>
   a?.sampleMs === b?.sampleMs && a?.writtenMs === b?.writtenMs
@@ -61,18 +81,19 @@ export class Pace {
   /** A request that begins after this time needs newer marks of the other shards, because an idle one may have got a backlog. */
   #othersUntilMs = -Infinity
   #published: Mark | undefined
-  /** The mark's `sampleMs` of the newest request that the receiver has responded to. */
-  #sentMs = -Infinity
+  /** See `EndpointPositions`. It includes what the other shards have sent. */
+  sentMs: number
   /** A clock that runs only while the receiver responds. During an outage, no shard can be expected to make progress. */
   #upMs = 0
   #respondedMs: number
   #probedMs = -Infinity
 
-  /** @param stored the mark in the progress from which the endpoint continues. */
-  constructor(deps: PaceDependencies, stored: Mark | undefined) {
+  /** @param stored the progress from which the endpoint continues. */
+  constructor(deps: PaceDependencies, stored: Pick<EndpointPositions, 'unsent' | 'sentMs'>) {
     this.#deps = deps
-    this.reading = stored ?? { sampleMs: 0, writtenMs: 0 }
-    this.#hasUnread = stored !== undefined
+    this.sentMs = stored.sentMs ?? 0
+    this.reading = stored.unsent ?? { sampleMs: 0, writtenMs: 0 }
+    this.#hasUnread = stored.unsent !== undefined
     this.#respondedMs = deps.clock.monotonicMs()
   }
 
@@ -129,28 +150,46 @@ export class Pace {
     return !this.#isAheadOfOthers(mark)
   }
 
-  #see(marks: ReadonlyMap<number, Mark>): void {
+  #see({ marks, sentMs }: HiveProgress): void {
+    this.sentMs = Math.max(this.sentMs, sentMs)
     const known = (shard: number, mark: Mark): OtherShard => {
       const before = this.#others.get(shard)
-      return before !== undefined && isSameMark(before.mark, mark) ? before : { mark, sinceUpMs: this.#upMs, isLeftBehind: false }
+      return before !== undefined && isSameMark(before.mark, mark)
+        ? before
+        : { mark, since: this.#now(), triedMs: null, isLeftBehind: false }
     }
     this.#others = new Map(Array.from(marks, ([shard, mark]) => [shard, known(shard, mark)]))
   }
 
+  #now(): OtherShard['since'] {
+    return { ms: this.#deps.clock.monotonicMs(), upMs: this.#upMs }
+  }
+
   #isAheadOfOthers({ sampleMs, writtenMs }: Mark): boolean {
+    const now = this.#now()
+    const awaited = [...this.#others].filter(([, { mark, isLeftBehind }]) => !isLeftBehind && mark.sampleMs >= this.sentMs - leftBehindMs)
+    // The rest make no progress because they wait for these
+    const oldestMs = smallest(awaited.map(([, { mark }]) => mark.sampleMs))
+    const slowest = awaited.filter(([, { mark }]) => mark.sampleMs <= oldestMs + leadMs).map(([shard]) => shard)
     // A mark is in the future after the clock was set back.
-    const fromMs = Math.min(sampleMs, this.#deps.clock.nowMs()) - leadMs
+    const fromMs = Math.min(sampleMs, this.#deps.clock.nowMs())
     let isAhead = false
-    for (const [shard, other] of this.#others) {
-      // Waiting would not save samples that the receiver refuses already.
-      const isBehind = other.mark.sampleMs < fromMs && other.mark.sampleMs >= this.#sentMs - receiverBoundMs
+    for (const [shard, other] of awaited) {
+      if (!slowest.includes(shard)) other.since = now
       // A shard that gets only old timestamps is always behind, so only the records that were written earlier count.
-      if (!isBehind || other.mark.writtenMs > writtenMs || other.isLeftBehind) continue
-      other.isLeftBehind = this.#upMs - other.sinceUpMs >= patienceMs
-      if (!other.isLeftBehind) isAhead = true
-      else this.#deps.logger.warn({ shard }, 'remote write no longer waits for a shard that sends nothing: the receiver may refuse its backlog') // prettier-ignore
+      if (other.mark.sampleMs >= fromMs - leadMs || other.mark.writtenMs > writtenMs) continue
+      const isNear = fromMs <= Math.max(other.mark.sampleMs + trialLeadMs, this.sentMs + leadMs)
+      if (isNear && now.ms - other.since.ms >= patienceMs) other.triedMs ??= now.ms
+      // Some receivers respond to a probe while they can store nothing. Then several shards would be without progress.
+      else if (!isNear && slowest.length === 1 && now.upMs - other.since.upMs >= patienceMs) this.#leaveBehind(shard, other)
+      else isAhead = true
     }
     return isAhead
+  }
+
+  #leaveBehind(shard: number, other: OtherShard): void {
+    other.isLeftBehind = true
+    this.#deps.logger.warn({ shard }, 'remote write no longer waits for a shard that sends nothing: the receiver may refuse its backlog')
   }
 
   /** Must be called when the receiver has accepted or refused a request. `mark` is undefined for a probe. */
@@ -158,7 +197,15 @@ export class Pace {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#upMs += Math.min(nowMs - this.#respondedMs, 2 * probeEveryMs)
     this.#respondedMs = nowMs
-    if (mark !== undefined) this.#sentMs = Math.max(this.#sentMs, mark.sampleMs)
+    if (mark === undefined) return
+    this.sentMs = Math.max(this.sentMs, mark.sampleMs)
+    for (const [shard, other] of this.#others) {
+      if (other.triedMs === null) continue
+      // A trial that took long has waited for the end of an outage, and so may the other shard
+      if (nowMs - other.triedMs < trialMsMax) this.#leaveBehind(shard, other)
+      else other.since = this.#now()
+      other.triedMs = null
+    }
   }
 
   /**

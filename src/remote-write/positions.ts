@@ -14,6 +14,8 @@ export type EndpointPositions = Readonly<{
   sending: readonly Positions[]
   /** The mark of the oldest unsent samples, if there are any. Only a hive stores it, and releases up to 0.4 neither write nor read it. */
   unsent?: Mark | undefined
+  /** The `sampleMs` of the newest request that the receiver has responded to; stored like `unsent`. */
+  sentMs?: number | undefined
 }>
 
 /** Whether `a` is before `b` in any shard. */

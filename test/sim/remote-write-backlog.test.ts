@@ -2,6 +2,8 @@
 // (src/remote-write/pace.ts). A sender that cannot keep step delays the others only for a while.
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { scopeOf } from '../../protocols/bus/cluster-table.ts'
+import { ByteWriter } from '../../src/base/bytes.ts'
+import { encodeLabels, placementHash } from '../../src/model/label-bytes.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { configurationOf } from '../../src/server/simulation/configuration.ts'
 import { calm, scheduleFaults } from '../../src/server/simulation/faults.ts'
@@ -12,6 +14,12 @@ import { isLong, variants } from '../support/long-tests.ts'
 
 const [minuteMs, hourMs] = [60_000, 3_600_000]
 const seed = Number(process.env['SEED'] ?? 1)
+
+function placementOf(id: number): number {
+  const bytes = new ByteWriter(64)
+  encodeLabels(['__name__', 'm', 'id', String(id)], bytes)
+  return placementHash(bytes) >>> 0
+}
 
 async function start(nodes: string, { series = 24, queue = '' } = {}) {
   const isLone = nodes.length === 1
@@ -24,6 +32,8 @@ async function start(nodes: string, { series = 24, queue = '' } = {}) {
   const receiver = new Receiver(() => clock.nowMs())
   const rng = seededRng(seed)
   world.network.serve('receiver', async ({ body, from }) => {
+    const isEmpty = body.length <= 1
+    if (isEmpty && life.emptyStatus !== null) return { status: life.emptyStatus }
     if (life.isDown(from)) return { status: 503 }
     await clock.sleep(rng.below(life.latencyMsMax))
     return { status: await receiver.take(body, from) }
@@ -33,6 +43,8 @@ async function start(nodes: string, { series = 24, queue = '' } = {}) {
     clock,
     receiver,
     isDown: (_from: string) => false,
+    /** The response to requests without samples; null: as to the others. */
+    emptyStatus: null,
     latencyMsMax: 300,
     written: 0,
     received: () => [...receiver.times.values()].reduce((sum, times) => sum + times.size, 0),
@@ -187,6 +199,35 @@ describe('a hive', { timeout: 300_000 }, () => {
     const timeMs = Math.floor(life.clock.nowMs())
     await life.write(() => timeMs)
     await life.clock.advance(10_000)
+    expect(life.receiver.newestMs).toBe(timeMs)
+  })
+
+  it('does not take the responses to empty requests for the end of an outage', async () => {
+    const life = await start('abc')
+    life.emptyStatus = 204
+    const { appender } = life.world.server('a').storage
+    const isRare = (id) => placementOf(id) % appender.shards === 0
+    await life.writeBacklog((id, ago) => !isRare(id) || ago === 1)
+    await life.clock.advance(10 * minuteMs)
+    await life.expectAll()
+    expect(life.world.log.join()).not.toContain('no longer waits')
+  })
+
+  it.each([null, 500])('leaves only the shards without progress behind, also after a restart (empty requests: %s)', async (status) => {
+    const life = await start('abc')
+    life.emptyStatus = status
+    await life.writeBacklog()
+    life.isDown = (from) => from === 'b'
+    await life.clock.advance(6 * minuteMs)
+    const { table, number } = life.world.node('b').membership
+    const stuck = [...table.rows.keys()].filter((shard) => table.rows[shard].ready[0] === number)
+    const healthy = Array.from({ length: 24 }, (_, id) => id).filter((id) => !stuck.includes(placementOf(id) % 4))
+    expect(healthy.map((id) => life.receiver.times.get(`__name__,m,id,${id}`)?.size)).toEqual(healthy.map(() => 360))
+    for (const node of 'ac') await life.world.run(life.world.restartNode(node, () => {}))
+    await life.clock.advance(30_000)
+    const timeMs = Math.floor(life.clock.nowMs())
+    await life.write(() => timeMs)
+    await life.clock.advance(15_000)
     expect(life.receiver.newestMs).toBe(timeMs)
   })
 

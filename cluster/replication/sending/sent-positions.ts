@@ -33,11 +33,20 @@ const markShape = withDefault<Mark | undefined>(object({ sampleMs: integer, writ
 const shape = object({
   owner: count,
   epoch: withDefault<number | undefined>(count, undefined),
-  endpoints: list(object({ key: text, done: rows, sending: rows, section: sectionShape, unsent: markShape })),
+  endpoints: list(
+    object({
+      key: text,
+      done: rows,
+      sending: rows,
+      section: sectionShape,
+      unsent: markShape,
+      sentMs: withDefault<number | undefined>(integer, undefined),
+    }),
+  ),
 })
 
 export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
-  const all = Array.from(endpoints, ([key, { done, sending, section, unsent }]) => ({ key, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]), section, unsent })) // prettier-ignore
+  const all = Array.from(endpoints, ([key, { done, sending, section, unsent, sentMs }]) => ({ key, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]), section, unsent, sentMs })) // prettier-ignore
   return utf8Bytes(JSON.stringify({ owner, epoch, endpoints: all }))
 }
 

@@ -1,6 +1,7 @@
 // Tells the senders of a node how far those of the other shards have come, so that they keep pace (src/remote-write/pace.ts). The marks are
 // read from the progress in NATS. Unlike a message, that outlasts its sender, so the others also wait while a shard changes its leader.
 import type { Clock } from '../../../src/ports/clock.ts'
+import type { HiveProgress } from '../../../src/remote-write/pace.ts'
 import type { Mark } from '../../../src/remote-write/positions.ts'
 import type { Section } from '../../../src/remote-write/sections.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
@@ -24,13 +25,16 @@ export class UnsentMarks {
     )
   }
 
-  /** The marks of the oldest samples that shards other than `own` have yet to send to an endpoint. Never rejects. */
-  async besides(own: ShardId, key: string, section: Section): Promise<ReadonlyMap<ShardId, Mark>> {
+  /** How far the shards have come with an endpoint, as `own` needs to know it. Never rejects. */
+  async besides(own: ShardId, key: string, section: Section): Promise<HiveProgress> {
     await this.#readAll()
     const marks = new Map<ShardId, Mark>()
+    let sentMs = 0
     for (const [shard, sent] of this.#known)
-      for (const { unsent } of shard === own || sent === null ? [] : progressTo(sent, key, section))
-        if (unsent !== undefined && unsent.sampleMs < (marks.get(shard)?.sampleMs ?? Infinity)) marks.set(shard, unsent)
-    return marks
+      for (const { unsent, sentMs: itsMs = 0 } of sent === null ? [] : progressTo(sent, key, section)) {
+        sentMs = Math.max(sentMs, itsMs)
+        if (shard !== own && unsent !== undefined && unsent.sampleMs < (marks.get(shard)?.sampleMs ?? Infinity)) marks.set(shard, unsent)
+      }
+    return { marks, sentMs }
   }
 }
