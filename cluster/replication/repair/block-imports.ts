@@ -29,6 +29,7 @@ const rememberMs = 4 * requestDeadlineMs
 const idleMs = 60_000
 /** How long imports that would displace older samples wait for the next node to join. */
 const growingMs = 15 * 60_000
+const warnAfterMs = 15_000
 /** Leaves room for the head to grow until more nodes have joined: a node that keeps a day of samples gains 1 % in `growingMs`. */
 const limitShare = 0.99
 /** Shards differ in size, so an estimate needs more room. */
@@ -41,12 +42,16 @@ export class BlockImports {
   readonly #deps: BlockImportsDependencies
   /** The newest state of each node, including this one. */
   readonly #states = new Map<NodeId, ImportState>()
+  /** Their blocks by key, because each poll looks up all of them for each shard. */
+  readonly #blocks = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
   /** For imported and pending blocks that no member has: since when. */
   #goneSinceMs = new Map<string, number>()
   #idleUntilMs = -Infinity
   #grown = { nodes: 0, atMs: -Infinity }
   /** See `waitMs`. */
   #waitMs = 0
+  /** When the present wait is reported; Infinity if it has been, and null if there is none. */
+  #warnAtMs: number | null = null
   /** The keys of the blocks that an operator wants imported although they do not fit. */
   readonly #accepted = new Set<string>()
   /** The replicas and imports that were found to fit into this limit together. */
@@ -69,8 +74,8 @@ export class BlockImports {
   holders(key: string): Holder[] {
     const { membership } = this.#deps
     const rank = ({ node, block }: Holder): number => 2 * Number(block.isDamaged) + Number(node !== membership.number)
-    return [...this.#states]
-      .flatMap(([node, { blocks }]) => blocks.filter((block) => block.key === key).map((block) => ({ node, block })))
+    return [...this.#blocks]
+      .flatMap(([node, byKey]) => (byKey.get(key) ?? []).map((block) => ({ node, block })))
       .filter(({ node }) => membership.isAlive(node))
       .sort((a, b) => rank(a) - rank(b))
   }
@@ -94,14 +99,20 @@ export class BlockImports {
    * if they imported these now, retention by size would delete history that fits in the end.
    */
   async awaitsRoom(): Promise<boolean> {
-    const { logger } = this.#deps
+    const { clock, logger } = this.#deps
     const waitMs = await this.#roomWaitMs()
     if (waitMs === 'measuring') return true
-    if (this.isOn && waitMs > 0 && this.#waitMs === 0)
+    const nowMs = clock.monotonicMs()
+    // While nodes join and replicas move, short waits are normal
+    if (!this.isOn || waitMs <= 0) this.#warnAtMs = null
+    else if (this.#warnAtMs === null || (this.#isMoving && this.#warnAtMs < Infinity)) this.#warnAtMs = nowMs + warnAfterMs
+    else if (nowMs >= this.#warnAtMs) {
+      this.#warnAtMs = Infinity
       logger.warn(
         {},
         'Foreign blocks may not fit: their import waits for more nodes or a higher retention size. See promhive cluster status',
       )
+    }
     if (waitMs < 0 && this.#waitMs > 0) logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes the oldest')
     this.#waitMs = this.isOn ? Math.max(0, waitMs) : 0
     return waitMs > 0
@@ -141,8 +152,7 @@ export class BlockImports {
     const { rows, nodes, copies } = membership.table
     const ownBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
     // The planner sees only empty replicas, and may give this node more of them.
-    const isMoving = rows.some(({ learning, verified }) => learning.length > 0 || verified !== undefined)
-    const share = isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
+    const share = this.#isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
     const roomBytes = limitBytes / Math.max(1, (share * rows.length) / sizes.length)
     if (ownBytes + addedBytes <= (added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare) * roomBytes) {
       this.#fitting = { limitBytes, parts }
@@ -150,6 +160,10 @@ export class BlockImports {
     }
     if (added.some(({ kind }) => kind === 'bound')) return 'measuring'
     return addedBytes > excessShare * roomBytes ? Infinity : this.#grown.atMs + growingMs - clock.monotonicMs()
+  }
+
+  get #isMoving(): boolean {
+    return this.#deps.membership.table.rows.some(({ learning, verified }) => learning.length > 0 || verified !== undefined)
   }
 
   /** What this node's replicas have yet to import, as far as that is known. */
@@ -222,6 +236,10 @@ export class BlockImports {
 
   #note(node: NodeId, state: ImportState): void {
     this.#states.set(node, state)
+    this.#blocks.set(
+      node,
+      Map.groupBy(state.blocks, ({ key }) => key),
+    )
     for (const { key } of state.blocks) this.#goneSinceMs.delete(key)
     if (state.blocks.length + state.deletions.length > 0) this.#idleUntilMs = -Infinity
   }
