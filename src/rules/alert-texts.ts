@@ -78,6 +78,8 @@ export class AlertTexts {
         const limits = { ...this.#limits, outputWanted: charactersMax }
         const options = { env: { nowMs, externalUrl, pathPrefix }, data, monotonicMs, limits }
         result = expandNow(text.template, options) ?? (await expand(text.template, { ...options, answer: this.#answers() }))
+        // The end of a group is no fault of the template, and its error text would be stored and sent as the alert's
+        if (result.kind === 'failed' && this.#evaluation.signal.aborted) throw new PromhiveError('QUERY_CANCELED', result.message)
         if (result.kind === 'failed') result = { ...result, message: `error executing template ${this.#templateName}: ${result.message}` }
       }
       expanded(result.kind === 'ok' ? null : result.message)

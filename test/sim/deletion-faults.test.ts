@@ -166,7 +166,11 @@ it.each(['eu', 'us'])('that of a server of %s which joins a hive reaches its own
   const server = await Scraped.server(alone, {}, 1_700_000_000_000 - (cluster === 'eu' ? 9 : 7) * hour)
   const { disk, storage } = (await deletedWithoutBucket(server)).node
   const files = { disk, dataDirectory: '/data', random: simulatedRandom(1) }
-  await server.run(seal({ ...files, origin: () => originOf(files, storage.workers) }, (to) => storage.workers.snapshotTo(to, false)))
+  await server.run(
+    seal({ ...files, origin: () => originOf({ ...files, clock: server.system.world.clock }, storage.workers) }, (to) =>
+      storage.workers.snapshotTo(to, false),
+    ),
+  )
   const hive = await Scraped.hive(store)
   await hive.scrape(3)
   const { world } = hive.system
@@ -181,7 +185,7 @@ it.each(['eu', 'us'])('that of a server of %s which joins a hive reaches its own
   for (const node of hive.system.nodes) expect((await hive.count('b', node))[0]).toBe(hive.written + 1)
   // The hive does not have the labels `us`, so it must not delete on behalf of whoever has them now
   expect((await hive.catalog()).deletions).toMatchObject(cluster === 'eu' ? [{ owner: ['cluster', 'eu'] }] : [])
-  expect((await hive.problems()).join().includes('in force on this server only')).toBe(cluster === 'us')
+  expect((await hive.problems()).join().includes('bucket rename --from=cluster=us --to=cluster=eu')).toBe(cluster === 'us')
 })
 
 it('a request that is sent again and again takes one entry of the ledger, and a start repeats none', async () => {

@@ -34,6 +34,8 @@ export type ClaimOptions = Readonly<{
   node: number
   renewEveryMs: number
   origin: Origin | null
+  /** Whether the storage is known to have no samples at its start. */
+  isEmpty: boolean
 }>
 export type ClaimantDependencies = Readonly<{
   /** Without the history's guard, so that a server which may only read can still answer queries. */
@@ -243,8 +245,8 @@ export class Claimant {
     const haveStopped = rivals.every(({ isStopped }) => isStopped)
     // An empty disk may also be a new server that has these labels by mistake, and starts while their owner restarts
     if (haveExpired || (haveStopped && (id !== '' || this.#identity.hasLabels))) return null
-    // A restored backup has no tokens. Unlike a data directory, it cannot be the original, whose samples the other's deletions would destroy.
-    const isRestored = tokens.length === 0 && (haveStopped || id !== '' || this.#identity.hasLabels)
+    // A directory with tokens may be the original, whose samples its copy's deletions would destroy. A backup or an empty disk is not.
+    const isRestored = tokens.length === 0 && (haveStopped || id !== '' || this.#identity.hasLabels || this.#options.isEmpty)
     return waiting(labels, isRestored ? startedMs || this.#startedMs : -Infinity)
   }
 

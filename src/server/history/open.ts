@@ -38,7 +38,7 @@ import type { Storage } from '../storage/storage.ts'
 import { historyMetrics } from './history-metrics.ts'
 import { historyWorker } from './history-worker.ts'
 import { startUploadLoop } from './upload-loop.ts'
-import { downtimeOf, readScopes } from './read-scope.ts'
+import { downtimeOf, newestSampleMs, readScopes } from './read-scope.ts'
 import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { connectStorage, type HiveWindows } from './shipped-storage.ts'
 import { BucketRepair } from '../../../cluster/replication/repair/bucket-repair.ts'
@@ -161,12 +161,15 @@ export async function openHistory(
   const renewEveryMs = (listEveryMs * renewEveryMsUsual) / listEveryMsUsual
   const membership = member?.hive.membership ?? null
   const identityOf = (labels: Labels): HistoryIdentity => ({ externalLabels: labels, replicaLabels: flags['query.replica-label'] })
-  const downtime = member === null ? await downtimeOf(storage, clock.nowMs()) : []
+  // Other nodes of a hive may have samples of any time
+  const newestMs = member === null ? await newestSampleMs(storage) : Infinity
+  const downtime = downtimeOf(newestMs, storage.chunkRangeMs, clock.nowMs())
   const directory = `${dataDirectory}/promhive/history`
   makeDurableDirectory(disk, directory)
   const origin = readOrigin(disk, dataDirectory, logger)
   const options = { directory, listEveryMs, identity: identityOf(externalLabels), ...(membership && { node: String(membership.number) }) }
-  const claim = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0, renewEveryMs, origin }
+  const writer = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0 }
+  const claim = { ...writer, renewEveryMs, origin, isEmpty: newestMs === -Infinity }
   const ledger = await readLedgers(storage.workers)
   // The first check of the claim must know which deletions are the storage's own
   const deletions = requestsOf(ledger).map((one) => ({ ...one, owner: one.owner ?? externalLabels, isInherited: one.isInherited === true }))

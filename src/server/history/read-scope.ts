@@ -39,16 +39,18 @@ export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope
   }
 }
 
+/** −∞ if there is none. */
+export async function newestSampleMs({ workers }: Pick<Storage, 'workers'>): Promise<number> {
+  const [blocks, heads] = await Promise.all([workers.requestAll(operations.blocks, null), workers.requestAll(operations.status, null)])
+  return largest([...(blocks.flat() as ListedBlock[]), ...heads].map(({ maxTime }) => maxTime))
+}
+
 /**
  * For a single server at its start: the time after its newest sample that could have been uploaded by now. Only the bucket's list shows
  * whether the server was down then, or its disk is an old copy.
  */
-export async function downtimeOf(
-  { workers, chunkRangeMs }: Pick<Storage, 'workers' | 'chunkRangeMs'>,
-  nowMs: number,
-): Promise<TimeRange[]> {
-  const [blocks, heads] = await Promise.all([workers.requestAll(operations.blocks, null), workers.requestAll(operations.status, null)])
-  const startMs = largest([...(blocks.flat() as ListedBlock[]), ...heads].map(({ maxTime }) => maxTime)) + 1
+export function downtimeOf(newestMs: number, chunkRangeMs: number, nowMs: number): TimeRange[] {
+  const startMs = newestMs + 1
   const endMs = Math.floor((nowMs - uploadDelayMs) / chunkRangeMs) * chunkRangeMs - 1
   return startMs <= endMs ? [{ startMs, endMs }] : []
 }

@@ -225,6 +225,14 @@ it('expands annotations, asks queries, and says where a template is at fault', a
   expect(failures).toHaveLength(5)
 })
 
+it('keeps its alerts as they are if the end of the group cancels the query of a template', async () => {
+  const [rule, abort] = [alert({ annotations: ['a', '{{ query "up" | first | value }}'] }), new AbortController()]
+  await rule.evaluate(vectorOf([{}, 1]), evaluation(0, { query: async () => vectorOf([{}, 42]) }))
+  const query = async () => (abort.abort(), Promise.reject(new Error('query was canceled')))
+  await expect(rule.evaluate(vectorOf([{}, 1]), evaluation(minute, { query, signal: abort.signal }))).rejects.toThrow('canceled')
+  expect([...rule.active.values()].map(({ annotations }) => annotations)).toEqual([['a', '42']])
+})
+
 it('refuses equal label sets and too many alerts', async () => {
   const rule = alert({ labels: ['job', 'same'] })
   const two = vectorOf([{ job: 'a' }, 1], [{ job: 'b' }, 1])
