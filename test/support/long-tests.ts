@@ -42,6 +42,7 @@ export const faultTests = [
   'test/bench/neighbours.test.ts',
   'test/e2e/{non-interference,team-routes}.test.ts',
   'test/sim/{bucket-full-disk,bucket-losses,bucket-model,bucket-shared,isolation}.test.ts',
+  'test/sim/{bucket-checks,bucket-storages-model,deletion-repeats,hive-import-room}.test.ts',
   'test/sim/{hive-alert-moves,hive-traffic,rule-batches}.test.ts',
   'test/sim/{paging,restart-paging}.test.ts',
   'test/e2e/many-senders.test.ts',

@@ -29,7 +29,6 @@ const rememberMs = 4 * requestDeadlineMs
 const idleMs = 60_000
 /** How long imports that would displace older samples wait for the next node to join. */
 const growingMs = 15 * 60_000
-const warnAfterMs = 15_000
 /** Leaves room for the head to grow until more nodes have joined: a node that keeps a day of samples gains 1 % in `growingMs`. */
 const limitShare = 0.99
 /** Shards differ in size, so an estimate needs more room. */
@@ -50,8 +49,8 @@ export class BlockImports {
   #grown = { nodes: 0, atMs: -Infinity }
   /** See `waitMs`. */
   #waitMs = 0
-  /** When the present wait is reported; Infinity if it has been, and null if there is none. */
-  #warnAtMs: number | null = null
+  /** Whether the present wait is in the log. */
+  #hasWarned = false
   /** The keys of the blocks that an operator wants imported although they do not fit. */
   readonly #accepted = new Set<string>()
   /** The replicas and imports that were found to fit into this limit together. */
@@ -99,15 +98,13 @@ export class BlockImports {
    * if they imported these now, retention by size would delete history that fits in the end.
    */
   async awaitsRoom(): Promise<boolean> {
-    const { clock, logger } = this.#deps
+    const { logger } = this.#deps
     const waitMs = await this.#roomWaitMs()
     if (waitMs === 'measuring') return true
-    const nowMs = clock.monotonicMs()
-    // While nodes join and replicas move, short waits are normal
-    if (!this.isOn || waitMs <= 0) this.#warnAtMs = null
-    else if (this.#warnAtMs === null || (this.#isMoving && this.#warnAtMs < Infinity)) this.#warnAtMs = nowMs + warnAfterMs
-    else if (nowMs >= this.#warnAtMs) {
-      this.#warnAtMs = Infinity
+    if (!this.isOn || waitMs <= 0) this.#hasWarned = false
+    // While replicas move, the room is not known yet
+    else if (!this.#hasWarned && !this.#isMoving) {
+      this.#hasWarned = true
       logger.warn(
         {},
         'Foreign blocks may not fit: their import waits for more nodes or a higher retention size. See promhive cluster status',
