@@ -95,7 +95,9 @@ export class Admin implements AdminBackend {
 
   async snapshot(skipHead: boolean): ReturnType<AdminBackend['snapshot']> {
     const name = this.#newName()
-    const origin = await originOf(this.#deps, this.#deps.holders)
+    const found = await originOf(this.#deps, this.#deps.holders)
+    // Scripts expect only blocks in a snapshot, as with Prometheus, so an id alone is not worth a folder
+    const origin = found !== null && found.labels.length + found.deletions.length > 0 ? found : null
     const responses = (await this.#everywhere({ kind: 'snapshot', name, skipHead, origin })) as Map<string, string[]>
     return { name, warnings: [...responses].flatMap(([node, losses]) => losses.map((loss) => (node && `${node}: `) + loss)) }
   }
