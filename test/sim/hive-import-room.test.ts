@@ -62,7 +62,7 @@ async function backUp(shards: number) {
   return { files, bytes: await fullestBytes(old) }
 }
 
-/** Puts the backup into the first node of a hive whose fullest node it fills to this share. */
+/** Restores the backup on the first node. The limit is set so that the backup fills the fullest node to this share. */
 async function restored(names: string, share: number, shards = 4) {
   const { files, bytes } = (backups[shards] ??= await backUp(shards))
   const hive = await hiveOf(names, bytes / share, shards)

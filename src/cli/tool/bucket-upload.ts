@@ -81,7 +81,7 @@ export async function uploadDirectory(
     `${uploaded} of ${uploaded + skipped} blocks ${flags.dryRun ? 'would be ' : ''}uploaded as ${printLabels(labels)}${skipped > 0 ? '; the bucket had the samples of the others' : ''}`,
   )
   const servers = new Set(catalog.entries.map(({ block }) => printLabels(block.labels)))
-  // A label that is mistyped or left out cannot be told from that of a new server
+  // A mistyped or missing label looks like the labels of a new server
   if (flags.dryRun && servers.size > 0 && !servers.has(printLabels(labels)))
     print(`these labels would be those of a new server: the bucket has ${[...servers].sort().join(', ')}`)
   for (const deletion of catalog.deletions)

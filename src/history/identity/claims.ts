@@ -27,7 +27,7 @@ export type Claim = Readonly<{
   isStopped: boolean
   /** The operator lets any server take the labels. */
   isReleased: boolean
-  /** The last tokens of the servers that were replaced, by which these know it if they return. */
+  /** The last tokens of earlier holders. One that returns finds its token here, and so knows that it was replaced. */
   replaced: readonly string[]
 }>
 

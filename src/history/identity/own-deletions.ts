@@ -14,7 +14,7 @@ import { lineageOf, type Lineage, type SharedPast } from './lineage.ts'
 export function withPresentOwner(deletion: Deletion, own: Labels, { presentOf }: Lineage): Deletion {
   const owner = presentOf(deletion.owner)
   if (labelsEqual(owner, own)) return { ...deletion, owner, isInherited: false }
-  // With other labels, it may have been requested for the servers of another bucket
+  // A deletion with other labels may come from another bucket, so it must not reach the other servers in this one
   return { ...deletion, owner: deletion.isInherited === true ? owner : own, ofAllServers: false }
 }
 
