@@ -9,7 +9,7 @@ import { setup } from 'xstate'
  *                             │    or logGrew                    │
  *                             └──windowPassed──▶ cutting ◀───────┘ windowPassed: the snapshot is cancelled
  *                                                   └──cutEnded──▶ snapshotting
- *   from any state: close ──▶ closed (final), with a last snapshot; abandon ──▶ abandoned (final), when other nodes have the shard
+ *   from any state: close ──▶ closed (final), with a last snapshot; abandon ──▶ abandoned (final), when another node or thread has it
  *
  * While replaying, `windowPassed` starts a cut only if the shard is far behind, and the state does not change.
  * Records are applied in every state, without waiting for the machine. `snapshotOffsetMs` staggers the snapshots of a worker's shards.

@@ -5,7 +5,7 @@ import { hiveShardsMax } from '../../protocols/bus/shard-numbers.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { WorkerPorts, WorkerResponse, RequestContext, RequestHandler } from '../../src/storage/worker/state.ts'
 import type { FromWorker, ToWorker, WorkerSetup } from '../../src/storage/shared/worker-protocol.ts'
-import { closeWorker, operations } from '../../src/storage/shared/operations.ts'
+import { closeWorker, operations, type RequestOf } from '../../src/storage/shared/operations.ts'
 import type { workerRequests } from './requests.ts'
 import { WorkerTasks } from '../../src/storage/worker/tasks.ts'
 import type { ThreadMemory } from '../../src/base/query-memory/account.ts'
@@ -24,8 +24,8 @@ export type RequestDispatcherDependencies = Readonly<{
   memory: ThreadMemory
   /** Handles the messages that have arrived during a request. Records are applied at once, and requests are queued. */
   takeMessages: () => void
-  /** Closes the worker synchronously. */
-  close: () => void
+  /** Closes the worker synchronously; see `closeWorker`. */
+  close: (isSaved: boolean) => void
 }>
 
 export class RequestDispatcher {
@@ -82,7 +82,7 @@ export class RequestDispatcher {
   #begin(request: WorkerRequest): void {
     const { send, close, memory, damage } = this.#deps
     if (request.op === closeWorker.name) {
-      close()
+      close((request.body as RequestOf<typeof closeWorker>).isSaved)
       send({ kind: 'answer', id: request.id, body: null })
       return
     }

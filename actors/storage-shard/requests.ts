@@ -3,7 +3,7 @@
 import { HintedRecords } from '../../src/storage/worker/hinted-records.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { limitUsage } from '../../src/storage/worker/limit-usage.ts'
-import type { Handlers, RequestContext, WorkerState } from '../../src/storage/worker/state.ts'
+import type { Handlers, RequestContext, RequestHandler, WorkerState } from '../../src/storage/worker/state.ts'
 import { compareLabels, compareText, type Labels } from '../../src/model/labels.ts'
 import { packLabels } from '../../src/model/packed-labels.ts'
 import { compileMatchers, type CompiledMatcher } from '../../src/model/matching.ts'
@@ -28,11 +28,14 @@ import { readTombstones } from '../../src/tsdb/block/tombstones.ts'
 import { isForeign } from '../../src/storage/worker/block-owners.ts'
 import { linkShardFiles } from '../../src/storage/shared/shard-files.ts'
 import type {
+  HandedOver,
+  handOver,
   Holds,
   ListResponse,
   Operations,
   RangeRequest,
   RequestOf,
+  ResponseOf,
   SamplesRequest,
   SelectRequest,
   SeriesColumns,
@@ -54,8 +57,21 @@ import { uncutSamples } from '../../src/storage/worker/window-block.ts'
 import { offerOlderProgress } from '../../src/storage/shared/older-manifests.ts'
 import { assert } from '../../src/base/assert.ts'
 
-export function workerRequests(state: WorkerState): Handlers & RepairHandlers {
-  return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state), ...repairRequests(state) }
+type HandOverHandler = RequestHandler<RequestOf<typeof handOver>, ResponseOf<typeof handOver>>
+
+export function workerRequests(state: WorkerState): Handlers & RepairHandlers & Readonly<{ handOver: HandOverHandler }> {
+  const handOver: HandOverHandler = ({ isTrial }) => ({ body: saveForOthers(state, isTrial) })
+  return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state), ...repairRequests(state), handOver }
+}
+
+function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | string {
+  const { shards, hinted, cuts, deletions, queried } = state
+  // Hinted records are in no snapshot, and queries would lack them until the log is back
+  if (hinted.shards().length > 0) return 'samples are waiting for the log'
+  if (shards.keys().some((id) => cuts.isCutting(id))) return 'a block is being cut'
+  if (!deletions.areWritten) return 'a deletion is not stored yet'
+  if (!isTrial && !shards.values().every(state.snapshot)) return 'a snapshot cannot be written'
+  return { status: status(state), queried: queried.state() }
 }
 
 type SeriesOperation = 'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'

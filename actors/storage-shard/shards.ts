@@ -78,15 +78,26 @@ export class WorkerShards {
 
   /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
   save(shard: Shard): boolean {
-    const isSaved = this.#deps.snapshots.save(shard)
+    return this.#saved(shard, this.#deps.snapshots.save(shard))
+  }
+
+  /** Writes a snapshot of a shard; false if this fails. */
+  snapshot(shard: Shard): boolean {
+    return this.#saved(shard, this.#deps.snapshots.now(shard))
+  }
+
+  #saved(shard: Shard, isSaved: boolean): boolean {
     // the snapshot in progress was cancelled
     this.#machines.get(shard.id)!.send({ type: 'snapshotEnded' })
     return isSaved
   }
 
-  /** Closes all shards synchronously, with a last snapshot of each. */
-  close(): void {
-    for (const machine of this.#machines.values()) void machine.stop(0)
+  /** Closes all shards synchronously, with a last snapshot of each unless they are saved. */
+  close(areSaved: boolean): void {
+    for (const machine of this.#machines.values()) {
+      if (areSaved) machine.send({ type: 'abandon' })
+      else void machine.stop(0)
+    }
   }
 
   hear(given: ShardMessage): void {
@@ -177,7 +188,7 @@ export class WorkerShards {
         isReplaying: !this.#caughtUp.has(id),
         snapshot: () => snapshots.start(shard, () => this.#machines.get(id)!.send({ type: 'snapshotEnded' })),
         giveUpSnapshot: () => snapshots.giveUp(shard),
-        lastSnapshot: () => snapshots.now(shard),
+        lastSnapshot: () => void snapshots.now(shard),
         isFarBehind: () => cuts.isFarBehind(shard),
         cut: () => cuts.startCut(shard, () => this.#machines.get(id)!.send({ type: 'cutEnded' })),
       }),
@@ -240,7 +251,8 @@ export class WorkerShards {
         cuts.removeUnused(shard, !this.#caughtUp.has(shard.id), [...this.#deps.shards.values()])
     })
     for (let i = 0; i < countsLength; i++) this.counters.totals[i]! += counts[i]!
-    send({ kind: 'applied', offsets, refusals: refused, areStored, headBytes: headBytes(this.#deps.head), recordBytes })
+    const { head } = this.#deps
+    send({ kind: 'applied', offsets, refusals: refused, areStored, headBytes: headBytes(head), series: head.live, recordBytes })
   }
 }
 

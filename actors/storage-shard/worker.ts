@@ -117,12 +117,13 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     log,
     pages: new SharedPages(responsePagesMax, () => dispatcher.tasks.tookPage()),
     queryMemory: new ThreadMemory(queryPool, ports.collectGarbage, ports.bufferBytes),
-    queried: new QueriedMetrics(clock),
+    queried: new QueriedMetrics(clock, setup.queried),
     manifests,
     damage,
     scrub,
     counters: open.counters,
     save: (shard) => open.save(shard),
+    snapshot: (shard) => open.snapshot(shard),
     families: () => [...headFamilies(chunks, loader.snapshotsDamaged, snapshots), ...metrics.families()],
   }
   const dispatcher = new RequestDispatcher({
@@ -140,12 +141,12 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
         fail(thrown)
       }
     },
-    close: () => {
+    close: (isSaved) => {
       jobs.stop()
       scrub.stop()
       dispatcher.tasks.stop()
       schedule.stop()
-      open.close()
+      open.close(isSaved)
       blocks.close()
       chunks.close()
     },

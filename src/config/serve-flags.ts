@@ -120,7 +120,7 @@ export const serveFlagTable = [
     ),
     'storage.workers': int(
       { initial: '0', hidden: true },
-      'Number of storage threads; 0: one less than there are processors, and at most one for each 512 MiB of memory. Not a flag of Prometheus.',
+      'Number of storage threads; 0: as many as the load needs, at most one for each processor and each 512 MiB of memory. Not a flag of Prometheus.',
     ),
     'storage.limits.file': text(
       '',

@@ -3,8 +3,15 @@
  * Compute only starts and ends workers; messages go through their ports.
  */
 export interface Compute {
-  /** Default number of storage workers: one for each core except one, at least 1. */
-  readonly workersDefault: number
+  /** The number of cores that the process may use, within the CPU quota of its container. */
+  readonly cores: number
+  /** The CPU time that all threads of the process have used. */
+  cpuMs(): number
+  /**
+   * Starts threads that load a program now, for workers that are started later. Resolves when they have loaded it, with a function that
+   * ends those that have not been used. Inline workers need no preparation.
+   */
+  prepare?(entry: WorkerEntry, count: number): Promise<() => void>
   /**
    * Starts a worker, which runs the program at `entry` with `setup` and gets the port. Rejects if the worker ends before it is ready.
    * `onExit` is called once when the worker ends, for whatever reason.

@@ -20,18 +20,18 @@ export class LabelLists {
     this.#workers = workers
   }
 
-  /** The caller has to call `releasePages` with the data when the response has been sent. */
-  async request(request: ListRequest, signal: Cancellation): Promise<ListResponse> {
-    if (request.matchers.length > 0 || request.kind === 'series') return this.#workers.request(0, operations.listed, request, signal)
+  /** Null if there are several workers by now. The caller has to call `releasePages` with the data when the response has been sent. */
+  async request(request: ListRequest, signal: Cancellation): Promise<ListResponse | null> {
+    if (request.matchers.length > 0 || request.kind === 'series') return this.#workers.requestOnly(operations.listed, request, signal)
     const key = `${request.kind} ${request.limit} ${request.name}`
     const kept = this.#kept.get(key)
     if (kept !== undefined) {
       if (this.#holds(kept.holds, request)) return kept.response
       this.#kept.delete(key)
     }
-    const response = await this.#workers.request(0, operations.listed, request, signal)
+    const response = await this.#workers.requestOnly(operations.listed, request, signal)
     // Only small responses are cached: the worker has copied them, while larger ones are in shared pages that it will reuse
-    if (response.holds === null || response.data.length !== 1) return response
+    if (response === null || response.holds === null || response.data.length !== 1) return response
     const { buffer, length } = response.data[0]!
     if (!(buffer instanceof ArrayBuffer) || length > responseBytesMax) return response
     if (this.#kept.size >= responsesMax) this.#kept.delete(this.#kept.keys().next().value!)

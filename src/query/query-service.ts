@@ -488,7 +488,6 @@ export class QueryService {
           operations.queryProvide,
           { id, results, overlays, hidden },
           signal,
-          null,
           columnBuffers([...plainResults(results).flat(), ...overlays.flatMap((overlay) => overlay.results)]),
         )
       }

@@ -22,7 +22,7 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
     requestAll(operation, request, new Gaps(request), read)
   const lists = new LabelLists(workers)
   const direct: DirectReads = {
-    query: (query, { signal }) => unlessLosses(workers.request(0, operations.query, query, signal)),
+    query: (query, { signal }) => unlessLosses(workers.requestOnly(operations.query, query, signal)),
     list: (request, { signal }) => unlessLosses(lists.request(request, signal)),
   }
   return {

@@ -14,7 +14,7 @@ export function computeConformance(name: string, open: () => Compute): void {
   describe(`compute: ${name}`, () => {
     it('starts workers, carries messages in order, ends', async () => {
       const compute = open()
-      expect(compute.workersDefault).toBeGreaterThanOrEqual(1)
+      expect(compute.cores).toBeGreaterThanOrEqual(1)
       const exits: string[] = []
       const [one, two] = await Promise.all([1, 2].map((n) => compute.start(echo, { n }, (why) => exits.push(`${n} ${why}`))))
       expect(one!.id).not.toBe(two!.id)

@@ -31,6 +31,14 @@ it('sends all that it stores', { timeout }, async () => {
   }
 })
 
+it('keeps them while the number of storage workers changes', { timeout }, async () => {
+  for (let seed = first; seed < first + seeds; seed++) {
+    const storage = { workers: 4, scaling: { cycleMs: 3_100 } }
+    const { broken } = await liveHive({ ...planOf(seed), storage, isSending: seed % 2 === 1 })
+    expect(broken.map(({ promise }) => `${seed}: ${promise}`)).toEqual([])
+  }
+})
+
 it('selects and sums thousands of series and native histograms, also after restarts', { timeout }, async () => {
   const { broken, bulkReads } = await liveHive({ ...planOfLength(2), sizes: { series: 1_200, histograms: 20, buckets: 5 } })
   expect(broken).toEqual([])

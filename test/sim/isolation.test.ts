@@ -47,8 +47,8 @@ const writers = {
   },
 }
 
-async function loneNode(workers: number) {
-  const options = { ...smallWorld, chunkRangeMs: 7_200_000, walSegmentBytes: 1 << 24, snapshotTailUs: 1e9, shards: 4, workers }
+async function loneNode(workers: number, scaling?) {
+  const options = { ...smallWorld, chunkRangeMs: 7_200_000, walSegmentBytes: 1 << 24, snapshotTailUs: 1e9, shards: 4, workers, scaling }
   const world = new StorageWorld(simulatedDisk(seededRng(1)), 1_800_000_000_000, options)
   const storage = await world.open()
   const queries = new QueryService({
@@ -57,6 +57,7 @@ async function loneNode(workers: number) {
     log: { isOn: false }, active: { insert: () => 0, remove: () => {} },
     timeoutMs: 60_000, concurrencyMax: 4, samplesMax: 1e6, lookbackMs: 300_000, evaluationIntervalMs: () => 60_000, costLimits: () => null,
   }) // prettier-ignore
+  storage.startScaling(isolationSource(storage.appender.hidden, world.clock, null))
   // Nothing takes time here, so the moments are counted in microtasks
   const pause = async (rng) => {
     for (let turns = rng.below(40); turns > 0; turns--) await Promise.resolve()
@@ -64,8 +65,8 @@ async function loneNode(workers: number) {
   return { world, appender: storage.appender, readers: [queries, queries, queries], pause }
 }
 
-async function hive() {
-  const world = new HiveWorld(seededRng(1), { shards: 4, chunkRangeMs: 7_200_000, work: 'writes' })
+async function hive(storage?) {
+  const world = new HiveWorld(seededRng(1), { shards: 4, chunkRangeMs: 7_200_000, work: 'writes', storage })
   calm(world)
   for (const name of ['a', 'b', 'c']) {
     world.startNode(name)
@@ -80,7 +81,9 @@ async function hive() {
 describe.each([
   ['one worker', () => loneNode(1)],
   ['three workers', () => loneNode(3)],
+  ['a changing number of workers', () => loneNode(4, { cycleMs: 100 })],
   ['a hive', hive],
+  ['a hive with changing numbers of workers', () => hive({ workers: 4, scaling: { cycleMs: 370 } })],
 ])('%s', (_, start) => {
   it.each(Object.keys(writers))('%s is seen whole or not at all', async (kind) => {
     const { world, appender, readers, pause } = await start()

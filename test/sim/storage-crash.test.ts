@@ -26,3 +26,13 @@ it.each(regressions)('a deletion meets the cut of series that have ended, seed %
   expect(done['cuts of stale series']).toBeGreaterThan(0)
   expect(done.deletions).toBeGreaterThan(0)
 }) // prettier-ignore
+
+it.each(process.env['LONG'] === '1' ? [1, 2, 3, 4, 5, 6] : [2])(
+  'the number of workers changes, seed %i',
+  { timeout: 600_000 },
+  async (seed) => {
+    const done = await crashEverywhere(seed, { shards: 4, workers: 4, rounds: 14, stride: process.env['LONG'] === '1' ? 3 : 41 })
+    expect(done['crash points']).toBeGreaterThan(20)
+    expect(done.windows).toBeGreaterThan(0)
+  },
+)

@@ -4,7 +4,6 @@ import module from 'node:module'
 import type { Worker } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { workersWithin } from '../../base/memory/memory-budget.ts'
 import type { FeatureName } from '../../config/features.ts'
 import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/serve-flags.ts'
 import { nodeCompute } from '../../ports/node/compute.ts'
@@ -24,9 +23,10 @@ import type { HiveNode } from '../../server/hive/open.ts'
 import type { OpeningStorage } from '../../server/storage/node-storage.ts'
 import type { Loaded } from '../../server/prometheus/configuration.ts'
 import type { Server as PrometheusServer } from '../../server/prometheus/server.ts'
-import { actedOnFlags, budgetOf, checkIsAlone, checkPartsRun, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
+import { actedOnFlags, checkIsAlone, checkPartsRun, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
 import { storageWorker } from '../../server/storage/storage-worker.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
+import { workersOf } from './workers.ts'
 
 /** Features that `serve` supports; then features of Prometheus that need no switch here. */
 const actedOnFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
@@ -64,9 +64,9 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   logFlagNotices(parsed, logger)
   // The storage workers load their code while this thread loads the rest
   const compute = nodeCompute({ threads })
-  const workers = parsed.flags['storage.workers'] || Math.min(compute.workersDefault, workersWithin(budgetOf(parsed.flags)))
-  // A worker needs a shard. Threads that are prepared in vain would keep their memory
-  compute.prepare(storageWorker, parsed.flags.agent ? 1 : Math.min(workers, parsed.flags['storage.shards']))
+  const workers = workersOf(parsed.flags, compute.cores)
+  // A worker needs a shard. A thread that fails is reported when its worker is started
+  const preparing = compute.prepare(storageWorker, Math.min(workers.first, parsed.flags['storage.shards'])).catch(() => () => {})
   // First loads the code for the configuration, then that of the storage.
   // The code that serves and scrapes is loaded while the storage recovers
   const { loadConfiguration, loadUsable } = await import('../../server/prometheus/configuration.ts')
@@ -107,7 +107,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     openNodeStorage(
       settings,
       loaded,
-      { compute, workers },
+      { compute, ...workers },
       storageLogger,
       member === null ? undefined : { part: member.storage, shards: member.storage.firstShards },
     )
@@ -121,6 +121,10 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     }
   }
   const opening = open(member)
+  void Promise.all([preparing, opening.storage]).then(
+    ([discardThreads]) => discardThreads(),
+    () => {},
+  )
   await opening.recovering
   // Loaded in parts, because the records of the log are passed to the workers in between
   await import('../../api/prometheus/prometheus-api.ts')

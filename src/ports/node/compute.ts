@@ -1,5 +1,6 @@
 // Runs storage workers as worker threads. The module of a worker exports `worker(port, setup)`, which its WorkerEntry also has as `inline`.
 // Each thread starts with worker-thread.js.
+import { statSync } from 'node:fs'
 import module from 'node:module'
 import { availableParallelism } from 'node:os'
 import { dirname } from 'node:path'
@@ -10,8 +11,6 @@ import { threadLimits } from './heap-flags.js'
 import type { ProfileResponse, ProfileOrder } from './thread-profiler.ts'
 
 export type NodeComputeOptions = Readonly<{
-  /** Default: one for each core except one. */
-  workers?: number
   /** Limits of each worker; default: `threadLimits`. */
   resourceLimits?: ResourceLimits
   /** Threads that have already been started with worker-thread.js. The first workers use them. */
@@ -25,15 +24,14 @@ export type NodeComputeOptions = Readonly<{
 export type WorkerStart = Readonly<{ thread: string; module: string; port: MessagePort; codeCache: string | undefined }>
 /** Messages from the thread on its parent port. All others use the worker's own port. */
 export type WorkerNotice =
-  | Readonly<{ kind: 'ready' }>
+  | Readonly<{ kind: 'loaded' | 'ready' }>
   | Readonly<{ kind: 'profile'; id: number; answer: ProfileResponse }>
   | Readonly<{ kind: 'no profile'; id: number; why: string }>
 /** Messages to the thread on this port, after its setup. */
 export type ThreadOrder = Readonly<{ kind: 'profile'; id: number; order: ProfileOrder }>
 
 export interface NodeCompute extends Compute {
-  /** Starts threads that load the program now, for workers that are started later, so that loading does not delay them. */
-  prepare(entry: WorkerEntry, count: number): void
+  prepare(entry: WorkerEntry, count: number): Promise<() => void>
   /** Threads of running workers. `profile` rejects if the thread ends before it answers. */
   threads(): readonly Readonly<{ name: string; profile: (order: ProfileOrder) => Promise<ProfileResponse> }>[]
 }
@@ -51,7 +49,14 @@ type Thread = {
 
 export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
   let ids = 0
-  const prepared: Thread[] = []
+  const prepared = new Set<Thread>()
+  const changedMs = new Map<string, number>()
+  /** After an upgrade without a restart, a new worker would run another version than this thread. */
+  const refuseChanged = (module: URL): void => {
+    const { mtimeMs } = statSync(module)
+    if (!changedMs.has(module.href)) changedMs.set(module.href, mtimeMs)
+    if (changedMs.get(module.href) !== mtimeMs) throw new Error('the files of the program have changed since its start: restart it')
+  }
   // The directory that was configured. Node adds a subdirectory for its version and flags
   const caching = module.getCompileCacheDir()
   const codeCache = caching === undefined ? undefined : dirname(caching)
@@ -83,7 +88,13 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
     return made
   }
   return {
-    workersDefault: options.workers ?? Math.max(1, availableParallelism() - 1),
+    get cores() {
+      return availableParallelism()
+    },
+    cpuMs() {
+      const { user, system } = process.cpuUsage()
+      return (user + system) / 1000
+    },
     threads: () =>
       [...threads]
         .filter(({ ready }) => ready)
@@ -97,16 +108,29 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
             return response.promise.finally(() => profiles.delete(id))
           },
         })),
-    prepare(entry, count) {
-      for (let i = 0; i < count; i++) {
-        const made = thread(entry)
-        made.worker.unref()
-        prepared.push(made)
+    async prepare(entry, count) {
+      const made: Thread[] = []
+      const discard = (): void => {
+        for (const one of made) if (prepared.delete(one)) void one.worker.terminate()
+      }
+      try {
+        refuseChanged(entry.module)
+        while (made.length < count) {
+          const one = thread(entry)
+          one.worker.unref()
+          made.push(one)
+          prepared.add(one)
+        }
+        await Promise.all(made.map(loaded))
+        return discard
+      } catch (thrown) {
+        discard()
+        throw thrown
       }
     },
     start(entry, setup, onExit) {
-      const at = prepared.findIndex((made) => made.module === entry.module.href && !made.exited)
-      const made = at === -1 ? thread(entry) : prepared.splice(at, 1)[0]!
+      const made = prepared.values().find(({ module, exited }) => module === entry.module.href && !exited) ?? thread(entry)
+      prepared.delete(made)
       const { worker } = made
       const id = worker.threadId
       worker.ref()
@@ -127,6 +151,14 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
       })
     },
   }
+}
+
+function loaded({ worker, name }: Thread): Promise<void> {
+  return new Promise((resolve, reject) => {
+    worker.once('message', () => resolve())
+    worker.once('error', reject)
+    worker.once('exit', () => reject(new Error(`${name} has ended while it was loading`)))
+  })
 }
 
 /** Wraps a message port. Messages wait in it until there is a handler. */

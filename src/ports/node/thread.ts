@@ -11,8 +11,9 @@ export async function run(start: WorkerStart, setup: Promise<unknown>, load: (ur
   nameSourcesInStacks()
   const program = (await load(start.module)) as { worker?: (...args: Parameters<WorkerEntry['inline']>) => void | Promise<void> }
   if (program.worker === undefined) throw new Error(`BUG: ${start.module} exports no function "worker"`)
-  await program.worker(portOf(start.port), await setup)
   const notify = (notice: WorkerNotice): void => parentPort!.postMessage(notice)
+  notify({ kind: 'loaded' })
+  await program.worker(portOf(start.port), await setup)
 
   // The inspector is loaded with the first profile
   let profiler: Promise<ThreadProfiler> | null = null

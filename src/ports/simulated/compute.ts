@@ -9,11 +9,12 @@ export interface SimulatedCompute extends Compute {
 }
 
 /** @param cross copies messages. `quickCopy` costs a fifth of a structured clone, but does not detect the use of a transferred buffer. */
-export function simulatedCompute(workers = 2, cross: Cross = structuredCopy): SimulatedCompute {
+export function simulatedCompute(cores = 2, cross: Cross = structuredCopy): SimulatedCompute {
   const running = new Map<number, (why: string) => void>()
   let ids = 0
   return {
-    workersDefault: workers,
+    cores,
+    cpuMs: () => 0,
     async start(entry, setup, onExit) {
       const id = ++ids
       const [here, there, cut] = pair(cross)

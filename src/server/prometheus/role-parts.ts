@@ -128,11 +128,13 @@ export function createQueries(
   const { clock, metrics, logger } = ports
   const shards = shardsQueryable(storage)
   const own = ports.history === undefined ? shards : withBucket(shards, ports.history, storage.holders)
+  const isolation = isolationSource(storage.appender.hidden, clock, ports.hive, storage.holders)
+  storage.startScaling(isolation)
   return new QueryService({
     clock,
     metrics,
     queryable: withRemoteRead(own, remote),
-    isolation: isolationSource(storage.appender.hidden, clock, ports.hive, storage.holders),
+    isolation,
     log,
     active,
     workers: storage.workers,

@@ -412,8 +412,7 @@ export class Server {
     if (files === before) return
     const { exemplarsMax } = files.config.storage
     if (before.config.storage.exemplarsMax !== exemplarsMax && this.#settings.features.has('exemplar-storage')) {
-      const capacity = Math.floor(Math.max(0, exemplarsMax) / storage.workers.count)
-      await storage.workers.resizeExemplars(capacity)
+      await storage.workers.resizeExemplars(Math.max(0, exemplarsMax))
     }
     await storage.configure(storageSettings(this.#settings, files))
   }

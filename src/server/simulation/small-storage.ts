@@ -5,6 +5,7 @@ import type { Compute } from '../../ports/compute.ts'
 export type WorldOptions = Readonly<{
   shards: number
   workers: number
+  scaling?: Readonly<{ cycleMs?: number }>
   samplesPerChunk: number
   chunkRangeMs: number
   walSegmentBytes: number

@@ -12,7 +12,7 @@ import type { Settings } from '../prometheus/settings.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
 import type { HivePart } from './hive-part.ts'
 import { openStorage, type Storage } from './storage.ts'
-import type { StorageSettings } from './storage-options.ts'
+import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 import { residentBytes } from '../../ports/node/resident-memory.ts'
 import type { ReplayProgress } from '../../storage/main/workers-options.ts'
@@ -20,7 +20,7 @@ import type { ReplayProgress } from '../../storage/main/workers-options.ts'
 /** For agents, which never write blocks. */
 const agentRangeMs = 365 * 86_400_000
 
-export type Workers = Readonly<{ compute: Compute; workers: number }>
+export type Workers = Readonly<{ compute: Compute } & Pick<StorageOptions, 'workers' | 'scaling'>>
 
 /** A storage that is being opened. */
 export type OpeningStorage = Readonly<{
@@ -35,7 +35,7 @@ export type OpeningStorage = Readonly<{
 export function openNodeStorage(
   settings: Settings,
   loaded: Loaded,
-  { compute, workers }: Workers,
+  { compute, workers, scaling }: Workers,
   logger: Logger,
   hive?: Readonly<{ part: HivePart; shards: number }>,
 ): OpeningStorage {
@@ -51,6 +51,7 @@ export function openNodeStorage(
       dataDirectory,
       shards: hive?.shards ?? (isAgent ? 1 : flags['storage.shards']),
       workers: isAgent ? 1 : workers,
+      scaling,
       samplesPerChunk: flags['storage.tsdb.samples-per-chunk'],
       chunkRangeMs: isAgent ? agentRangeMs : flags['storage.tsdb.min-block-duration'],
       forgetsChunks: isAgent,

@@ -22,6 +22,12 @@ const headParts = ['full_chunks', 'labels', 'open_chunks', 'postings', 'series']
 
 export async function storageMetrics(storage: Storage): Promise<MetricFamily[]> {
   const workers = await storage.workers.requestAll(operations.status, null)
+  for (const { before, after } of storage.workers.replacements.splice(0))
+    storage.carriedCounters.note(familiesOf(storage, before), familiesOf(storage, after))
+  return storage.carriedCounters.continued(familiesOf(storage, workers))
+}
+
+function familiesOf(storage: Storage, workers: readonly WorkerStatus[]): MetricFamily[] {
   return [
     ...headMetrics(workers),
     ...timeRangeMetrics(workers),
@@ -290,6 +296,7 @@ function maintenanceMetrics(storage: Storage, workers: readonly WorkerStatus[]):
       'Time ranges of shards that were found damaged or incomplete.',
       storage.workers.losses.found,
     ),
+    gauge('promhive_storage_workers', 'Number of threads that hold shards and run queries.', storage.workers.count),
     counter('promhive_storage_worker_restarts_total', 'Starts of storage workers that had ended.', storage.workers.restarts),
   ]
 }

@@ -8,7 +8,10 @@ export type StorageOptions = Readonly<{
   dataDirectory: string
   /** The number of shards for a new directory; an existing one keeps its number. */
   shards: number
+  /** The number of storage workers; with `scaling`, the most. */
   workers: number
+  /** Set if the number of workers follows the load. For fault tests, `cycleMs` makes it change at this interval instead. */
+  scaling?: Readonly<{ cycleMs?: number }> | undefined
   samplesPerChunk: number
   chunkRangeMs: number
   /** Set for agents, which only forward samples. */

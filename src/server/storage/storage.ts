@@ -34,6 +34,9 @@ import type { ReplayProgress, WorkersOptions } from '../../storage/main/workers-
 import { StorageWorkers, type ReadableLog } from '../../storage/main/workers.ts'
 import { takeOrigin } from '../../storage/shared/origin-file.ts'
 import type { RemovalCounts } from '../../history/blocks/remove.ts'
+import type { Visibility } from '../../storage/shared/isolation.ts'
+import { CarriedCounters } from './carried-counters.ts'
+import { firstWorkers, startScaling } from './scaling.ts'
 import { inheritDeletions, noteStart } from './origin.ts'
 
 export type StorageDependencies = Readonly<{
@@ -67,6 +70,7 @@ export interface Storage {
   /** Null outside a hive. */
   readonly hive: HivePart | null
   readonly workers: StorageWorkers
+  readonly carriedCounters: CarriedCounters
   /** Access to all series: outside a hive, the workers themselves. */
   readonly holders: SeriesHolders
   readonly appender: LogAppender
@@ -86,6 +90,8 @@ export interface Storage {
   /** The local blocks that retention has removed. */
   readonly removals: Readonly<RemovalCounts>
   configure(settings: StorageSettings): Promise<void>
+  /** From now on, the number of workers follows the load, unless it is fixed. @param isolation that of queries. */
+  startScaling(isolation: () => Promise<Visibility>): void
   /** Samples before this time may soon be removed, on this or another node, because the bucket contains them. */
   leavingUntilMs(): number
   /**
@@ -199,12 +205,14 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const inherited = inheritDeletions({ disk, dataDirectory }, opened, deps.logger)
     // The shards of a hive may be unavailable
     if (hive === undefined) await inherited
+    let stopScaling = (): void => {}
     return {
       logFiles,
       logMetrics,
       log: retained,
       hive: hive ?? null,
       workers,
+      carriedCounters: new CarriedCounters(),
       holders,
       appender: opened,
       get shards() {
@@ -232,12 +240,14 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
         opened.outOfOrderWindowMs = next.outOfOrderTimeWindowMs
         await workers.setBlockOptions(next.blocks)
       },
+      startScaling: (isolation) => void (stopScaling = startScaling(options, deps, { workers, isolation, appender: opened })),
       leavingUntilMs: () => maintenance.leavingUntilMs(settings),
       maintain() {
         workers.queryMemory.trim()
         return maintenance.run(settings)
       },
       async close() {
+        stopScaling()
         await opened.drain()
         hive?.stop()
         await workers.stop()
@@ -290,7 +300,8 @@ function oversizedHeads(options: StorageOptions, deps: StorageDependencies, layo
     // An agent has no blocks
     memory: (options.forgetsChunks === true ? undefined : options.memory) ?? memoryBudget(Infinity),
     shards: hive?.held ?? Array.from({ length: layout.shards }, (_, shard) => shard),
-    workerOf: (shard) => newWorkers({ ...options, workers: 1 }, alone, layout, { onTrimmed() {}, onApplied() {}, held: [shard] }),
+    workerOf: (shard) =>
+      newWorkers({ ...options, workers: 1, scaling: undefined }, alone, layout, { onTrimmed() {}, onApplied() {}, held: [shard] }),
   })
 }
 
@@ -302,7 +313,8 @@ function newWorkers(
 ): StorageWorkers {
   const { compute, clock, random, logger, hive } = deps
   const { memory = memoryBudget(Infinity) } = options
-  const workers = Math.min(options.workers, hive?.shards ?? layout.shards)
+  const shards = hive?.shards ?? layout.shards
+  const workers = firstWorkers(options, deps, shards, hive?.held ?? Array.from({ length: shards }, (_, shard) => shard))
   return new StorageWorkers({
     compute,
     entry: deps.workerProgram === undefined ? storageWorker : { ...storageWorker, inline: deps.workerProgram },
@@ -312,6 +324,7 @@ function newWorkers(
     logger,
     replay: deps.replay ?? { total: 0, done: 0 },
     workers,
+    workersMax: options.scaling === undefined ? workers : options.workers,
     setup: {
       dataDirectory: options.dataDirectory,
       shardsTotal: layout.shards,
@@ -320,11 +333,10 @@ function newWorkers(
       chunkRangeMs: options.chunkRangeMs,
       forgetsChunks: options.forgetsChunks ?? false,
       blockSegmentBytesMax: options.blockSegmentBytesMax,
-      residentBytesMax: Math.floor((options.headResidentBytes ?? cacheBytes(memory, 'headChunks', residentBytesMax)) / options.workers),
+      residentBytesMax: options.headResidentBytes ?? cacheBytes(memory, 'headChunks', residentBytesMax),
       memory,
-      workers,
       ...(options.headSegmentBytes !== undefined && { headSegmentBytes: options.headSegmentBytes }),
-      exemplarsMax: Math.floor(options.exemplarsMax / workers),
+      exemplarsMax: options.exemplarsMax,
       snapshotEveryMs: options.snapshotEveryMs ?? snapshotEveryMs,
       snapshotTailUs: options.snapshotTailUs ?? (hive === undefined ? snapshotTailUs : hiveSnapshotTailUs),
       snapshotQuietMs: hive === undefined ? snapshotQuietMs : hiveSnapshotQuietMs,

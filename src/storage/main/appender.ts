@@ -52,6 +52,8 @@ export class LogAppender implements Appender {
   appendsRefused = 0
   appends = 0
   activeAppends = 0
+  /** Deletions that some shards have yet to apply. */
+  activeDeletions = 0
   /** Set by `fence`. */
   #fenced: PromhiveError | null = null
   readonly #settled = (append: PendingAppend): void => {
@@ -174,7 +176,8 @@ export class LogAppender implements Appender {
 
   /** Like `deleteSeries`, for the shards selected by `isMeant`. */
   appendDeletion(deletion: BatchDeletion, isMeant?: (shard: number) => boolean): Promise<AppendResult> {
-    return this.#broadcast(({ builder }) => builder.addDeletion(deletion), isMeant)
+    this.activeDeletions++
+    return this.#broadcast(({ builder }) => builder.addDeletion(deletion), isMeant).finally(() => this.activeDeletions--)
   }
 
   /** Sends every shard a record, which may be empty. Unless the result is `pending`, all earlier records have been applied. */

@@ -23,8 +23,8 @@ export type HeldShard = {
   replay: Replay | null
   /** Called when the worker has loaded the shard. */
   onOpened: () => void
-  /** Stops following the log. */
-  unfollow: () => void
+  /** Stops following the log; null while the shard does not follow it. */
+  cancelFollow: (() => void) | null
 }
 
 export function newShard(shard: number, shardsTotal: number): HeldShard {
@@ -38,7 +38,7 @@ export function newShard(shard: number, shardsTotal: number): HeldShard {
     splitsFrom: null,
     replay: null,
     onOpened: () => {},
-    unfollow: () => {},
+    cancelFollow: null,
   }
 }
 
@@ -47,10 +47,14 @@ export function close(held: HeldShard): void {
   held.state = { kind: 'opening' }
   held.log = null
   held.splitsFrom = null
-  held.unfollow()
-  held.unfollow = () => {}
+  unfollow(held)
   held.onOpened()
   endReplay(held)
+}
+
+export function unfollow(held: HeldShard): void {
+  held.cancelFollow?.()
+  held.cancelFollow = null
 }
 
 export function endReplay(held: HeldShard): void {

@@ -4,7 +4,8 @@ import type { Gaps } from '../shared/gaps.ts'
 import { affecting, spansOf } from '../shared/losses.ts'
 
 export class KnownLosses {
-  readonly #ofWorkers: (readonly Loss[])[] = []
+  #ofWorkers: (readonly Loss[])[] = []
+  #isReplacing = false
   /** For each running `during`, the losses so far. */
   readonly #watchers = new Set<Map<string, Loss>>()
   #onNew: (() => void) | null = null
@@ -18,10 +19,26 @@ export class KnownLosses {
   }
 
   set(worker: number, losses: readonly Loss[]): void {
+    this.#ofWorkers[worker] = losses
+    if (!this.#isReplacing) this.#update(losses)
+  }
+
+  /** Keeps the known losses until all new workers have reported theirs, so that none seems to end and to be found again. */
+  async replacing(replaceWorkers: () => Promise<void>): Promise<void> {
+    this.#isReplacing = true
+    this.#ofWorkers = []
+    try {
+      await replaceWorkers()
+    } finally {
+      this.#isReplacing = false
+      this.#update(this.#ofWorkers.flat())
+    }
+  }
+
+  #update(losses: readonly Loss[]): void {
     const known = new Set(this.all.map(keyOf))
     const added = losses.filter((loss) => !known.has(keyOf(loss)))
     this.found += added.filter(({ isImport }) => isImport !== true).length
-    this.#ofWorkers[worker] = losses
     this.all = this.#ofWorkers.flat()
     for (const seen of this.#watchers)
       for (const loss of losses) if (seen.get(keyOf(loss))?.isCovered !== false) seen.set(keyOf(loss), loss)

@@ -3,7 +3,7 @@
 import type { RunningWorker } from '../../ports/compute.ts'
 import type { Log, LogRecord } from '../../../cluster/ports.ts'
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
-import { endReplay, noteApplied, type HeldShard } from './held-shard.ts'
+import { endReplay, noteApplied, unfollow, type HeldShard } from './held-shard.ts'
 import { splitReplica, type SplitSteps } from './replica-split.ts'
 import type { Operation } from '../shared/operations.ts'
 import { isLogLost } from './other-replicas.ts'
@@ -89,6 +89,15 @@ export class LogFeeder {
     if (isHere()) send(owner, { kind: 'caughtUp', shard })
   }
 
+  /** Follows the log again for a shard that has all records that it was sent. */
+  async resume(owner: FedWorker, shard: number): Promise<void> {
+    const { worker } = owner
+    const log = await this.#log!
+    if (worker === null || owner.worker !== worker) return
+    send(owner, { kind: 'caughtUp', shard })
+    this.#follow(owner, log, shard, owner.shards.get(shard)!.applied + 1)
+  }
+
   /**
    * In a hive, when a replica's log is lost or replaced: finds out where the replica continues, and follows the log from there.
    * @param offset the offset of the replica's last record.
@@ -147,11 +156,12 @@ export class LogFeeder {
       (record) => {
         last = record.offset
         if (!this.#splitsAt(held, record)) return this.#forward(owner, shard, record)
-        cancel()
+        unfollow(held)
         void this.#split(owner, held, shard, record).then((isOpen) => isOpen && this.#follow(owner, log, shard, last + 1))
       },
       (why) => {
         if (owner.worker !== worker || this.#isStopping()) return
+        if (held.cancelFollow === cancel) held.cancelFollow = null
         outbox.sendDeferred([shard])
         outbox.flush()
         const { logger, logDirectory, others } = this.#options
@@ -190,7 +200,7 @@ export class LogFeeder {
       },
       () => outbox.room(),
     )
-    held.unfollow = cancel
+    held.cancelFollow = cancel
   }
 
   #splitsAt(held: HeldShard, { bytes }: LogRecord): boolean {

@@ -48,6 +48,7 @@ export class MemoryQueue {
   readonly #freeBytes: (() => number) | undefined
   #isCheckDue = false
   #isMeasuring = false
+  #isPaused = false
   #lastArrivedMs = -Infinity
   #waits = 0
   #refusals = 0
@@ -94,6 +95,21 @@ export class MemoryQueue {
     }
   }
 
+  /** Makes all queries wait until the returned function is called. Running ones then start again, unless they are sending a response. */
+  pause(): () => void {
+    this.#isPaused = true
+    for (const reservation of Array.from(this.#running)) if (reservation.hold === null && !reservation.aborted) reservation.restart()
+    return () => {
+      this.#isPaused = false
+      this.#admit()
+    }
+  }
+
+  /** The queries that are sending their responses. */
+  responses(): Reservation[] {
+    return Array.from(this.#running).filter(({ hold }) => hold !== null)
+  }
+
   /** To be called now and then: returns the memory of finished queries in the main thread. */
   trim(): void {
     this.#thread.trim()
@@ -111,6 +127,7 @@ export class MemoryQueue {
   }
 
   #open(rank: Rank, bytes: number): Reservation | null {
+    if (this.#isPaused) return null
     const { priority } = rank
     if (!this.#isMeasuring) this.#measure()
     const slot = this.#freeSlots.at(-1)
@@ -150,7 +167,7 @@ export class MemoryQueue {
   }
 
   #wait({ arrivedElsewhereMs, signal, advice }: MemoryDemand, rank: Rank, bytes: number, deadlineMs: number): Promise<Reservation> {
-    this.#waits++
+    if (!this.#isPaused) this.#waits++
     return new Promise((resolve, reject) => {
       const leave = (): void => {
         timer.cancel()
@@ -164,6 +181,7 @@ export class MemoryQueue {
       }
       const canceled = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
       const timer = this.#clock.after(Math.max(0, deadlineMs - this.#clock.monotonicMs()), () => {
+        if (this.#isPaused) return fail(new PromhiveError('QUERY_TIMEOUT', 'query timed out in query queue'))
         const sizes = `it needs about ${sizeText(bytes / growth)}, and other queries use ${sizeText(this.pool.reservedBytes)} of ${sizeText(this.pool.clientBytes)}`
         const message = `query timed out waiting for memory: ${sizes}. Try again later, or ${advice}`
         fail(new PromhiveError('QUERY_TIMEOUT', message, { isWaitingForMemory: true }))
@@ -182,6 +200,7 @@ export class MemoryQueue {
 
   /** Grants memory to waiting queries in their order. Only small ones may pass a query that has to go on waiting. */
   #admit(isCheck = false): void {
+    if (this.#isPaused) return
     let isBlocked = false
     for (const waiter of this.#waiting.slice()) {
       if (isBlocked && !this.pool.isSmall(waiter.bytes)) continue
@@ -198,7 +217,7 @@ export class MemoryQueue {
     this.#clock.after(checkMs, () => {
       this.#isCheckDue = false
       const isUrgent = this.#waiting[0]?.rank.priority === priorities.rule
-      if (this.#waiting.length > 0) for (const { hold } of Array.from(this.#running)) hold?.onPressure?.(isUrgent)
+      if (this.#waiting.length > 0 && !this.#isPaused) for (const { hold } of Array.from(this.#running)) hold?.onPressure?.(isUrgent)
       this.#admit(true)
     })
   }

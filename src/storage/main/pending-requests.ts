@@ -2,6 +2,7 @@
 // without reading its messages.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import { reservationOf } from '../../base/query-memory/reservation.ts'
 import { cancelSlots } from '../shared/worker-protocol.ts'
 
 type Request = Readonly<{
@@ -37,6 +38,11 @@ export class PendingRequests {
       this.#requests.set(id, { worker, slot, resolve: resolve as (body: unknown) => void, reject, signal, cancel })
       send(id, slot)
     })
+  }
+
+  /** The pending requests that belong to no query. */
+  unreserved(): object[] {
+    return [...this.#requests.values()].filter(({ signal }) => reservationOf(signal) === null)
   }
 
   resolve(id: number, body: unknown): void {

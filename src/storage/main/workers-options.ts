@@ -19,12 +19,15 @@ export type WorkersOptions = Readonly<{
   logDirectory: string
   random: Pick<Rng, 'next'>
   logger: Logger
-  setup: Omit<WorkerSetup, 'worker' | 'shards' | 'cancelFlags' | 'labelStamps' | 'queryPool'>
+  /** `residentBytesMax` and `exemplarsMax` are for all workers together. */
+  setup: Omit<WorkerSetup, 'worker' | 'workers' | 'shards' | 'cancelFlags' | 'labelStamps' | 'queryPool'>
   /** Runs a full garbage collection in the main thread. */
   collectGarbage?: (() => void) | undefined
   /** Measures how far the process is below its memory limit. */
   freeBytes?: (() => number) | undefined
   workers: number
+  /** The most that there can be later. Default: `workers`. */
+  workersMax?: number
   /** The shards to open at startup. Default: all. */
   held?: readonly number[]
   /** Called after every attempt to trim the log. */

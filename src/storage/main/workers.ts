@@ -1,17 +1,17 @@
 // Manages the storage worker threads from the main thread: starts them, assigns shards to them, and sends them requests. Their records come
-// from log-feeder.ts. A worker that dies is restarted, and recovers from its snapshots and the log.
+// from log-feeder.ts. A worker that dies is restarted, and recovers from its snapshots and the log. worker-resize.ts changes their number.
 import type { Cancellation } from '../../base/cancel.ts'
-import { PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { noteWork } from '../../base/work.ts'
 import type { RunningWorker } from '../../ports/compute.ts'
 import { backOffMs, restartDefault } from '../../base/back-off.ts'
-import { close, newShard, noteApplied, type HeldShard } from './held-shard.ts'
+import { close, newShard, noteApplied, unfollow, type HeldShard } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
-import { closeWorker, operations, type Operation, type SeriesHolders } from '../shared/operations.ts'
+import { closeWorker, handOver, operations, type HandedOver, type Operation, type SeriesHolders } from '../shared/operations.ts'
 import type { DecisionRange } from '../shared/decisions.ts'
 import type { ReplicaPosition } from './other-replicas.ts'
 import { WorkerOutbox } from './worker-outbox.ts'
-import { foreignBlocksWorker, type FromWorker, type WorkerSetup, type ToWorker } from '../shared/worker-protocol.ts'
+import { foreignBlocksWorker, type FromWorker, type WorkerSetup, type WorkerStatus, type ToWorker } from '../shared/worker-protocol.ts'
 import { memoryBudget } from '../../base/memory/memory-budget.ts'
 import { ThreadMemory } from '../../base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup } from '../../base/query-memory/pool.ts'
@@ -19,9 +19,12 @@ import { reservationOf } from '../../base/query-memory/reservation.ts'
 import { MemoryQueue } from './memory-queue.ts'
 import { KnownLosses } from './known-losses.ts'
 import { LogFeeder, type ReadableLog } from './log-feeder.ts'
+import { WorkerLoad } from './worker-load.ts'
 import type { ReplayProgress, WorkersOptions } from './workers-options.ts'
 
 export type { ReadableLog }
+
+const unsteady = 'a shard is being opened, split or removed'
 
 interface Running {
   readonly index: number
@@ -36,11 +39,18 @@ interface Running {
   /** The number of consecutive crashes, for the back-off. */
   failures: number
   headBytes: number
+  series: number
+  /** For each message with records that the worker has yet to apply: ends its task in `load`. */
+  readonly applying: (() => void)[]
+  /** Set when other workers have taken its place. */
+  isRetired: boolean
 }
 
 export class StorageWorkers {
   #options: WorkersOptions
-  readonly #running: Running[]
+  #running: readonly Running[]
+  /** Set while the workers are being replaced. Requests and changes of shards wait for it. */
+  #replacing: Promise<void> | null = null
   readonly #requests = new PendingRequests()
   readonly #feeder: LogFeeder
   readonly #stamps: SharedArrayBuffer
@@ -54,30 +64,44 @@ export class StorageWorkers {
   readonly losses = new KnownLosses()
   /** The number of times a crashed worker was restarted. */
   restarts = 0
+  readonly load: WorkerLoad
+  /** For each change of the number of workers: the last status of the old ones, and the first of the new ones. The reader empties it. */
+  readonly replacements: Readonly<Record<'before' | 'after', readonly WorkerStatus[]>>[] = []
 
   constructor(options: WorkersOptions) {
     this.#options = options
     this.replay = options.replay
     this.#feeder = new LogFeeder(options, this, () => this.#stopping)
-    const { workers, setup, held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard) } = options
+    this.load = new WorkerLoad(options.clock)
+    const { workers, workersMax = workers, setup, held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard) } = options
     const { memory = memoryBudget(Infinity) } = setup
-    const pool = new MemoryPool(newPoolSetup(memory, workers))
+    const pool = new MemoryPool(newPoolSetup(memory, workersMax))
     // The allocator keeps most of what queries free, so they must leave room for a burst of scrapes and writes
     const freeBytes = options.freeBytes && (() => this.freeBytes() - (memory.limitBytes === Infinity ? 0 : memory.scrapeBytes))
     this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock, freeBytes)
-    this.#stamps = new SharedArrayBuffer(workers * 4)
+    this.#stamps = new SharedArrayBuffer(workersMax * 4)
     this.#labelStamps = new Int32Array(this.#stamps)
-    this.#running = Array.from({ length: workers }, (_, index) => {
+    this.#running = this.#divide(new Map(held.map((shard) => [shard, newShard(shard, setup.shardsTotal)])), workers)
+  }
+
+  #divide(shards: ReadonlyMap<number, HeldShard>, workers: number): Running[] {
+    return Array.from({ length: workers }, (_, index) => {
       const running: Running = {
         index,
-        shards: new Map(held.filter((shard) => shard % workers === index).map((shard) => [shard, newShard(shard, setup.shardsTotal)])),
+        shards: new Map([...shards].filter(([shard]) => shard % workers === index)),
         leaving: new Map(),
-        outbox: new WorkerOutbox(options.clock, (records, transfer) => this.#send(running, { kind: 'records', records }, transfer)),
+        outbox: new WorkerOutbox(this.#options.clock, (records, transfer) => {
+          if (running.worker !== null) running.applying.push(this.load.begin(index))
+          this.#send(running, { kind: 'records', records }, transfer)
+        }),
         worker: null,
         restart: null,
         startedMs: 0,
         failures: 0,
         headBytes: 0,
+        series: 0,
+        applying: [],
+        isRetired: false,
       }
       return running
     })
@@ -105,6 +129,10 @@ export class StorageWorkers {
     return this.#running.reduce((sum, { headBytes }) => sum + headBytes, 0)
   }
 
+  get series(): number {
+    return this.#running.reduce((sum, { series }) => sum + series, 0)
+  }
+
   /** How far the process is below its memory limit; 0 if that is not measured. */
   freeBytes(): number {
     return this.#options.freeBytes?.() ?? 0
@@ -122,32 +150,152 @@ export class StorageWorkers {
   }
 
   async #start(running: Running): Promise<void> {
+    const opened = await this.#startThread(running)
+    if (opened !== null) await this.#catchUp(running, opened)
+  }
+
+  /** Resolves with a promise for each shard, which resolves when the shard is open; null if the worker has been ended again. */
+  async #startThread(running: Running, queried?: HandedOver['queried']): Promise<Map<number, Promise<void>> | null> {
     const { compute, entry, setup } = this.#options
     running.startedMs = this.#options.clock.monotonicMs()
     const shards = [...running.shards.keys()]
-    const opened = Array.from(running.shards.values(), (held) => new Promise<void>((resolve) => (held.onOpened = resolve)))
+    const opened = new Map(Array.from(running.shards, ([shard, held]) => [shard, new Promise<void>((done) => (held.onOpened = done))]))
     const worker = await compute.start(
       entry,
       {
         ...setup,
         worker: running.index,
+        workers: this.count,
         shards,
+        residentBytesMax: Math.floor(setup.residentBytesMax / this.count),
+        exemplarsMax: Math.floor(setup.exemplarsMax / this.count),
         cancelFlags: this.#requests.flags,
         labelStamps: this.#stamps,
         queryPool: this.queryMemory.pool.setup,
+        queried,
       } satisfies WorkerSetup,
       (why) => this.#exited(running, why),
     )
     // If shards were added or dropped meanwhile, the worker has loaded the wrong ones, and must start again.
-    if (this.#stopping || shards.join() !== [...running.shards.keys()].join()) return worker.end()
+    if (this.#stopping || shards.join() !== [...running.shards.keys()].join()) return worker.end().then(() => null)
     running.worker = worker
     this.losses.set(running.index, [])
     worker.onMessage((message) => {
       noteWork('storage answer', (message as FromWorker).kind)
       this.#heard(running, message as FromWorker)
     })
-    await Promise.all(shards.map((shard, i) => this.#feeder.catchUp(running, shard, opened[i]!)))
+    return opened
+  }
+
+  async #catchUp(running: Running, opened: ReadonlyMap<number, Promise<void>>): Promise<void> {
+    const { worker } = running
+    await Promise.all(Array.from(opened, ([shard, isOpen]) => this.#feeder.catchUp(running, shard, isOpen)))
     if (running.worker === worker) running.restart = null
+  }
+
+  /** The requests and responses that would fail if the workers were replaced now. Only their identity matters. */
+  unrepeatable(): readonly object[] {
+    return [...this.#requests.unreserved(), ...this.queryMemory.responses()]
+  }
+
+  /** Why the workers cannot be replaced now; null if they can. */
+  async obstacle(): Promise<string | null> {
+    if (!this.#isSteady()) return unsteady
+    return (await this.requestAll(handOver, { isTrial: true })).find((response) => typeof response === 'string') ?? null
+  }
+
+  /** Whether every shard follows its log, in a running worker. */
+  #isSteady(): boolean {
+    if (this.#stopping || this.#replacing !== null || this.#feeder.splits.running > 0) return false
+    return this.#running.every(
+      ({ worker, restart, leaving, shards }) =>
+        worker !== null &&
+        restart === null &&
+        leaving.size === 0 &&
+        shards.values().every(({ cancelFollow, replay }) => cancelFollow !== null && replay === null),
+    )
+  }
+
+  /** Loads the code for so many workers. Resolves with a function that ends the threads that were not used. */
+  async prepare(count: number): Promise<() => void> {
+    const { compute, entry } = this.#options
+    return (await compute.prepare?.(entry, count)) ?? (() => {})
+  }
+
+  /** Replaces all workers by `count` new ones; see worker-resize.ts. Resolves with null, or with the reason why nothing has changed. */
+  async replace(count: number): Promise<string | null> {
+    if (!this.#isSteady()) return unsteady
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#replacing = promise
+    try {
+      const handed = await this.#handOver()
+      if (typeof handed === 'string') return handed
+      await this.losses.replacing(() => this.#takeOver(handed, count))
+      return null
+    } finally {
+      this.#replacing = null
+      resolve()
+    }
+  }
+
+  /** Stops sending records, and has every shard saved. If one is not, the workers continue, and the reason is returned. */
+  async #handOver(): Promise<HandedOver[] | string> {
+    const threads = this.#running.map(({ worker }) => worker)
+    this.#stopFollowing()
+    const responses = await Promise.all(
+      this.#running.map(({ index }) => this.#request(index, handOver, { isTrial: false }).catch(messageOf)),
+    )
+    const intact = this.#running.filter(({ worker, index }) => worker === threads[index])
+    const refusal = intact.length < threads.length ? unsteady : responses.find((response) => typeof response === 'string')
+    if (refusal === undefined) return responses as HandedOver[]
+    for (const running of intact) for (const shard of running.shards.keys()) await this.#feeder.resume(running, shard)
+    return refusal
+  }
+
+  async #takeOver(handed: readonly HandedOver[], count: number): Promise<void> {
+    const old = this.#running
+    for (const running of old) running.isRetired = true
+    await Promise.allSettled(old.map(({ index }) => this.#request(index, closeWorker, { isSaved: true })))
+    await Promise.all(old.map(async ({ worker }) => worker?.end()))
+    for (const { index } of old) this.queryMemory.pool.setHeadBytes(index, 0)
+    const shards = new Map(old.flatMap((running) => [...running.shards]).sort(([a], [b]) => a - b))
+    const { headBytes, series } = this
+    this.#running = this.#divide(shards, count)
+    // Estimates until the new workers report their own, so that limits do not see empty heads
+    for (const running of this.#running) Object.assign(running, { headBytes: headBytes / count, series: series / count })
+    // Every query reads from all workers, so each has the same list of queried metrics
+    const after = await Promise.all(this.#running.map((running) => this.#continue(running, handed[0]!.queried).catch(() => [])))
+    this.replacements.push({ before: handed.map(({ status }) => status), after: after.flat() })
+  }
+
+  /** Starts a worker whose shards have just been saved. Resolves with its first status. If it fails, `#exited` restarts the worker. */
+  async #continue(running: Running, queried: HandedOver['queried']): Promise<WorkerStatus[]> {
+    const applied = new Map(Array.from(running.shards, ([shard, held]) => [shard, held.applied]))
+    const opened = await this.#startThread(running, queried)
+    const { worker } = running
+    // The response follows all messages about the shards that the worker has loaded
+    const status = await this.#request(running.index, operations.status, null)
+    if (opened === null || running.worker !== worker) return []
+    if (running.shards.entries().every(([shard, held]) => held.applied === applied.get(shard))) {
+      for (const shard of running.shards.keys()) await this.#feeder.resume(running, shard)
+    } else {
+      // A snapshot could not be read, so the shard lacks samples until it has replayed its log
+      running.restart = 'recovering'
+      void this.#catchUp(running, opened)
+    }
+    return [status]
+  }
+
+  #stopFollowing(): void {
+    for (const running of this.#running) {
+      for (const held of running.shards.values()) unfollow(held)
+      running.outbox.sendAllDeferred()
+    }
+  }
+
+  /** Runs the task now, or when the workers have been replaced. */
+  #whenReplaced<T>(task: () => Promise<T>): Promise<T> {
+    return this.#replacing === null ? task() : this.#replacing.then(() => this.#whenReplaced(task))
   }
 
   #workerOf(shard: number): Running {
@@ -209,6 +357,7 @@ export class StorageWorkers {
    * @param modulus the least modulus that the shard gets; an empty shard has no snapshot to take it from.
    */
   async hold(shard: number, inLog = 1, modulus = 1): Promise<void> {
+    while (this.#replacing !== null) await this.#replacing
     const running = this.#workerOf(shard)
     if (running.shards.has(shard)) return
     const held = newShard(shard, this.#options.setup.shardsTotal)
@@ -231,6 +380,7 @@ export class StorageWorkers {
 
   /** Removes a shard from this node because other nodes have it. Deletes its files, except for the blocks if `keepsBlocks` is set. */
   async drop(shard: number, keepsBlocks = false): Promise<void> {
+    while (this.#replacing !== null) await this.#replacing
     const running = this.#workerOf(shard)
     const held = running.shards.get(shard)
     if (held === undefined) return
@@ -256,6 +406,7 @@ export class StorageWorkers {
   #heard(running: Running, message: FromWorker): void {
     if ('headBytes' in message) {
       running.headBytes = message.headBytes
+      running.series = message.series ?? running.series
       this.#options.onHeadBytes?.(this.headBytes)
     }
     switch (message.kind) {
@@ -273,14 +424,16 @@ export class StorageWorkers {
         return
       }
       case 'losses':
-        return this.losses.set(running.index, message.losses)
+        if (!running.isRetired) this.losses.set(running.index, message.losses)
+        return
       case 'abandoned':
         running.leaving.get(message.shard)?.()
         running.leaving.delete(message.shard)
         return
       case 'applied': {
-        const { offsets, refusals, areStored, recordBytes = 0 } = message
-        running.outbox.applied(recordBytes)
+        const { offsets, refusals, areStored, recordBytes } = message
+        if (recordBytes !== undefined) running.applying.shift()?.()
+        running.outbox.applied(recordBytes ?? 0)
         for (let i = 0; i < offsets.length; i += 3) {
           const shard = offsets[i]!
           const offset = offsets[i + 1]!
@@ -315,10 +468,12 @@ export class StorageWorkers {
     running.worker = null
     Atomics.add(this.#labelStamps, running.index, 1)
     running.outbox.clear()
+    for (const end of running.applying.splice(0)) end()
+    this.#requests.rejectOf(running.index, new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`))
+    if (running.isRetired) return
     for (const held of running.shards.values()) close(held)
     for (const gone of running.leaving.values()) gone()
     running.leaving.clear()
-    this.#requests.rejectOf(running.index, new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`))
     if (this.#stopping) return
     const { clock, random } = this.#options
     if (clock.monotonicMs() - running.startedMs >= restartDefault.quietMs) running.failures = 0
@@ -335,10 +490,26 @@ export class StorageWorkers {
   }
 
   /**
-   * Sends a request to one worker, for all its series or only those of `shards`. The signal stops the worker at its next check.
+   * Sends a request to one worker. The signal stops the worker at its next check.
    * @param transfer buffers of the request that are transferred to the worker.
    */
   request<Q, A>(
+    worker: number,
+    operation: Operation<Q, A>,
+    body: Q,
+    signal?: Cancellation,
+    transfer: readonly ArrayBuffer[] = [],
+  ): Promise<A> {
+    return this.#whenReplaced(() => this.#request(worker, operation, body, signal, null, transfer))
+  }
+
+  /** Sends a request to the only worker. Resolves with null if there are several. */
+  requestOnly<Q, A>(operation: Operation<Q, A>, body: Q, signal: Cancellation): Promise<A | null> {
+    return this.#whenReplaced(() => (this.count === 1 ? this.#request(0, operation, body, signal) : Promise.resolve(null)))
+  }
+
+  /** @param shards limits the request to the series of these shards; null means all. */
+  #request<Q, A>(
     worker: number,
     { name: op }: Operation<Q, A>,
     body: Q,
@@ -346,9 +517,9 @@ export class StorageWorkers {
     shards: readonly number[] | null = null,
     transfer: readonly ArrayBuffer[] = [],
   ): Promise<A> {
-    const running = this.#running[worker]!
+    const running = this.#running[worker]
     // A recovering worker lacks samples. In a hive, queries name their shards; other requests pass, because a replayed split needs them.
-    if (running.worker === null || (running.restart !== null && (this.#options.others === undefined || shards !== null)))
+    if (!running?.worker || (running.restart !== null && (this.#options.others === undefined || shards !== null)))
       return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
     // the request may need samples or series from records that are still deferred
     if (shards !== null) this.sendDeferred(shards)
@@ -358,16 +529,19 @@ export class StorageWorkers {
     )
     if (reservation !== null) {
       // the worker charges the reservation until it responds, even if the query has failed elsewhere
-      const release = reservation.retain()
-      response.then(release, release)
+      const [release, endTask] = [reservation.retain(), this.load.begin(worker)]
+      const end = (): void => (endTask(), release())
+      response.then(end, end)
     }
     return response
   }
 
   /** Sends a request to the worker that owns a shard. */
   requestOwner<Q, A>(shard: number, operation: Operation<Q, A>, request: Q): Promise<A> {
-    this.sendDeferred([shard])
-    return this.request(this.#workerOf(shard).index, operation, request)
+    return this.#whenReplaced(() => {
+      this.sendDeferred([shard])
+      return this.#request(this.#workerOf(shard).index, operation, request)
+    })
   }
 
   /** The result of `operations.decisions`. Usually the acks have shown it, which saves waking the worker. */
@@ -388,7 +562,7 @@ export class StorageWorkers {
 
   /** Like `requestAll`, but only for the series of some shards; null means all. */
   requestAbout<Q, A>(shards: readonly number[] | null, operation: Operation<Q, A>, request: Q, signal?: Cancellation): Promise<A[]> {
-    return Promise.all(this.#running.map(({ index }) => this.request(index, operation, request, signal, shards)))
+    return this.#whenReplaced(() => Promise.all(this.#running.map(({ index }) => this.#request(index, operation, request, signal, shards))))
   }
 
   async setBlockOptions(blocks: WorkerSetup['blocks']): Promise<void> {
@@ -396,10 +570,10 @@ export class StorageWorkers {
     await this.requestAll(operations.setBlockOptions, blocks)
   }
 
-  /** @param capacity that of each worker. */
+  /** @param capacity that of all workers together. */
   async resizeExemplars(capacity: number): Promise<void> {
     this.#options = { ...this.#options, setup: { ...this.#options.setup, exemplarsMax: capacity } }
-    await this.requestAll(operations.resizeExemplars, { capacity })
+    await this.#whenReplaced(() => this.requestAll(operations.resizeExemplars, { capacity: Math.floor(capacity / this.count) }))
   }
 
   /** Ends the workers without snapshots, because opening the storage has failed. */
@@ -410,12 +584,10 @@ export class StorageWorkers {
 
   /** Snapshots every shard and ends the workers. */
   async stop(): Promise<void> {
+    while (this.#replacing !== null) await this.#replacing
     this.#stopping = true
-    for (const running of this.#running) {
-      for (const held of running.shards.values()) held.unfollow()
-      running.outbox.sendAllDeferred()
-    }
-    await Promise.allSettled(this.#running.map((running) => this.request(running.index, closeWorker, null)))
+    this.#stopFollowing()
+    await Promise.allSettled(this.#running.map((running) => this.#request(running.index, closeWorker, { isSaved: false })))
     await Promise.all(this.#running.map(async (running) => running.worker?.end()))
   }
 }

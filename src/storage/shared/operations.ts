@@ -25,7 +25,7 @@ import type {
 import type { Base } from './announced.ts'
 import type { DecisionRange } from './decisions.ts'
 import type { Gaps } from './gaps.ts'
-import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
+import type { BlockOptions, MaintainResponse, QueriedState, WorkerStatus } from './worker-protocol.ts'
 import type { ReadIndex, ShardProgress } from './isolation.ts'
 
 export type SelectRequest = Readonly<{ matchers: readonly (readonly Matcher[])[]; startMs: number; endMs: number; limit: number }>
@@ -192,8 +192,13 @@ export const operations = {
   cleanTombstones: operation<null, null>('cleanTombstones'),
 } as const
 
-/** Makes the worker write a last snapshot of each shard and stop working. */
-export const closeWorker = operation<null, null>('close')
+/** Makes the worker stop working, after a last snapshot of each shard unless `isSaved` is set. */
+export const closeWorker = operation<Readonly<{ isSaved: boolean }>, null>('close')
+
+/** What the next workers need and cannot find on the disk. */
+export type HandedOver = Readonly<{ status: WorkerStatus; queried: QueriedState }>
+/** Saves all shards for other workers, or returns why that cannot be done now. A trial only checks for such a reason. */
+export const handOver = operation<Readonly<{ isTrial: boolean }>, HandedOver | string>('handOver')
 
 export type Operations = typeof operations
 export type RequestOf<O> = O extends Operation<infer Q, unknown> ? Q : never

@@ -4,6 +4,7 @@ import type { ErrorCode } from '../../base/errors.ts'
 import type { FloatEncoding } from '../../tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
 import type { MemoryBudget } from '../../base/memory/memory-budget.ts'
+import type { Matcher } from '../../model/matcher.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import type { HeadMemory } from '../../tsdb/head/head.ts'
 import type { PoolSetup } from '../../base/query-memory/pool.ts'
@@ -57,8 +58,18 @@ export type WorkerSetup = Readonly<{
   labelStamps: SharedArrayBuffer
   /** The memory that queries share; default: no limit. */
   queryPool?: PoolSetup
+  /** From the worker that this one replaces. */
+  queried?: QueriedState | undefined
   blocks: BlockOptions
 }>
+
+/** The metrics and selectors that have been read, with the time of the last read; see ../worker/queried-metrics.ts. */
+export type QueriedState = Readonly<{
+  sinceMs: number
+  names: readonly (readonly [string, MetricRead])[]
+  selectors: readonly (readonly [string, MetricRead])[]
+}>
+export type MetricRead = Readonly<{ matchers: readonly Matcher[]; atMs: number }>
 
 export type BlockOptions = Readonly<{
   /** 0 = none. */
@@ -125,9 +136,18 @@ export type ToWorker =
 export type FromWorker =
   /**
    * The shard's snapshot is loaded, and its log is to be replayed after offset `applied`. `log` is the first offset of that log, and
-   * `publisher` the newest epoch in the snapshot. `headBytes` estimates the memory of all series of the worker.
+   * `publisher` the newest epoch in the snapshot. `series` counts all series of the worker, and `headBytes` estimates their memory.
    */
-  | Readonly<{ kind: 'opened'; shard: number; applied: number; log: number; modulus: number; publisher: number; headBytes: number }>
+  | Readonly<{
+      kind: 'opened'
+      shard: number
+      applied: number
+      log: number
+      modulus: number
+      publisher: number
+      headBytes: number
+      series: number
+    }>
   | Readonly<{ kind: 'abandoned'; shard: number }>
   /** All losses of the worker's shards, whenever they change. */
   | Readonly<{ kind: 'losses'; losses: readonly Loss[] }>
@@ -142,6 +162,7 @@ export type FromWorker =
       /** For each record, whether all its entries were stored in order. */
       areStored?: readonly boolean[]
       headBytes?: number
+      series?: number
       recordBytes?: number
     }>
   /** A snapshot with all records up to offset `applied` is durable: the log before `trimBefore` is not needed any more. */

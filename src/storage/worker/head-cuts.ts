@@ -22,6 +22,7 @@ import { PageCache } from '../../tsdb/block/pages.ts'
 const cutRetryMs = 60_000
 /** If the head spans more windows than this, the cut is finished synchronously, to limit memory. */
 const windowsBehindMax = 4
+const cutJobs = ['cut', 'stale cut', 'late cut']
 
 export type HeadCutsDependencies = Readonly<{
   disk: Disk
@@ -70,8 +71,12 @@ export class HeadCuts {
 
   /** Cancels the work in progress for a shard. */
   abandon(shard: number): void {
-    for (const job of ['cut', 'stale cut', 'late cut']) this.#deps.jobs.cancel(`${job} ${shard}`)
+    for (const job of cutJobs) this.#deps.jobs.cancel(`${job} ${shard}`)
     this.#afterMs.delete(shard)
+  }
+
+  isCutting(shard: number): boolean {
+    return cutJobs.some((job) => this.#deps.jobs.has(`${job} ${shard}`))
   }
 
   /** Whether the oldest window of the shard can be cut now. */

@@ -7,14 +7,13 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import { selectSeries } from '../../tsdb/head/select.ts'
 import type { QueriedResponse } from '../shared/operations.ts'
+import type { MetricRead, QueriedState } from '../shared/worker-protocol.ts'
 
 /** How many metric names are remembered, how many selectors without a fixed name, and how many characters each may have. */
 const namesMax = 20_000
 const selectorsMax = 200
 const lengthMax = 4_096
 const rememberedMs = 7 * 86_400_000
-
-type Read = Readonly<{ matchers: readonly Matcher[]; atMs: number }>
 
 /** A query uses only the metrics that it names. One such as `count({job="a"})` would otherwise make all of them look used. */
 export function namesMetrics(matchers: readonly Matcher[]): boolean {
@@ -26,14 +25,20 @@ export function namesMetrics(matchers: readonly Matcher[]): boolean {
 export class QueriedMetrics {
   readonly #clock: Clock
   /** In both maps, the entry that was read longest ago comes first. */
-  readonly #names = new Map<string, Read>()
-  readonly #selectors = new Map<string, Read>()
+  readonly #names: Map<string, MetricRead>
+  readonly #selectors: Map<string, MetricRead>
   /** Reads before this time may be unknown. */
   #sinceMs: number
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, earlier?: QueriedState) {
     this.#clock = clock
-    this.#sinceMs = clock.nowMs()
+    this.#sinceMs = earlier?.sinceMs ?? clock.nowMs()
+    this.#names = new Map(earlier?.names)
+    this.#selectors = new Map(earlier?.selectors)
+  }
+
+  state(): QueriedState {
+    return { sinceMs: this.#sinceMs, names: [...this.#names], selectors: [...this.#selectors] }
   }
 
   queried(matchers: readonly Matcher[]): void {
@@ -63,7 +68,7 @@ export class QueriedMetrics {
     return { sinceMs, lastMs }
   }
 
-  #remember(reads: Map<string, Read>, readsMax: number, key: string, matchers: readonly Matcher[]): void {
+  #remember(reads: Map<string, MetricRead>, readsMax: number, key: string, matchers: readonly Matcher[]): void {
     if (key.length > lengthMax) return
     if (!reads.delete(key) && reads.size >= readsMax) {
       const [oldest, { atMs }] = reads.entries().next().value!

@@ -66,7 +66,8 @@ export class ShardLoader {
     const publisher = Array.from(shard.publishers.keys(), (key) => key % publisherEpochs).reduce((a, b) => Math.max(a, b), 0)
     // the main thread reads this shard's log while the other shards are loaded
     const modulus = this.#modulusOf(shard, least)
-    send({ kind: 'opened', shard: id, applied: shard.applied, log: shard.log, modulus, publisher, headBytes: headBytes(head) })
+    const size = { headBytes: headBytes(head), series: head.live }
+    send({ kind: 'opened', shard: id, applied: shard.applied, log: shard.log, modulus, publisher, ...size })
     return shard
   }
 

@@ -64,10 +64,12 @@ export class WorkerSnapshots {
     if (this.#running.delete(shard.id)) this.#deps.jobs.cancel(jobOf(shard))
   }
 
-  /** Writes a snapshot synchronously, and cancels one in progress. */
-  now(shard: Shard): void {
+  /** Writes a snapshot synchronously, and cancels one in progress. Returns whether it was written. */
+  now(shard: Shard): boolean {
     this.giveUp(shard)
+    const { written } = this
     finishSteps(this.#steps(shard))
+    return this.written > written
   }
 
   /** Writes a snapshot of the shard's present state, unless there is one. Returns whether there is one now. */

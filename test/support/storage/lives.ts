@@ -6,7 +6,7 @@ import type { Storage } from '../../../src/server/storage/storage.ts'
 import { openSeries, readAll, StorageModel } from './model.ts'
 import { simulatedDisk, type DiskOperation, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { operations } from '../../../src/storage/shared/operations.ts'
-import { smallWorld, StorageWorld } from './world.ts'
+import { resize, smallWorld, StorageWorld } from './world.ts'
 
 const baseMs = 1_699_999_800_000
 const stepMs = 60_000
@@ -31,6 +31,7 @@ export const crashPointsMin = isLong ? 50_000 : 70
 export async function live(world: StorageWorld, storage: Storage, model: StorageModel, rng: Rng, rounds: number): Promise<void> {
   const handles = openSeries(storage, names)
   for (let round = 0; round < rounds; round++) {
+    if (world.options.scaling !== undefined && rng.chance(0.4)) void resize(world, storage, 1 + rng.below(world.options.workers))
     if (!(await model.append(world, storage, handles, world.clock.nowMs()))) return
     if (world.options.outOfOrderTimeWindowMs > 0) {
       for (let n = rng.below(3); n > 0; n--) {
@@ -151,21 +152,30 @@ export type Workload = Record<keyof typeof workload | keyof typeof counted | 'de
 export const noWorkload = (): Workload =>
   Object.fromEntries(['crash points', 'deletions', ...Object.keys(workload), ...Object.keys(counted)].map((name) => [name, 0])) as Workload
 
-type LifeOptions = Readonly<{ rounds?: number; shards?: number; stride?: number }>
+type LifeOptions = Readonly<{ rounds?: number; shards?: number; stride?: number; workers?: number }>
 
 /**
  * One life, and a crash before each of its operations on the disk: their number, and what was going on.
  * Every fifth storage has two shards, whose log is cut when both have their snapshots; a crash of the others costs half as much.
- * With a `stride` of 5, only every fifth operation is a crash point.
+ * With a `stride` of 5, only every fifth operation is a crash point. With `workers`, their number changes at random, up to that.
  */
 export async function crashEverywhere(
   seed: number,
-  { rounds = seed % 2 === 0 ? roundsOfLife.late : roundsOfLife.inOrder, shards = seed % 5 === 0 ? 2 : 1, stride = 1 }: LifeOptions = {},
+  {
+    rounds = seed % 2 === 0 ? roundsOfLife.late : roundsOfLife.inOrder,
+    shards = seed % 5 === 0 ? 2 : 1,
+    stride = 1,
+    workers,
+  }: LifeOptions = {},
 ): Promise<Workload> {
   const done = noWorkload()
   const luck = seededRng(seed * 7919)
   const disk = simulatedDisk(luck.fork())
-  const options = { ...(seed % 2 === 0 ? lateWorld : seed % 4 === 1 ? crashWorld : staleWorld), shards }
+  const options = {
+    ...(seed % 2 === 0 ? lateWorld : seed % 4 === 1 ? crashWorld : staleWorld),
+    shards,
+    ...(workers && { workers, scaling: {} }),
+  }
   const world = new StorageWorld(disk, baseMs, options)
   const model = new StorageModel()
   const points: { disk: SimulatedDisk; model: StorageModel; nowMs: number; operation: number }[] = []

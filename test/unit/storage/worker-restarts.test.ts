@@ -13,7 +13,7 @@ async function begin() {
   const starts = { count: 0, failing: 0, setup: null, onReady: (): void => {} }
   const dying: WorkerEntry['inline'] = () => Promise.reject(new Error('out of memory'))
   const compute: Compute = {
-    workersDefault: 1,
+    ...inner,
     async start(entry, setup, onExit) {
       starts.count++
       starts.setup = setup

@@ -27,6 +27,6 @@ export function openBenchStorage(out: string): Promise<Storage> {
       outOfOrderTimeWindowMs: 0,
       staleSeriesCompactionThreshold: 0,
     },
-    { disk, clock, random: nodeRandom(), compute: nodeCompute({ workers: 1 }), logger: silentLogger },
+    { disk, clock, random: nodeRandom(), compute: nodeCompute(), logger: silentLogger },
   )
 }

@@ -1,0 +1,19 @@
+// What the flags and the machine say about the number of storage workers.
+import { workersWithin } from '../../base/memory/memory-budget.ts'
+import { nodeDisk } from '../../ports/node/disk.ts'
+import { budgetOf, type Settings } from '../../server/prometheus/settings.ts'
+import type { StorageOptions } from '../../server/storage/storage-options.ts'
+import { readWorkerCount } from '../../server/storage/worker-count.ts'
+
+/** `first` is the number that the storage will probably start with, so that their threads can load their code in advance. */
+export function workersOf(flags: Settings['flags'], cores: number): Pick<StorageOptions, 'workers' | 'scaling'> & { first: number } {
+  const fixed = flags.agent ? 1 : flags['storage.workers']
+  if (fixed > 0) return { workers: fixed, first: fixed }
+  const cycleMs = Number(process.env['PROMHIVE_CYCLE_WORKERS_MS'])
+  if (cycleMs > 0) return { workers: cycledWorkersMax, first: 1, scaling: { cycleMs } }
+  const workers = Math.min(cores, workersWithin(budgetOf(flags)))
+  return { workers, first: Math.min(workers, readWorkerCount(nodeDisk(), flags['storage.tsdb.path'])), scaling: {} }
+}
+
+/** For fault tests, which must work on any machine (test/README.md). */
+const cycledWorkersMax = 4

@@ -1,0 +1,33 @@
+// Continues the counters of storage workers after the workers have been replaced, so that a change of their number does not show in rates.
+import type { MetricFamily, MetricSample } from '../../base/metrics.ts'
+
+const keyOf = ({ name }: MetricFamily, { suffix, labels }: MetricSample): string => `${name}${suffix} ${labels.join(' ')}`
+const isCumulative = ({ kind }: MetricFamily): boolean => kind === 'counter' || kind === 'histogram'
+
+export class CarriedCounters {
+  readonly #offsets = new Map<string, number>()
+
+  /** New workers do not start at zero, because they count the series that they load as created. */
+  note(lastOfOld: readonly MetricFamily[], firstOfNew: readonly MetricFamily[]): void {
+    this.#add(lastOfOld, 1)
+    this.#add(firstOfNew, -1)
+  }
+
+  #add(families: readonly MetricFamily[], sign: number): void {
+    for (const family of families.filter(isCumulative))
+      for (const sample of family.samples) {
+        const key = keyOf(family, sample)
+        this.#offsets.set(key, (this.#offsets.get(key) ?? 0) + sign * sample.value)
+      }
+  }
+
+  continued(families: MetricFamily[]): MetricFamily[] {
+    if (this.#offsets.size === 0) return families
+    return families.map((family) => {
+      if (!isCumulative(family)) return family
+      // A worker that has crashed since may have counted less than the offset takes away
+      const valueOf = (sample: MetricSample): number => Math.max(0, sample.value + (this.#offsets.get(keyOf(family, sample)) ?? 0))
+      return { ...family, samples: family.samples.map((sample) => ({ ...sample, value: valueOf(sample) })) }
+    })
+  }
+}

@@ -1,0 +1,41 @@
+// Chooses the number of storage workers at the start, and connects the parts that change it later (src/storage/main/worker-scaling.ts).
+import type { LogAppender } from '../../storage/main/appender.ts'
+import { usefulWorkers, workersForSeries } from '../../storage/main/worker-demand.ts'
+import { cycleWorkers, scaleWorkers, type ScalingDependencies } from '../../storage/main/worker-scaling.ts'
+import { snapshotSizes } from '../../storage/shared/shard-files.ts'
+import type { StorageOptions } from './storage-options.ts'
+import type { StorageDependencies } from './storage.ts'
+import { readWorkerCount, writeWorkerCount } from './worker-count.ts'
+
+/** @param held the shards that this node has. */
+export function firstWorkers(
+  { workers: workersMax, scaling, dataDirectory }: StorageOptions,
+  { disk, compute }: StorageDependencies,
+  shards: number,
+  held: readonly number[],
+): number {
+  if (scaling === undefined || workersMax === 1) return Math.min(workersMax, shards)
+  const limits = { workersMax, shards, cores: compute.cores }
+  // The series count too, because an earlier release or a fixed number leaves no record
+  const { series } = snapshotSizes(disk, dataDirectory, held)
+  return Math.max(usefulWorkers(readWorkerCount(disk, dataDirectory), limits), workersForSeries(series, limits))
+}
+
+/** Returns a function that stops it. */
+export function startScaling(
+  { workers: workersMax, scaling, dataDirectory }: StorageOptions,
+  { disk, clock, compute, logger }: StorageDependencies,
+  parts: Pick<ScalingDependencies, 'workers' | 'isolation'> & Readonly<{ appender: LogAppender }>,
+): () => void {
+  if (scaling === undefined || workersMax === 1) return () => {}
+  const { cores } = compute
+  const deps: ScalingDependencies = {
+    ...parts,
+    clock,
+    logger,
+    limits: () => ({ workersMax, shards: parts.appender.shards, cores }),
+    cpuMs: () => compute.cpuMs(),
+    remember: (workers) => writeWorkerCount(disk, dataDirectory, workers, logger),
+  }
+  return scaling.cycleMs === undefined ? scaleWorkers(deps) : cycleWorkers(deps, scaling.cycleMs)
+}

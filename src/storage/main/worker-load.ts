@@ -1,0 +1,91 @@
+// Measures how busy the storage workers are with records and queries, in windows of a fixed length. Background jobs do not count, because
+// nobody waits for them. No timer runs while the workers are idle, so that a small server is not woken up for this.
+import type { Clock, Timer } from '../../ports/clock.ts'
+
+export const loadWindowMs = 1_500
+
+export type LoadWindow = Readonly<{
+  /** The mean number of workers that had work. */
+  busy: number
+  /** The mean number of cores that the process used. */
+  cores: number
+  /** The longest time that a query or a message with records has taken, or has been waiting so far. */
+  slowestMs: number
+}>
+
+type Task = Readonly<{ worker: number; sinceMs: number }>
+
+export class WorkerLoad {
+  readonly #clock: Clock
+  /** Oldest first. */
+  readonly #tasks = new Set<Task>()
+  /** The number of tasks of each worker that has any. */
+  readonly #counts = new Map<number, number>()
+  #listener: Readonly<{ cpuMs: () => number; onWindow: (window: LoadWindow) => void }> | null = null
+  #window: { readonly startMs: number; readonly cpuMs: number; countedMs: number; busyMs: number; slowestMs: number } | null = null
+  #timer: Timer | null = null
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Nothing is measured without a listener. @param cpuMs the CPU time of the process. */
+  listen(cpuMs: () => number, onWindow: (window: LoadWindow) => void): void {
+    this.#listener = { cpuMs, onWindow }
+  }
+
+  /** Notes that a worker has been given a task. The returned function must be called once, when the task has ended. */
+  begin(worker: number): () => void {
+    if (this.#listener === null) return () => {}
+    const task = { worker, sinceMs: this.#advance() }
+    this.#tasks.add(task)
+    this.#counts.set(worker, (this.#counts.get(worker) ?? 0) + 1)
+    this.#schedule()
+    return () => {
+      const tookMs = this.#advance() - task.sinceMs
+      this.#window!.slowestMs = Math.max(this.#window!.slowestMs, tookMs)
+      this.#tasks.delete(task)
+      const left = this.#counts.get(worker)! - 1
+      if (left > 0) this.#counts.set(worker, left)
+      else this.#counts.delete(worker)
+      this.#schedule()
+    }
+  }
+
+  /** Discards the current window, because its tasks have waited for something other than a busy worker. */
+  reset(): void {
+    this.#window = null
+  }
+
+  /** Counts the time since the last call, and reports the window if it is over. Returns the current time. */
+  #advance(): number {
+    const nowMs = this.#clock.monotonicMs()
+    const window = this.#window
+    if (window !== null) {
+      window.busyMs += (nowMs - window.countedMs) * this.#counts.size
+      window.countedMs = nowMs
+      if (nowMs - window.startMs < loadWindowMs) return nowMs
+    }
+    const { cpuMs, onWindow } = this.#listener!
+    this.#window = { startMs: nowMs, cpuMs: cpuMs(), countedMs: nowMs, busyMs: 0, slowestMs: 0 }
+    if (window === null) return nowMs
+    const lengthMs = nowMs - window.startMs
+    const slowestMs = Math.max(window.slowestMs, nowMs - (this.#tasks.values().next().value?.sinceMs ?? nowMs))
+    onWindow({ busy: window.busyMs / lengthMs, cores: (this.#window.cpuMs - window.cpuMs) / lengthMs, slowestMs })
+    return nowMs
+  }
+
+  /** A single long query causes no calls, so a timer ends the window. */
+  #schedule(): void {
+    if (this.#tasks.size === 0) {
+      this.#timer?.cancel()
+      this.#timer = null
+      return
+    }
+    this.#timer ??= this.#clock.after(loadWindowMs, () => {
+      this.#timer = null
+      this.#advance()
+      this.#schedule()
+    })
+  }
+}

@@ -1,0 +1,80 @@
+// Keeps the number of storage workers at what the node needs (worker-demand.ts), and tries again later if it cannot be changed now.
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { every } from '../../ports/clock.ts'
+import { usefulWorkers, WorkerDemand, type WorkerLimits } from './worker-demand.ts'
+import { resizeWorkers, type ResizeDependencies } from './worker-resize.ts'
+
+export type ScalingDependencies = ResizeDependencies &
+  Readonly<{
+    logger: Logger
+    /** May change, because a hive can split its shards. */
+    limits: () => WorkerLimits
+    cpuMs: () => number
+    /** Stores the number for the next start. */
+    remember: (workers: number) => void
+  }>
+
+/** While the workers have no tasks, only this timer can reduce them. */
+const checkEveryMs = 60_000
+const retryMs = { first: 2_000, max: 300_000 }
+
+/** Returns a function that stops it. */
+export function scaleWorkers(deps: ScalingDependencies): () => void {
+  const { workers, clock, limits } = deps
+  const demand = new WorkerDemand(workers.count, clock.monotonicMs())
+  let remembered = demand.wanted
+  let state: 'ready' | 'resizing' | 'stopped' = 'ready'
+  let failures = 0
+  let retryAtMs = -Infinity
+  const check = async (): Promise<void> => {
+    if (state !== 'ready') return
+    demand.noteSeries(workers.series, limits(), clock.monotonicMs())
+    if (demand.wanted !== remembered) deps.remember((remembered = demand.wanted))
+    if (demand.wanted === workers.count || clock.monotonicMs() < retryAtMs) return
+    state = 'resizing'
+    const isDone = await resize(demand.wanted, demand.reason, deps)
+    failures = isDone ? 0 : failures + 1
+    retryAtMs = isDone ? -Infinity : clock.monotonicMs() + Math.min(retryMs.max, retryMs.first * 2 ** (failures - 1))
+    workers.load.reset()
+    if (state === 'resizing') state = 'ready'
+  }
+  workers.load.listen(deps.cpuMs, (window) => {
+    if (state === 'ready') demand.noteLoad(window, workers.count, limits(), clock.monotonicMs())
+    // Not at once, because the caller is in the middle of sending a request or handling a response
+    queueMicrotask(() => void check())
+  })
+  const stopTimer = every(clock, checkEveryMs, () => void check())
+  return () => {
+    state = 'stopped'
+    stopTimer()
+  }
+}
+
+/** For fault tests: changes the number again and again, whatever the load. Returns a function that stops it. */
+export function cycleWorkers(deps: ScalingDependencies, everyMs: number): () => void {
+  let isResizing = false
+  return every(deps.clock, everyMs, () => {
+    if (isResizing) return
+    isResizing = true
+    const { count } = deps.workers
+    const more = usefulWorkers(2 * count, deps.limits())
+    void resize(more > count ? more : 1, 'test', deps).then(() => (isResizing = false))
+  })
+}
+
+/** Never rejects. */
+async function resize(to: number, reason: string, deps: ScalingDependencies): Promise<boolean> {
+  const { workers, clock, logger } = deps
+  const fields = { from: workers.count, to, reason }
+  const startMs = clock.monotonicMs()
+  try {
+    const why = await resizeWorkers(to, deps)
+    if (why === null) logger.info({ ...fields, ms: Math.round(clock.monotonicMs() - startMs) }, 'The number of storage workers has changed')
+    else logger.debug({ ...fields, why }, 'The number of storage workers cannot change now')
+    return why === null
+  } catch (thrown) {
+    logger.warn({ ...fields, err: messageOf(thrown) }, 'Cannot change the number of storage workers: it is tried again')
+    return false
+  }
+}

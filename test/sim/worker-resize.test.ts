@@ -1,0 +1,169 @@
+// The number of storage workers changes while the storage runs: what must carry over, and what must make the change wait.
+import { expect, it } from 'vitest'
+import { Cancel } from '../../src/base/cancel.ts'
+import { priorities } from '../../src/base/query-memory/pool.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { simulatedCompute } from '../../src/ports/simulated/compute.ts'
+import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
+import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
+import { repairOperations } from '../../src/storage/shared/repair-operations.ts'
+import { idleMs } from '../../src/storage/main/worker-demand.ts'
+import { everything, openSeries, readAll, StorageModel } from '../support/storage/model.ts'
+import { resize, smallWorld, StorageWorld } from '../support/storage/world.ts'
+
+const names = Array.from({ length: 20 }, (_, i) => `series_${i}`)
+const demand = { priority: priorities.client, signal: new Cancel(), timeoutMs: 60_000, advice: '' }
+
+/** `control.delayMs` delays the messages to workers, and `control.onStart` may replace the program of the next one. */
+async function begin() {
+  const inner = simulatedCompute(8)
+  const control = { delayMs: 0, onStart: (entry) => entry, starts: 0 }
+  const compute = {
+    ...inner,
+    cpuMs: () => world.clock.monotonicMs(),
+    async start(entry, ...rest) {
+      control.starts++
+      const worker = await inner.start(control.onStart(entry), ...rest)
+      const send = (...message) =>
+        control.delayMs === 0 ? worker.send(...message) : world.clock.after(control.delayMs, () => worker.send(...message))
+      return { ...worker, send }
+    },
+  }
+  const options = { ...smallWorld, chunkRangeMs: 7_200_000, snapshotTailUs: 1e9, shards: 8, workers: 8, scaling: {}, compute }
+  const world = new StorageWorld(simulatedDisk(seededRng(1)), 1_800_000_000_000, options)
+  const storage = await world.open()
+  const [model, handles] = [new StorageModel(), openSeries(storage, names)]
+  const append = async () => {
+    await world.clock.advance(1_000)
+    expect(await model.append(world, storage, handles, world.clock.nowMs())).toBe(true)
+  }
+  const expectWhole = async () => expect(model.differences(await world.run(readAll(storage)))).toEqual([])
+  await append()
+  return { world, storage, workers: storage.workers, control, append, expectWhole, kill: inner.kill }
+}
+
+it('keeps all samples, and counters go on', async () => {
+  const { world, storage, workers, append, expectWhole } = await begin()
+  const metric = async (name) => (await world.run(storageMetrics(storage))).find((one) => one.name === name).samples[0].value
+  for (const [round, count] of [4, 8, 2, 1].entries()) {
+    const resizing = resize(world, storage, count)
+    await append()
+    expect(await world.run(resizing)).toBeNull()
+    await expectWhole()
+    expect([workers.count, await metric('promhive_storage_workers')]).toEqual([count, count])
+    expect(await metric('prometheus_tsdb_head_samples_appended_total')).toBe((round + 2) * names.length)
+    expect(await metric('prometheus_tsdb_head_series_created_total')).toBe(names.length)
+    expect(await metric('promhive_storage_worker_restarts_total')).toBe(0)
+  }
+  expect(world.errors).toEqual([])
+})
+
+it('keeps losses without finding them again, and which metrics were read', async () => {
+  const { world, storage, workers } = await begin()
+  await world.run(workers.requestOwner(5, repairOperations.addLoss, { shard: 5, span: { startMs: 0, endMs: 1 }, cause: 'a test' }))
+  await world.run(workers.requestAll(operations.samples, { ...everything, matchers: [{ name: '__name__', kind: '=', value: names[0] }] }))
+  const [{ all, found }, [queried]] = [workers.losses, await world.run(workers.requestAll(operations.queriedMetrics, names))]
+  expect([all.length, queried.lastMs[0]]).toEqual([1, world.clock.nowMs()])
+  await world.clock.advance(1_000)
+  for (const count of [8, 2]) expect(await world.run(resize(world, storage, count))).toBeNull()
+  expect([workers.losses.all, workers.losses.found]).toEqual([all, found])
+  expect(await world.run(workers.requestAll(operations.queriedMetrics, names))).toEqual([queried, queried])
+})
+
+it('a running query starts again with the new workers', async () => {
+  const { world, storage, workers } = await begin()
+  const attempts = []
+  const query = workers.queryMemory.run(demand, async (reservation) => {
+    attempts.push(workers.count)
+    if (attempts.length === 1) await new Promise((_, reject) => reservation.addEventListener('abort', () => reject(new Error('canceled'))))
+    return (await workers.requestAll(operations.samples, everything, reservation)).flat().length
+  })
+  expect(await world.run(Promise.all([resize(world, storage, 4), query]))).toEqual([null, names.length])
+  expect(attempts).toEqual([1, 4])
+})
+
+it('a request for the only worker gets no response from one of several', async () => {
+  const { world, workers } = await begin()
+  const [, response] = await world.run(Promise.all([workers.replace(2), workers.requestOnly(operations.samples, everything, new Cancel())]))
+  expect(response).toBeNull()
+})
+
+it('waits for a response that is being sent, without holding up queries', async () => {
+  const { world, storage, workers } = await begin()
+  const hold = await world.run(workers.queryMemory.run(demand, async (reservation) => reservation.keepForResponse()))
+  const resizing = resize(world, storage, 4)
+  const startMs = world.clock.nowMs()
+  expect(await world.run(workers.queryMemory.run(demand, async () => world.clock.nowMs()))).toBe(startMs)
+  expect(await world.run(resizing)).toBe('a long request or response is in progress')
+  hold.release()
+  expect(await world.run(resize(world, storage, 4))).toBeNull()
+})
+
+it('changes nothing if a snapshot cannot be written', async () => {
+  const { world, storage, workers, append, expectWhole } = await begin()
+  world.disk.onOperation = (kind, path) => {
+    if (kind === 'create' && path.includes('/shards/3/snapshot')) throw new Error('no space left')
+  }
+  expect(await world.run(resize(world, storage, 4))).toBe('a snapshot cannot be written')
+  expect(workers.count).toBe(1)
+  await append()
+  await expectWhole()
+})
+
+it('a new worker that fails to start is restarted', async () => {
+  const { world, storage, workers, control, append, expectWhole } = await begin()
+  control.onStart = (entry) => (control.starts === 3 ? { ...entry, inline: () => Promise.reject(new Error('out of memory')) } : entry)
+  await world.run(resize(world, storage, 4))
+  await append()
+  await expectWhole()
+  expect([workers.count, workers.restarts]).toEqual([4, 1])
+})
+
+it('an old worker that dies during the change is restarted', async () => {
+  const { world, storage, workers, control, append, expectWhole, kill } = await begin()
+  await world.run(resize(world, storage, 2))
+  const replacing = workers.replace(4)
+  kill(control.starts, 'out of memory')
+  expect(await world.run(replacing)).not.toBeNull()
+  await append()
+  await expectWhole()
+  expect([workers.count, workers.restarts]).toEqual([2, 1])
+})
+
+it('a shard whose new snapshot is unreadable replays its log', async () => {
+  const { world, storage, control, append, expectWhole } = await begin()
+  await world.run(resize(world, storage, 2))
+  await append()
+  control.onStart = (entry) => {
+    control.onStart = (same) => same
+    for (let shard = 0; shard < 8; shard++) {
+      const newest = world.files(`/data/promhive/shards/${shard}`).filter((path) => path.includes('snapshot-')).sort().at(-1) // prettier-ignore
+      world.disk.remove(newest)
+    }
+    return entry
+  }
+  await world.run(resize(world, storage, 4))
+  await append()
+  await expectWhole()
+})
+
+it('adds workers for a slow query, starts with them next time, and gives them back when they have long been idle', async () => {
+  const { world, storage, workers, control } = await begin()
+  const startScaling = (opened) => opened.startScaling(async () => ({ isolation: [] }))
+  startScaling(storage)
+  control.delayMs = 1_600
+  const query = workers.queryMemory.run(demand, (reservation) => workers.requestAll(operations.samples, everything, reservation))
+  control.delayMs = 0
+  await world.run(query)
+  await world.clock.advance(1_000)
+  expect(workers.count).toBe(8)
+
+  for (const [waitMs, count] of [[idleMs.first - 120_000, 8], [idleMs.first + 120_000, 1], [0, 1]]) {
+    world.crash()
+    const opened = await world.open()
+    startScaling(opened)
+    await world.clock.advance(waitMs)
+    expect(opened.workers.count).toBe(count)
+  } // prettier-ignore
+})

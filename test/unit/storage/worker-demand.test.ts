@@ -1,0 +1,87 @@
+import { expect, it } from 'vitest'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { idleMs, usefulWorkers, WorkerDemand, workersForSeries } from '../../../src/storage/main/worker-demand.ts'
+import { loadWindowMs, WorkerLoad } from '../../../src/storage/main/worker-load.ts'
+
+const eightCores = { workersMax: 8, shards: 8, cores: 8 }
+const heavyQuery = { busy: 1, cores: 1.1, slowestMs: 1_500 }
+
+it.each([
+  [8, 8, 8],
+  [7, 8, 4],
+  [3, 8, 3],
+  [64, 8, 8],
+  [6, 16, 6],
+  [7, 16, 6],
+])('with room for %i workers, %i shards get %i', (workersMax, shards, expected) => {
+  expect(usefulWorkers(Infinity, { workersMax, shards, cores: 64 })).toBe(expected)
+})
+
+it.each([
+  [500_000, eightCores, 1],
+  [500_001, eightCores, 8],
+  [500_001, { workersMax: 64, shards: 64, cores: 64 }, 8],
+  [4_000_000, { workersMax: 64, shards: 64, cores: 64 }, 32],
+  [4_000_000, { ...eightCores, workersMax: 2 }, 2],
+  [4_000_000, { ...eightCores, workersMax: 2, cores: 2 }, 1],
+])('%i series within %o get %i workers', (series, limits, expected) => {
+  expect(workersForSeries(series, limits)).toBe(expected)
+})
+
+it.each([
+  ['a heavy query', heavyQuery, 8],
+  ['a worker with time to spare', { ...heavyQuery, busy: 0.7 }, 1],
+  ['short queries, one after the other', { ...heavyQuery, slowestMs: 150 }, 1],
+  ['a stalled disk, or a frozen process', { ...heavyQuery, cores: 0.2 }, 1],
+  ['a process that uses all cores already', { ...heavyQuery, cores: 7.7 }, 1],
+])('%s', (_, window, expected) => {
+  const demand = new WorkerDemand(1, 0)
+  demand.noteLoad(window, 1, eightCores, 0)
+  expect(demand.wanted).toBe(expected)
+})
+
+/** Runs for two days, and returns the minutes at which the number has changed, with the new number. */
+function changes(seriesAt, loadAt) {
+  const demand = new WorkerDemand(1, 0)
+  const found = []
+  for (let minute = 0; minute < 2 * 24 * 60; minute++) {
+    const before = demand.wanted
+    const window = loadAt(minute, before)
+    if (window) demand.noteLoad(window, before, eightCores, minute * 60_000)
+    demand.noteSeries(seriesAt(minute), eightCores, minute * 60_000)
+    if (demand.wanted !== before) found.push([minute, demand.wanted])
+  }
+  return found
+}
+
+it('series that hover around the threshold change the number once', () => {
+  expect(changes((minute) => (minute % 100 === 1 ? 510_000 : 490_000), () => null)).toEqual([[1, 8]]) // prettier-ignore
+})
+
+it('workers are given back when the series have halved', () => {
+  const last = 99 + idleMs.first / 60_000
+  expect(changes((minute) => (minute < 100 ? 600_000 : 240_000), () => null)).toEqual([[0, 8], [last, 1]]) // prettier-ignore
+})
+
+it('a heavy query every hour does not make the number flap', () => {
+  const loadAt = (minute, workers) => minute % 60 === 0 && { busy: Math.min(workers, 4), cores: Math.min(workers, 4), slowestMs: 750 }
+  expect(changes(() => 1_000, loadAt)).toEqual([[0, 8], [30, 1], [60, 8]]) // prettier-ignore
+})
+
+it('a steady load keeps the workers that it needs, with a reserve', () => {
+  const loadAt = (minute) => (minute === 0 ? heavyQuery : { busy: 0.9, cores: 1.2, slowestMs: 50 })
+  expect(changes(() => 1_000, loadAt)).toEqual([[0, 8], [30, 4]]) // prettier-ignore
+})
+
+it('the load counts each busy worker once, and a task that is still running', async () => {
+  const clock = simulatedClock(0)
+  const [load, windows] = [new WorkerLoad(clock), []]
+  load.listen(() => 2 * clock.monotonicMs(), (window) => windows.push(window)) // prettier-ignore
+  const [endLong, ...endShort] = [load.begin(0), load.begin(0), load.begin(1)]
+  await clock.advance(loadWindowMs / 2)
+  for (const end of endShort) end()
+  await clock.advance(loadWindowMs / 2)
+  expect(windows).toEqual([{ busy: 1.5, cores: 2, slowestMs: loadWindowMs }])
+  endLong()
+  expect(await clock.step(), 'a timer is left').toBe(false)
+})
