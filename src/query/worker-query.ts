@@ -2,13 +2,11 @@
 // plans the query, hands out its leaves (the parts that read samples) stage by stage, and evaluates the rest on their results.
 //
 //   main ─queryStart─▶ coordinator ─leaves─▶ main ─runLeaves─▶ every worker ─results─▶ main ─queryProvide─▶ coordinator ─▶ … ─▶ response
-import { threadCaches } from '../base/memory/thread-caches.ts'
 import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../storage/worker/state.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { MemoryAccount } from '../base/query-memory/account.ts'
 import { copiedBytes, listBytes } from '../base/query-memory/estimate.ts'
 import type { Histogram } from '../model/histogram.ts'
-import type { Expr } from '../promql/ast.ts'
 import {
   Budget,
   Evaluation,
@@ -18,7 +16,6 @@ import {
   leavesSteps,
   unpackedBytes,
   packLeafResult,
-  plan,
   pushdownSteps,
   unpackLeafResult,
   vectorSamplesOf,
@@ -33,7 +30,6 @@ import {
 } from '../promql/engine.ts'
 import { overlaid } from '../promql/leaf/overlay.ts'
 import { notingCoverage } from '../promql/leaf/windows.ts'
-import { parseExpr, printProblem } from '../promql/parse/parse.ts'
 import { queryValueSteps } from '../promql/result-json.ts'
 import { freeVector } from '../promql/vector.ts'
 import type { ReadView } from '../tsdb/head/read-view.ts'
@@ -58,9 +54,10 @@ import { writeCost, writeStats } from './stats-json.ts'
 import { ResponseWriter } from './response-writer.ts'
 import type { SharedPages } from '../base/memory/shared-pages.ts'
 import { compareLabels, withoutLabels, type Labels } from '../model/labels.ts'
-import { withDefaults, withExternalLabels } from '../promql/external-labels.ts'
+import { withDefaults } from '../promql/external-labels.ts'
 import { affecting, refuseLosses } from '../storage/shared/losses.ts'
 import { msgpackCodec } from '../../protocols/msgpack.ts'
+import { planOf } from './query-plans.ts'
 import { costOf } from './rule-vectors.ts'
 
 /** Limit of warnings, and of infos, in a response. */
@@ -337,33 +334,6 @@ function costResponse(request: QueryRequest, evaluation: Evaluation, timing: Tim
     sortMs: 0,
     samples,
   }
-}
-
-/** Caches syntax trees, because dashboards and rules repeat the same queries. */
-const trees = new Map<string, Expr>()
-const treeBytesPerCharacter = 30
-
-function planOf(request: QueryRequest): Plan {
-  const { query, promql, external } = request
-  const key = `${Number(promql.experimentalFunctions)}${Number(promql.binopFillModifiers)}${query}`
-  let expr = trees.get(key)
-  if (expr === undefined) {
-    const parsed = parseExpr(query, promql)
-    if (parsed.expr === null || parsed.problems.length > 0)
-      throw new PromhiveError('PROMQL_PARSE', printProblem(query, parsed.problems[0]!))
-    expr = threadCaches.compiled.keep(trees, key, parsed.expr, query.length * treeBytesPerCharacter)
-  }
-  if (external !== undefined) expr = withExternalLabels(expr, external.labels, new Set(external.hidden))
-  return plan(expr, {
-    startMs: request.startMs,
-    endMs: request.endMs,
-    stepMs: request.stepMs,
-    lookbackMs: request.lookbackMs,
-    defaultSubqueryStepMs: request.defaultSubqueryStepMs,
-    plainLeaves: request.plainLeaves === true,
-    features: promql,
-    scope: request.scope,
-  })
 }
 
 /** Evaluates the rest of a query whose leaves have been provided, and returns its response or the first piece of it. */

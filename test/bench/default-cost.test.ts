@@ -9,6 +9,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
+import { isBuilt } from '../../src/cli/build/inputs.js'
 import { comparedServers } from '../support/bench/compared-servers.ts'
 import { installations, startMachines, stoppedAtEnd } from '../support/bench/installations.ts'
 import { startNats } from '../support/nats/server.ts'
@@ -121,6 +122,7 @@ async function measure(systems) {
 
 it.skipIf(BENCH !== '1')('the cost of default flags (skipped unless BENCH=1: it takes minutes)', { timeout: 3_600_000 }, async () => {
   expect(peers.length, 'BENCH_PEERS must name a Prometheus').toBeGreaterThan(0)
+  expect(isBuilt(root), 'run `npm run build` first: from its sources, a server takes more memory').toBe(true)
   const started = await startSystems()
   await sleep(WARM_UP * 1_000)
   const systems = await measure(started)

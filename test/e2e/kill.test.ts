@@ -106,57 +106,64 @@ class Load {
   }
 }
 
-const lives: readonly (readonly [what: string, flags: readonly string[], kills: number])[] = [
+const lives: readonly (readonly [what: string, flags: readonly string[], kills: number, cycleMs?: number])[] = [
   [
     ' while blocks are cut and compacted',
     ['--storage.tsdb.min-block-duration=10s', '--storage.tsdb.max-block-duration=1m', '--storage.tsdb.block-reload-interval=1s'],
     4,
   ],
+  [' while the number of workers changes', [], 2, 200],
   ['', [], 4],
 ]
-it.for(variants(lives))('loses no acknowledged sample%s', { timeout: long ? 1_800_000 : 180_000 }, async ([, flags, few]) => {
-  const kills = long ? 80 : few
-  const rng = seededRng(20_260_101)
-  const load = new Load()
-  const home = new ServerHome({ config: 'global: {}\n', flags: ['--web.enable-remote-write-receiver', ...flags] })
-  onTestFinished(() => home.remove())
-  let last = 0
-  for (let round = 0; round < kills; round++) {
-    if (round % 4 === 1) {
-      // a kill while it is starting and reading its log
-      const starting = home.spawn()
-      await sleep(50 + rng.below(400))
-      await starting.stop('SIGKILL')
+it.for(variants(lives, 2))(
+  'loses no acknowledged sample%s',
+  { timeout: long ? 1_800_000 : 180_000 },
+  async ([, flags, few, cycleMs = 0]) => {
+    const kills = long ? 80 : few
+    const rng = seededRng(20_260_101)
+    const load = new Load()
+    const wrap = () => (cycleMs > 0 ? ['env', `PROMHIVE_CYCLE_WORKERS_MS=${cycleMs}`] : [])
+    const home = new ServerHome({ config: 'global: {}\n', flags: ['--web.enable-remote-write-receiver', ...flags], wrap })
+    onTestFinished(() => home.remove())
+    let last = 0
+    for (let round = 0; round < kills; round++) {
+      if (round % 4 === 1) {
+        // a kill while it is starting and reading its log
+        const starting = home.spawn()
+        await sleep(50 + rng.below(400))
+        await starting.stop('SIGKILL')
+      }
+      const server = await home.start()
+      if (round > 0) {
+        const acknowledged = await load.check(server)
+        expect(acknowledged).toBeGreaterThan(last)
+        last = acknowledged
+        // what a start has replayed stays to be seen, however much comes after it
+        const { min, max, current } = await server.api<{ min: number; max: number; current: number }>('status/walreplay')
+        expect({ min, current }).toEqual({ min: 0, current: max })
+        // a start before it may have come to a snapshot
+        if (round % 4 !== 1 && cycleMs === 0) expect(max).toBeGreaterThan(0)
+      }
+      const loads = Array.from({ length: writers }, (_, writer) => load.write(server, writer, rng))
+      const before = load.batches
+      // A batch spans about 200 ms, so four rounds fill more than two blocks, however slow the machine is
+      await until('the load is real', () => load.batches >= before + 32, 60_000)
+      if (cycleMs > 0) await until('workers were added and removed', () => server.log.includes('from=4 to=1'), 60_000)
+      await sleep(rng.below(400))
+      await server.stop('SIGKILL')
+      await Promise.all(loads)
+      expect(server.log).not.toMatch(/level=ERROR/)
     }
     const server = await home.start()
-    if (round > 0) {
-      const acknowledged = await load.check(server)
-      expect(acknowledged).toBeGreaterThan(last)
-      last = acknowledged
-      // what a start has replayed stays to be seen, however much comes after it
-      const { min, max, current } = await server.api<{ min: number; max: number; current: number }>('status/walreplay')
-      expect({ min, current }).toEqual({ min: 0, current: max })
-      // a start before it may have come to a snapshot
-      if (round % 4 !== 1) expect(max).toBeGreaterThan(0)
-    }
-    const loads = Array.from({ length: writers }, (_, writer) => load.write(server, writer, rng))
-    const before = load.batches
-    // A batch spans about 200 ms, so four rounds fill more than two blocks, however slow the machine is
-    await until('the load is real', () => load.batches >= before + 32, 60_000)
-    await sleep(rng.below(400))
-    await server.stop('SIGKILL')
-    await Promise.all(loads)
-    expect(server.log).not.toMatch(/level=ERROR/)
-  }
-  const server = await home.start()
-  const total = await load.check(server)
-  expect(await server.stop()).toBe(0)
-  // ended in order, it is all there again
-  const again = await home.start()
-  expect(await load.check(again)).toBe(total)
-  const { blocks } = await again.api<{ blocks: unknown[] }>('status/tsdb/blocks')
-  expect(blocks.length > 0).toBe(flags.length > 0)
-  expect(await again.stop()).toBe(0)
-  expect(total).toBeGreaterThan(kills * writers * seriesPerWriter)
-  console.log(`${kills} kills under load, ${Math.ceil((kills - 1) / 4)} at start: ${total} acknowledged samples, ${blocks.length} blocks`)
-})
+    const total = await load.check(server)
+    expect(await server.stop()).toBe(0)
+    // ended in order, it is all there again
+    const again = await home.start()
+    expect(await load.check(again)).toBe(total)
+    const { blocks } = await again.api<{ blocks: unknown[] }>('status/tsdb/blocks')
+    expect(blocks.length > 0).toBe(flags.length > 0)
+    expect(await again.stop()).toBe(0)
+    expect(total).toBeGreaterThan(kills * writers * seriesPerWriter)
+    console.log(`${kills} kills under load, ${Math.ceil((kills - 1) / 4)} at start: ${total} acknowledged samples, ${blocks.length} blocks`)
+  },
+)

@@ -7,10 +7,11 @@ import { readWorkerCount } from '../../server/storage/worker-count.ts'
 
 /** `first` is the number that the storage will probably start with, so that their threads can load their code in advance. */
 export function workersOf(flags: Settings['flags'], cores: number): Pick<StorageOptions, 'workers' | 'scaling'> & { first: number } {
-  const fixed = flags.agent ? 1 : flags['storage.workers']
-  if (fixed > 0) return { workers: fixed, first: fixed }
+  if (flags.agent) return { workers: 1, first: 1 }
   const cycleMs = Number(process.env['PROMHIVE_CYCLE_WORKERS_MS'])
   if (cycleMs > 0) return { workers: cycledWorkersMax, first: 1, scaling: { cycleMs } }
+  const fixed = flags['storage.workers']
+  if (fixed > 0) return { workers: fixed, first: fixed }
   const workers = Math.min(cores, workersWithin(budgetOf(flags)))
   return { workers, first: Math.min(workers, readWorkerCount(nodeDisk(), flags['storage.tsdb.path'])), scaling: {} }
 }

@@ -73,6 +73,8 @@ export type Plan = Readonly<{
   stages: readonly (readonly number[])[]
   grid: Grid
   isInstant: boolean
+  /** Whether this is an instant query all of whose times move with its own (move.ts). */
+  isMovable: boolean
   type: ValueType
   features: PromqlFeatures
 }>

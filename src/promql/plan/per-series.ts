@@ -35,6 +35,8 @@ export class PerSeriesFinder {
   readonly #scalars = new Map<Expr, Float64Array>()
   #valuesLeft = knownValuesMax
   #operationsLeft = knownOperationsMax
+  /** Whether a value of `time()` has been computed in advance. */
+  hasUsedTime = false
 
   /** Returns null if the expression needs more than one series at a time. */
   of(whole: Expr, grid: Grid): PerSeries | null {
@@ -91,6 +93,7 @@ export class PerSeriesFinder {
     if (scalar === null || steps * scalar.operators > this.#operationsLeft) return null
     this.#valuesLeft -= steps
     this.#operationsLeft -= steps * scalar.operators
+    this.hasUsedTime ||= scalar.usesTime
     const values = new Float64Array(steps)
     for (let k = 0; k < steps; k++) values[k] = scalar.valueAt((startMs + k * stepMs) / 1000)
     this.#scalars.set(expr, values)
@@ -99,17 +102,17 @@ export class PerSeriesFinder {
 }
 
 /** Null if the scalar depends on more than the time. `operators` is the number that each call of `valueAt` applies. */
-function functionOfTime(whole: Expr): Readonly<{ valueAt: (seconds: number) => number; operators: number }> | null {
+function functionOfTime(whole: Expr): Readonly<{ valueAt: (seconds: number) => number; operators: number; usesTime: boolean }> | null {
   const expr = withoutParens(whole)
   switch (expr.kind) {
     case 'number':
-      return { valueAt: () => expr.value, operators: 0 }
+      return { valueAt: () => expr.value, operators: 0, usesTime: false }
     case 'call':
-      return expr.func === 'time' ? { valueAt: (seconds) => seconds, operators: 0 } : null
+      return expr.func === 'time' ? { valueAt: (seconds) => seconds, operators: 0, usesTime: true } : null
     case 'unary': {
       const operand = functionOfTime(expr.expr)
       if (operand === null || expr.op === '+') return operand
-      return { valueAt: (seconds) => -operand.valueAt(seconds), operators: operand.operators + 1 }
+      return { ...operand, valueAt: (seconds) => -operand.valueAt(seconds), operators: operand.operators + 1 }
     }
     case 'binary': {
       const [left, right, operate] = [functionOfTime(expr.left), functionOfTime(expr.right), scalarOperation(expr.op)]
@@ -117,6 +120,7 @@ function functionOfTime(whole: Expr): Readonly<{ valueAt: (seconds: number) => n
       return {
         valueAt: (seconds) => operate(left.valueAt(seconds), right.valueAt(seconds)),
         operators: left.operators + right.operators + 1,
+        usesTime: left.usesTime || right.usesTime,
       }
     }
     default:

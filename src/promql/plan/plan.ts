@@ -54,7 +54,8 @@ export function plan(expr: Expr, options: PlanOptions): Plan {
     )
   const grid = gridOf(startMs, isInstant ? startMs : endMs, isInstant ? 1 : stepMs)
   const graph = new PlanGraph({ ...stableFeatures, ...options.features }, options.scope)
-  return graph.finish(new PlanBuilder(options, graph).build(expr, grid), grid, isInstant, type)
+  const builder = new PlanBuilder(options, graph)
+  return { ...graph.finish(builder.build(expr, grid), grid, isInstant, type), isMovable: isInstant && !builder.hasOwnTimes }
 }
 
 function gridOf(startMs: number, endMs: number, stepMs: number): Grid {
@@ -86,6 +87,7 @@ class PlanBuilder {
   readonly #invariance: InvarianceFinder
   readonly #graph: PlanGraph
   readonly #perSeries = new PerSeriesFinder()
+  #hasSubquery = false
   /** True inside histogram_count and similar functions, which need only count and sum, as long as nothing in between needs more. */
   #statsSuffice = false
   #subqueries = 0
@@ -96,6 +98,11 @@ class PlanBuilder {
     this.#graph = graph
     this.#times = new QueryTimes(options)
     this.#invariance = new InvarianceFinder(this.#times)
+  }
+
+  /** Whether the nodes so far contain times, or values of times, besides the grid and the ranges of leaves. */
+  get hasOwnTimes(): boolean {
+    return this.#hasSubquery || this.#times.hasReturnedTime || this.#perSeries.hasUsedTime
   }
 
   build(expr: Expr, grid: Grid): Node {
@@ -338,6 +345,7 @@ class PlanBuilder {
     let startMs = stepMs * Math.trunc(low / stepMs) + 0
     if (startMs <= low) startMs += stepMs
     const inner = gridOf(startMs, grid.steps === 0 ? startMs - 1 : selectorTimes.lastMs, stepMs)
+    this.#hasSubquery = true
     this.#subqueries++ // inside of subqueries, counter resets must be found among all samples
     const invariant = inner.steps > 1 && this.#invariance.of(expr.expr).invariant
     const of = invariant ? this.#constant(withoutParens(expr.expr), inner) : this.build(expr.expr, inner)

@@ -11,6 +11,8 @@ export type SelectorTimes = Readonly<{ shiftMs: number; fixedMs: number | null; 
 export class QueryTimes implements TimesOfQuery {
   readonly #range: QueryRange
   readonly #durations: DurationContext
+  /** Whether a point in time has been returned, as opposed to a duration. */
+  hasReturnedTime = false
 
   constructor({ startMs, endMs, stepMs }: QueryRange) {
     this.#range = { startMs, endMs: stepMs === 0 ? startMs : endMs, stepMs }
@@ -39,12 +41,14 @@ export class QueryTimes implements TimesOfQuery {
   }
 
   atMs(at: AtModifier): number {
+    this.hasReturnedTime = true
     return at.kind === 'time' ? at.timeMs : at.kind === 'start' ? this.#range.startMs : this.#range.endMs
   }
 
   /** The value of `start()`, `end()`, `range()` or `step()`, in seconds. */
   secondsOf(func: string): number {
     const { startMs, endMs } = this.#range
+    this.hasReturnedTime ||= func === 'start' || func === 'end'
     if (func === 'start') return startMs / 1000
     if (func === 'end') return endMs / 1000
     if (func === 'range') return (endMs - startMs) / 1000

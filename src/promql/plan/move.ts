@@ -1,0 +1,33 @@
+// Moves the plan of an instant query to another time. Rules run the same query again and again, and this costs much less than planning.
+import { assert } from '../../base/assert.ts'
+import type { Node, Plan } from './node.ts'
+
+/** Returns the plan that the planner would make for `timeMs`. The given one is not changed, and must be movable. */
+export function movedPlan(plan: Plan, timeMs: number): Plan {
+  assert(plan.isMovable, 'the plan has times of its own')
+  const byMs = timeMs - plan.grid.startMs
+  // Without subqueries, all nodes of an instant query have the same grid
+  const grid = { ...plan.grid, startMs: timeMs }
+  const moved: Node[] = []
+  const move = (node: Node): Node => (moved[node.id] ??= copy(node))
+  const copy = (node: Node): Node => {
+    switch (node.kind) {
+      case 'negate':
+        return { ...node, grid, of: move(node.of) }
+      case 'aggregate':
+        return { ...node, grid, of: move(node.of), param: node.param && move(node.param) }
+      case 'call':
+        return { ...node, grid, args: node.args.map(move) }
+      case 'binary':
+        return { ...node, grid, left: move(node.left), right: move(node.right) }
+      default:
+        return { ...node, grid }
+    }
+  }
+  const leaves = plan.leaves.map(({ leaf, params, stage }) => ({
+    leaf: { ...leaf, grid, startMs: leaf.startMs + byMs, endMs: leaf.endMs + byMs },
+    params: params.map(move),
+    stage,
+  }))
+  return { ...plan, grid, root: move(plan.root), leaves }
+}
