@@ -16,6 +16,8 @@ COPY --from=build --chown=node:node /promhive/src/cli/build/inputs.js src/cli/bu
 COPY --from=build --chown=node:node /promhive/src/ports/node/*.js src/ports/node/
 RUN mkdir -p /data && chown node:node /data
 USER node
+# As in src/cli/allocator.js, which would otherwise start the program a second time
+ENV MALLOC_ARENA_MAX=2
 VOLUME /data
 EXPOSE 9090
 ENTRYPOINT ["node", "src/cli/promhive.js"]

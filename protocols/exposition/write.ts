@@ -1,13 +1,12 @@
 // Writes lists of samples as an exposition: Promhive's own /metrics, in the text format and in OpenMetrics. text-writer.ts writes the
 // metrics of programs that use the library; src/api/prometheus/federate.ts writes federation's responses.
-import { appendAll } from '../../src/base/append-all.ts'
-import { ByteWriter } from '../../src/base/bytes.ts'
-import type { MetricFamily, MetricSample } from '../../src/base/metrics.ts'
-import { isLegacyLabelName } from '../../src/model/labels.ts'
+import { utf8Bytes } from '../../src/base/bytes.ts'
+import type { MetricFamily } from '../../src/base/metrics.ts'
+import { isLegacyLabelName, labelsEqual } from '../../src/model/labels.ts'
 import { formatFloatG } from '../../src/model/number-text.ts'
 import { negotiate } from './negotiation.ts'
 import { printBoundLabel } from './numbers.ts'
-import { escapeHelp, escapeValue, putText } from './text-writer.ts'
+import { escapeHelp, escapeValue } from './text-writer.ts'
 
 export type WrittenFormat = 'text' | 'openmetrics'
 
@@ -21,34 +20,73 @@ export function writtenFormat(accept: string): WrittenFormat {
   return negotiate(accept, ['text', 'openmetrics'])
 }
 
+/** The text of a sample's line, with what it was made from. */
+type Line = { readonly suffix: string; readonly labels: readonly string[]; readonly start: string; value: number; text: string }
+type WrittenFamily = Readonly<{ help: string; kind: string; head: string; lines: Line[] }>
+
 /** Writes families with the same name as one, with the samples of both. */
 export function writeFamilies(families: readonly MetricFamily[], format: WrittenFormat): Uint8Array {
-  const merged = new Map<string, { family: MetricFamily; samples: MetricSample[] }>()
-  for (const family of families) {
-    const known = merged.get(family.name)
-    if (known === undefined) merged.set(family.name, { family, samples: family.samples.slice() })
-    else appendAll(known.samples, family.samples)
-  }
-  const openMetrics = format === 'openmetrics'
-  const out = new ByteWriter(64 << 10)
-  for (const { family, samples } of merged.values()) {
-    if (samples.length === 0) continue
-    // OpenMetrics names a counter's family without the suffix of its samples
-    const total = openMetrics && family.kind === 'counter'
-    const name = total ? family.name.replace(/_total$/, '') : family.name
-    putText(out, `# HELP ${name} ${escapeHelp(family.help, openMetrics)}\n# TYPE ${name} ${family.kind}\n`)
-    for (const sample of samples) {
-      putText(out, `${name}${total ? '_total' : sample.suffix}`)
-      putLabels(out, sample.labels, openMetrics)
-      putText(out, ` ${openMetrics ? printBoundLabel(sample.value) : formatFloatG(sample.value)}\n`)
-    }
-  }
-  if (openMetrics) putText(out, '# EOF\n')
-  return out.written()
+  return new FamilyWriter().write(families, format)
 }
 
-function putLabels(out: ByteWriter, labels: readonly string[], openMetrics: boolean): void {
-  if (labels.length === 0) return
+/** Like `writeFamilies`, for the same metrics again and again. It keeps the lines of the last exposition, because few of them change. */
+export class FamilyWriter {
+  #format: WrittenFormat = 'text'
+  #families = new Map<string, WrittenFamily>()
+
+  write(families: readonly MetricFamily[], format: WrittenFormat): Uint8Array {
+    const before = format === this.#format ? this.#families : null
+    this.#format = format
+    this.#families = new Map()
+    const openMetrics = format === 'openmetrics'
+    const texts: string[] = []
+    for (const family of merged(families)) {
+      if (family.samples.length === 0) continue
+      const written = updated(before?.get(family.name), family, openMetrics)
+      this.#families.set(family.name, written)
+      texts.push(written.head)
+      for (const { text } of written.lines) texts.push(text)
+    }
+    if (openMetrics) texts.push('# EOF\n')
+    return utf8Bytes(texts.join(''))
+  }
+}
+
+function merged(families: readonly MetricFamily[]): Iterable<MetricFamily> {
+  const byName = new Map<string, MetricFamily>()
+  for (const family of families) {
+    const known = byName.get(family.name)
+    byName.set(family.name, known === undefined ? family : { ...known, samples: known.samples.concat(family.samples) })
+  }
+  return byName.values()
+}
+
+function updated(known: WrittenFamily | undefined, family: MetricFamily, openMetrics: boolean): WrittenFamily {
+  const { help, kind, samples } = family
+  // OpenMetrics names a counter's family without the suffix of its samples
+  const isTotal = openMetrics && kind === 'counter'
+  const name = isTotal ? family.name.replace(/_total$/, '') : family.name
+  const written =
+    known?.help === help && known.kind === kind
+      ? known
+      : { help, kind, head: `# HELP ${name} ${escapeHelp(help, openMetrics)}\n# TYPE ${name} ${kind}\n`, lines: [] }
+  const { lines } = written
+  for (let i = 0; i < samples.length; i++) {
+    const { suffix, labels, value } = samples[i]!
+    let line = lines[i]
+    if (line?.suffix !== suffix || !labelsEqual(line.labels, labels)) {
+      const start = `${name}${isTotal ? '_total' : suffix}${printLabels(labels, openMetrics)} `
+      line = lines[i] = { suffix, labels, start, value, text: '' }
+    } else if (Object.is(line.value, value)) continue
+    line.value = value
+    line.text = `${line.start}${openMetrics ? printBoundLabel(value) : formatFloatG(value)}\n`
+  }
+  lines.length = samples.length
+  return written
+}
+
+function printLabels(labels: readonly string[], openMetrics: boolean): string {
+  if (labels.length === 0) return ''
   const parts: string[] = []
   for (let i = 0; i < labels.length; i += 2) {
     const name = labels[i]!
@@ -56,7 +94,7 @@ function putLabels(out: ByteWriter, labels: readonly string[], openMetrics: bool
     const bound = openMetrics && (name === 'le' || name === 'quantile') && Number.isFinite(Number(value))
     parts.push(pair(name, bound ? printBoundLabel(Number(value)) : value))
   }
-  putText(out, `{${parts.join(',')}}`)
+  return `{${parts.join(',')}}`
 }
 
 function pair(name: string, value: string): string {

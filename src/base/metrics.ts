@@ -124,6 +124,8 @@ abstract class Observed<T extends Readonly<{ observe: (value: number) => void }>
 }
 
 class Buckets {
+  /** The label sets of the buckets, from the first exposition on. */
+  labels: readonly (readonly string[])[] | null = null
   readonly counts: Float64Array
   readonly bounds: readonly number[]
   sum = 0
@@ -149,10 +151,8 @@ export class HistogramMetric extends Observed<Buckets> {
   samples(): MetricSample[] {
     const out: MetricSample[] = []
     for (const { labels, child } of this.children.all()) {
-      this.#bounds.forEach((bound, i) =>
-        out.push({ suffix: '_bucket', labels: [...labels, 'le', printBound(bound)], value: child.counts[i]! }),
-      )
-      out.push({ suffix: '_bucket', labels: [...labels, 'le', '+Inf'], value: child.count })
+      child.labels ??= [...this.#bounds.map(printBound), '+Inf'].map((bound) => [...labels, 'le', bound])
+      child.labels.forEach((ofBucket, i) => out.push({ suffix: '_bucket', labels: ofBucket, value: child.counts[i] ?? child.count }))
       out.push({ suffix: '_sum', labels, value: child.sum }, { suffix: '_count', labels, value: child.count })
     }
     return out
@@ -169,11 +169,9 @@ class Window {
     this.sum += value
     this.count++
   }
-  quantile(q: number): number {
-    const n = Math.min(this.count, this.ring.length)
-    if (n === 0) return NaN
-    const sorted = this.ring.slice(0, n).sort()
-    return sorted[Math.min(n - 1, Math.ceil(q * n) - 1 < 0 ? 0 : Math.ceil(q * n) - 1)]!
+  quantiles(wanted: readonly number[]): number[] {
+    const sorted = this.ring.slice(0, Math.min(this.count, this.ring.length)).sort()
+    return wanted.map((q) => sorted[Math.min(sorted.length - 1, Math.max(0, Math.ceil(q * sorted.length) - 1))] ?? NaN)
   }
 }
 
@@ -187,7 +185,8 @@ export class SummaryMetric extends Observed<Window> {
   samples(): MetricSample[] {
     const out: MetricSample[] = []
     for (const { labels, child } of this.children.all()) {
-      for (const q of this.#quantiles) out.push({ suffix: '', labels: [...labels, 'quantile', String(q)], value: child.quantile(q) })
+      const values = child.quantiles(this.#quantiles)
+      this.#quantiles.forEach((q, i) => out.push({ suffix: '', labels: [...labels, 'quantile', String(q)], value: values[i]! }))
       out.push({ suffix: '_sum', labels, value: child.sum }, { suffix: '_count', labels, value: child.count })
     }
     return out

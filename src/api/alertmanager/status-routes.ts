@@ -4,7 +4,7 @@ import { labelsFromObject } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
 import { matchesAll } from '../../alerting/matching/matchers.ts'
 import { messageOf } from '../../base/errors.ts'
-import { writeFamilies, writtenContentTypes, writtenFormat } from '../../../protocols/exposition/write.ts'
+import { FamilyWriter, writtenContentTypes, writtenFormat } from '../../../protocols/exposition/write.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { plain, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
@@ -73,6 +73,7 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
 
 /** @param metrics returns all metrics. */
 export function processRoutes(backend: AlertmanagerBackend, metrics: () => Promise<readonly MetricFamily[]>): Route[] {
+  const writer = new FamilyWriter()
   return [
     ...['/-/healthy', '/-/ready'].flatMap((path): Route[] => [
       { methods: ['GET'], path, right: 'none', handler: () => plain(200, 'OK') },
@@ -99,7 +100,7 @@ export function processRoutes(backend: AlertmanagerBackend, metrics: () => Promi
       compress: true,
       handler: async ({ header }) => {
         const format = writtenFormat(header('accept'))
-        return { status: 200, contentType: writtenContentTypes[format], body: [writeFamilies(await metrics(), format)] }
+        return { status: 200, contentType: writtenContentTypes[format], body: [writer.write(await metrics(), format)] }
       },
     },
   ]

@@ -1,5 +1,5 @@
 // All routes outside /api/v1: health, shutdown and reload, own metrics, version, redirects, pages, files.
-import { writeFamilies, writtenContentTypes, writtenFormat } from '../../../protocols/exposition/write.ts'
+import { FamilyWriter, writtenContentTypes, writtenFormat } from '../../../protocols/exposition/write.ts'
 import { isForAgents, pagesOfPrometheus } from '../../../protocols/http/pages.ts'
 import { messageOf } from '../../base/errors.ts'
 import { pathOf } from '../../base/url-path.ts'
@@ -88,6 +88,7 @@ function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
 function processRoutes(edge: Edge): Route[] {
   const { backend, options } = edge
   const gather = countedScrapes(edge.metrics, async () => backend.status.metrics())
+  const writer = new FamilyWriter()
   return [
     {
       methods: get,
@@ -104,7 +105,7 @@ function processRoutes(edge: Edge): Route[] {
       compress: true,
       handler: async ({ header }) => {
         const format = writtenFormat(header('accept'))
-        return { status: 200, contentType: writtenContentTypes[format], body: [writeFamilies(await gather(), format)] }
+        return { status: 200, contentType: writtenContentTypes[format], body: [writer.write(await gather(), format)] }
       },
     },
     { methods: get, path: '/-/healthy', right: 'none', needsReady: false, handler: () => plain(200, `${options.appName} is Healthy.\n`) },

@@ -9,7 +9,7 @@ import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/s
 import { nodeCompute } from '../../ports/node/compute.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { limitGarbage } from '../../ports/node/garbage-limit.ts'
-import { setHeapFlags, setSmallHeapFlags } from '../../ports/node/heap-flags.js'
+import { growthPercent, setHeapFlags, setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { flushLogs, nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
 import { loadMachineZone } from '../../ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
@@ -231,7 +231,7 @@ async function run(
     setHeapFlags()
     // By default, V8 lets each thread keep more than a hundred megabytes of garbage
     if (limitBytes <= smallLimitBytes) setSmallHeapFlags()
-    limitGarbage(limitBytes, limitBytes <= smallLimitBytes ? 50 : 0)
+    limitGarbage(limitBytes, limitBytes <= smallLimitBytes ? growthPercent.small : growthPercent.usual)
     await server.start()
     await pushgateway?.start()
     keepCompiledLater(loadRest)

@@ -8,14 +8,12 @@ const growthBytesPerMs = 1 << 18
 const checkMs = { min: 250, max: 5_000 }
 /** Below this, a thread would do little else than collect. */
 const percentMin = 10
-/** V8 itself chooses up to this. */
-const percentMax = 300
 /** Above this share of the limit, collections also shrink the spaces of young objects and compact the rest, which takes longer. */
 const shrinkFrom = 0.95
 
 /**
  * To be called after the flags of heap-flags.js are set.
- * @param usualPercent the growth while there is plenty of memory; 0 leaves it to V8.
+ * @param usualPercent the growth while there is plenty of memory.
  */
 export function limitGarbage(limitBytes: number, usualPercent: number): void {
   if (limitBytes === Infinity) return
@@ -33,6 +31,6 @@ export function limitGarbage(limitBytes: number, usualPercent: number): void {
 /** Garbage may take a third of the free memory. The rest is for series, scrapes and queries. */
 export function garbageFlags(limitBytes: number, usedBytes: number, usualPercent: number): string {
   const affordable = Math.floor((100 * (limitBytes - usedBytes)) / 3 / usedBytes)
-  const percent = affordable >= (usualPercent || percentMax) ? usualPercent : Math.max(percentMin, affordable)
+  const percent = Math.min(usualPercent, Math.max(percentMin, affordable))
   return `--heap-growing-percent=${percent} --${usedBytes > limitBytes * shrinkFrom ? '' : 'no-'}optimize-for-size`
 }

@@ -1,6 +1,9 @@
 /** V8 prints an error about each flag that it does not know. */
 const v8Major = parseInt(process.versions.v8, 10)
 
+/** How much a heap may grow between two full collections. V8 would collect that of a quiet process after every few megabytes. */
+export const growthPercent = { usual: 100, small: 50 }
+
 // Flags of V8 for a process that moves much data and keeps much, each with its default value
 const flags = /** @type {const} */ ([
   // Buffers of sockets are allocated and freed by the megabyte. Without this flag, V8 collects the whole heap for every 64 MiB of them.
@@ -11,14 +14,8 @@ const flags = /** @type {const} */ ([
   ['--gc-memory-reducer-start-delay-ms=120000', '--gc-memory-reducer-start-delay-ms=8000'],
   ['--memory-reducer-gc-count=1', '--memory-reducer-gc-count=2'],
 ])
-/**
- * For a process that should stay small: the space for young objects does not grow any more,
- * and the heap is collected whenever it has grown by half.
- */
-const smallFlags = /** @type {const} */ ([
-  ['--semi-space-growth-factor=1', '--semi-space-growth-factor=2'],
-  ['--heap-growing-percent=50', '--heap-growing-percent=0'],
-])
+/** For a process that should stay small: the space for young objects does not grow any more. */
+const smallFlags = /** @type {const} */ ([['--semi-space-growth-factor=1', '--semi-space-growth-factor=2']])
 /**
  * For a process that also does little work. V8's larger optimizing compiler takes 4 MB of code, and up to 10 MB for each run.
  * The smaller compiler takes a few megabytes for each function that is being optimized, and there are many of them when the first work
@@ -31,6 +28,9 @@ const lightFlags = /** @type {const} */ ([
 let isLight = false
 // Loaded only by threads that need it
 const v8 = () => process.getBuiltinModule('node:v8')
+const threads = () => process.getBuiltinModule('node:worker_threads')
+/** @param {number} percent 0 leaves it to V8. */
+const setGrowth = (percent) => v8().setFlagsFromString(`--heap-growing-percent=${percent}`)
 
 /**
  * To be called before threads are started. Threads do not free memory after a burst, such as their start.
@@ -53,11 +53,17 @@ export const threadLimits = { maxYoungGenerationSizeMb: 24 }
  */
 export function setHeapFlags() {
   for (const [flag] of flags) v8().setFlagsFromString(flag)
+  setGrowth(growthPercent.usual)
+  threads().setEnvironmentData('hasHeapFlags', true)
 }
+
+/** Whether this is a thread that was started after `setHeapFlags`, so that V8 refuses even valid compiled code. */
+export const isLateThread = () => !threads().isMainThread && threads().getEnvironmentData('hasHeapFlags') === true
 
 /** Sets flags for a small process. An Alertmanager with ten thousand alerts then needs 200 MiB less. */
 export function setSmallHeapFlags() {
   for (const [flag] of smallFlags) v8().setFlagsFromString(flag)
+  setGrowth(growthPercent.small)
 }
 
 /** To be called first, so that no function is optimized while the program is loaded. */
@@ -85,6 +91,8 @@ export function withoutLightFlags(task) {
  * @returns {T}
  */
 export function withoutHeapFlags(task) {
+  const before = v8().cachedDataVersionTag()
+  setGrowth(0)
   const wereSet = [flags, smallFlags, lightFlags].filter((group) => {
     const tag = v8().cachedDataVersionTag()
     for (const [, flag] of group) v8().setFlagsFromString(flag)
@@ -94,5 +102,7 @@ export function withoutHeapFlags(task) {
     return task()
   } finally {
     for (const group of wereSet) for (const [flag] of group) v8().setFlagsFromString(flag)
+    // V8 does not tell a flag's value, and garbage-limit.ts may have chosen any
+    for (let percent = 1; percent <= growthPercent.usual && v8().cachedDataVersionTag() !== before; percent++) setGrowth(percent)
   }
 }

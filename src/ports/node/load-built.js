@@ -7,7 +7,7 @@
 // If there is no usable code (because it is missing, or was compiled by another version of Node or for another processor), a thread stores
 // its own when it has run for a while, or ends. The build ends with such runs, which recover a snapshot and a log
 // (src/cli/build/compile.ts).
-import { withoutHeapFlags, withoutLightFlags } from './heap-flags.js'
+import { isLateThread, withoutHeapFlags, withoutLightFlags } from './heap-flags.js'
 
 const { closeSync, existsSync, fstatSync, fsyncSync, openSync, readSync, renameSync, writeSync } = process.getBuiltinModule('node:fs')
 const { fileURLToPath } = process.getBuiltinModule('node:url')
@@ -135,7 +135,7 @@ function codeOf(path, sourceCrc) {
 
 /** @param {string} path @param {import('node:vm').Script} script @param {number} sourceCrc */
 function keepLater(path, script, sourceCrc) {
-  if (keepWhen === 'never') return
+  if (keepWhen === 'never' || isLateThread()) return
   if (unkept.size === 0) {
     const { setFlagsFromString } = process.getBuiltinModule('node:v8')
     // V8 discards code that was not used during some collections, such as code that only runs at a start

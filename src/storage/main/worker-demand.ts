@@ -10,8 +10,11 @@ const seriesOfOneWorker = 500_000
 const seriesPerWorker = 125_000
 /** Workers are saturated if they have work for this share of a window. */
 const saturatedShare = 0.8
-/** Shorter waits are not worth more threads. */
-const slowMs = 200
+/**
+ * Shorter waits are not worth more threads. A query of a few milliseconds costs several times as much when it is divided among workers,
+ * and with twenty of them at a time, one takes a second only if they are much larger.
+ */
+const slowMs = { query: 1_000, records: 200 }
 /** Workers stay while they have at least this share of the work or the series that would add them. */
 const keptShare = 0.5
 export const idleMs = { first: 30 * 60_000, max: 8 * 3_600_000 }
@@ -57,7 +60,7 @@ export class WorkerDemand {
     // Workers that wait for a disk, or for other programs to leave them a core, gain nothing from more threads
     const running = Math.min(busy, cores / saturatedShare)
     const hasIdleCore = cores < limits.cores - 0.5
-    const isShort = running >= workers * saturatedShare && slowestMs >= slowMs
+    const isShort = running >= workers * saturatedShare && (slowestMs.query >= slowMs.query || slowestMs.records >= slowMs.records)
     if (isShort && hasIdleCore) this.#raise(usefulWorkers(Infinity, limits), 'load', nowMs)
     this.#keep(isShort ? workers : workersForLoad(running, limits), nowMs)
   }

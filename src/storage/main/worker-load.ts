@@ -4,25 +4,27 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 
 export const loadWindowMs = 1_500
 
+type TaskKind = 'query' | 'records'
+
 export type LoadWindow = Readonly<{
   /** The mean number of workers that had work. */
   busy: number
   /** The mean number of cores that the process used. */
   cores: number
-  /** The longest time that a query or a message with records has taken, or has been waiting so far. */
-  slowestMs: number
+  /** For each kind of task, the longest time that one has taken, or has been waiting so far. */
+  slowestMs: Readonly<Record<TaskKind, number>>
 }>
 
-type Task = Readonly<{ worker: number; sinceMs: number }>
+type Task = Readonly<{ kind: TaskKind; sinceMs: number }>
+type OpenWindow = Readonly<{ startMs: number; cpuMs: number; slowestMs: Record<TaskKind, number> }> & { countedMs: number; busyMs: number }
 
 export class WorkerLoad {
   readonly #clock: Clock
-  /** Oldest first. */
   readonly #tasks = new Set<Task>()
   /** The number of tasks of each worker that has any. */
   readonly #counts = new Map<number, number>()
   #listener: Readonly<{ cpuMs: () => number; onWindow: (window: LoadWindow) => void }> | null = null
-  #window: { readonly startMs: number; readonly cpuMs: number; countedMs: number; busyMs: number; slowestMs: number } | null = null
+  #window: OpenWindow | null = null
   #timer: Timer | null = null
 
   constructor(clock: Clock) {
@@ -35,15 +37,16 @@ export class WorkerLoad {
   }
 
   /** Notes that a worker has been given a task. The returned function must be called once, when the task has ended. */
-  begin(worker: number): () => void {
+  begin(worker: number, kind: TaskKind): () => void {
     if (this.#listener === null) return () => {}
-    const task = { worker, sinceMs: this.#advance() }
+    const task = { kind, sinceMs: this.#advance() }
     this.#tasks.add(task)
     this.#counts.set(worker, (this.#counts.get(worker) ?? 0) + 1)
     this.#schedule()
     return () => {
       const tookMs = this.#advance() - task.sinceMs
-      this.#window!.slowestMs = Math.max(this.#window!.slowestMs, tookMs)
+      const { slowestMs } = this.#window!
+      slowestMs[kind] = Math.max(slowestMs[kind], tookMs)
       this.#tasks.delete(task)
       const left = this.#counts.get(worker)! - 1
       if (left > 0) this.#counts.set(worker, left)
@@ -67,10 +70,11 @@ export class WorkerLoad {
       if (nowMs - window.startMs < loadWindowMs) return nowMs
     }
     const { cpuMs, onWindow } = this.#listener!
-    this.#window = { startMs: nowMs, cpuMs: cpuMs(), countedMs: nowMs, busyMs: 0, slowestMs: 0 }
+    this.#window = { startMs: nowMs, cpuMs: cpuMs(), countedMs: nowMs, busyMs: 0, slowestMs: { query: 0, records: 0 } }
     if (window === null) return nowMs
     const lengthMs = nowMs - window.startMs
-    const slowestMs = Math.max(window.slowestMs, nowMs - (this.#tasks.values().next().value?.sinceMs ?? nowMs))
+    const { slowestMs } = window
+    for (const { kind, sinceMs } of this.#tasks) slowestMs[kind] = Math.max(slowestMs[kind], nowMs - sinceMs)
     onWindow({ busy: window.busyMs / lengthMs, cores: (this.#window.cpuMs - window.cpuMs) / lengthMs, slowestMs })
     return nowMs
   }

@@ -91,7 +91,7 @@ export class StorageWorkers {
         shards: new Map([...shards].filter(([shard]) => shard % workers === index)),
         leaving: new Map(),
         outbox: new WorkerOutbox(this.#options.clock, (records, transfer) => {
-          if (running.worker !== null) running.applying.push(this.load.begin(index))
+          if (running.worker !== null) running.applying.push(this.load.begin(index, 'records'))
           this.#send(running, { kind: 'records', records }, transfer)
         }),
         worker: null,
@@ -529,7 +529,7 @@ export class StorageWorkers {
     )
     if (reservation !== null) {
       // the worker charges the reservation until it responds, even if the query has failed elsewhere
-      const [release, endTask] = [reservation.retain(), this.load.begin(worker)]
+      const [release, endTask] = [reservation.retain(), this.load.begin(worker, 'query')]
       const end = (): void => (endTask(), release())
       response.then(end, end)
     }

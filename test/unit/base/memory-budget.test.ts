@@ -21,13 +21,13 @@ it('a small limit allows few storage workers', () => {
 })
 
 it.each([
-  [100, 0, '--heap-growing-percent=0 --no-optimize-for-size'],
-  [250, 0, '--heap-growing-percent=100 --no-optimize-for-size'],
+  [100, 100, '--heap-growing-percent=100 --no-optimize-for-size'],
+  [250, 100, '--heap-growing-percent=100 --no-optimize-for-size'],
   [250, 50, '--heap-growing-percent=50 --no-optimize-for-size'],
   [500, 50, '--heap-growing-percent=33 --no-optimize-for-size'],
   [950, 50, '--heap-growing-percent=10 --no-optimize-for-size'],
   [951, 50, '--heap-growing-percent=10 --optimize-for-size'],
-  [2000, 0, '--heap-growing-percent=10 --optimize-for-size'],
+  [2000, 100, '--heap-growing-percent=10 --optimize-for-size'],
 ])('with %d of 1,000 bytes used and a usual growth of %d, V8 gets %s', (usedBytes, usualPercent, flags) => {
   expect(garbageFlags(1000, usedBytes, usualPercent)).toBe(flags)
 })

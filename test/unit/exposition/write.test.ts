@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { seededRng } from '../../../src/base/rng.ts'
 import { acceptHeader, formatOf } from '../../../protocols/exposition/formats.ts'
 import { checkOpenMetrics } from '../../../protocols/exposition/openmetrics-strict.ts'
-import { writeFamilies, writtenFormat } from '../../../protocols/exposition/write.ts'
+import { FamilyWriter, writeFamilies, writtenFormat } from '../../../protocols/exposition/write.ts'
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 
@@ -17,6 +18,19 @@ async function families() {
 }
 
 describe('our own metrics', () => {
+  it('a writer that is used again gives what a new one gives', async () => {
+    const [registry, writer, rng] = [new MetricsRegistry(), new FamilyWriter(), seededRng(1)]
+    const [gauge, histogram] = [registry.gauge('g', 'Gauge.', ['x']), registry.histogram('h', 'Histogram.', [1], ['x'])]
+    for (let round = 0; round < 300; round++) {
+      const [metric, label] = [rng.chance(0.5) ? gauge : histogram, `${rng.below(4)}`]
+      if (rng.chance(0.4)) metric.remove(label)
+      else if (metric === gauge) gauge.labels(label).set([0, -0, NaN, 1.5][rng.below(4)])
+      else histogram.labels(label).observe(rng.below(3))
+      const [all, format] = [await registry.gather(), rng.chance(0.9) ? 'text' : 'openmetrics']
+      expect(text(writer.write(all, format))).toBe(text(writeFamilies(all, format)))
+    }
+  })
+
   it('in text', async () => {
     expect(text(writeFamilies(await families(), 'text'))).toBe(`# HELP a_total Line\\nand \\\\ and "quote".
 # TYPE a_total counter

@@ -4,7 +4,7 @@ import { idleMs, usefulWorkers, WorkerDemand, workersForSeries } from '../../../
 import { loadWindowMs, WorkerLoad } from '../../../src/storage/main/worker-load.ts'
 
 const eightCores = { workersMax: 8, shards: 8, cores: 8 }
-const heavyQuery = { busy: 1, cores: 1.1, slowestMs: 1_500 }
+const heavyQuery = { busy: 1, cores: 1.1, slowestMs: { query: 1_500, records: 0 } }
 
 it.each([
   [8, 8, 8],
@@ -31,7 +31,8 @@ it.each([
 it.each([
   ['a heavy query', heavyQuery, 8],
   ['a worker with time to spare', { ...heavyQuery, busy: 0.7 }, 1],
-  ['short queries, one after the other', { ...heavyQuery, slowestMs: 150 }, 1],
+  ['short queries of many clients', { ...heavyQuery, slowestMs: { query: 900, records: 50 } }, 1],
+  ['a backlog of records', { ...heavyQuery, slowestMs: { query: 0, records: 250 } }, 8],
   ['a stalled disk, or a frozen process', { ...heavyQuery, cores: 0.2 }, 1],
   ['a process that uses all cores already', { ...heavyQuery, cores: 7.7 }, 1],
 ])('%s', (_, window, expected) => {
@@ -64,12 +65,12 @@ it('workers are given back when the series have halved', () => {
 })
 
 it('a heavy query every hour does not make the number flap', () => {
-  const loadAt = (minute, workers) => minute % 60 === 0 && { busy: Math.min(workers, 4), cores: Math.min(workers, 4), slowestMs: 750 }
+  const loadAt = (minute, workers) => minute % 60 === 0 && { ...heavyQuery, busy: Math.min(workers, 4), cores: Math.min(workers, 4) }
   expect(changes(() => 1_000, loadAt)).toEqual([[0, 8], [30, 1], [60, 8]]) // prettier-ignore
 })
 
 it('a steady load keeps the workers that it needs, with a reserve', () => {
-  const loadAt = (minute) => (minute === 0 ? heavyQuery : { busy: 0.9, cores: 1.2, slowestMs: 50 })
+  const loadAt = (minute) => (minute === 0 ? heavyQuery : { busy: 0.9, cores: 1.2, slowestMs: { query: 50, records: 5 } })
   expect(changes(() => 1_000, loadAt)).toEqual([[0, 8], [30, 4]]) // prettier-ignore
 })
 
@@ -77,11 +78,11 @@ it('the load counts each busy worker once, and a task that is still running', as
   const clock = simulatedClock(0)
   const [load, windows] = [new WorkerLoad(clock), []]
   load.listen(() => 2 * clock.monotonicMs(), (window) => windows.push(window)) // prettier-ignore
-  const [endLong, ...endShort] = [load.begin(0), load.begin(0), load.begin(1)]
+  const [endLong, ...endShort] = [load.begin(0, 'query'), load.begin(0, 'query'), load.begin(1, 'records')]
   await clock.advance(loadWindowMs / 2)
   for (const end of endShort) end()
   await clock.advance(loadWindowMs / 2)
-  expect(windows).toEqual([{ busy: 1.5, cores: 2, slowestMs: loadWindowMs }])
+  expect(windows).toEqual([{ busy: 1.5, cores: 2, slowestMs: { query: loadWindowMs, records: loadWindowMs / 2 } }])
   endLong()
   expect(await clock.step(), 'a timer is left').toBe(false)
 })

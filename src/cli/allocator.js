@@ -1,0 +1,19 @@
+// Limits the arenas of glibc's allocator in the servers. By default, each of Node's threads gets one, which keeps what the thread has freed.
+// glibc reads the limit only from the environment, when a process starts. The launchers of the package and the image set it; otherwise the
+// process replaces itself with one that has it. This file runs on old versions of Node, so it uses nothing newer than Node 18.
+
+/** With a single arena, storage workers would wait for each other. */
+export const arenasMax = '2'
+
+const servers = ['serve', 'alertmanager', 'pushgateway']
+
+/** Returns only if this process is to go on. Its id, arguments and standard streams stay the same. */
+export function restartWithFewArenas() {
+  const { env, argv, execArgv, execPath } = process
+  const [command = 'serve'] = argv.slice(2)
+  if (process.platform !== 'linux' || 'MALLOC_ARENA_MAX' in env || !(servers.includes(command) || command.startsWith('-'))) return
+  // All other file descriptors would be closed, and a debugger would lose the process
+  const hasDescriptors = process.channel !== undefined || 'LISTEN_FDS' in env || argv.some((word) => /\/(dev|proc\/self)\/fd\//.test(word))
+  if (hasDescriptors || execArgv.length > 0) return
+  process.execve?.(execPath, [execPath, ...argv.slice(1)], { ...env, MALLOC_ARENA_MAX: arenasMax })
+}
