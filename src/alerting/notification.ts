@@ -49,6 +49,10 @@ export type Notification = Readonly<{
   externalUrl: string
   /** Data from the integration's last notification of the group; empty for a first notification. */
   data: ReceiverData
+  /** The time of the last notification in the notification log, which is the same for all peers; null if it has none. */
+  previousAtMs: number | null
+  /** After this time, alerts that still fire are sent again. */
+  repeatIntervalMs: number
   nowMs: number
 }>
 
@@ -70,9 +74,14 @@ export const failureReasons = [
 ] as const
 export type FailureReason = (typeof failureReasons)[number]
 
+/** Label `reason` of promhive_alertmanager_notification_fallbacks_total. */
+export const fallbackReasons = ['refused', 'templateError'] as const
+/** Why people got plain text instead of the configured message. The message holds no secret. */
+export type Fallback = Readonly<{ reason: (typeof fallbackReasons)[number]; message: string }>
+
 export type SendResult =
   /** `data` goes into the notification log; if absent, the previous data stays. */
-  | Readonly<{ kind: 'sent'; data?: ReceiverData }>
+  | Readonly<{ kind: 'sent'; data?: ReceiverData; fallback?: Fallback }>
   /**
    * `retry`: another attempt before the group's next flush may succeed. `waitMs`: the receiver asks all groups to wait for this time.
    * `unsure`: the notification may have arrived although the response was lost. The message holds no secret.

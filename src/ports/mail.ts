@@ -4,13 +4,23 @@ import type { TlsOptions } from '../model/http-options.ts'
 /** Sends mail. Adapters: node/mail.ts (SMTP), simulated/mail.ts (virtual servers). */
 export interface Mail {
   /**
-   * Sends a mail to a server. Resolves when the server has accepted it, with the recipients that it refused.
-   * If it refuses all recipients, this is an error.
+   * Sends a mail to a server. Resolves when the server has accepted it, with the recipients that it did not accept.
+   * If it accepts no recipient, this is an error.
    * Throws PromhiveError BAD_REQUEST (an invalid address), CONFIG_INVALID (an invalid certificate or key), UNAVAILABLE (errors of the
-   * server or the connection), QUERY_CANCELED.
+   * server or the connection; its detail is a MailFailure), QUERY_CANCELED.
    */
-  send(mail: OutgoingMail, server: MailServer, signal: Cancellation): Promise<Readonly<{ refused: readonly string[] }>>
+  send(mail: OutgoingMail, server: MailServer, signal: Cancellation): Promise<UnreachedRecipients>
 }
+
+/** Addresses that the server has refused for good (5xx), and for now (4xx). */
+export type UnreachedRecipients = Readonly<{ refused: readonly string[]; deferred: readonly string[] }>
+
+export type MailFailure = Readonly<{
+  /** Set if the server has accepted no recipient. */
+  recipients?: UnreachedRecipients
+  /** The server has read the mail, and refused it for good. */
+  isContent?: boolean
+}>
 
 export type OutgoingMail = Readonly<{
   /** The sender for the server: one address, `Name <a@b>` or `a@b`. */

@@ -9,7 +9,16 @@ import { Cancel } from '../../base/cancel.ts'
 import type { Labels } from '../../model/labels.ts'
 import { isResolved, type Alert } from '../alerts/alert.ts'
 import { notified } from '../events/event-data.ts'
-import type { FailureReason, Notification, NotificationReason, NotifiedAlert, Receiver, ReceiverData, SendResult } from '../notification.ts'
+import type {
+  FailureReason,
+  Fallback,
+  Notification,
+  NotificationReason,
+  NotifiedAlert,
+  Receiver,
+  ReceiverData,
+  SendResult,
+} from '../notification.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { LoggedNotification, NotifiedReceiver } from '../shared-state.ts'
 import { decide, hashesOf, type Outcome, type Unsure } from './decide.ts'
@@ -151,9 +160,10 @@ export class IntegrationNotifier {
           if (waitedMs >= staleMs) round.snapshot = snapshotAgain()
           if (waitedMs > 0 || admission === 'refused') continue
         }
-        const result = await this.#attempt(round, reason, data)
+        const result = await this.#attempt(round, this.#notification(round, reason, data, entry))
         admission = 'outside'
-        const outcome = result.kind === 'sent' ? await this.#sent(round, reason, result.data ?? data) : await this.#failed(round, result)
+        const outcome =
+          result.kind === 'sent' ? await this.#sent(round, reason, result.data ?? data, result.fallback) : await this.#failed(round, result)
         if (outcome !== 'again') return outcome
       }
     } finally {
@@ -185,13 +195,13 @@ export class IntegrationNotifier {
   }
 
   /** Sends a notification through the gate of its receiver, and closes the gate if the receiver asks for a pause. */
-  async #attempt(round: Round, reason: NotificationReason, data: ReceiverData): Promise<SendResult> {
+  async #attempt(round: Round, notification: Notification): Promise<SendResult> {
     const { clock, metrics, sends, peerTimeoutMs } = this.#deps
     const { group, receiver, name, gate, snapshot, endMs } = round
     assert(snapshot.notifiable.length > 0, 'a notification has no alerts')
     const startedMs = clock.monotonicMs()
     round.startedMs ??= startedMs
-    const request = this.#send(receiver, this.#notification(group, receiver, snapshot, reason, data), endMs)
+    const request = this.#send(receiver, notification, endMs)
     // A peer whose attempts have failed for a whole turn leaves the next one its chance
     const hasTurn = startedMs - round.startedMs < peerTimeoutMs
     const result = await (hasTurn && sends !== undefined ? sends.announce(sendKey(group, name), request) : request)
@@ -262,12 +272,18 @@ export class IntegrationNotifier {
     return log.record(entry, logKeepMs(route, log.retentionMs))
   }
 
-  async #sent({ group, receiver, name, snapshot, attempts }: Round, reason: NotificationReason, data: ReceiverData): Promise<Outcome> {
-    const { events, logger } = this.#deps
+  async #sent(
+    { group, receiver, name, snapshot, attempts }: Round,
+    reason: NotificationReason,
+    data: ReceiverData,
+    fallback?: Fallback,
+  ): Promise<Outcome> {
+    const { events, logger, metrics } = this.#deps
     const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
     this.#unsure.delete(sendKey(group, name))
     await this.#recordInLog(group, name, snapshot, data)
-    this.#note(group, name, snapshot, 'sent', reason)
+    this.#note(group, name, snapshot, 'sent', fallback === undefined ? reason : `${reason}, as plain text after: ${fallback.message}`)
+    if (fallback !== undefined) metrics.fellBack(receiver, name.groupName, fallback)
     events?.record(
       notified({
         group,
@@ -294,11 +310,10 @@ export class IntegrationNotifier {
   }
 
   #notification(
-    group: AlertGroup,
-    receiver: Receiver,
-    snapshot: GroupSnapshot,
+    { group, receiver, snapshot }: Round,
     reason: NotificationReason,
     data: ReceiverData,
+    previous: LoggedNotification | null,
   ): Notification {
     const notifiable = snapshot.notifiable.map((alert) => notifiedAlert(alert, snapshot.atMs))
     const alerts = Object.freeze(receiver.sendResolved ? notifiable : notifiable.filter(({ status }) => status === 'firing'))
@@ -311,6 +326,8 @@ export class IntegrationNotifier {
       reason,
       externalUrl: this.#deps.externalUrl,
       data,
+      previousAtMs: previous?.sentAtMs ?? null,
+      repeatIntervalMs: repeatMs(group.route, this.#deps.log.retentionMs),
       nowMs: snapshot.atMs,
     })
   }

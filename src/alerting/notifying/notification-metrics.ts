@@ -1,6 +1,6 @@
 // Metrics of notifications, named as Alertmanager's. Source: alertmanager notify/metrics.go.
 import type { MetricsRegistry } from '../../base/metrics.ts'
-import { failureReasons, type FailureReason, type Receiver } from '../notification.ts'
+import { failureReasons, fallbackReasons, type Fallback, type FailureReason, type Receiver } from '../notification.ts'
 
 export type SuppressionReason = 'silence' | 'inhibition' | 'mute_time_interval' | 'active_time_interval'
 
@@ -10,6 +10,7 @@ export class NotificationMetrics {
   readonly #failed
   readonly #requests
   readonly #requestsFailed
+  readonly #fallbacks
   readonly #latency
   readonly #suppressed
 
@@ -31,6 +32,11 @@ export class NotificationMetrics {
       'alertmanager_notification_requests_failed_total',
       'The total number of failed notification requests.',
       labels,
+    )
+    this.#fallbacks = metrics.counter(
+      'promhive_alertmanager_notification_fallbacks_total',
+      'Notifications that were sent as plain text, because the service refused the full message or a template failed.',
+      [...labels, 'reason'],
     )
     this.#latency = metrics.histogram(
       'alertmanager_notification_latency_seconds',
@@ -56,6 +62,7 @@ export class NotificationMetrics {
     const labels = this.#labels(integration, receiverName)
     for (const metric of [this.#notifications, this.#requests, this.#requestsFailed, this.#latency]) metric.labels(...labels)
     for (const reason of failureReasons) this.#failed.labels(...labels, reason)
+    for (const reason of fallbackReasons) this.#fallbacks.labels(...labels, reason)
   }
   suppressed(reason: SuppressionReason, alerts: number): void {
     if (alerts > 0) this.#suppressed.labels(reason).inc(alerts)
@@ -65,6 +72,9 @@ export class NotificationMetrics {
   }
   failed({ integration }: Receiver, receiverName: string, reason: FailureReason): void {
     this.#failed.labels(...this.#labels(integration, receiverName), reason).inc()
+  }
+  fellBack({ integration }: Receiver, receiverName: string, { reason }: Fallback): void {
+    this.#fallbacks.labels(...this.#labels(integration, receiverName), reason).inc()
   }
   requested({ integration }: Receiver, receiverName: string, seconds: number, failed: boolean): void {
     const labels = this.#labels(integration, receiverName)

@@ -10,6 +10,8 @@ import type { Mail } from '../../ports/mail.ts'
 import type { Notification, ReceiverData } from '../notification.ts'
 import type { Templates } from '../templates/templates.ts'
 import type { ReceiverGlobals } from './global.ts'
+import type { Markup } from './markup.ts'
+import type { PlainForm } from './plain-form.ts'
 import type { Texts } from './texts.ts'
 
 export type ReceiverDependencies = Readonly<{
@@ -30,6 +32,11 @@ export type IntegrationDependencies = ReceiverDependencies & Readonly<{ client: 
 export type Attempt = Readonly<{
   notification: Notification
   texts: Texts
+  /**
+   * Set if the full message was refused, or could not be written. The integration then sends the least that its service needs,
+   * with these texts, to the same destination and under the same incident key.
+   */
+  plain: PlainForm | null
   signal: Cancellation
   logger: Logger
 }>
@@ -44,5 +51,9 @@ export type Integration<O> = Readonly<{
   inherit?: (entry: O, global: ReceiverGlobals, report: Report) => Partial<O>
   /** Changes the options of the HTTP client, for services that ignore parts of `http_config`. */
   client?: (options: O, http: HttpClientOptions, environment: ReceiverDependencies['environment']) => HttpClientOptions
+  /** How the service formats texts. Default: not at all. */
+  markup?: Markup
+  /** False if programs read the requests, and expect their usual form. */
+  hasPlainForm?: false
   open: (options: O, deps: IntegrationDependencies) => Send
 }>

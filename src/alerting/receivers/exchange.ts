@@ -108,11 +108,20 @@ export type StatusRules = Readonly<{
   limitStatus?: number
   /** Matches the body that the service sends for its rate limit, if it does not use status 429. */
   limit?: RegExp
+  /** Statuses of 4xx that are temporary, besides rate limits. Default: 408, Request Timeout. */
+  temporary?: readonly number[]
+  /** Statuses with which the service refuses content. Default: `contentStatuses`. */
+  content?: readonly number[]
+  /** The fields that a refusal's body names. */
+  fields?: (body: string) => readonly string[]
   /** The part of a refusal's body that goes into the message; by default all of it. */
   details?: (status: number, body: string) => string
   /** Prefix of the message. */
   prefix?: string
 }>
+
+/** Bad Request, Content Too Large, URI Too Long and Unprocessable Content. */
+export const contentStatuses: readonly number[] = [400, 413, 414, 422]
 
 export function reasonOf(status: number): FailureReason {
   if (status === 401 || status === 403) return 'authError'
@@ -134,8 +143,14 @@ export function accept(response: ReceiverResponse, statusRules: StatusRules = {}
   const message = `${statusRules.prefix ?? ''}unexpected status code ${status}${details === '' ? '' : `: ${details}`}`
   const isLimit = status === statusRules.limitStatus || statusRules.limit?.test(errorBody) === true
   const reason = isLimit ? 'rateLimited' : reasonOf(status)
-  const retry = reason === 'rateLimited' || reason === 'serverError'
-  throw new SendFailure(message, retry, reason, { waitMs: requestedWaitMs(response) })
+  const { temporary = [408], content = contentStatuses } = statusRules
+  const retry = reason === 'rateLimited' || reason === 'serverError' || temporary.includes(status)
+  const isContent = !retry && content.includes(status)
+  throw new SendFailure(message, retry, reason, {
+    waitMs: requestedWaitMs(response),
+    isContent,
+    fields: statusRules.fields?.(errorBody) ?? [],
+  })
 }
 
 /** Sends a request and throws unless the response is a 2xx. */

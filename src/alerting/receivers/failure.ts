@@ -1,5 +1,7 @@
 import type { FailureReason } from '../notification.ts'
 
+type Details = Partial<Pick<SendFailure, 'unsure' | 'waitMs' | 'isContent' | 'fields'>>
+
 /** A failed attempt to notify. The message holds no secret. */
 export class SendFailure extends Error {
   /** Whether another attempt before the group's next flush may succeed. */
@@ -9,11 +11,17 @@ export class SendFailure extends Error {
   readonly unsure: boolean
   /** How long the service asks to wait; 0: it does not say. */
   readonly waitMs: number
-  constructor(message: string, retry: boolean, reason: FailureReason = 'other', { unsure = false, waitMs = 0 } = {}) {
+  /** The service has refused what the message says, not its sender or destination. The plain form may be accepted. */
+  readonly isContent: boolean
+  /** The fields of the message that the service has named in its refusal. */
+  readonly fields: readonly string[]
+  constructor(message: string, retry: boolean, reason: FailureReason = 'other', details: Details = {}) {
     super(message)
     this.retry = retry
     this.reason = reason
-    this.unsure = unsure
-    this.waitMs = waitMs
+    this.unsure = details.unsure ?? false
+    this.waitMs = details.waitMs ?? 0
+    this.isContent = details.isContent ?? false
+    this.fields = details.fields ?? []
   }
 }

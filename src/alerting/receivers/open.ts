@@ -1,14 +1,15 @@
-// Starts the integrations of one entry of `receivers:`.
-import type { Cancellation } from '../../base/cancel.ts'
+// Starts the integrations of one entry of `receivers:`, and falls back to the plain form if a service refuses a message.
+//
+//   full message ──content refused, or a template fails──▶ plain form ──refused too──▶ the first failure
 import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
 import { toHttpClientOptions } from '../../schema/http-client.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
-import type { Notification, Receiver, SendResult } from '../notification.ts'
-import type { Templates } from '../templates/templates.ts'
+import type { Fallback, Receiver, ReceiverData, SendResult } from '../notification.ts'
 import { SendFailure } from './failure.ts'
 import { type AnyEntry, namedIntegrations } from './integrations.ts'
-import type { Integration, ReceiverDependencies, Send } from './dependencies.ts'
+import type { Attempt, Integration, ReceiverDependencies, Send } from './dependencies.ts'
+import { type Markup, noMarkup } from './markup.ts'
+import { PlainForm } from './plain-form.ts'
 import type { ReceiverOptions } from './receiver.ts'
 import { Texts } from './texts.ts'
 
@@ -37,30 +38,45 @@ function openOne(
     options.http_config === undefined || options.http_config === null ? defaultHttpClientOptions : toHttpClientOptions(options.http_config)
   const client = deps.http.client(integration.client?.(options, written, deps.environment) ?? written, name)
   const send = integration.open(options, { ...deps, logger, client })
+  const { markup = noMarkup, hasPlainForm = true } = integration
   return {
     integration: name,
     index,
     sendResolved: options.send_resolved,
-    send: (notification, signal) => attempt(send, notification, signal, deps.templates, logger),
+    async send(notification, signal) {
+      const texts = new Texts(notification, { templates: deps.templates, logger, markup, hasPlainForm })
+      const attempt = { notification, texts, plain: null, signal, logger }
+      try {
+        return hasPlainForm ? await sendOrFallBack(send, attempt, markup) : sent(await send(attempt), null)
+      } catch (thrown) {
+        return failed(thrown)
+      }
+    },
     close: () => client.close(),
   }
 }
 
-async function attempt(
-  send: Send,
-  notification: Notification,
-  signal: Cancellation,
-  templates: Templates,
-  logger: Logger,
-): Promise<SendResult> {
+async function sendOrFallBack(send: Send, attempt: Attempt, markup: Markup): Promise<SendResult> {
   try {
-    const data = await send({ notification, texts: new Texts(notification, templates, logger), signal, logger })
-    return data === undefined ? { kind: 'sent' } : { kind: 'sent', data }
+    const data = await send(attempt)
+    return sent(data, attempt.texts.fallback)
   } catch (thrown) {
-    if (thrown instanceof SendFailure) {
-      const { retry, reason, message, unsure, waitMs } = thrown
-      return { kind: 'failed', retry, reason, message, ...(unsure && { unsure }), ...(waitMs > 0 && { waitMs }) }
-    }
-    return { kind: 'failed', retry: false, reason: 'other', message: messageOf(thrown) }
+    if (!(thrown instanceof SendFailure) || !(thrown.isContent || thrown.reason === 'templateError')) throw thrown
+    const data = await send({ ...attempt, plain: new PlainForm(attempt.notification, markup, thrown) }).catch((second: unknown) => {
+      // If the plain form is refused too, the first refusal says more about the cause
+      throw second instanceof SendFailure && second.isContent ? thrown : second
+    })
+    attempt.texts.fallBack({ reason: thrown.isContent ? 'refused' : 'templateError', message: thrown.message })
+    return sent(data, attempt.texts.fallback)
   }
+}
+
+function sent(data: ReceiverData | void, fallback: Fallback | null): SendResult {
+  return { kind: 'sent', ...(data !== undefined && { data }), ...(fallback !== null && { fallback }) }
+}
+
+function failed(thrown: unknown): SendResult {
+  if (!(thrown instanceof SendFailure)) return { kind: 'failed', retry: false, reason: 'other', message: messageOf(thrown) }
+  const { retry, reason, message, unsure, waitMs } = thrown
+  return { kind: 'failed', retry, reason, message, ...(unsure && { unsure }), ...(waitMs > 0 && { waitMs }) }
 }

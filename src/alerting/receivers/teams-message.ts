@@ -1,9 +1,10 @@
 // Sends a message to Microsoft Teams, whose connectors report failures in the body of a response with status 200.
 // Source: https://learn.microsoft.com/microsoftteams/platform/webhooks-and-connectors/how-to/connectors-using
 import type { HttpClient } from '../../ports/http.ts'
-import { accept, exchange, jsonText, reasonOf } from './exchange.ts'
+import { accept, contentStatuses, exchange, jsonText, reasonOf } from './exchange.ts'
 import { SendFailure } from './failure.ts'
 import type { Attempt } from './dependencies.ts'
+import { markdown, type Markup, unchanged } from './markup.ts'
 import { utf8Length } from '../../base/bytes.ts'
 
 /**
@@ -12,29 +13,35 @@ import { utf8Length } from '../../base/bytes.ts'
 const messageBytesMax = 28_000
 const textBytesMin = 2_000
 
+/** A text alone cannot mention anybody in Teams. */
+export const teamsMarkup: Markup = { ...markdown, withoutMentions: unchanged }
+
 /** @param template that of the message's text @param message puts the text into the JSON of a card */
 export async function sendToTeams(
   client: HttpClient,
   url: string,
   template: string,
   message: (text: string) => object,
-  { texts, signal }: Attempt,
+  { texts, plain, signal }: Attempt,
 ): Promise<void> {
   const sizeOf = (text: string): number => utf8Length(jsonText(text))
   let max = Math.max(messageBytesMax - utf8Length(jsonText(message(''))), textBytesMin)
   for (;;) {
-    const text = texts.say(template, { max, sizeOf })
+    // Teams ignores a single line break
+    const text = plain?.text({ lineBreak: '\n\n' }) ?? texts.say(template, { max, sizeOf })
     const response = await exchange(client, { url, json: message(text) }, signal)
     const reported = /\bHTTP error (\d{3})\b/.exec(response.errorBody)?.[1]
     max = sizeOf(text) >>> 1
-    if ((response.status === 413 || reported === '413') && max >= textBytesMin) continue
+    if ((response.status === 413 || reported === '413') && max >= textBytesMin && plain === null) continue
     accept(response)
     if (reported === '429') throw new SendFailure('Microsoft Teams takes no more messages for now', true, 'rateLimited')
     if (reported !== undefined) {
       const reason = reasonOf(Number(reported))
       // Microsoft asks to retry 412, which reports concurrent changes of a conversation
       const retry = reason === 'serverError' || reported === '412'
-      throw new SendFailure(`Microsoft Teams did not deliver the message: HTTP error ${reported}`, retry, reason)
+      throw new SendFailure(`Microsoft Teams did not deliver the message: HTTP error ${reported}`, retry, reason, {
+        isContent: contentStatuses.includes(Number(reported)),
+      })
     }
     if (/\bdelivery failed\b/i.test(response.errorBody)) throw new SendFailure(response.errorBody.slice(0, 200), true)
     return

@@ -2,18 +2,27 @@
 // with the error, because a page with the wrong text is better than none. If the template of an address fails, nothing can be sent.
 // A text that exceeds the limit of a service lists the alerts that fit, and ends with the number of the others.
 import type { Logger } from '../../base/logger.ts'
-import { labelPairs } from '../../model/labels.ts'
-import type { Labels } from '../../model/labels.ts'
 import { escapeHtml } from '../../template/escape-text.ts'
 import type { Expansion } from '../../template/expand.ts'
-import type { Notification } from '../notification.ts'
-import { listingOnly, statusOf, templateData } from '../templates/data.ts'
+import type { Fallback, Notification } from '../notification.ts'
+import { listingOnly, templateData } from '../templates/data.ts'
+import type { DefaultEscapes } from '../templates/functions.ts'
 import type { Templates } from '../templates/templates.ts'
 import { SendFailure } from './failure.ts'
+import { type Markup, unchanged } from './markup.ts'
+import { alertLines, linkOf, plainAlertsMax, plainTitle } from './plain-form.ts'
 import { addParagraph, cutToFit, moreAlerts, mostThatFit, type SizeLimit } from './size-limit.ts'
 
-/** The maximum number of alerts in the plain text. */
-const alertsMax = 20
+export type TextsOptions = Readonly<{
+  templates: Templates
+  logger: Logger
+  markup: Markup
+  /** False for webhooks, whose text for a failed template has no link. */
+  hasPlainForm: boolean
+}>
+
+/** What has gone wrong in one attempt. */
+type Problems = { isMistakeLogged: boolean; fallback: Fallback | null }
 
 export type FittedText = Readonly<{
   text: string
@@ -26,14 +35,25 @@ export type FittedText = Readonly<{
 export class Texts {
   #data: ReturnType<typeof templateData> | null = null
   readonly #notification: Notification
-  readonly #templates: Templates
-  readonly #logger: Logger
-  #reported = false
+  readonly #options: TextsOptions
+  #problems: Problems = { isMistakeLogged: false, fallback: null }
 
-  constructor(notification: Notification, templates: Templates, logger: Logger) {
+  constructor(notification: Notification, options: TextsOptions) {
     this.#notification = notification
-    this.#templates = templates
-    this.#logger = logger
+    this.#options = options
+  }
+
+  /** Why people get plain text instead of the configured one; null if they do not. */
+  get fallback(): Fallback | null {
+    return this.#problems.fallback
+  }
+  /** Records and logs that plain text was sent instead of the whole message. */
+  fallBack(fallback: Fallback): void {
+    this.#problems.fallback = fallback
+    this.#options.logger.error(
+      { aggrGroup: this.#notification.groupKey, err: fallback.message },
+      'The full notification could not be sent; plain text was sent instead',
+    )
   }
 
   /** The data of templates (their dot). Created for the first template, because most texts of a configuration are plain. */
@@ -49,27 +69,44 @@ export class Texts {
   }
   /** Optional text, such as a link, a colour or an icon; '' if the template fails. */
   extra(template: string): string {
-    return this.#or(this.#text(template), () => '')
+    const result = this.#text(template)
+    if (result.kind === 'ok') return result.text
+    this.#logMistake(result.message)
+    return ''
+  }
+  /** One of the values that a service knows, such as a severity. Case and surrounding spaces do not matter. Null for any other text. */
+  oneOf(template: string, values: readonly string[]): string | null {
+    const text = this.extra(template).trim()
+    const value = values.find((one) => one.toLowerCase() === text.toLowerCase())
+    if (value === undefined && text !== '')
+      this.#options.logger.warn(
+        { value: text.slice(0, 100), known: values },
+        'The service does not know this value; the default is sent instead',
+      )
+    return value ?? null
   }
   /** Text for people, with the alerts as plain text if the template fails. */
   say(template: string, limit?: SizeLimit): string {
     if (limit !== undefined) return this.fit(template, limit, 'text').text
-    return this.#or(this.#text(template), (mistake) => plainText(this.#notification, mistake))
+    return this.#or(this.#message(template), (mistake) => this.#plainText(mistake))
   }
   /** One line of text for people. */
   title(template: string): string {
-    return this.#or(this.#text(template), () => headline(this.#notification))
+    const { withoutMentions } = this.#options.markup
+    const result = this.#text(template, { label: withoutMentions, annotation: unchanged })
+    return this.#or(result, () => plainTitle(this.#notification, withoutMentions))
   }
   /** A part of an HTML page. */
   html(template: string): string {
-    return this.#or(this.#templates.html(template, this.data), (mistake) => preformatted(plainText(this.#notification, mistake)))
+    return this.#or(this.#options.templates.html(template, this.data), (mistake) => preformatted(this.#plainText(mistake)))
   }
 
   /** Like `say` or `html`, within a limit. Only if the first alert alone is too long is the text cut. */
   fit(template: string, limit: SizeLimit, format: 'text' | 'html'): FittedText {
     const total = this.#notification.alerts.length
     const fits = (text: string): boolean => limit.sizeOf(text) <= limit.max
-    const expand = (texts: Texts): Expansion => (format === 'html' ? this.#templates.html(template, texts.data) : texts.#text(template))
+    const expand = (texts: Texts): Expansion =>
+      format === 'html' ? this.#options.templates.html(template, texts.data) : texts.#message(template)
     const whole = expand(this)
     if (whole.kind === 'ok' && fits(whole.text)) return { text: whole.text, shortened: 'no' }
 
@@ -93,53 +130,55 @@ export class Texts {
 
   /** Texts whose templates list only `count` alerts. */
   listingOnly(count: number): Texts {
-    const texts = new Texts(this.#notification, this.#templates, this.#logger)
+    const texts = this.about(this.#notification)
     texts.#data = listingOnly(this.data, count)
-    texts.#reported = this.#reported
+    return texts
+  }
+
+  /** Texts of the same attempt for a part of the notification. */
+  about(notification: Notification): Texts {
+    const texts = new Texts(notification, this.#options)
+    texts.#problems = this.#problems
     return texts
   }
 
   #fitPlainText(failed: Expansion, limit: SizeLimit, format: 'text' | 'html'): FittedText {
     const mistake = this.#or(failed, (message) => message)
     const textOf = (count: number): string => {
-      const plain = plainText(this.#notification, mistake, count)
+      const plain = this.#plainText(mistake, count)
       return format === 'html' ? preformatted(plain) : plain
     }
-    const listed = mostThatFit(alertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
+    const listed = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
     if (listed === 0) return { text: cutToFit(textOf(1), '', limit, format === 'html'), shortened: 'cut', isFallback: true }
     return { text: textOf(listed), shortened: listed < this.#notification.alerts.length ? 'fewerAlerts' : 'no', isFallback: true }
   }
 
-  #text(template: string): Expansion {
-    return template.includes('{{') ? this.#templates.text(template, this.data) : { kind: 'ok', text: template }
+  #plainText(mistake: string, count = plainAlertsMax): string {
+    const { markup, hasPlainForm } = this.#options
+    const link = hasPlainForm ? [linkOf(this.#notification)] : []
+    const why = `This is plain text because the template of the message has a mistake: ${markup.escape(mistake)}`
+    return [...alertLines(this.#notification, count, markup.escape), ...link, '', why].join('\n')
+  }
+
+  #text(template: string, escapes?: DefaultEscapes): Expansion {
+    return template.includes('{{') ? this.#options.templates.text(template, this.data, escapes) : { kind: 'ok', text: template }
+  }
+  /** Executes the template of a field in which the service reads markup. */
+  #message(template: string): Expansion {
+    const { withoutMentions, escape, escapesDefaults } = this.#options.markup
+    return this.#text(template, escapesDefaults ? { label: escape, annotation: escape } : { label: withoutMentions, annotation: unchanged })
   }
   #or(result: Expansion, instead: (mistake: string) => string): string {
     if (result.kind === 'ok') return result.text
-    if (!this.#reported) this.#logger.error({ err: result.message }, 'A notification template has a mistake; plain text is sent instead')
-    this.#reported = true
+    this.#logMistake(result.message)
+    this.#problems.fallback ??= { reason: 'templateError', message: result.message }
     return instead(result.message)
+  }
+  #logMistake(err: string): void {
+    if (!this.#problems.isMistakeLogged)
+      this.#options.logger.error({ err }, 'A notification template has a mistake; plain text is sent instead')
+    this.#problems.isMistakeLogged = true
   }
 }
 
 const preformatted = (text: string): string => `<pre>${escapeHtml(text)}</pre>`
-
-const pairsOf = (labels: Labels): string => Array.from(labelPairs(labels), ([name, value]) => `${name}=${value}`).join(', ')
-
-function headline({ alerts, groupLabels }: Notification): string {
-  const firing = alerts.filter(({ status }) => status === 'firing').length
-  return `[${statusOf(alerts).toUpperCase()}${firing > 0 ? `:${firing}` : ''}] ${pairsOf(groupLabels)}`.trim()
-}
-
-function plainText(notification: Notification, mistake: string, count = alertsMax): string {
-  const { alerts } = notification
-  const lines = alerts
-    .slice(0, count)
-    .flatMap((alert) => [
-      `${alert.status}: ${pairsOf(alert.labels)}`,
-      ...Array.from(labelPairs(alert.annotations), ([name, value]) => `  ${name}: ${value}`),
-    ])
-  if (alerts.length > count) lines.push(`and ${alerts.length - count} more`)
-  return [headline(notification), ...lines, '', `This is plain text because the template of the message has a mistake: ${mistake}`].join(
-    '\n',
-  )
-}

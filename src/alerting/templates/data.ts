@@ -85,7 +85,7 @@ export function statusOf(alerts: readonly NotifiedAlert[]): 'firing' | 'resolved
 }
 
 /** Labels that all of the sets have. */
-function commonLabels(sets: readonly Labels[]): Labels {
+export function commonLabels(sets: readonly Labels[]): Labels {
   let common = sets[0] ?? []
   for (let i = 1; i < sets.length && common.length > 0; i++) {
     const set = sets[i]!
@@ -164,7 +164,7 @@ export function plainData(input: TemplateInput, listedMax = Infinity): Record<st
 }
 
 /** The name goes into links to the alerts page, whose filter is a regular expression. */
-function escapedReceiver(name: string): string {
+export function escapedReceiver(name: string): string {
   return name.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')
 }
 

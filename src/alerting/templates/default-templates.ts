@@ -1,5 +1,6 @@
 // The default templates of receivers. Names and plain texts are Alertmanager's, because users call and replace templates by name, and
 // programs parse the texts of notifications: rules of PagerDuty and filters of mail, for example. The mail for browsers is our own.
+// `__label` and `__annotation` keep a text from becoming markup, as far as ../receivers/markup.ts asks for the service.
 
 /** Lists the lines of all alerts. */
 const shared = `
@@ -8,31 +9,31 @@ const shared = `
 {{ define "__description" }}{{ end }}
 
 {{ define "__subject" -}}
-[{{ toUpper .Status }}{{ with .Alerts.Firing }}:{{ len . }}{{ end }}] {{ .GroupLabels.Values.Join " " }} {{ with .CommonLabels.Remove .GroupLabels.Names }}({{ .Values.Join " " }}){{ end }}
+[{{ toUpper .Status }}{{ with .Alerts.Firing }}:{{ len . }}{{ end }}] {{ .GroupLabels.Values.Join " " | __label }} {{ with .CommonLabels.Remove .GroupLabels.Names }}({{ .Values.Join " " | __label }}){{ end }}
 {{- end }}
 
 {{ define "__text_alert_list" }}{{ range . -}}
 Labels:
-{{ range .Labels.SortedPairs }} - {{ .Name }} = {{ .Value }}
+{{ range .Labels.SortedPairs }} - {{ __label .Name }} = {{ __label .Value }}
 {{ end }}Annotations:
-{{ range .Annotations.SortedPairs }} - {{ .Name }} = {{ .Value }}
-{{ end }}Source: {{ .GeneratorURL }}
+{{ range .Annotations.SortedPairs }} - {{ __annotation .Name }} = {{ __annotation .Value }}
+{{ end }}Source: {{ __annotation .GeneratorURL }}
 {{ end }}{{ end }}
 
 {{ define "__text_alert_list_markdown" }}{{ range . }}
 Labels:
-{{ range .Labels.SortedPairs }}  - {{ .Name }} = {{ .Value }}
+{{ range .Labels.SortedPairs }}  - {{ __label .Name }} = {{ __label .Value }}
 {{ end }}
 Annotations:
-{{ range .Annotations.SortedPairs }}  - {{ .Name }} = {{ .Value }}
+{{ range .Annotations.SortedPairs }}  - {{ __annotation .Name }} = {{ __annotation .Value }}
 {{ end }}
-Source: {{ .GeneratorURL }}
+Source: {{ __annotation .GeneratorURL }}
 {{ end }}
 {{ end }}
 `
 
 const states = ['Firing', 'Resolved']
-const annotations = '{{ .CommonAnnotations.Values.Join " " }}'
+const annotations = '{{ .CommonAnnotations.Values.Join " " | __annotation }}'
 
 /** Firing alerts, then resolved ones, with empty lines around each part. */
 const spaced = (first: string, heading: string, list: string): string =>

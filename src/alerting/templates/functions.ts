@@ -12,6 +12,9 @@ import { formatTime, zeroTimeNanos } from '../../template/time.ts'
 import { DurationValue, FunctionError, ListValue, MapValue, SafeText, TimeValue, typeName } from '../../template/value.ts'
 import type { FunctionContext, FunctionTable, GoType, TemplateFunction } from '../../template/value.ts'
 
+/** How default templates write the names and values of labels and annotations, which depends on the markup of the service. */
+export type DefaultEscapes = Readonly<Record<'label' | 'annotation', (text: string) => string>>
+
 /** The environment that the functions can read. */
 export type NotificationEnv = Readonly<{
   nowMs: number
@@ -19,12 +22,15 @@ export type NotificationEnv = Readonly<{
   localZone: TimeZone
   /** A route's label by name, its own templates executed. */
   routeLabel: (name: string) => string
+  escapes: DefaultEscapes | null
 }>
 
 type Call = (args: readonly unknown[], context: FunctionContext<NotificationEnv>) => unknown
 const row = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({ params, call })
 const many = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({ params, variadic: true, call })
 const onText = (change: (text: string) => unknown): TemplateFunction<NotificationEnv> => row(['string'], ([text]) => change(text as string))
+const escaping = (kind: keyof DefaultEscapes): TemplateFunction<NotificationEnv> =>
+  row(['interface {}'], ([value], { env }) => (typeof value === 'string' && env.escapes !== null ? env.escapes[kind](value) : value))
 
 /** Functions that are the same in alerting rules. They depend only on their arguments. */
 const shared = ['toUpper', 'toLower', 'match', 'safeHtml', 'reReplaceAll', 'humanizeDuration'].map(
@@ -53,6 +59,9 @@ export const notificationFunctions: FunctionTable<NotificationEnv> = new Map<str
   ['list', many(['interface {}'], (args) => new ListValue(args))],
   ['append', many(['[]interface {}', 'interface {}'], ([list, ...more]) => new ListValue([...itemsOf(list), ...more]))],
   ['dict', many(['interface {}'], dict)],
+  // only for default templates
+  ['__label', escaping('label')],
+  ['__annotation', escaping('annotation')],
 ]) // prettier-ignore
 
 const itemsOf = (list: unknown): readonly unknown[] => (list instanceof ListValue ? list.items : [])

@@ -13,14 +13,14 @@ import { templateData } from './data.ts'
 import type { TemplateInput } from './data.ts'
 import { defaultTemplates } from './default-templates.ts'
 import { notificationFunctions } from './functions.ts'
-import type { NotificationEnv } from './functions.ts'
+import type { DefaultEscapes, NotificationEnv } from './functions.ts'
 
 /** A file of `templates:`; later ones replace what earlier ones define. */
 export type TemplateFile = Readonly<{ path: string; text: string }>
 
 export interface Templates {
   /** A text of the configuration, executed for one notification; '' gives ''. `data` comes from templateData. */
-  text(template: string, data: unknown): Expansion
+  text(template: string, data: unknown, escapes?: DefaultEscapes): Expansion
   /** Like `text`, but escaped for an HTML page. */
   html(template: string, data: unknown): Expansion
   /** Labels of a route, which may be templates and call each other. Labels whose templates fail are left out and named in `problems`. */
@@ -58,9 +58,14 @@ export function openTemplates(files: readonly TemplateFile[], clock: Clock, loca
     if (escaped.kind === 'ok') return escaped
     return { kind: 'failed', problems: [{ message: escaped.message, offset: 0, line: 1, column: 1 }], message: escaped.message }
   })
-  const run = (parsed: Parsed, data: unknown, routeLabel: NotificationEnv['routeLabel']): Expansion => {
+  const run = (
+    parsed: Parsed,
+    data: unknown,
+    routeLabel: NotificationEnv['routeLabel'],
+    escapes: DefaultEscapes | null = null,
+  ): Expansion => {
     if (parsed.kind === 'failed') return { kind: 'failed', message: parsed.message }
-    const env: NotificationEnv = { nowMs: clock.nowMs(), localZone, routeLabel }
+    const env: NotificationEnv = { nowMs: clock.nowMs(), localZone, routeLabel, escapes }
     // never null, because no function of these templates is asynchronous
     return expandNow(parsed.template, { env, data, monotonicMs: () => clock.monotonicMs(), limits: expandLimits })!
   }
@@ -72,7 +77,7 @@ export function openTemplates(files: readonly TemplateFile[], clock: Clock, loca
       return labels instanceof MapValue ? ((labels.entries.get(name) as string | undefined) ?? '') : ''
     }
   const templates: Templates = {
-    text: (template, data) => (template === '' ? { kind: 'ok', text: '' } : run(texts(template), data, labelOf(data))),
+    text: (template, data, escapes) => (template === '' ? { kind: 'ok', text: '' } : run(texts(template), data, labelOf(data), escapes)),
     html: (template, data) => (template === '' ? { kind: 'ok', text: '' } : run(pages(template), data, labelOf(data))),
     routeLabels(written, input) {
       const data = templateData({ ...input, routeLabels: written, reason: 'unknown' })

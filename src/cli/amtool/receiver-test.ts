@@ -1,5 +1,5 @@
 // `receiver test`: sends a notification of an invented alert, with the configuration of the receiver.
-import type { Notification, Receiver } from '../../alerting/notification.ts'
+import type { Notification, Receiver, SendResult } from '../../alerting/notification.ts'
 import { openReceivers } from '../../alerting/receivers/open.ts'
 import type { ReceiverDependencies } from '../../alerting/receivers/dependencies.ts'
 import { Cancel } from '../../base/cancel.ts'
@@ -77,8 +77,15 @@ async function sendOnce(
   timer.cancel()
   await receiver.close()
   const name = `${receiver.integration}[${receiver.index}]`
-  io.print(result.kind === 'sent' ? `${name}: sent` : `${name}: FAILED: ${result.message}`)
-  return result.kind === 'sent'
+  const problem = problemOf(result)
+  io.print(problem === null ? `${name}: sent` : `${name}: FAILED: ${problem}`)
+  return problem === null
+}
+
+/** A refused message fails the test, although a real notification would get through. */
+function problemOf(result: SendResult): string | null {
+  if (result.kind === 'failed') return result.message
+  return result.fallback?.reason === 'refused' ? `${result.fallback.message} (plain text was sent instead)` : null
 }
 
 function notificationOf(
@@ -112,6 +119,8 @@ function notificationOf(
     reason: test.resolved ? 'all alerts resolved' : 'first notification',
     externalUrl: test.externalUrl,
     data: {},
+    previousAtMs: null,
+    repeatIntervalMs: Infinity,
     nowMs,
   }
 }

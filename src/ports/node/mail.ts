@@ -5,7 +5,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { printAddress } from '../../model/net/address.ts'
 import { fromLegacyIpv4 } from '../../model/net/legacy-ipv4.ts'
-import type { Mail, MailServer, OutgoingMail } from '../mail.ts'
+import type { Mail, MailFailure, MailServer, OutgoingMail, UnreachedRecipients } from '../mail.ts'
 import { openSocket } from './net/dial.ts'
 import { canceledError, failureReason } from './net/errors.ts'
 import { CredentialFiles } from './net/files.ts'
@@ -23,8 +23,13 @@ const load = async () => {
 type Library = Awaited<ReturnType<typeof load>>
 type Connection = InstanceType<Library['SmtpConnection']>
 
-/** @param timeoutMs for connecting, for the greeting, and for each wait after that. */
-export function nodeMail(timeoutMs = 30_000): Mail {
+/**
+ * RFC 5321, section 4.5.3.2. The library has one limit for all replies after the greeting, so it is the longest one, for the end of the
+ * data: a server that is still scanning a mail will deliver it, and a retry would be a duplicate. The caller's signal may end a wait sooner.
+ */
+const smtpTimeouts = { connectMs: 30_000, greetingMs: 300_000, replyMs: 600_000 }
+
+export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mail {
   const files = new CredentialFiles()
   let library: Promise<Library> | null = null
   return {
@@ -38,7 +43,7 @@ export function nodeMail(timeoutMs = 30_000): Mail {
       const { options: tls } = new TlsSource(server.tls, files, rootsOf(process.env)).current()
       const address = { host: fromLegacyIpv4(server.host || 'localhost'), port: server.port }
       // The library would ask DNS before /etc/hosts, and cache the address
-      const socket = await openSocket(address, timeoutMs, signal).catch((thrown: unknown) =>
+      const socket = await openSocket(address, connectMs, signal).catch((thrown: unknown) =>
         Promise.reject(failure(thrown, server, signal)),
       )
       const connection = new loaded.SmtpConnection({
@@ -50,9 +55,9 @@ export function nodeMail(timeoutMs = 30_000): Mail {
         requireTLS: server.requireTls && !server.implicitTls,
         ignoreTLS: !server.requireTls,
         tls: handshakeOptions(tls, [address.host]),
-        connectionTimeout: timeoutMs,
-        greetingTimeout: timeoutMs,
-        socketTimeout: timeoutMs,
+        connectionTimeout: connectMs,
+        greetingTimeout: greetingMs,
+        socketTimeout: replyMs,
         socketCloseTimeout: 0,
         customAuth: { PLAIN: ({ auth, ...context }) => plainLogin(context, auth.credentials, server.login?.identity ?? '') },
       })
@@ -104,7 +109,7 @@ async function deliver(
   envelope: Readonly<{ from: string; to: string[] }>,
   message: Buffer,
   signal: Cancellation,
-): Promise<{ refused: string[] }> {
+): Promise<UnreachedRecipients> {
   const abort = (): void => connection.close()
   const broken = once(connection, 'error').then(([error]) => Promise.reject(error as Error))
   const ended = once(connection, 'end').then(() => Promise.reject(new Error('the server closed the connection')))
@@ -125,7 +130,7 @@ async function deliver(
     if (login !== null) await step<boolean>((done) => connection.login(login, done))
     const info = await step<SMTPConnectionSendInfo>((done) => connection.send(envelope, message, done))
     connection.quit()
-    return { refused: info.rejected }
+    return unreached(info.rejectedErrors ?? [])
   } catch (thrown) {
     connection.close()
     throw failure(thrown, server, signal)
@@ -134,10 +139,30 @@ async function deliver(
   }
 }
 
+/** The parts of the library's errors that describe a reply of the server. */
+type SmtpError = Readonly<{
+  code?: string | undefined
+  responseCode?: number | undefined
+  recipient?: string | undefined
+  rejectedErrors?: readonly SmtpError[] | undefined
+}>
+
+const isPermanent = ({ responseCode = 0 }: SmtpError): boolean => responseCode >= 500
+
+function unreached(errors: readonly SmtpError[]): UnreachedRecipients {
+  const addresses = (some: readonly SmtpError[]): string[] => some.map(({ recipient = '' }) => recipient)
+  return { refused: addresses(errors.filter(isPermanent)), deferred: addresses(errors.filter((error) => !isPermanent(error))) }
+}
+
 function failure(thrown: unknown, server: MailServer, signal: Cancellation): PromhiveError {
   if (signal.aborted) return canceledError()
   if (thrown instanceof PromhiveError) return thrown
-  return new PromhiveError('UNAVAILABLE', `cannot send mail by ${printAddress(server)}: ${failureReason(thrown)}`, {}, thrown)
+  const error = thrown as SmtpError
+  const detail: MailFailure = {
+    isContent: error.code === 'EMESSAGE' && isPermanent(error),
+    ...(error.rejectedErrors !== undefined && { recipients: unreached(error.rejectedErrors) }),
+  }
+  return new PromhiveError('UNAVAILABLE', `cannot send mail by ${printAddress(server)}: ${failureReason(thrown)}`, detail, thrown)
 }
 
 /** The first mechanism that the server offers and for which there is a password or secret. */

@@ -5,7 +5,7 @@ import { SMTPServer } from 'smtp-server'
 import type { SMTPServerOptions } from 'smtp-server'
 import { afterEach, expect, it } from 'vitest'
 import { Cancel } from '../../../src/base/cancel.ts'
-import type { MailServer, OutgoingMail } from '../../../src/ports/mail.ts'
+import type { Mail, MailServer, OutgoingMail } from '../../../src/ports/mail.ts'
 import { nodeMail } from '../../../src/ports/node/mail.ts'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
 
@@ -28,7 +28,10 @@ async function serve(options: SMTPServerOptions = {}): Promise<{ port: number; m
       if (good) done(null, { user: username ?? '' })
       else done(new Error('wrong password'))
     },
-    onRcptTo: ({ address }, _, done) => done(address.startsWith('nobody') ? new Error('no such user') : null),
+    onRcptTo({ address }, _, done) {
+      if (address.startsWith('later')) done(Object.assign(new Error('greylisted'), { responseCode: 451 }))
+      else done(address.startsWith('nobody') ? new Error('no such user') : null)
+    },
     onData(stream, session, done) {
       const parts: Buffer[] = []
       stream.on('data', (part: Buffer) => parts.push(part))
@@ -78,12 +81,13 @@ const to = (port: number, more: Partial<MailServer> = {}): MailServer => ({
   login: null,
   ...more,
 })
+const mailWithin = (ms: number): Mail => nodeMail({ connectMs: ms, greetingMs: ms, replyMs: ms })
 const send = (server: MailServer, what: Partial<OutgoingMail> = {}): Promise<unknown> =>
-  nodeMail(2_000).send({ ...mail, ...what }, server, new Cancel())
+  mailWithin(2_000).send({ ...mail, ...what }, server, new Cancel())
 
 it('arrives whole, in two forms', async () => {
   const { port, mails } = await serve()
-  await expect(send(to(port))).resolves.toEqual({ refused: [] })
+  await expect(send(to(port))).resolves.toEqual({ refused: [], deferred: [] })
   const [got] = mails
   expect([got!.from, got!.to, got!.secure]).toEqual(['am@promhive.test', ['one@promhive.test', 'two@promhive.test'], false])
   const boundary = /boundary="([^"]+)"/.exec(got!.text)![1]!
@@ -133,8 +137,24 @@ it.each<[string, SMTPServerOptions, Partial<MailServer>, Partial<OutgoingMail>, 
 
 it('says who was refused when others got it', async () => {
   const { port, mails } = await serve()
-  await expect(send(to(port), { to: 'a@b, nobody@x' })).resolves.toEqual({ refused: ['nobody@x'] })
+  await expect(send(to(port), { to: 'a@b, nobody@x, later@x' })).resolves.toEqual({ refused: ['nobody@x'], deferred: ['later@x'] })
   expect(mails[0]!.to).toEqual(['a@b'])
+})
+
+it('says who was refused when nobody got it', async () => {
+  const { port } = await serve()
+  const detail = { isContent: false, recipients: { refused: ['nobody@x'], deferred: ['later@x'] } }
+  await expect(send(to(port), { to: 'nobody@x, later@x' })).rejects.toMatchObject({ code: 'UNAVAILABLE', detail })
+})
+
+it.each([
+  [554, true],
+  [451, false],
+])('%d after the data is a refusal of the content: %s', async (responseCode, isContent) => {
+  const { port } = await serve({
+    onData: (stream, _, done) => void stream.resume().on('end', () => done(Object.assign(new Error('no'), { responseCode }))),
+  })
+  await expect(send(to(port))).rejects.toHaveProperty('detail', { isContent })
 })
 
 it('a connection that breaks, and one that never answers, are failures; an abort ends the wait', async () => {
@@ -153,9 +173,9 @@ it('a connection that breaks, and one that never answers, are failures; an abort
   const { port } = silent.address() as AddressInfo
   await expect(send(to(port))).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   hangsUp = false
-  await expect(nodeMail(100).send(mail, to(port), new Cancel())).rejects.toMatchObject({ code: 'UNAVAILABLE' }) // prettier-ignore
+  await expect(mailWithin(100).send(mail, to(port), new Cancel())).rejects.toMatchObject({ code: 'UNAVAILABLE' }) // prettier-ignore
   const signal = new Cancel()
-  const work = nodeMail(5_000).send(mail, to(port), signal)
+  const work = mailWithin(5_000).send(mail, to(port), signal)
   setTimeout(() => signal.cancel(), 50)
   await expect(work).rejects.toMatchObject({ code: 'QUERY_CANCELED' })
 })

@@ -39,6 +39,8 @@ export function notification(more: Partial<Notification> = {}): Notification {
     reason: 'first notification',
     externalUrl: 'http://am',
     data: {},
+    previousAtMs: null,
+    repeatIntervalMs: 4 * 3_600_000,
     nowMs: Date.parse('2026-01-02T04:00:00Z'),
     ...more,
   }

@@ -13,7 +13,7 @@ async function send(options: object, told: Partial<Notification> = {}, failure: 
   const mail = {
     send: (one: OutgoingMail, server: MailServer) => {
       sent.push({ mail: one, server })
-      return failure === null ? Promise.resolve({ refused: [] }) : Promise.reject(failure)
+      return failure === null ? Promise.resolve({ refused: [], deferred: [] }) : Promise.reject(failure)
     },
   }
   const { parts } = serviceWorld([], [], { '/pass': ' word\n' })

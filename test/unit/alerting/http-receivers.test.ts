@@ -180,15 +180,22 @@ it('a mistake in a text does not cost the page', async () => {
     { slack_configs: [{ api_url: 'http://svc/', channel: 'c', text: '{{ template "nothing" . }}', color: '{{ .X }}' }] },
     [good],
   )
-  expect(result).toEqual({ kind: 'sent' })
+  expect(result).toMatchObject({ kind: 'sent', fallback: { reason: 'templateError' } })
   const [{ text, color }] = (JSON.parse(requests[0]!.body) as { attachments: [{ text: string; color?: string }] }).attachments
   expect(color).toBeUndefined()
   expect(text).toBe(`[FIRING:2] alertname=Down
 firing: alertname=Down, instance=a
-  summary: a < b
+  summary: a &lt; b
 firing: alertname=Down, instance=b
+http://am/#/alerts?receiver=team%5C.a
 
-This is plain text because the template of the message has a mistake: template: :1:12: executing "" at <{{template "nothing" .}}>: template "nothing" not defined`)
+This is plain text because the template of the message has a mistake: template: :1:12: executing "" at &lt;{{template "nothing" .}}&gt;: template "nothing" not defined`)
+})
+
+it("a mistake in a webhook's payload becomes text without a link", async () => {
+  const { result, requests } = await send({ webhook_configs: [{ url: 'http://svc/', payload: ['{{ .X }}'] }] }, [good], { told: resolved })
+  expect(result).toEqual({ kind: 'sent' })
+  expect(requests[0]!.body).toContain('"[RESOLVED] alertname=Down\\nresolved: alertname=Down\\n\\nThis is plain text because')
 })
 
 it('Slack changes the message it sent before', async () => {

@@ -6,6 +6,7 @@ import { bodyBytes, hook, post, secretOf, truncate } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, oneOfBoth, secretOrFile, templated, webhookFields } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { markdown, unchanged } from '../markup.ts'
 import { titleMax } from '../size-limit.ts'
 
 const section = struct(
@@ -28,11 +29,17 @@ const section = struct(
 )
 type DingTalkOptions = ValueOf<typeof section>
 
-export const dingtalk: Integration<DingTalkOptions> = { section, open }
+export const dingtalk: Integration<DingTalkOptions> = { section, markup: { ...markdown, escapesDefaults: true }, open }
+
+/** More than 20 messages per minute. */
+const limitCodes = [130_101, 410_100]
+const busyCode = -1
+/** A missing parameter; an unsafe link; an unsuitable text, picture or other content. */
+const contentCodes = [40_035, 430_101, 430_102, 430_103, 430_104]
 
 /** @see https://open.dingtalk.com/document/robots/custom-robot-access */
 function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
-  return async ({ texts, signal }) => {
+  return async ({ texts, plain, signal }) => {
     const url = new URL(hook(options, deps))
     const secret = secretOf(options.secret, options.secret_file, deps.files, 'secret_file')
     if (secret !== '') {
@@ -41,28 +48,24 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
       url.searchParams.set('timestamp', timestamp)
       url.searchParams.set('sign', btoa(Array.from(signature, (byte) => String.fromCharCode(byte)).join('')))
     }
-    const people = {
-      atMobiles: options.at_mobiles.map((one) => texts.fill(one)),
-      atUserIds: options.at_user_ids.map((one) => texts.fill(one)),
-    }
+    const namesOf = (templates: readonly string[]): string[] =>
+      plain === null ? templates.map((one) => texts.fill(one)) : templates.map((one) => texts.extra(one)).filter((name) => name !== '')
+    const people = { atMobiles: namesOf(options.at_mobiles), atUserIds: namesOf(options.at_user_ids) }
+    const at = { ...people, isAtAll: options.at_all }
     // DingTalk notifies only people who are also mentioned in the text
     const named = [...people.atMobiles, ...people.atUserIds].map((one) => ` @${one}`).join('')
-    const title = truncate(texts.title(options.title), titleMax)
-    const bodyOf = (text: string): object => ({
-      msgtype: 'markdown',
-      markdown: { title, text: text + named },
-      at: { ...people, isAtAll: options.at_all },
-    })
-    const json = bodyOf(texts.say(options.message, bodyBytes(20_000, bodyOf)))
-    const response = await post(deps.client, { url: url.href, json }, signal)
-    const { errcode, errmsg } = jsonObject(response.text)
-    // 130101: more than 20 messages per minute
-    const limited = errcode === 130_101
-    if (errcode !== 0)
-      throw new SendFailure(
-        `error response from DingTalk: ${String(errmsg)} (${String(errcode)})`,
-        limited,
-        limited ? 'rateLimited' : 'clientError',
-      )
+    const fullMessage = (): object => {
+      const title = truncate(texts.title(options.title), titleMax)
+      const bodyOf = (text: string): object => ({ msgtype: 'markdown', markdown: { title, text: text + named }, at })
+      return bodyOf(texts.say(options.message, bodyBytes(20_000, bodyOf)))
+    }
+    const json = plain === null ? fullMessage() : { msgtype: 'text', text: { content: plain.text({ escape: unchanged }) + named }, at }
+    const { errcode, errmsg } = jsonObject((await post(deps.client, { url: url.href, json }, signal)).text)
+    if (errcode === 0) return
+    if (typeof errcode !== 'number') throw new SendFailure('the response of DingTalk has no error code', true)
+    const why = `error response from DingTalk: ${String(errmsg)} (${errcode})`
+    if (limitCodes.includes(errcode)) throw new SendFailure(why, true, 'rateLimited')
+    if (errcode === busyCode) throw new SendFailure(why, true, 'serverError')
+    throw new SendFailure(why, false, 'clientError', { isContent: contentCodes.includes(errcode) })
   }
 }

@@ -3,7 +3,8 @@ import { address, field, struct, text, type ValueOf } from '../../../schema/sche
 import { statusOf } from '../../templates/data.ts'
 import { filled, hook, post, truncate } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
-import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { markdown } from '../markup.ts'
 import { characters } from '../size-limit.ts'
 
 const section = struct(
@@ -20,21 +21,29 @@ const section = struct(
 )
 type DiscordOptions = ValueOf<typeof section>
 
-export const discord: Integration<DiscordOptions> = { section, open }
+export const discord: Integration<DiscordOptions> = { section, markup: markdown, open }
+
+const contentLimit = characters(2000)
+
+function fullMessage(options: DiscordOptions, { notification, texts }: Attempt): object {
+  return {
+    content: texts.say(options.content, contentLimit),
+    embeds: [
+      {
+        title: truncate(texts.title(options.title), 256),
+        description: texts.say(options.message, characters(4096)),
+        color: statusOf(notification.alerts) === 'firing' ? 0x992d22 : 0x2ecc71,
+      },
+    ],
+    ...filled({ username: options.username, avatar_url: options.avatar_url }),
+  }
+}
 
 function open(options: DiscordOptions, deps: IntegrationDependencies): Send {
-  return async ({ notification, texts, signal }) => {
-    const json = {
-      content: texts.say(options.content, characters(2000)),
-      embeds: [
-        {
-          title: truncate(texts.title(options.title), 256),
-          description: texts.say(options.message, characters(4096)),
-          color: statusOf(notification.alerts) === 'firing' ? 0x992d22 : 0x2ecc71,
-        },
-      ],
-      ...filled({ username: options.username, avatar_url: options.avatar_url }),
-    }
+  return async (attempt) => {
+    const { plain, signal } = attempt
+    const json =
+      plain === null ? fullMessage(options, attempt) : { content: plain.text({ limit: contentLimit }), allowed_mentions: { parse: [] } }
     await post(deps.client, { url: hook(options, deps), json }, signal)
   }
 }

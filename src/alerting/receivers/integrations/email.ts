@@ -4,14 +4,15 @@ import { parseAddress } from '../../../model/net/address.ts'
 import { canonicalHeader, tlsConfig, toTlsOptions } from '../../../schema/http-client.ts'
 import { always, bool, field, map, optional, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { quote } from '../../../model/labels.ts'
-import type { MailServer } from '../../../ports/mail.ts'
+import type { MailFailure, MailServer, OutgoingMail, UnreachedRecipients } from '../../../ports/mail.ts'
 import { formatTime } from '../../../template/time.ts'
 import type { Notification } from '../../notification.ts'
+import { DeferredRecipients } from '../deferred-recipients.ts'
 import { groupHash, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, hostPort, secretOrFile, templated } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
-import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 
 const threading = struct('email.ThreadingConfig', { enabled: field(bool()), thread_by_date: field(text()) })
 
@@ -118,34 +119,54 @@ function threadHeaders({ threading }: EmailOptions, notification: Notification):
   ]
 }
 
-function open(options: EmailOptions, deps: IntegrationDependencies): Send {
+/** The plain form has only the headers that every mail needs. */
+function mailOf(options: EmailOptions, { notification, texts, plain }: Attempt, sentAtMs: number): OutgoingMail {
+  const [from, to] = [texts.fill(options.from), texts.fill(options.to)]
   const written = { Subject: '{{ template "email.default.subject" . }}', To: options.to, From: options.from, ...options.headers }
-  return async ({ notification, texts, signal, logger }) => {
-    const headers = Object.entries(written).map(([name, value]): [string, string] => [
-      name,
+  const headers: (readonly [string, string])[] =
+    plain === null
+      ? Object.entries(written).map(([name, value]) => [name, name === 'Subject' ? texts.title(value) : texts.fill(value)])
+      : // a header `To` may be there to hide the recipients from each other
+        Object.entries({ Subject: plain.title, To: texts.extra(written.To) || 'undisclosed-recipients:;', From: from })
+  return {
+    from,
+    to,
+    headers: [
       // a line break would begin another header
-      (name === 'Subject' ? texts.title(value) : texts.fill(value)).replace(/\s*[\r\n]+\s*/g, ' '),
-    ])
-    const mail = {
-      from: texts.fill(options.from),
-      to: texts.fill(options.to),
-      headers: [...headers, ...threadHeaders(options, notification)],
-      sentAtMs: deps.clock.nowMs(),
-      text: texts.say(options.text),
-      html: texts.html(options.html),
-    }
+      ...headers.map(([name, value]) => [name, value.replace(/\s*[\r\n]+\s*/g, ' ')] as const),
+      ...threadHeaders(options, notification),
+    ],
+    sentAtMs,
+    text: plain?.text() ?? texts.say(options.text),
+    html: plain === null ? texts.html(options.html) : '',
+  }
+}
+
+function open(options: EmailOptions, deps: IntegrationDependencies): Send {
+  const deferredRecipients = new DeferredRecipients()
+
+  /** @param remaining see MailAttempt */
+  const deliver = async (mail: OutgoingMail, remaining: readonly string[] | null, { signal }: Attempt): Promise<UnreachedRecipients> => {
     try {
-      const { refused } = await deps.mail.send(mail, mailServer(options, deps), signal)
-      // the other recipients have the mail, and a retry would send it to them again
-      if (refused.length > 0) logger.error({ refused }, 'The mail server refused some of the recipients')
+      return await deps.mail.send({ ...mail, to: remaining?.join(', ') ?? mail.to }, mailServer(options, deps), signal)
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
+      const { recipients, isContent = false } = thrown.detail as MailFailure
+      if (remaining !== null && recipients !== undefined) return recipients
       // only errors in the configuration are permanent; all others may pass
-      throw new SendFailure(
-        thrown.message,
-        !['BAD_REQUEST', 'CONFIG_INVALID', 'FORBIDDEN'].includes(thrown.code),
-        signal.aborted ? 'contextCanceled' : 'other',
-      )
+      const retry = !['BAD_REQUEST', 'CONFIG_INVALID', 'FORBIDDEN'].includes(thrown.code)
+      throw new SendFailure(thrown.message, retry, signal.aborted ? 'contextCanceled' : 'other', { isContent })
     }
+  }
+
+  return async (attempt) => {
+    const { notification, logger } = attempt
+    const mail = mailOf(options, attempt, deps.clock.nowMs())
+    const { remaining, defer } = deferredRecipients.begin(notification, mail.to, deps.clock.monotonicMs())
+    const { refused, deferred } = await deliver(mail, remaining, attempt)
+    if (refused.length > 0) logger.error({ refused }, 'The mail server refused some of the recipients')
+    // `unsure`, because those who have the mail must get the end of its alerts, even if the others are never reached
+    if (defer(deferred)) throw new SendFailure(`the mail server has deferred ${deferred.join(', ')}`, true, 'other', { unsure: true })
+    if (deferred.length > 0) logger.error({ deferred }, 'The mail server has deferred some of the recipients for an hour; giving up')
   }
 }

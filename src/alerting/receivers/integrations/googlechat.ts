@@ -3,6 +3,7 @@ import { always, bool, struct, type ValueOf } from '../../../schema/schema.ts'
 import { bodyBytes, groupHash, hook, post } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { googleChatMarkup } from '../markup.ts'
 
 const section = struct(
   'googlechat.plain',
@@ -11,17 +12,17 @@ const section = struct(
 )
 type GoogleChatOptions = ValueOf<typeof section>
 
-export const googlechat: Integration<GoogleChatOptions> = { section, open }
+export const googlechat: Integration<GoogleChatOptions> = { section, markup: googleChatMarkup, open }
 
 /** @see https://developers.google.com/workspace/chat/quickstart/webhooks */
 function open(options: GoogleChatOptions, deps: IntegrationDependencies): Send {
-  return async ({ notification, texts, signal }) => {
+  return async ({ notification, texts, plain, signal }) => {
     const url = new URL(hook(options, deps))
     // all messages about a group are in one thread
     const thread = options.threading && { thread: { threadKey: groupHash(notification) } }
     if (options.threading) url.searchParams.set('messageReplyOption', 'REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD')
     const bodyOf = (text: string): object => ({ text, ...thread })
-    const json = bodyOf(texts.say(options.message, bodyBytes(32_000, bodyOf)))
+    const json = bodyOf(plain?.text() ?? texts.say(options.message, bodyBytes(32_000, bodyOf)))
     await post(deps.client, { url: url.href, json }, signal)
   }
 }

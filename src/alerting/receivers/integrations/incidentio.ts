@@ -4,8 +4,8 @@ import { jsonObject } from '../response.ts'
 import { bearer, post, secretOf } from '../exchange.ts'
 import { atMostOne, commonFields, isGiven, oneOfBoth, secretOrFile, webUrl } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { plainAlertsMax, shortened } from '../plain-form.ts'
 import { mostThatFit } from '../size-limit.ts'
-import { Texts } from '../texts.ts'
 import { firstAlerts, webhookMessage } from './webhook.ts'
 import { utf8Length } from '../../../base/bytes.ts'
 
@@ -48,17 +48,23 @@ const incidentBytesMax = 512 * 1024
 
 function incidentDetails(_: number, body: string): string {
   const { message, error, errors } = jsonObject(body)
-  return [message, error, Array.isArray(errors) ? errors.join(', ') : '']
+  const textOf = (one: unknown): string => String((one as Readonly<{ message?: unknown }> | null)?.message ?? one)
+  return [message, error, Array.isArray(errors) ? errors.map(textOf).join(', ') : '']
     .filter((part) => typeof part === 'string' && part !== '')
     .join(': ')
 }
 
-function open(options: IncidentIoOptions, { client, files, logger, templates }: IntegrationDependencies): Send {
-  return async ({ notification, signal }) => {
-    const { truncated, cut } = firstAlerts(notification, options.max_alerts)
-    const texts = new Texts(truncated, templates, logger)
+function open(options: IncidentIoOptions, { client, files, logger }: IntegrationDependencies): Send {
+  return async ({ notification, texts: all, plain, signal }) => {
+    const { truncated, cut } =
+      plain === null
+        ? firstAlerts(notification, options.max_alerts)
+        : firstAlerts(plain.notification, Math.min(options.max_alerts || Infinity, plainAlertsMax))
+    const texts = all.about(truncated)
+    // the plain form keeps the metadata, by which incident.io may route the alert
+    const valueOf = (template: string): string => (plain === null ? texts.extra(template) : shortened(texts.extra(template)))
     const written = Object.entries(options.metadata).sort(([a], [b]) => (a < b ? -1 : 1))
-    const metadata = written.length === 0 ? {} : { metadata: Object.fromEntries(written.map(([name, text]) => [name, texts.extra(text)])) }
+    const metadata = written.length === 0 ? {} : { metadata: Object.fromEntries(written.map(([name, text]) => [name, valueOf(text)])) }
     let body = webhookMessage(truncated, '1', cut, Infinity, metadata)
     if (utf8Length(body) > incidentBytesMax) {
       const alerts = truncated.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))

@@ -16,14 +16,13 @@ import {
 import { quote } from '../../../model/labels.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
-import { groupHash, post } from '../exchange.ts'
+import { groupHash, post, type StatusRules } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { fillStructure } from '../payload.ts'
 import { addParagraph, codeUnits, cutToFit, type SizeLimit } from '../size-limit.ts'
-import type { Texts } from '../texts.ts'
 
 const jiraFieldStruct = struct('jira.plain', { template: field(text()), enable_update: field(optional(bool())) })
 type JiraField = ValueOf<typeof jiraFieldStruct>
@@ -124,33 +123,58 @@ const documentLimit: SizeLimit = {
   addNote: addToDocument,
 }
 
-const summaryOf = (text: string): string => cutToFit(text, '', codeUnits(255), false)
+/** Jira refuses a summary with a line break. */
+const summaryOf = (text: string): string => cutToFit(text.replace(/[\r\n]+/g, ' '), '', codeUnits(255), false)
 
-function issueFields(options: JiraOptions, texts: Texts, project: string, label: string, exists: boolean): Record<string, unknown> {
+/** Before version 3, a description has wiki markup, in which these characters begin links, mentions, images and macros. */
+const escapeWiki = (text: string): string => text.replace(/[[{!]/g, '\\$&')
+
+/** What identifies an issue, and whether it exists already. */
+type Target = Readonly<{ project: string; label: string; exists: boolean }>
+
+function issueFields(options: JiraOptions, { texts, plain }: Attempt, { project, label, exists }: Target): Record<string, unknown> {
   const isV3 = /\/3\/*$/.test(new URL(options.api_url).pathname)
-  const descriptionText = texts.say(options.description.template, isV3 ? documentLimit : textLimit)
+  const descriptionText =
+    plain?.text(isV3 ? {} : { escape: escapeWiki }) ?? texts.say(options.description.template, isV3 ? documentLimit : textLimit)
   const text = isV3 ? descriptionText.trim() : descriptionText
   const priority = texts.extra(options.priority)
+  // Jira refuses a label with a space
+  const plainLabel = (template: string): string[] => /^\S{1,255}$/.exec(texts.extra(template).replace(/\s+/g, '_')) ?? []
+  const labels = plain === null ? options.labels.map((one) => texts.fill(one)) : options.labels.flatMap(plainLabel)
+  const own = { ...(priority !== '' && { priority: { name: priority } }), ...(fillStructure(options.fields, texts) as object) }
+  // A project may require any of these fields, so the plain form omits only those that Jira has named
+  const kept = Object.entries(own).filter(([name]) => plain === null || !plain.cause.fields.includes(name))
   const fields: Record<string, unknown> = {
     ...(text !== '' && (!exists || options.description.enable_update !== false) && { description: description(text, isV3) }),
     issuetype: { name: texts.fill(options.issue_type) },
-    labels: [...options.labels.map((one) => texts.fill(one)), label].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0)),
-    ...(priority !== '' && { priority: { name: priority } }),
+    labels: [...labels, label].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0)),
     project: { key: project },
-    ...((!exists || options.summary.enable_update !== false) && { summary: summaryOf(texts.title(options.summary.template)) }),
-    ...(fillStructure(options.fields, texts) as Record<string, unknown>),
+    ...((!exists || options.summary.enable_update !== false) && {
+      summary: summaryOf(plain?.title ?? texts.title(options.summary.template)),
+    }),
+    ...Object.fromEntries(kept),
   }
   return Object.fromEntries(Object.entries(fields).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)))
 }
+
+/** Searches and transitions have no content that the plain form would change. */
+const lookupRules: StatusRules = { content: [] }
+const issueRules: StatusRules = { fields: (body) => Object.keys(jsonObject(body)['errors'] ?? {}) }
 
 function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
   const base = options.api_url.replace(/\/+$/, '')
   const isCloud = options.api_type === 'cloud' || (options.api_type === 'auto' && new URL(options.api_url).host.endsWith('atlassian.net'))
   const searchUrl = isCloud ? `${base}/search/jql`.replace('/rest/api/2/', '/rest/api/3/') : `${base}/search`
 
-  const ask = async ({ signal }: Attempt, method: 'GET' | 'POST' | 'PUT', url: string, json?: unknown): Promise<unknown> => {
+  const ask = async (
+    { signal }: Attempt,
+    method: 'GET' | 'POST' | 'PUT',
+    url: string,
+    json?: unknown,
+    rules = lookupRules,
+  ): Promise<unknown> => {
     const headers = { 'Content-Type': 'application/json', 'Accept-Language': 'en' }
-    const response = await post(client, { method, url, headers, ...(json !== undefined && { json }) }, signal)
+    const response = await post(client, { method, url, headers, ...(json !== undefined && { json }) }, signal, rules)
     const { text } = response
     try {
       return text === '' ? {} : (JSON.parse(text) as unknown)
@@ -180,10 +204,10 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
     const { issues = [] } = (await ask(attempt, 'POST', searchUrl, search)) as { issues?: Issue[] }
     const issue = issues[0]
     if (issue === undefined && !firing) return
-    const json = { fields: issueFields(options, texts, project, label, issue !== undefined) }
-    if (issue === undefined) await ask(attempt, 'POST', `${base}/issue`, json)
+    const json = { fields: issueFields(options, attempt, { project, label, exists: issue !== undefined }) }
+    if (issue === undefined) await ask(attempt, 'POST', `${base}/issue`, json, issueRules)
     else {
-      await ask(attempt, 'PUT', `${base}/issue/${issue.key}`, json)
+      await ask(attempt, 'PUT', `${base}/issue/${issue.key}`, json, issueRules)
       await move(attempt, issue, firing)
     }
   }

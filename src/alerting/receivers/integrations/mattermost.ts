@@ -5,6 +5,7 @@ import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, secretOrFile, secretUrl, templated } from '../fields.ts'
 import { need, orPair, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { markdown } from '../markup.ts'
 import { characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
@@ -69,7 +70,7 @@ const section = struct(
 )
 type MattermostOptions = ValueOf<typeof section>
 
-export const mattermost: Integration<MattermostOptions> = { section, inherit, open }
+export const mattermost: Integration<MattermostOptions> = { section, inherit, markup: markdown, open }
 
 function inherit(entry: MattermostOptions, global: ReceiverGlobals, report: Report): Partial<MattermostOptions> {
   const url = orPair('webhook_url', 'webhook_url_file', entry, global.mattermost_webhook_url, global.mattermost_webhook_url_file)
@@ -115,24 +116,28 @@ function mattermostPriority(options: NonNullable<MattermostOptions['priority']>,
   })
 }
 
+function fullMessage(options: MattermostOptions, texts: Texts, channel: string): Record<string, unknown> {
+  const own = options.attachments.map((one) => mattermostAttachment(one, texts))
+  return {
+    // without configured attachments, the text goes into the default attachment
+    text: own.length > 0 ? texts.say(options.text, characters(16_383)) : '',
+    channel,
+    username: texts.extra(options.username),
+    icon_url: texts.extra(options.icon_url),
+    icon_emoji: texts.extra(options.icon_emoji),
+    attachments: own.length > 0 ? own : [mattermostAttachment(options, texts)],
+    type: texts.extra(options.type),
+    props: options.props === null || options.props.card === '' ? null : { card: texts.say(options.props.card) },
+    priority: options.priority === null || options.priority.priority === '' ? null : mattermostPriority(options.priority, texts),
+  }
+}
+
 function open(options: MattermostOptions, { client, files }: IntegrationDependencies): Send {
-  return async ({ texts, signal }) => {
+  return async ({ texts, plain, signal }) => {
     const url = secretOf(options.webhook_url, options.webhook_url_file, files, 'webhook_url_file')
     if (url === '') throw new SendFailure('webhook url missing', false, 'configError')
-    const own = options.attachments.map((one) => mattermostAttachment(one, texts))
     const channel = texts.fill(options.channel)
-    const json = filled({
-      // without configured attachments, the text goes into the default attachment
-      text: own.length > 0 ? texts.say(options.text, characters(16_383)) : '',
-      channel,
-      username: texts.extra(options.username),
-      icon_url: texts.extra(options.icon_url),
-      icon_emoji: texts.extra(options.icon_emoji),
-      attachments: own.length > 0 ? own : [mattermostAttachment(options, texts)],
-      type: texts.extra(options.type),
-      props: options.props === null || options.props.card === '' ? null : { card: texts.say(options.props.card) },
-      priority: options.priority === null || options.priority.priority === '' ? null : mattermostPriority(options.priority, texts),
-    })
+    const json = filled(plain === null ? fullMessage(options, texts, channel) : { text: plain.text(), channel })
     await post(client, { url, json }, signal, { prefix: `channel "${channel}": ` })
   }
 }

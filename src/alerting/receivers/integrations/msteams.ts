@@ -4,7 +4,7 @@ import { statusOf } from '../../templates/data.ts'
 import { hook, truncate } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { sendToTeams } from '../teams-message.ts'
+import { sendToTeams, teamsMarkup } from '../teams-message.ts'
 import { titleMax } from '../size-limit.ts'
 
 const section = struct(
@@ -19,16 +19,16 @@ const section = struct(
 )
 type MsTeamsOptions = ValueOf<typeof section>
 
-export const msteams: Integration<MsTeamsOptions> = { section, open }
+export const msteams: Integration<MsTeamsOptions> = { section, markup: teamsMarkup, open }
 
 function open(options: MsTeamsOptions, deps: IntegrationDependencies): Send {
   return async (attempt) => {
-    const { notification, texts } = attempt
+    const { notification, texts, plain } = attempt
     const card = (text: string): object => ({
       '@context': 'http://schema.org/extensions',
       type: 'MessageCard',
-      title: truncate(texts.title(options.title), titleMax),
-      summary: truncate(texts.title(options.summary), titleMax),
+      title: plain?.title ?? truncate(texts.title(options.title), titleMax),
+      summary: plain?.title ?? truncate(texts.title(options.summary), titleMax),
       text,
       themeColor: statusOf(notification.alerts) === 'firing' ? '8C1A1A' : '2DC72D',
     })

@@ -5,7 +5,7 @@ import { hook, truncate } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { sendToTeams } from '../teams-message.ts'
+import { sendToTeams, teamsMarkup } from '../teams-message.ts'
 import { titleMax } from '../size-limit.ts'
 
 const section = struct(
@@ -15,7 +15,7 @@ const section = struct(
 )
 type MsTeamsV2Options = ValueOf<typeof section>
 
-export const msteamsv2: Integration<MsTeamsV2Options> = { section, inherit, open }
+export const msteamsv2: Integration<MsTeamsV2Options> = { section, inherit, markup: teamsMarkup, open }
 
 function inherit(entry: MsTeamsV2Options, global: ReceiverGlobals): Partial<MsTeamsV2Options> {
   const [own, shared] = [entry.http_config, global.http_config]
@@ -25,9 +25,9 @@ function inherit(entry: MsTeamsV2Options, global: ReceiverGlobals): Partial<MsTe
 
 function open(options: MsTeamsV2Options, deps: IntegrationDependencies): Send {
   return async (attempt) => {
-    const { notification, texts } = attempt
+    const { notification, texts, plain } = attempt
     const color = statusOf(notification.alerts) === 'firing' ? 'Attention' : 'Good'
-    const title = truncate(texts.title(options.title), titleMax)
+    const title = plain === null ? truncate(texts.title(options.title), titleMax) : teamsMarkup.escape(plain.title)
     const card = (text: string): object => ({
       $schema: 'http://adaptivecards.io/schemas/adaptive-card.json',
       type: 'AdaptiveCard',

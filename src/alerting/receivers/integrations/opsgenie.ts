@@ -6,7 +6,8 @@ import { filled, groupHash, post, secretOf, truncate } from '../exchange.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { characters } from '../size-limit.ts'
+import { type PlainForm, shortened } from '../plain-form.ts'
+import { characters, mostThatFit } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 const responderTypes = ['team', 'teams', 'user', 'escalation', 'schedule']
@@ -59,11 +60,18 @@ function inherit(entry: OpsGenieOptions, global: ReceiverGlobals, report: Report
   return { api_url, ...key }
 }
 
+const messageMax = 130
+/** The default source is a URL, which may exceed the limit of 100 characters. */
+const plainSource = 'Alertmanager'
+
 const commaSeparated = (text: string): string[] => text.trim().split(',').filter((part) => part !== '') // prettier-ignore
 
-function opsgenieResponders(options: OpsGenieOptions, texts: Texts): Record<string, unknown>[] {
+type Responder = Readonly<{ id?: unknown; name?: unknown; username?: unknown; type: string }>
+
+/** @param fill executes a template */
+function opsgenieResponders(options: OpsGenieOptions, fill: (template: string) => string): Responder[] {
   return options.responders.flatMap((one) => {
-    const responder = { id: texts.fill(one.id), name: texts.fill(one.name), username: texts.fill(one.username), type: texts.fill(one.type) }
+    const responder = { id: fill(one.id), name: fill(one.name), username: fill(one.username), type: fill(one.type) }
     // a responder whose templates use missing labels is empty, and is left out
     if (Object.values(responder).every((value) => value === '')) return []
     if (responder.type === 'teams') return commaSeparated(responder.name).map((name) => ({ name, type: 'team' }))
@@ -72,39 +80,62 @@ function opsgenieResponders(options: OpsGenieOptions, texts: Texts): Record<stri
   })
 }
 
+const commonLabelsOf = (texts: Texts): [string, string][] =>
+  [...(texts.data.fields.get('CommonLabels') as MapValue).entries] as [string, string][]
+
+function fullAlert(options: OpsGenieOptions, texts: Texts): Record<string, unknown> {
+  const own = Object.entries(options.details).map(([name, value]) => [name, texts.say(value)] as const)
+  const details = [...new Map([...commonLabelsOf(texts), ...own])].sort(([a], [b]) => (a < b ? -1 : 1))
+  return {
+    message: truncate(texts.title(options.message), messageMax),
+    ...filled({ description: texts.say(options.description, characters(15_000)) }),
+    details: Object.fromEntries(details),
+    source: texts.extra(options.source),
+    ...filled({
+      responders: opsgenieResponders(options, (template) => texts.fill(template)),
+      tags: commaSeparated(texts.extra(options.tags)),
+      note: texts.say(options.note, characters(25_000)),
+      priority: texts.extra(options.priority),
+      entity: texts.extra(options.entity),
+      actions: commaSeparated(texts.extra(options.actions)),
+    }),
+  }
+}
+
+/** Keeps the valid parts of the fields by which Opsgenie routes an alert. */
+function plainAlert(options: OpsGenieOptions, texts: Texts, plain: PlainForm): Record<string, unknown> {
+  const isValid = ({ id, name, username, type }: Responder): boolean =>
+    responderTypes.includes(type.toLowerCase()) && (id ?? name ?? username) !== undefined
+  const labels = commonLabelsOf(texts).map(([name, value]) => [shortened(name), shortened(value)] as const)
+  const listed = mostThatFit(labels.length, (count) => labels.slice(0, count).flat().join('').length <= 8000)
+  return filled({
+    message: truncate(plain.title, messageMax),
+    description: plain.text(),
+    details: Object.fromEntries(labels.slice(0, listed)),
+    source: plainSource,
+    responders: opsgenieResponders(options, (template) => texts.extra(template)).filter(isValid),
+    tags: commaSeparated(texts.extra(options.tags))
+      .filter((tag) => tag.length <= 50)
+      .slice(0, 20),
+    priority: texts.oneOf(options.priority, ['P1', 'P2', 'P3', 'P4', 'P5']),
+    entity: shortened(texts.extra(options.entity)),
+  })
+}
+
 function open(options: OpsGenieOptions, { client, files }: IntegrationDependencies): Send {
-  return async ({ notification, texts, signal }) => {
+  return async ({ notification, texts, plain, signal }) => {
     const alias = groupHash(notification)
     const key = texts.fill(secretOf(options.api_key, options.api_key_file, files, 'api_key_file')).trim()
     const send = (method: 'POST' | 'PUT', path: string, json: object): Promise<unknown> =>
       post(client, { method, url: `${options.api_url}v2/alerts${path}`, json, headers: { Authorization: `GenieKey ${key}` } }, signal)
-    const source = texts.extra(options.source)
     if (statusOf(notification.alerts) === 'resolved') {
-      await send('POST', `/${alias}/close?identifierType=alias`, { source })
+      await send('POST', `/${alias}/close?identifierType=alias`, { source: plain === null ? texts.extra(options.source) : plainSource })
       return
     }
-    const common = Object.fromEntries((texts.data.fields.get('CommonLabels') as MapValue).entries)
-    const own = Object.entries(options.details).map(([name, value]) => [name, texts.say(value)])
-    const details = Object.fromEntries(Object.entries({ ...common, ...Object.fromEntries(own) }).sort(([a], [b]) => (a < b ? -1 : 1)))
-    const message = truncate(texts.title(options.message), 130)
-    const description = texts.say(options.description, characters(15_000))
-    await send('POST', '', {
-      alias,
-      message,
-      ...filled({ description }),
-      details,
-      source,
-      ...filled({
-        responders: opsgenieResponders(options, texts),
-        tags: commaSeparated(texts.extra(options.tags)),
-        note: texts.say(options.note, characters(25_000)),
-        priority: texts.extra(options.priority),
-        entity: texts.extra(options.entity),
-        actions: commaSeparated(texts.extra(options.actions)),
-      }),
-    })
+    const alert = plain === null ? fullAlert(options, texts) : plainAlert(options, texts, plain)
+    await send('POST', '', { alias, ...alert })
     if (!options.update_alerts) return
-    await send('PUT', `/${alias}/message?identifierType=alias`, filled({ message }))
-    await send('PUT', `/${alias}/description?identifierType=alias`, filled({ description }))
+    await send('PUT', `/${alias}/message?identifierType=alias`, filled({ message: alert['message'] }))
+    await send('PUT', `/${alias}/description?identifierType=alias`, filled({ description: alert['description'] }))
   }
 }

@@ -7,6 +7,7 @@ import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, isGiven, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { type PlainForm, shortened } from '../plain-form.ts'
 import { fillStructure } from '../payload.ts'
 import { moreAlerts, mostThatFit } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
@@ -74,71 +75,83 @@ function pagerdutyDetails(status: number, body: string): string {
   return message === undefined && errors === undefined ? '' : `${String(message ?? '')}: ${Array.isArray(errors) ? errors.join(',') : ''}`
 }
 
+const severities = ['critical', 'error', 'warning', 'info']
+
+/** What both versions of the API say about a group. */
+type Event = Readonly<{
+  key: string
+  action: 'trigger' | 'resolve'
+  hash: string
+  summary: string
+  client: string
+  clientUrl: string
+}>
+/** Puts the details into an event. */
+type Message = (details: Record<string, unknown>) => Record<string, unknown>
+
 /** A service key means the first API, a routing key the second. */
-function open(options: PagerDutyOptions, deps: IntegrationDependencies): Send {
+function open(options: PagerDutyOptions, { client, files }: IntegrationDependencies): Send {
   const isV1 = !options.service_key.isEmpty || options.service_key_file !== ''
-  const message = isV1 ? pagerdutyMessageV1 : pagerdutyMessageV2
-  return async ({ notification, texts, signal }) => {
-    const event = statusOf(notification.alerts) === 'resolved' ? 'resolve' : 'trigger'
-    const hash = groupHash(notification)
-    const make = (details: Record<string, unknown>): string => jsonText(message(options, deps, texts, event, hash, details))
-    const detailsOf = (from: Texts) => fillStructure(options.details, from) as Record<string, unknown>
-    const fits = (json: string): boolean => utf8Length(json) <= pagerdutyBytesMax
-    let body = make(detailsOf(texts))
-    if (!fits(body)) {
-      const total = notification.alerts.length
-      const listing = (count: number): string => make({ ...detailsOf(texts.listingOnly(count)), truncated: moreAlerts(total - count) })
-      const listed = mostThatFit(total - 1, (count) => fits(listing(count)))
-      body = listed > 0 ? listing(listed) : make(tooLarge)
+  const keyName = isV1 ? 'service_key' : 'routing_key'
+  return async ({ notification, texts, plain, signal }) => {
+    const key = texts.fill(secretOf(options[keyName], options[`${keyName}_file`], files, `${keyName}_file`))
+    if (key === '') throw new SendFailure(`${isV1 ? 'service' : 'routing'} key cannot be empty`, false, 'configError')
+    const event: Event = {
+      key,
+      action: statusOf(notification.alerts) === 'resolved' ? 'resolve' : 'trigger',
+      hash: groupHash(notification),
+      summary: plain?.title ?? truncate(texts.title(options.description), 1024),
+      client: plain === null ? texts.extra(options.client) : 'Alertmanager',
+      clientUrl: plain?.link ?? texts.extra(options.client_url),
     }
+    const message = isV1 ? messageV1(event) : messageV2(event, options, texts, plain)
+    const body =
+      plain === null ? fittingBody(message, options, texts, notification.alerts.length) : jsonText(message({ alerts: plain.text() }))
     const statusRules = { ...(isV1 && { limitStatus: 403 }), details: pagerdutyDetails }
-    await post(deps.client, { url: isV1 ? pagerdutyV1 : options.url, body, timeoutMs: options.timeout }, signal, statusRules)
+    await post(client, { url: isV1 ? pagerdutyV1 : options.url, body, timeoutMs: options.timeout }, signal, statusRules)
   }
 }
 
-type PagerDutyMessage = (
-  options: PagerDutyOptions,
-  deps: IntegrationDependencies,
-  texts: Texts,
-  event: string,
-  hash: string,
-  details: Record<string, unknown>,
-) => Record<string, unknown>
+/** @param total the number of alerts, of which the details list as many as fit */
+function fittingBody(message: Message, options: PagerDutyOptions, texts: Texts, total: number): string {
+  const detailsOf = (from: Texts) => fillStructure(options.details, from) as Record<string, unknown>
+  const fits = (json: string): boolean => utf8Length(json) <= pagerdutyBytesMax
+  const whole = jsonText(message(detailsOf(texts)))
+  if (fits(whole)) return whole
+  const listing = (count: number): string =>
+    jsonText(message({ ...detailsOf(texts.listingOnly(count)), truncated: moreAlerts(total - count) }))
+  const listed = mostThatFit(total - 1, (count) => fits(listing(count)))
+  return listed > 0 ? listing(listed) : jsonText(message(tooLarge))
+}
 
-const pagerdutyMessageV1: PagerDutyMessage = (options, { files }, texts, event, hash, details) => {
-  const service_key = texts.fill(secretOf(options.service_key, options.service_key_file, files, 'service_key_file'))
-  if (service_key === '') throw new SendFailure('service key cannot be empty', false, 'configError')
-  return {
-    ...filled({ service_key, incident_key: hash, event_type: event, description: truncate(texts.title(options.description), 1024) }),
+function messageV1({ key, action, hash, summary, client, clientUrl }: Event): Message {
+  return (details) => ({
+    ...filled({ service_key: key, incident_key: hash, event_type: action, description: summary }),
     event_action: '',
     payload: null,
-    ...(event === 'trigger' && filled({ client: texts.extra(options.client), client_url: texts.extra(options.client_url) })),
+    ...(action === 'trigger' && filled({ client, client_url: clientUrl })),
     details,
-  }
+  })
 }
 
-const pagerdutyMessageV2: PagerDutyMessage = (options, { files }, texts, event, hash, details) => {
-  const routing_key = texts.fill(secretOf(options.routing_key, options.routing_key_file, files, 'routing_key_file'))
-  if (routing_key === '') throw new SendFailure('routing key cannot be empty', false, 'configError')
+function messageV2(event: Event, options: PagerDutyOptions, texts: Texts, plain: PlainForm | null): Message {
+  // the plain form keeps the fields by which PagerDuty may route an event
+  const valueOf = (template: string): string => (plain === null ? texts.extra(template) : shortened(texts.extra(template)).trim())
   const payload = {
-    summary: truncate(texts.title(options.description), 1024),
+    summary: event.summary,
     // PagerDuty refuses an event without a source or a severity
-    source: texts.extra(options.source) || 'Alertmanager',
-    severity: texts.extra(options.severity) || 'error',
-    ...filled({ class: texts.extra(options.class), component: texts.extra(options.component), group: texts.extra(options.group) }),
-    custom_details: details,
+    source: valueOf(options.source) || 'Alertmanager',
+    severity: texts.oneOf(options.severity, severities) ?? 'error',
+    ...filled({ class: valueOf(options.class), component: valueOf(options.component), group: valueOf(options.group) }),
   }
   const images = options.images.map(({ src, alt, href }) => ({ src: texts.extra(src), alt: texts.extra(alt), href: texts.extra(href) }))
   const links = options.links.map(({ href, text }) => ({ href: texts.extra(href), text: texts.extra(text) }))
-  return {
-    ...filled({ routing_key, dedup_key: hash }),
-    event_action: event,
-    payload,
-    ...filled({
-      client: texts.extra(options.client),
-      client_url: texts.extra(options.client_url),
-      images: images.filter(({ src }) => src !== ''),
-      links: links.filter(({ href }) => href !== ''),
-    }),
-  }
+  const attached = plain === null && { images: images.filter(({ src }) => src !== ''), links: links.filter(({ href }) => href !== '') }
+  return (details) => ({
+    routing_key: event.key,
+    dedup_key: event.hash,
+    event_action: event.action,
+    payload: { ...payload, custom_details: details },
+    ...filled({ client: event.client, client_url: event.clientUrl, ...attached }),
+  })
 }

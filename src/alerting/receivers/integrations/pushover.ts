@@ -1,10 +1,13 @@
 // Pushover. Source: alertmanager notify/pushover.
 import { escapeQuery } from '../../../base/escapes.ts'
 import { address, bool, field, goDuration, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import { statusOf } from '../../templates/data.ts'
 import { post, secretOf, truncate } from '../exchange.ts'
 import { commonFields, oneOfBoth, secretOrFile, templated } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import type { PlainForm } from '../plain-form.ts'
 import { characters } from '../size-limit.ts'
+import type { Texts } from '../texts.ts'
 
 const section = struct(
   'pushover.plain',
@@ -37,27 +40,49 @@ type PushoverOptions = ValueOf<typeof section>
 
 export const pushover: Integration<PushoverOptions> = { section, open }
 
+const messageLimit = characters(1024)
+const seconds = (ms: number): string => String(Math.trunc(ms / 1000))
+
+function fullParameters(options: PushoverOptions, texts: Texts): Record<string, string> {
+  const message = texts.fit(options.message, messageLimit, options.html ? 'html' : 'text').text.trim()
+  return {
+    device: texts.extra(options.device),
+    expire: seconds(options.expire),
+    ...(options.html && { html: '1' }),
+    message: message === '' ? '(no details)' : message, // Pushover rejects empty messages
+    ...(options.monospace && { monospace: '1' }),
+    priority: texts.extra(options.priority),
+    retry: seconds(options.retry),
+    sound: texts.extra(options.sound),
+    title: truncate(texts.title(options.title), 250),
+    ...(options.ttl >= 1000 && { ttl: seconds(options.ttl) }),
+    url: truncate(texts.extra(options.url), 512),
+    url_title: truncate(texts.extra(options.url_title), 100),
+  }
+}
+
+/** Keeps the devices and the urgency, within what Pushover allows. */
+function plainParameters(options: PushoverOptions, texts: Texts, plain: PlainForm): Record<string, string> {
+  const devices = texts.extra(options.device).split(',')
+  const defaultPriority = statusOf(plain.notification.alerts) === 'firing' ? '2' : '0'
+  return {
+    device: devices.filter((name) => /^[\w-]{1,25}$/.test(name)).join(','),
+    expire: seconds(Math.min(Math.max(options.expire, 30_000), 10_800_000)),
+    message: plain.text({ limit: messageLimit }),
+    priority: texts.oneOf(options.priority, ['-2', '-1', '0', '1', '2']) ?? defaultPriority,
+    retry: seconds(Math.max(options.retry, 30_000)),
+    title: plain.title,
+  }
+}
+
 function open(options: PushoverOptions, { client, files }: IntegrationDependencies): Send {
-  const seconds = (ms: number): string => String(Math.trunc(ms / 1000))
-  return async ({ texts, signal }) => {
-    const message = texts.fit(options.message, characters(1024), options.html ? 'html' : 'text').text.trim()
-    const parameters: Record<string, string> = {
-      device: texts.extra(options.device),
-      expire: seconds(options.expire),
-      ...(options.html && { html: '1' }),
-      message: message === '' ? '(no details)' : message, // Pushover rejects empty messages
-      ...(options.monospace && { monospace: '1' }),
-      priority: texts.extra(options.priority),
-      retry: seconds(options.retry),
-      sound: texts.extra(options.sound),
-      title: truncate(texts.title(options.title), 250),
+  return async ({ texts, plain, signal }) => {
+    const parameters = Object.entries({
+      ...(plain === null ? fullParameters(options, texts) : plainParameters(options, texts, plain)),
       token: texts.fill(secretOf(options.token, options.token_file, files, 'token_file')),
-      ...(options.ttl >= 1000 && { ttl: seconds(options.ttl) }),
-      url: truncate(texts.extra(options.url), 512),
-      url_title: truncate(texts.extra(options.url_title), 100),
       user: texts.fill(secretOf(options.user_key, options.user_key_file, files, 'user_key_file')),
-    }
-    const query = Object.entries(parameters).map(([name, value]) => `${name}=${escapeQuery(value)}`).join('&') // prettier-ignore
+    }).sort(([a], [b]) => (a < b ? -1 : 1))
+    const query = parameters.map(([name, value]) => `${name}=${escapeQuery(value)}`).join('&')
     await post(client, { url: `https://api.pushover.net/1/messages.json?${query}`, headers: { 'Content-Type': 'text/plain' } }, signal)
   }
 }

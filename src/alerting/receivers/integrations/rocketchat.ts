@@ -6,7 +6,9 @@ import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { markdown } from '../markup.ts'
 import { codeUnits } from '../size-limit.ts'
+import type { Texts } from '../texts.ts'
 
 // In Alertmanager, the fields of these two structs have no YAML names, so the keys are the Go names in lower case
 const rocketchatField = struct('rocketchat.RocketchatAttachmentField', {
@@ -58,7 +60,7 @@ const section = struct(
 )
 type RocketchatOptions = ValueOf<typeof section>
 
-export const rocketchat: Integration<RocketchatOptions> = { section, inherit, open }
+export const rocketchat: Integration<RocketchatOptions> = { section, inherit, markup: markdown, open }
 
 function inherit(entry: RocketchatOptions, global: ReceiverGlobals, report: Report): Partial<RocketchatOptions> {
   const id = orPair('token_id', 'token_id_file', entry, global.rocketchat_token_id, global.rocketchat_token_id_file)
@@ -72,34 +74,37 @@ const titleMax = 1024
 /** The default of a server's Message_MaxAllowedSize. */
 const messageMax = 5000
 
+function fullMessage(options: RocketchatOptions, texts: Texts): Record<string, unknown> {
+  const attachment = filled({
+    title: truncate(texts.title(options.title), titleMax),
+    title_link: texts.extra(options.title_link),
+    text: texts.say(options.text),
+    image_url: texts.extra(options.image_url),
+    thumb_url: texts.extra(options.thumb_url),
+    color: texts.extra(options.color),
+    fields: options.fields.map(({ title, value, short }) => ({
+      short: short ?? options.short_fields,
+      ...filled({ title: texts.title(title), value: texts.say(value) }),
+    })),
+    actions: options.actions.map(({ text, url, msg }) => ({
+      ...filled({ type: 'button', text: texts.title(text), url: texts.extra(url) }),
+      is_webview: false,
+      ...filled({ msg: texts.say(msg) }),
+      msg_in_chat_window: false,
+    })),
+  })
+  return {
+    text: texts.say(options.message_text, codeUnits(messageMax)),
+    emoji: texts.extra(options.emoji),
+    avatar: texts.extra(options.icon_url),
+    attachments: [attachment],
+  }
+}
+
 function open(options: RocketchatOptions, { client, files }: IntegrationDependencies): Send {
-  return async ({ texts, signal }) => {
+  return async ({ texts, plain, signal }) => {
     const channel = texts.fill(options.channel)
-    const attachment = filled({
-      title: truncate(texts.title(options.title), titleMax),
-      title_link: texts.extra(options.title_link),
-      text: texts.say(options.text),
-      image_url: texts.extra(options.image_url),
-      thumb_url: texts.extra(options.thumb_url),
-      color: texts.extra(options.color),
-      fields: options.fields.map(({ title, value, short }) => ({
-        short: short ?? options.short_fields,
-        ...filled({ title: texts.title(title), value: texts.say(value) }),
-      })),
-      actions: options.actions.map(({ text, url, msg }) => ({
-        ...filled({ type: 'button', text: texts.title(text), url: texts.extra(url) }),
-        is_webview: false,
-        ...filled({ msg: texts.say(msg) }),
-        msg_in_chat_window: false,
-      })),
-    })
-    const json = filled({
-      channel,
-      text: texts.say(options.message_text, codeUnits(messageMax)),
-      emoji: texts.extra(options.emoji),
-      avatar: texts.extra(options.icon_url),
-      attachments: [attachment],
-    })
+    const json = filled({ channel, ...(plain === null ? fullMessage(options, texts) : { text: plain.text() }) })
     const headers = {
       'X-Auth-Token': secretOf(options.token, options.token_file, files, 'token_file'),
       'X-User-Id': secretOf(options.token_id, options.token_id_file, files, 'token_id_file'),
@@ -111,6 +116,6 @@ function open(options: RocketchatOptions, { client, files }: IntegrationDependen
     if (reply['success'] === true) return
     const isRefusal = typeof reply['success'] === 'boolean' || typeof reply['error'] === 'string'
     const why = isRefusal ? `error response from Rocketchat: ${String(reply['error'])}` : 'the answer is not JSON'
-    throw new SendFailure(prefix + why, !isRefusal, 'clientError')
+    throw new SendFailure(prefix + why, !isRefusal, 'clientError', { isContent: isRefusal })
   }
 }

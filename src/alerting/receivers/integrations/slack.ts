@@ -20,6 +20,7 @@ import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, isGiven, secretOrFile, secretUrl, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slackPostMessageUrl } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { slackMarkup } from '../markup.ts'
 import { bytes, characters } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
@@ -104,6 +105,7 @@ export const slack: Integration<SlackOptions> = {
   inherit,
   client: ({ app_token, app_token_file }, http) =>
     app_token.isEmpty && app_token_file === '' ? http : { ...http, ...bearer(app_token.reveal(), app_token_file) },
+  markup: slackMarkup,
   open,
 }
 
@@ -175,23 +177,50 @@ function slackAttachment(options: SlackOptions, texts: Texts): Record<string, un
   }
 }
 
+function fullMessage(options: SlackOptions, texts: Texts): Record<string, unknown> {
+  return {
+    ...filled({
+      username: texts.extra(options.username),
+      icon_emoji: texts.extra(options.icon_emoji),
+      icon_url: texts.extra(options.icon_url),
+      link_names: options.link_names,
+      // chat.update refuses a longer text, and chat.postMessage cuts it
+      text: texts.say(options.message_text, characters(options.update_message ? 4000 : 40_000)),
+    }),
+    attachments: [slackAttachment(options, texts)],
+  }
+}
+
+/** Errors of Slack's API, by what helps. @see https://api.slack.com/methods/chat.update#errors */
+const temporaryErrors = [
+  'service_unavailable', 'internal_error', 'fatal_error', 'request_timeout', 'update_failed', 'external_channel_migrating',
+  'org_login_required', 'team_added_to_org',
+] // prettier-ignore
+const contentErrors = [
+  'invalid_attachments', 'too_many_attachments', 'attachment_payload_limit_exceeded', 'msg_too_long', 'msg_blocks_too_long', 'no_text',
+  'invalid_blocks', 'invalid_payload', 'invalid_arguments',
+] // prettier-ignore
+/** The group's first message can no longer be edited or replied to. */
+const lostMessageErrors = [
+  'message_not_found', 'edit_window_closed', 'cant_update_message', 'is_inactive', 'is_archived', 'channel_not_found', 'not_in_channel',
+  'cannot_reply_to_message', 'restricted_action_thread_locked', 'restricted_action_non_threadable_channel',
+] // prettier-ignore
+
+class LostMessage extends SendFailure {}
+
 /**
  * If the notification log has the group's first message, `update_message` edits that message,
- * and `post_updates_to_thread` posts updates to its thread.
+ * and `post_updates_to_thread` posts updates to its thread. If that message is lost, a new one takes its place.
  */
 function open(options: SlackOptions, { client, files }: IntegrationDependencies): Send {
-  return async ({ notification, texts, signal }) => {
-    const message = {
-      ...filled({
-        username: texts.extra(options.username),
-        icon_emoji: texts.extra(options.icon_emoji),
-        icon_url: texts.extra(options.icon_url),
-        link_names: options.link_names,
-        // chat.update refuses a longer text, and chat.postMessage cuts it
-        text: texts.say(options.message_text, characters(options.update_message ? 4000 : 40_000)),
-      }),
-      attachments: [slackAttachment(options, texts)],
-    }
+  return async ({ notification, texts, plain, signal, logger }) => {
+    const { threadTs, channelId, form } = notification.data
+    // chat.update keeps the old text or attachments unless it gets empty ones, so the log notes a message in plain form
+    const message =
+      plain === null
+        ? { ...(form === 'plain' && { text: '' }), ...fullMessage(options, texts) }
+        : { text: plain.text(), mrkdwn: false, attachments: [] }
+    const newForm = options.update_message && (plain !== null || form === 'plain') && { form: plain === null ? 'full' : 'plain' }
     const address = secretOf(options.api_url, options.api_url_file, files, 'api_url_file')
     const send = async (url: string, where: Readonly<Record<string, string>>): Promise<ReceiverData | null> => {
       const response = await exchange(client, { url, json: { ...where, ...message }, timeoutMs: options.timeout }, signal)
@@ -199,19 +228,32 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
       accept(response, { prefix })
       return sentMessage(response, prefix)
     }
-    const { threadTs, channelId } = notification.data
     const isFollowed = options.update_message || options.post_updates_to_thread
-    if (!isFollowed || typeof threadTs !== 'string' || typeof channelId !== 'string' || threadTs === '' || channelId === '') {
-      const channel = texts.fill(options.channel)
-      const place = await send(address, channel === '' ? {} : { channel })
-      return isFollowed && place !== null ? { ...notification.data, ...place } : undefined
+    if (isFollowed && typeof threadTs === 'string' && typeof channelId === 'string' && threadTs !== '' && channelId !== '') {
+      try {
+        if (options.update_message) await send(address.replace(/chat\.postMessage$/, 'chat.update'), { channel: channelId, ts: threadTs })
+        if (options.post_updates_to_thread) await send(address, { channel: channelId, thread_ts: threadTs })
+        return newForm === false ? undefined : { ...notification.data, ...newForm }
+      } catch (thrown) {
+        if (!(thrown instanceof LostMessage)) throw thrown
+        logger.warn(
+          { aggrGroup: notification.groupKey, err: thrown.message },
+          'Cannot follow up the first Slack message; posting a new one',
+        )
+      }
     }
-    if (options.update_message) {
-      await send(address.replace(/chat\.postMessage$/, 'chat.update'), { channel: channelId, ts: threadTs })
-    }
-    if (options.post_updates_to_thread) await send(address, { channel: channelId, thread_ts: threadTs })
-    return undefined
+    const channel = texts.fill(options.channel)
+    const place = await send(address, channel === '' ? {} : { channel })
+    return isFollowed && place !== null ? { ...notification.data, ...place, ...newForm } : undefined
   }
+}
+
+function refusal(error: string, message: string, response: ReceiverResponse): SendFailure {
+  const waitMs = requestedWaitMs(response)
+  if (/^rate_?limited$/.test(error)) return new SendFailure(message, true, 'rateLimited', { waitMs })
+  if (temporaryErrors.includes(error)) return new SendFailure(message, true, 'serverError', { waitMs })
+  if (lostMessageErrors.includes(error)) return new LostMessage(message, false, 'clientError')
+  return new SendFailure(message, false, 'clientError', { isContent: contentErrors.includes(error) })
 }
 
 /**
@@ -222,7 +264,7 @@ function sentMessage(response: ReceiverResponse, prefix: string): ReceiverData |
   const { text } = response
   if (response.headers['content-type']?.startsWith('application/json') !== true) {
     if (text === 'ok') return null
-    throw new SendFailure(`${prefix}received an error response from Slack: ${text.slice(0, 2_000)}`, false, 'clientError')
+    throw refusal(text, `${prefix}received an error response from Slack: ${text.slice(0, 2_000)}`, response)
   }
   const reply = jsonObject(text)
   if (reply['ok'] === undefined && reply['error'] === undefined) {
@@ -230,9 +272,7 @@ function sentMessage(response: ReceiverResponse, prefix: string): ReceiverData |
   }
   if (reply['ok'] !== true) {
     const error = String(reply['error'])
-    const isLimited = /^rate_?limited$/.test(error)
-    const why = `${prefix}error response from Slack: ${error}`
-    throw new SendFailure(why, isLimited, isLimited ? 'rateLimited' : 'clientError', { waitMs: requestedWaitMs(response) })
+    throw refusal(error, `${prefix}error response from Slack: ${error}`, response)
   }
   const { ts, channel } = reply
   return typeof ts === 'string' && typeof channel === 'string' && ts !== '' && channel !== '' ? { threadTs: ts, channelId: channel } : null

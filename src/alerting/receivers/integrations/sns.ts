@@ -1,15 +1,18 @@
 // Amazon SNS: a signed call of Publish. Source: alertmanager notify/sns, AWS' query protocol.
 import { messageOf } from '../../../base/errors.ts'
+import { hexOf, sha256 } from '../../../base/digests.ts'
 import { escapeQuery } from '../../../base/escapes.ts'
 import { address, always, bool, field, map, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { sigv4Config, toSigV4Options } from '../../../schema/sigv4.ts'
 import { AwsAccount } from '../../../cloud/aws.ts'
 import { Api } from '../../../cloud/api.ts'
 import { defaultTlsOptions, type HttpClientOptions } from '../../../model/http-options.ts'
+import type { Notification } from '../../notification.ts'
 import { accept, exchange, filled, groupHash, userAgent } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { commonFields, templated } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import type { Texts } from '../texts.ts'
 import { bytes } from '../size-limit.ts'
 import { utf8Length } from '../../../base/bytes.ts'
 
@@ -72,31 +75,58 @@ function subjectOf(text: string): string {
   return line.length < 100 ? line.join('') : `${line.slice(0, 96).join('')}...`
 }
 
+/**
+ * A FIFO topic accepts a message with an id of the last five minutes, and drops it. So the id differs between notifications, even if a
+ * repeat has the same text, and stays the same for a retry and between peers. The text itself would not do: it may have the current time
+ * or the URL of a peer. Ids apply to the whole topic, to which several entries may publish.
+ */
+function deduplicationId({ message, subject, attributes }: SnsOptions, notification: Notification): string {
+  const { groupKey, receiver, previousAtMs } = notification
+  const alerts = notification.alerts.map(({ status, labels, annotations }) => [status, labels, annotations])
+  return hexOf(sha256(JSON.stringify([receiver, message, subject, attributes, groupKey, previousAtMs, alerts])))
+}
+
+type Attribute = readonly [name: string, value: string]
+
+/** The plain form keeps the valid attributes, because subscriptions may filter by them. */
+function validAttributes(options: SnsOptions, texts: Texts): Attribute[] {
+  const all = Object.entries(options.attributes).map(([name, value]) => [texts.extra(name), texts.extra(value)] as const)
+  const isName = (name: string): boolean => name.length <= 256 && /^(?!aws\.|amazon\.)[\w-]+(?:\.[\w-]+)*$/i.test(name)
+  return [...new Map(all.filter(([name, value]) => isName(name) && value !== '' && value.length <= 1024))]
+}
+
 function open(options: SnsOptions, { client, clock, files, environment }: IntegrationDependencies): Send {
   const account = AwsAccount.forSigning(toSigV4Options(options.sigv4), { clock, disk: files, environment })
 
-  return async ({ notification, texts, signal }) => {
+  return async ({ notification, texts, plain, signal }) => {
     const endpoint = texts.fill(options.api_url)
     const topic = texts.fill(options.topic_arn)
-    const attributes = Object.entries(options.attributes).map(([name, value]) => [texts.fill(name), texts.say(value)] as const)
+    const attributes: Attribute[] =
+      plain === null
+        ? Object.entries(options.attributes).map(([name, value]) => [texts.fill(name), texts.say(value)])
+        : validAttributes(options, texts)
     const marked = [...attributes, ['truncated', 'true'] as const]
     // text messages have room for 1600 bytes, everything else for 256 KB including the attributes
     const attributeBytes = utf8Length(marked.map(([name, value]) => `${name}String${value}`).join(''))
     const limit = bytes(options.phone_number === '' ? 256 * 1024 - attributeBytes : 1600)
-    const { text: message, shortened } = texts.fit(options.message, limit, 'text')
+    const { text: message, shortened } =
+      plain === null ? texts.fit(options.message, limit, 'text') : { text: plain.text({ limit }), shortened: 'no' }
     const named = shortened === 'no' ? attributes : marked
     const values: Record<string, unknown> = {
       Action: 'Publish',
       Message: message,
       ...filled({
         PhoneNumber: texts.fill(options.phone_number),
-        Subject: subjectOf(texts.title(options.subject)),
+        Subject: subjectOf(plain?.title ?? texts.title(options.subject)),
         TargetArn: texts.fill(options.target_arn),
         TopicArn: topic,
       }),
       Version: '2010-03-31',
     }
-    if (topic.endsWith('.fifo')) values['MessageDeduplicationId'] = values['MessageGroupId'] = groupHash(notification)
+    if (topic.endsWith('.fifo')) {
+      values['MessageDeduplicationId'] = deduplicationId(options, notification)
+      values['MessageGroupId'] = groupHash(notification)
+    }
     for (const [i, [name, value]] of named.toSorted(([a], [b]) => (a < b ? -1 : 1)).entries()) {
       const entry = `MessageAttributes.entry.${i + 1}`
       values[`${entry}.Name`] = name
@@ -115,6 +145,6 @@ function open(options: SnsOptions, { client, clock, files, environment }: Integr
     })
     const response = await exchange(client, { ...request, body }, signal)
     if (response.status === 401 || response.status === 403) account.forget()
-    accept(response, { details: (_, text) => tag(text, 'Message') || text, limit: /<Code>Thrott/ })
+    accept(response, { details: (_, text) => tag(text, 'Message') || text, limit: /<Code>(?:KMS)?Thrott/ })
   }
 }

@@ -1,7 +1,7 @@
 // Telegram. Source: alertmanager notify/telegram.
 import { always, bool, field, filePath, goDuration, int, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { jsonObject } from '../response.ts'
-import { exchange, filled, reasonOf, secretOf } from '../exchange.ts'
+import { contentStatuses, exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
@@ -54,37 +54,54 @@ function shownLength(html: string): number {
 }
 
 const lengthMax = 4096
+const textLimit = characters(lengthMax)
 const markupBytesMax = 32_768
 const htmlLimit: SizeLimit = { max: lengthMax, sizeOf: (html) => (utf8Length(html) > markupBytesMax ? Infinity : shownLength(html)) }
+
+/** Telegram has status 400 for these too, but another text would not help. */
+const wrongDestination = /chat not found|thread not found|topic_closed|not enough rights/i
 
 /** Nearly all errors of Telegram are temporary, so they are retried. */
 function open(options: TelegramOptions, { client, files }: IntegrationDependencies): Send {
   const isHtml = options.parse_mode === 'HTML'
-  return async ({ texts, signal }) => {
-    const {
-      text,
-      shortened,
-      isFallback = false,
-    } = texts.fit(options.message, isHtml ? htmlLimit : characters(lengthMax), isHtml ? 'html' : 'text')
+  return async ({ texts, plain, signal, logger }) => {
     const token = secretOf(options.bot_token, options.bot_token_file, files, 'bot_token_file')
-    const chat = options.chat_id === 0 ? secretOf('', options.chat_id_file, files, 'chat_id_file') : String(options.chat_id)
-    if (!/^-?\d+$/.test(chat)) throw new SendFailure(`cannot read chat_id_file: "${chat.slice(0, 50)}" is not a number`, true)
-    const json = filled({
-      chat_id: chat,
-      disable_notification: options.disable_notifications ? 'true' : '',
-      disable_web_page_preview: 'true',
-      message_thread_id: options.message_thread_id === 0 ? '' : String(options.message_thread_id),
-      // Telegram would refuse Markdown whose markup was cut, and the unescaped punctuation of plain text
-      parse_mode: (shortened === 'cut' || isFallback) && !isHtml ? '' : options.parse_mode,
-      text,
-    })
+    const configured = options.chat_id === 0 ? secretOf('', options.chat_id_file, files, 'chat_id_file') : String(options.chat_id)
+    if (!/^-?\d+$/.test(configured)) throw new SendFailure(`cannot read chat_id_file: "${configured.slice(0, 50)}" is not a number`, true)
     const url = `${options.api_url.replace(/\/+$/, '')}/bot${token}/sendMessage`
-    const response = await exchange(client, { url, json, timeoutMs: options.timeout }, signal)
-    const reply = jsonObject(response.text)
-    if (reply['ok'] === true) return
-    const code = typeof reply['error_code'] === 'number' ? reply['error_code'] : response.status
-    const { retry_after: seconds } = (reply['parameters'] ?? {}) as Readonly<Record<string, unknown>>
-    const why = `telegram: ${String(reply['description'] ?? `unexpected status code ${response.status}`)} (${code})`
-    throw new SendFailure(why, true, reasonOf(code), { waitMs: typeof seconds === 'number' ? seconds * 1000 : 0 })
+    const send = async (text: string, mode: string, chat = configured): Promise<void> => {
+      const json = filled({
+        chat_id: chat,
+        disable_notification: options.disable_notifications ? 'true' : '',
+        disable_web_page_preview: 'true',
+        message_thread_id: options.message_thread_id === 0 ? '' : String(options.message_thread_id),
+        parse_mode: mode,
+        text,
+      })
+      const response = await exchange(client, { url, json, timeoutMs: options.timeout }, signal)
+      const reply = jsonObject(response.text)
+      if (reply['ok'] === true) return
+      const { retry_after: seconds, migrate_to_chat_id: moved } = (reply['parameters'] ?? {}) as Readonly<Record<string, unknown>>
+      if (typeof moved === 'number' && chat === configured && String(moved) !== chat) {
+        logger.warn({ chat_id: moved }, 'The Telegram group has become a supergroup; change chat_id to its new id')
+        return send(text, mode, String(moved))
+      }
+      const code = typeof reply['error_code'] === 'number' ? reply['error_code'] : response.status
+      const why = `telegram: ${String(reply['description'] ?? `unexpected status code ${response.status}`)} (${code})`
+      const isContent = contentStatuses.includes(code) && !wrongDestination.test(why)
+      throw new SendFailure(why, true, reasonOf(code), { waitMs: typeof seconds === 'number' ? seconds * 1000 : 0, isContent })
+    }
+    if (plain !== null) return send(plain.text(), '')
+
+    const { text, shortened, isFallback = false } = texts.fit(options.message, isHtml ? htmlLimit : textLimit, isHtml ? 'html' : 'text')
+    try {
+      // Telegram would refuse Markdown whose markup was cut, and the unescaped punctuation of plain text
+      await send(text, (shortened === 'cut' || isFallback) && !isHtml ? '' : options.parse_mode)
+    } catch (thrown) {
+      // One unpaired underscore in a label is enough for this. Unlike the plain form, the text without formatting still has the annotations
+      if (!(thrown instanceof SendFailure) || !/can't parse entities/i.test(thrown.message)) throw thrown
+      await send(texts.say(options.message, textLimit), '')
+      texts.fallBack({ reason: 'refused', message: thrown.message })
+    }
   }
 }

@@ -57,22 +57,23 @@ function inherit(entry: VictorOpsOptions, global: ReceiverGlobals, report: Repor
 }
 
 function open(options: VictorOpsOptions, { client, files }: IntegrationDependencies): Send {
-  return async ({ notification, texts, signal }) => {
+  return async ({ notification, texts, plain, signal }) => {
     const key = secretOf(options.api_key, options.api_key_file, files, 'api_key_file')
     const url = `${options.api_url}${encodeURI(`${key}/${texts.fill(options.routing_key)}`).replace(/[?#]/g, encodeURIComponent)}`
     const type = texts.extra(options.message_type)
     const isResolved = statusOf(notification.alerts) === 'resolved'
-    const custom = Object.entries(options.custom_fields).map(([name, value]) => [name, texts.say(value)])
+    const custom = Object.entries(plain === null ? options.custom_fields : {}).map(([name, value]) => [name, texts.say(value)])
     const message: Record<string, unknown> = {
-      entity_display_name: texts.title(options.entity_display_name),
+      entity_display_name: plain?.title ?? texts.title(options.entity_display_name),
       entity_id: groupHash(notification),
       message_type: isResolved ? 'RECOVERY' : ['INFO', 'WARNING', 'CRITICAL'].includes(type) ? type : 'CRITICAL',
-      monitoring_tool: texts.extra(options.monitoring_tool),
-      state_message: texts.say(options.state_message, characters(20_480)),
+      monitoring_tool: plain === null ? texts.extra(options.monitoring_tool) : 'Alertmanager',
+      state_message: plain?.text() ?? texts.say(options.state_message, characters(20_480)),
       ...Object.fromEntries(custom),
     }
     const json = Object.fromEntries(Object.entries(message).sort(([a], [b]) => (a < b ? -1 : 1)))
     const { result, message: why } = jsonObject((await post(client, { url, json }, signal)).errorBody)
-    if (result === 'failure') throw new SendFailure(`error response from VictorOps: ${String(why)}`, false, 'clientError')
+    if (result === 'failure')
+      throw new SendFailure(`error response from VictorOps: ${String(why)}`, false, 'clientError', { isContent: true })
   }
 }

@@ -4,6 +4,7 @@ import { filled, post } from '../exchange.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { markdown } from '../markup.ts'
 import { bytes } from '../size-limit.ts'
 
 const section = struct(
@@ -20,7 +21,7 @@ const section = struct(
 )
 type WebexOptions = ValueOf<typeof section>
 
-export const webex: Integration<WebexOptions> = { section, inherit, open }
+export const webex: Integration<WebexOptions> = { section, inherit, markup: markdown, open }
 
 function inherit(entry: WebexOptions, global: ReceiverGlobals, report: Report): Partial<WebexOptions> {
   const api_url = or(entry.api_url, global.webex_api_url)
@@ -29,8 +30,11 @@ function inherit(entry: WebexOptions, global: ReceiverGlobals, report: Report): 
 }
 
 function open(options: WebexOptions, { client }: IntegrationDependencies): Send {
-  return async ({ texts, signal }) => {
-    const json = { markdown: texts.say(options.message, bytes(7439)), ...filled({ roomId: texts.fill(options.room_id) }) }
-    await post(client, { url: options.api_url, json }, signal)
+  return async ({ texts, plain, signal }) => {
+    const content =
+      plain === null ? { markdown: texts.say(options.message, bytes(7439)) } : { text: plain.text({ escape: markdown.withoutMentions }) }
+    const json = { ...content, ...filled({ roomId: texts.fill(options.room_id) }) }
+    // 423: the room is locked for a moment
+    await post(client, { url: options.api_url, json }, signal, { temporary: [408, 423] })
   }
 }

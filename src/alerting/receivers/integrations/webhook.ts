@@ -7,7 +7,6 @@ import { SendFailure } from '../failure.ts'
 import { commonFields, oneOfBoth, secretUrl } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { fillStructure } from '../payload.ts'
-import { Texts } from '../texts.ts'
 
 const section = struct(
   'webhook.plain',
@@ -23,7 +22,7 @@ const section = struct(
 )
 type WebhookOptions = ValueOf<typeof section>
 
-export const webhook: Integration<WebhookOptions> = { section, open }
+export const webhook: Integration<WebhookOptions> = { section, hasPlainForm: false, open }
 
 /**
  * The body for webhooks: the templates' data and three more keys.
@@ -40,13 +39,13 @@ export function firstAlerts(notification: Notification, max: number): { truncate
   return { truncated: cut === 0 ? notification : { ...notification, alerts: notification.alerts.slice(0, max) }, cut }
 }
 
-function open(options: WebhookOptions, { client, files, templates }: IntegrationDependencies): Send {
-  return async ({ notification, signal, logger }) => {
+function open(options: WebhookOptions, { client, files }: IntegrationDependencies): Send {
+  return async ({ notification, texts: all, signal }) => {
     const { truncated, cut } = firstAlerts(notification, options.max_alerts)
-    const texts = new Texts(truncated, templates, logger)
+    const texts = all.about(truncated)
     const body = options.payload === null ? webhookMessage(truncated, '4', cut) : jsonText(fillStructure(options.payload, texts))
     const url = texts.fill(secretOf(options.url, options.url_file, files, 'url_file'))
     if (url === '') throw new SendFailure('webhook URL is empty after templating', false, 'configError')
-    await post(client, { url, body, timeoutMs: options.timeout }, signal)
+    await post(client, { url, body, timeoutMs: options.timeout }, signal, { temporary: [] })
   }
 }

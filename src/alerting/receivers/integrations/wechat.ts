@@ -50,11 +50,27 @@ function inherit(entry: WechatOptions, global: ReceiverGlobals, report: Report):
   return { api_url, corp_id, ...secret }
 }
 
+const textLimit = bytes(2048)
 const tokenMs = 2 * 3_600_000
 
 /** WeChat reports its own errors with status 200, so any other status may be temporary. */
 function checkStatus(status: number): void {
   if (status !== 200) throw new SendFailure(`unexpected status code ${status}`, true, reasonOf(status))
+}
+
+const busyCode = -1
+/** Too many calls per minute, or at a time. */
+const limitCodes: readonly unknown[] = [45_009, 45_033]
+/** The token has expired, or is no longer valid. */
+const tokenCodes: readonly unknown[] = [42_001, 40_014]
+/** The text is empty, or too long. */
+const contentCodes: readonly unknown[] = [44_004, 45_002]
+
+/** Throws for errors that pass by themselves, which a request for a token may have too. */
+function checkTemporary({ errcode, errmsg }: Readonly<Record<string, unknown>>): void {
+  if (errcode === undefined) throw new SendFailure('the answer is not JSON', true)
+  if (errcode === busyCode) throw new SendFailure(String(errmsg), true, 'serverError')
+  if (limitCodes.includes(errcode)) throw new SendFailure(String(errmsg), true, 'rateLimited')
 }
 
 function open(options: WechatOptions, { client, clock, files }: IntegrationDependencies): Send {
@@ -66,17 +82,21 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
     const query = `corpid=${escapeQuery(texts.fill(options.corp_id))}&corpsecret=${escapeQuery(secret)}`
     const response = await exchange(client, { method: 'GET', url: `${options.api_url}gettoken?${query}` }, signal)
     checkStatus(response.status)
-    const given = jsonObject(response.text)['access_token']
-    if (typeof given !== 'string' || given === '') throw new SendFailure(`invalid APISecret for CorpID: ${options.corp_id}`, false)
+    const reply = jsonObject(response.text)
+    const given = reply['access_token']
+    if (typeof given !== 'string' || given === '') {
+      checkTemporary(reply)
+      throw new SendFailure(`invalid APISecret for CorpID: ${options.corp_id}`, false)
+    }
     token = given
     tokenAtMs = clock.monotonicMs()
   }
 
   return async (attempt) => {
-    const { texts, signal } = attempt
+    const { texts, plain, signal } = attempt
     if (token === '' || clock.monotonicMs() - tokenAtMs > tokenMs) await refresh(attempt)
-    const content = { content: texts.say(options.message, bytes(2048)) }
-    const isMarkdown = options.message_type === 'markdown'
+    const content = { content: plain?.text({ limit: textLimit }) ?? texts.say(options.message, textLimit) }
+    const isMarkdown = plain === null && options.message_type === 'markdown'
     const json = {
       text: isMarkdown ? { content: '' } : content,
       ...filled({
@@ -86,19 +106,18 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
         agentid: texts.fill(options.agent_id),
       }),
       safe: '0',
-      msgtype: options.message_type,
+      msgtype: isMarkdown ? 'markdown' : 'text',
       markdown: isMarkdown ? content : { content: '' },
     }
     const response = await exchange(client, { url: `${options.api_url}message/send?access_token=${escapeQuery(token)}`, json }, signal)
     checkStatus(response.status)
-    const { errcode, errmsg } = jsonObject(response.text)
+    const reply = jsonObject(response.text)
+    const { errcode, errmsg } = reply
     if (errcode === 0) return
-    // 42001: the token has expired, 40014: it is no longer valid; the next attempt requests a new one
-    const isExpired = errcode === 42_001 || errcode === 40_014
+    checkTemporary(reply)
+    const isExpired = tokenCodes.includes(errcode)
+    // the next attempt requests a new token
     if (isExpired) token = ''
-    // 45009: too many calls per minute, 45033: too many concurrent calls
-    const isLimited = errcode === 45_009 || errcode === 45_033
-    const why = String(errmsg ?? 'the answer is not JSON')
-    throw new SendFailure(why, isExpired || isLimited || errcode === undefined, isLimited ? 'rateLimited' : 'other')
+    throw new SendFailure(String(errmsg), isExpired, 'other', { isContent: contentCodes.includes(errcode) })
   }
 }

@@ -1,0 +1,65 @@
+// Remembers the recipients that a mail server has refused for now (4xx) while it accepted others, so that a retry goes only to them.
+// This state is in memory: after a reload or restart, and on another peer, the other recipients get the mail once more.
+import { hexOf, sha256 } from '../../base/digests.ts'
+import type { Notification } from '../notification.ts'
+
+/**
+ * Greylisting ends within minutes. A full mailbox may not, and the resolved alerts of a group cannot leave it until its notification has
+ * ended.
+ */
+const retryMsMax = 3_600_000
+/** Attempts follow each other much sooner, so an older entry is of a notification that is no longer due. */
+const idleMsMax = 900_000
+
+type Entry = Readonly<{
+  /** Identifies the mail that the other recipients have. */
+  mailId: string
+  deferred: readonly string[]
+  /** Monotonic times: when the group's mail was first deferred, when the others got this mail, and the last attempt. */
+  sinceMs: number
+  deliveredMs: number
+  attemptMs: number
+}>
+
+export type MailAttempt = Readonly<{
+  /** The recipients that still lack the mail; null if nobody has it. */
+  remaining: readonly string[] | null
+  /** Records the recipients that this attempt has not reached for now, and returns whether to try them again. */
+  defer: (recipients: readonly string[]) => boolean
+}>
+
+export class DeferredRecipients {
+  /** By group key, in the order of their last attempts. */
+  readonly #entries = new Map<string, Entry>()
+
+  /** @param to all recipients @param nowMs on the monotonic clock */
+  begin({ groupKey, alerts, repeatIntervalMs }: Notification, to: string, nowMs: number): MailAttempt {
+    for (const [key, { attemptMs }] of this.#entries) {
+      if (nowMs - attemptMs < idleMsMax) break
+      this.#entries.delete(key)
+    }
+    const before = this.#entries.get(groupKey)
+    if (before !== undefined) this.#store(groupKey, { ...before, attemptMs: nowMs })
+    const mailId = hexOf(
+      sha256(JSON.stringify([to, alerts.map(({ fingerprint, status, startsAt }) => [fingerprint, status, startsAt.ms])])),
+    )
+    const isFiring = alerts.some(({ status }) => status === 'firing')
+    // a changed group, or a repeat that has become due, is a new mail for everybody
+    const isRetry = before?.mailId === mailId && !(isFiring && nowMs - before.deliveredMs >= repeatIntervalMs)
+    const [sinceMs, deliveredMs] = [before?.sinceMs ?? nowMs, isRetry ? before.deliveredMs : nowMs]
+    return {
+      remaining: isRetry ? before.deferred : null,
+      defer: (deferred) => {
+        const isRetried = deferred.length > 0 && nowMs - sinceMs < retryMsMax
+        if (isRetried) this.#store(groupKey, { mailId, deferred, sinceMs, deliveredMs, attemptMs: nowMs })
+        else this.#entries.delete(groupKey)
+        return isRetried
+      },
+    }
+  }
+
+  #store(groupKey: string, entry: Entry): void {
+    this.#entries.delete(groupKey)
+    this.#entries.set(groupKey, entry)
+  }
+}

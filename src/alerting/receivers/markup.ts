@@ -1,0 +1,51 @@
+// Keeps labels and annotations from becoming the markup of a chat service. Label values often come from outside, such as the path of a request.
+// This applies to the texts that Promhive writes: default templates and the plain form. In users' own templates, markup may be intended.
+
+export type Markup = Readonly<{
+  /** Keeps a text from notifying a whole channel, and changes nothing else. */
+  withoutMentions: (text: string) => string
+  /** Makes the service show a text as it is. */
+  escape: (text: string) => string
+  /** Whether default templates escape all labels and annotations. Those of Alertmanager do not, because people format their annotations. */
+  escapesDefaults?: true
+}>
+
+export const unchanged = (text: string): string => text
+
+/** Invisible. It interrupts markup for which a service has no escape sequence. */
+const zeroWidthSpace = '\u200b'
+
+/** The first character of `@all` (Mattermost, Rocket.Chat), `@everyone` (Discord), `<!channel>` (Slack), `<@all>` (Webex) and the like. */
+const channelMention =
+  /(?:<(?=!(?:channel|here|everyone|all|group|subteam)\b)|(?<![\p{L}\p{N}])@(?=(?:channel|here|everyone|all)(?![\p{L}\p{N}])))/giu
+
+const withoutMentions = (text: string): string => text.replace(channelMention, `$&${zeroWidthSpace}`)
+
+/** Replaces characters, except in URLs, which must keep working. @param special has no capturing group */
+function outsideUrls(special: RegExp, replace: (character: string) => string): (text: string) => string {
+  const pattern = new RegExp(`(https?://[^\\s<>[\\]]+)|${special.source}`, 'giu')
+  return (text) => text.replace(pattern, (found, url: string | undefined) => url ?? replace(found))
+}
+
+/** An underscore within a word, as in `node_exporter`, is no markup. */
+const emphasis = /[*~`]|(?<![\p{L}\p{N}])_|_(?![\p{L}\p{N}])/u
+const interruptEmphasis = outsideUrls(emphasis, (character) => zeroWidthSpace + character + zeroWidthSpace)
+const escapeMarkdown = outsideUrls(new RegExp(`${emphasis.source}|[\\\\[\\]]|<(?=\\S)`, 'u'), (character) => `\\${character}`)
+
+export const noMarkup: Markup = { withoutMentions: unchanged, escape: unchanged }
+
+export const markdown: Markup = { withoutMentions, escape: (text) => escapeMarkdown(withoutMentions(text)) }
+
+export const slackMarkup: Markup = {
+  withoutMentions,
+  escape: (text) => withoutMentions(text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')),
+}
+
+/** `<users/all>` is a mention, and `<URL|text>` a link. */
+const withoutTags = (text: string): string => text.replace(/<(?=[a-z])/gi, `<${zeroWidthSpace}`)
+
+export const googleChatMarkup: Markup = {
+  withoutMentions: withoutTags,
+  escape: (text) => interruptEmphasis(withoutTags(text)),
+  escapesDefaults: true,
+}

@@ -1,0 +1,94 @@
+// The last resort of a notification: its status, alert names, labels and link, written without any template.
+// It replaces a text whose template fails, and the whole message if the service refuses the content.
+import { escapeQuery } from '../../base/escapes.ts'
+import { labelPairs, labelValue, type Labels } from '../../model/labels.ts'
+import type { Notification } from '../notification.ts'
+import { commonLabels, escapedReceiver, statusOf } from '../templates/data.ts'
+import { truncate } from './exchange.ts'
+import type { SendFailure } from './failure.ts'
+import type { Markup } from './markup.ts'
+import { bytes, cutToFit, mostThatFit } from './size-limit.ts'
+
+export const plainAlertsMax = 20
+/** Short enough for every service, also if the size was the reason for the refusal. */
+const textLimit = bytes(4000)
+const titleMax = 250
+const valueMax = 200
+
+type Escape = (text: string) => string
+
+/** Line breaks and other control characters become spaces. */
+export const oneLine = (text: string): string => text.toWellFormed().replace(/\p{Cc}+/gu, ' ')
+
+/** A label's name or value, so short that it leaves room for the others. */
+export const shortened = (text: string): string => truncate(oneLine(text), valueMax)
+
+const pairsOf = (labels: Labels, escape: Escape): string =>
+  Array.from(labelPairs(labels), ([name, value]) => `${escape(name)}=${escape(value)}`).join(', ')
+
+function statusText({ alerts }: Notification): string {
+  const firing = alerts.filter(({ status }) => status === 'firing').length
+  return `[${statusOf(alerts).toUpperCase()}${firing > 0 ? `:${firing}` : ''}]`
+}
+
+/** `[FIRING:2] Down, Slow (job=api)` */
+export function plainTitle(notification: Notification, escape: Escape): string {
+  const sets = notification.alerts.map(({ labels }) => labels)
+  const names = [...new Set(sets.map((labels) => labelValue(labels, 'alertname')))].filter((name) => name !== '').join(', ')
+  const common = Array.from(labelPairs(commonLabels(sets))).filter(([name]) => name !== 'alertname')
+  const parts = [statusText(notification), shortened(names), common.length === 0 ? '' : `(${pairsOf(common.flat(), shortened)})`]
+  return escape(truncate(parts.filter((part) => part !== '').join(' '), titleMax))
+}
+
+/** The same page as in default templates. */
+export const linkOf = ({ externalUrl, receiver }: Notification): string =>
+  `${externalUrl}/#/alerts?receiver=${escapeQuery(escapedReceiver(receiver))}`
+
+/** The status, and the first `count` alerts with their labels and annotations. */
+export function alertLines(notification: Notification, count: number, escape: Escape): string[] {
+  const { alerts, groupLabels } = notification
+  const listed = alerts
+    .slice(0, count)
+    .flatMap(({ status, labels, annotations }) => [
+      `${status}: ${pairsOf(labels, escape)}`,
+      ...Array.from(labelPairs(annotations), ([name, value]) => `  ${escape(name)}: ${escape(value)}`),
+    ])
+  const omitted = alerts.length > count ? [`and ${alerts.length - count} more`] : []
+  return [`${statusText(notification)} ${pairsOf(groupLabels, escape)}`.trim(), ...listed, ...omitted]
+}
+
+/** The parts of a message that takes the place of a refused one. It has no annotations, because they may be what was refused. */
+export class PlainForm {
+  /** One line of at most 250 characters. */
+  readonly title: string
+  readonly link: string
+  /** Why the first message was not sent. */
+  readonly cause: SendFailure
+  /** Firing alerts come first. */
+  readonly notification: Notification
+  readonly #markup: Markup
+
+  constructor(notification: Notification, markup: Markup, cause: SendFailure) {
+    const alerts = notification.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
+    this.notification = { ...notification, alerts: alerts.map((alert) => ({ ...alert, annotations: [] })) }
+    this.title = plainTitle(this.notification, markup.withoutMentions)
+    this.link = linkOf(notification)
+    this.cause = cause
+    this.#markup = markup
+  }
+
+  /**
+   * The alerts that fit, and the link.
+   * @param escape for a field whose markup is not the usual one of the service
+   */
+  text({ limit = textLimit, escape = this.#markup.escape, lineBreak = '\n' } = {}): string {
+    const why = this.cause.reason === 'templateError' ? 'a template has a mistake' : 'the full message was refused'
+    const ending = `${this.link}${lineBreak}This is plain text because ${why}.`
+    const linesOf = (count: number): string[] => alertLines(this.notification, count, (text) => escape(shortened(text)))
+    const textOf = (count: number): string => [...linesOf(count), ending].join(lineBreak)
+    const listed = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
+    if (listed > 0) return textOf(listed)
+    // the title comes first, because the cut may remove the label `alertname`
+    return cutToFit([escape(this.title), ...linesOf(1).slice(1)].join(lineBreak), ending, limit, false)
+  }
+}
