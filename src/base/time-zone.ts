@@ -3,8 +3,8 @@
 
 /** Seconds east of UTC, and the short name of the time; '' if there is none. */
 export type ClockOffset = Readonly<{ seconds: number; name: string }>
-/** The offset at a moment, in milliseconds since the epoch. */
-export type TimeZone = (ms: number) => ClockOffset
+/** The offset at a moment, in milliseconds since the epoch. `id` is the name of a zone whose offset may change, such as `Europe/Berlin`. */
+export type TimeZone = ((ms: number) => ClockOffset) & Readonly<{ id?: string }>
 
 const utcOffset: ClockOffset = Object.freeze({ seconds: 0, name: 'UTC' })
 export const utc: TimeZone = () => utcOffset
@@ -45,7 +45,8 @@ export function localOffsetMinutes(ms: number): number {
 /** The time zone of the machine. It is looked up when it is first used, because the runtime's tables of zones take 7 MB. */
 export function localZone(): TimeZone {
   let zone: TimeZone | null = null
-  return (ms) => (zone ??= machineZone ?? timeZone(new Intl.DateTimeFormat().resolvedOptions().timeZone) ?? utc)(ms)
+  const offsetAt: TimeZone = (ms) => (zone ??= machineZone ?? timeZone(new Intl.DateTimeFormat().resolvedOptions().timeZone) ?? utc)(ms)
+  return Object.assign(offsetAt, { id: 'Local' })
 }
 
 function openZone(name: string): TimeZone | null {
@@ -56,13 +57,14 @@ function openZone(name: string): TimeZone | null {
       formatter.formatToParts(ms).find(({ type }) => type === 'timeZoneName')?.value ?? ''
     const offsets = format('longOffset')
     const names = format('long')
-    return (ms) => {
+    const offsetAt: TimeZone = (ms) => {
       const match = /^GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/.exec(part(offsets, ms))
       const size = Number(match?.[2] ?? 0) * 3600 + Number(match?.[3] ?? 0) * 60 + Number(match?.[4] ?? 0)
       // If a zone has no short name, the database uses the offset as its name
       const offset = `${match?.[1] ?? '+'}${match?.[2] ?? '00'}${match?.[3] === undefined || match[3] === '00' ? '' : match[3]}`
       return { seconds: match?.[1] === '-' ? -size : size, name: shortNames[part(names, ms)] ?? offset }
     }
+    return Object.assign(offsetAt, { id: name })
   } catch {
     return null
   }

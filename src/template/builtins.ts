@@ -6,6 +6,7 @@ import type { TemplateFunction } from './value.ts'
 import {
   FunctionError,
   ListValue,
+  LocationValue,
   MapValue,
   NamedInteger,
   SafeText,
@@ -152,6 +153,7 @@ function sameOther(a: unknown, b: unknown): boolean {
   if (a.constructor !== b.constructor)
     throw new FunctionError(`non-comparable types ${printValue(a)}: ${typeName(a)}, ${typeName(b)}: ${printValue(b)}`)
   if (a instanceof TimeValue && b instanceof TimeValue && !a.pointer && !b.pointer) return a.nanos === b.nanos
+  if (a instanceof LocationValue && b instanceof LocationValue) return a.text === b.text && a.zone(0).seconds === b.zone(0).seconds
   if (b instanceof StructValue && b.pointer) return a === b
   if (b instanceof MapValue || b instanceof ListValue || b instanceof StructValue) {
     throw new FunctionError(`non-comparable type ${printValue(b)}: ${typeName(b)}`)

@@ -1,8 +1,10 @@
+import { escapeQuery } from '../base/escapes.ts'
 import type { ParsedTemplate, Template } from './expand.ts'
 import { parseTemplate } from './expand.ts'
 import type { TemplateEnv } from './functions.ts'
 import { consoleFunctions } from './functions.ts'
 import { escapeTemplate } from './html-template.ts'
+import { sortedKeys } from './print.ts'
 import type { Methods } from './value.ts'
 import { ListValue, MapValue, StructValue } from './value.ts'
 
@@ -41,6 +43,15 @@ export function parseHtml(name: string, text: string, libraries: readonly Consol
 const valuesMethods: Methods<MapValue> = {
   Get: { params: ['string'], call: (values, [name]) => (values.entries.get(name as string) as ListValue | undefined)?.items[0] ?? '' },
   Has: { params: ['string'], call: (values, [name]) => values.entries.has(name as string) },
+  Encode: {
+    params: [],
+    call: (values) =>
+      sortedKeys(values)
+        .flatMap((name) =>
+          (values.entries.get(name) as ListValue).items.map((value) => `${escapeQuery(name)}=${escapeQuery(value as string)}`),
+        )
+        .join('&'),
+  },
 }
 
 /**

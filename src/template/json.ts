@@ -1,8 +1,20 @@
 import { escapeJson } from '../base/escapes.ts'
 import { formatSampleValue } from '../model/number-text.ts'
 import { printValue, sortedKeys } from './print.ts'
-import { formatTime } from './time.ts'
-import { DurationValue, ListValue, MapValue, OmittedValue, PrintedValue, SafeText, StructValue, TimeValue } from './value.ts'
+import { printRfc3339 } from './time.ts'
+import {
+  BytesValue,
+  DurationValue,
+  ListValue,
+  LocationValue,
+  MapValue,
+  NamedInteger,
+  OmittedValue,
+  PrintedValue,
+  SafeText,
+  StructValue,
+  TimeValue,
+} from './value.ts'
 
 /** Converts template values to JSON like Go's encoding/json. */
 
@@ -19,8 +31,11 @@ export function goJson(value: unknown, depth = 0): string | Unsupported {
   }
   if (typeof value === 'string') return quoteJson(value)
   if (value instanceof SafeText) return quoteJson(value.text)
-  if (value instanceof TimeValue) return quoteJson(formatTime(value.nanos, '2006-01-02T15:04:05.999999999Z07:00', value.zone))
+  if (value instanceof TimeValue) return quoteJson(printRfc3339(value))
   if (value instanceof DurationValue) return String(value.nanos)
+  if (value instanceof NamedInteger) return String(value.value)
+  if (value instanceof LocationValue) return '{}'
+  if (value instanceof BytesValue) return `"${btoa(value.items.map((byte) => String.fromCharCode(Number(byte))).join(''))}"`
   if (value instanceof PrintedValue) return quoteJson(value.text)
   if (value instanceof ListValue) {
     const parts = value.items.filter((item) => !(item instanceof OmittedValue)).map((item) => goJson(item, depth + 1))

@@ -1,8 +1,9 @@
 import { compareText, quote } from '../model/labels.ts'
 import { formatFloat } from './float-text.ts'
-import { printDuration, printTime } from './time.ts'
+import { printDuration, printGoTime, printTime } from './time.ts'
 import type { Methods } from './value.ts'
 import {
+  BytesValue,
   DurationValue,
   FunctionError,
   ListValue,
@@ -178,7 +179,9 @@ function printVerb(value: unknown, flags: Flags, verb: string, depth: number): s
     case 'string':
       return printText(value, flags, verb)
   }
-  const text = flags.sharp && verb === 'v' && !(value instanceof TimeValue) ? null : stringForm(value)
+  if (value instanceof BytesValue && 'sxXq'.includes(verb)) return printText(value.text, flags, verb)
+  if (value instanceof TimeValue && flags.sharp && verb === 'v') return pad(printGoTime(value), flags)
+  const text = flags.sharp && verb === 'v' ? null : stringForm(value)
   if (text !== null && 'vsxXq'.includes(verb)) return printText(text, flags, verb)
   if (value instanceof SafeText) return printText(value.text, flags, verb)
   if (value instanceof DurationValue) return printInteger(value.nanos, flags, verb)

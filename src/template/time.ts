@@ -1,8 +1,9 @@
 import { calendarDay, daysOf } from '../base/calendar.ts'
 import { localZone, utc } from '../base/time-zone.ts'
 import type { TimeZone } from '../base/time-zone.ts'
+import { quote } from '../model/labels.ts'
 import type { Methods } from './value.ts'
-import { DurationValue, FunctionError, NamedInteger, TimeValue } from './value.ts'
+import { BytesValue, DurationValue, FunctionError, LocationValue, NamedInteger, TimeValue } from './value.ts'
 
 /** Go's time.Time and time.Duration: how they are printed, and their methods. */
 
@@ -67,6 +68,23 @@ export function calendarOf(nanos: bigint): CalendarTime {
 /** Time.String: `2015-11-05 12:00:00.123 +0000 UTC`. */
 export function printTime(nanos: bigint, zone: TimeZone = utc): string {
   return formatTime(nanos, '2006-01-02 15:04:05.999999999 -0700 MST', zone)
+}
+
+/** The time as JSON has it, without quotation marks. */
+export const printRfc3339 = ({ nanos, zone }: TimeValue): string => formatTime(nanos, '2006-01-02T15:04:05.999999999Z07:00', zone)
+
+/** Time.GoString, which `%#v` prints. */
+export function printGoTime({ nanos, zone }: TimeValue): string {
+  const { year, month, day, hour, minute, second, nanos: fraction } = calendarOf(localNanos(nanos, zone))
+  const { text: name } = new LocationValue(zone)
+  const location = zone === utc || name === 'Local' ? `time.${name}` : `time.Location(${quote(name)})`
+  return `time.Date(${[year, `time.${months[month - 1]!}`, day, hour, minute, second, fraction, location].join(', ')})`
+}
+
+/** The runtime does not say whether an offset is summer time, so it is compared with those of January and July. */
+function isSummerTime({ nanos, zone }: TimeValue): boolean {
+  const { year } = calendarOf(nanos)
+  return [1, 7].some((month) => offsetSeconds(nanos, zone) > zone(daysOf(year, month, 1) * dayMs).seconds)
 }
 
 function offsetSeconds(nanos: bigint, zone: TimeZone): number {
@@ -160,6 +178,10 @@ function timeIn(value: unknown): bigint {
   if (value instanceof TimeValue) return value.nanos
   throw new FunctionError('not a time')
 }
+function zoneIn(value: unknown): TimeZone {
+  if (value instanceof LocationValue) return value.zone
+  throw new FunctionError('time: missing Location in call to Time.In')
+}
 const int = (pick: (time: CalendarTime) => number): ((time: TimeValue) => bigint) => {
   return (time) => BigInt(pick(calendarOf(localNanos(time.nanos, time.zone))))
 }
@@ -184,6 +206,12 @@ export const timeMethods: Methods<TimeValue> = {
   UTC: { params: noParams, call: (t) => new TimeValue(t.nanos) },
   Local: { params: noParams, call: (t) => new TimeValue(t.nanos, false, localZone()) },
   String: { params: noParams, call: (t) => printTime(t.nanos, t.zone) },
+  In: { params: ['*time.Location'], call: (t, [location]) => new TimeValue(t.nanos, false, zoneIn(location)) },
+  Location: { params: noParams, call: (t) => new LocationValue(t.zone) },
+  IsDST: { params: noParams, call: isSummerTime },
+  GoString: { params: noParams, call: printGoTime },
+  MarshalText: { params: noParams, call: (t) => new BytesValue(printRfc3339(t)) },
+  MarshalJSON: { params: noParams, call: (t) => new BytesValue(`"${printRfc3339(t)}"`) },
   IsZero: { params: noParams, call: (t) => t.nanos === zeroTimeNanos },
   Format: { params: ['string'], call: (t, [layout]) => formatTime(t.nanos, layout as string, t.zone) },
   Add: { params: ['time.Duration'], call: (t, [by]) => new TimeValue(t.nanos + (by as DurationValue).nanos, false, t.zone) },

@@ -1,4 +1,4 @@
-import { utf8Length } from '../base/bytes.ts'
+import { utf8Bytes, utf8Length } from '../base/bytes.ts'
 import { utc } from '../base/time-zone.ts'
 import type { TimeZone } from '../base/time-zone.ts'
 
@@ -114,6 +114,26 @@ export class NamedInteger extends PrintedValue {
   constructor(goType: GoType, name: string, value: number) {
     super(goType, name)
     this.value = BigInt(value)
+  }
+}
+
+/** Go's *time.Location. */
+export class LocationValue extends PrintedValue {
+  readonly zone: TimeZone
+
+  constructor(zone: TimeZone) {
+    super('*time.Location', zone.id ?? zone(0).name)
+    this.zone = zone
+  }
+}
+
+/** Go's []byte with a text in it, which `%s` prints as text and JSON as Base64. */
+export class BytesValue extends ListValue {
+  readonly text: string
+
+  constructor(text: string) {
+    super(Array.from(utf8Bytes(text), BigInt), '[]uint8')
+    this.text = text
   }
 }
 

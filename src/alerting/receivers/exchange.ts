@@ -1,4 +1,4 @@
-// Shared parts of integrations that use HTTP: sending a request, judging its response, writing JSON as Go does, and truncating texts.
+// Shared parts of integrations that use HTTP: sending a request, judging its response, and writing JSON as Go does.
 import type { Cancellation } from '../../base/cancel.ts'
 import { utf8Bytes, utf8Length } from '../../base/bytes.ts'
 import { escapeJson } from '../../base/escapes.ts'
@@ -191,12 +191,4 @@ export const bearer = (credentials: string, credentialsFile: string) => ({
 /** A short name of a group, for services that limit the length of names. */
 export function groupHash(notification: Notification): string {
   return hexOf(sha256(notification.groupKey))
-}
-
-/** Truncates a text to `charactersMax`, with an ellipsis as the last character. */
-export function truncate(text: string, charactersMax: number): string {
-  if (text.length <= charactersMax) return text
-  const characters = Array.from(text)
-  if (characters.length <= charactersMax) return text
-  return charactersMax <= 3 ? characters.slice(0, charactersMax).join('') : `${characters.slice(0, charactersMax - 1).join('')}…`
 }

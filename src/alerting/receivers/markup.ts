@@ -1,4 +1,4 @@
-// Keeps labels and annotations from becoming the markup of a chat service. Label values often come from outside, such as the path of a request.
+// Keeps labels and annotations from becoming the markup of a chat service. Their values often come from outside.
 // This applies to the texts that Promhive writes: default templates and the plain form. In users' own templates, markup may be intended.
 
 export type Markup = Readonly<{

@@ -4,10 +4,9 @@ import { escapeQuery } from '../../base/escapes.ts'
 import { labelPairs, labelValue, type Labels } from '../../model/labels.ts'
 import type { Notification } from '../notification.ts'
 import { commonLabels, escapedReceiver, statusOf } from '../templates/data.ts'
-import { truncate } from './exchange.ts'
 import type { SendFailure } from './failure.ts'
 import type { Markup } from './markup.ts'
-import { bytes, cutToFit, mostThatFit } from './size-limit.ts'
+import { bytes, cutToFit, mostThatFit, truncate } from './size-limit.ts'
 
 export const plainAlertsMax = 20
 /** Short enough for every service, also if the size was the reason for the refusal. */
@@ -18,7 +17,7 @@ const valueMax = 200
 type Escape = (text: string) => string
 
 /** Line breaks and other control characters become spaces. */
-export const oneLine = (text: string): string => text.toWellFormed().replace(/\p{Cc}+/gu, ' ')
+const oneLine = (text: string): string => text.toWellFormed().replace(/\p{Cc}+/gu, ' ')
 
 /** A label's name or value, so short that it leaves room for the others. */
 export const shortened = (text: string): string => truncate(oneLine(text), valueMax)

@@ -50,3 +50,11 @@ export function cutToFit(text: string, note: string, limit: SizeLimit, isHtml: b
   }
   return first(mostThatFit(all.length, (count) => limit.sizeOf(first(count)) <= limit.max))
 }
+
+/** Truncates a text to `charactersMax`, with an ellipsis as the last character. */
+export function truncate(text: string, charactersMax: number): string {
+  if (text.length <= charactersMax) return text
+  const characters = Array.from(text)
+  if (characters.length <= charactersMax) return text
+  return charactersMax <= 3 ? characters.slice(0, charactersMax).join('') : `${characters.slice(0, charactersMax - 1).join('')}…`
+}

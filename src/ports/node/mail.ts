@@ -25,7 +25,7 @@ type Connection = InstanceType<Library['SmtpConnection']>
 
 /**
  * RFC 5321, section 4.5.3.2. The library has one limit for all replies after the greeting, so it is the longest one, for the end of the
- * data: a server that is still scanning a mail will deliver it, and a retry would be a duplicate. The caller's signal may end a wait sooner.
+ * data: a server that is still scanning a mail will deliver it, and a retry would be a duplicate. The signal may end a wait sooner.
  */
 const smtpTimeouts = { connectMs: 30_000, greetingMs: 300_000, replyMs: 600_000 }
 

@@ -1,4 +1,4 @@
-// Mocks of the services that receivers call. Each applies the rules of the source that it names, and refuses a request as that service does.
+// Mocks of the services that receivers call. Each applies the rules of the source that it names, and refuses what breaks them.
 import type { ServiceAnswer } from './receiver.ts'
 
 export type ServiceRequest = Readonly<{ method: string; url: URL; body: string }>

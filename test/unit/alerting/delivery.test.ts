@@ -288,7 +288,7 @@ describe('markup in labels', () => {
 })
 
 describe('mail', () => {
-  /** A server whose replies to RCPT and to the data are codes. It fails as the adapter does; test/integration/ports/mail.test.ts has that. */
+  /** A server whose replies to RCPT and to the data are codes. It fails as the adapter does in its own tests. */
   async function mailRig(rcpt: (address: string) => number, entry = {}, route = {}, data = (_: OutgoingMail) => 250) {
     const got: string[] = []
     const mails: OutgoingMail[] = []

@@ -76,3 +76,12 @@ it('never throws, and values never open a tag', async () => {
   )
   expect(pages).toBeGreaterThan(100)
 })
+
+it('URL parameters can be encoded again', async () => {
+  const params = new Map([
+    ['b', ['x y', '&']],
+    ['a', ['1']],
+  ])
+  const page = await run(parseConsole('page', '{{ $rawParams.Encode }}', []), consoleData(params, 'page', labelsMap([])))
+  expect(page).toEqual({ kind: 'ok', text: 'a=1&amp;b=x&#43;y&amp;b=%26' })
+})

@@ -2,12 +2,12 @@
 import { hmacSha256 } from '../../../base/digests.ts'
 import { always, bool, field, list, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { jsonObject } from '../response.ts'
-import { bodyBytes, hook, post, secretOf, truncate } from '../exchange.ts'
+import { bodyBytes, hook, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, oneOfBoth, secretOrFile, templated, webhookFields } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { markdown, unchanged } from '../markup.ts'
-import { titleMax } from '../size-limit.ts'
+import { titleMax, truncate } from '../size-limit.ts'
 
 const section = struct(
   'dingtalk.plain',

@@ -1,11 +1,11 @@
 // Discord. Source: alertmanager notify/discord.
 import { address, field, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { filled, hook, post, truncate } from '../exchange.ts'
+import { filled, hook, post } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { markdown } from '../markup.ts'
-import { characters } from '../size-limit.ts'
+import { characters, truncate } from '../size-limit.ts'
 
 const section = struct(
   'discord.plain',

@@ -1,11 +1,11 @@
 // Microsoft Teams by connectors. Source: alertmanager notify/msteams.
 import { struct, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { hook, truncate } from '../exchange.ts'
+import { hook } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { sendToTeams, teamsMarkup } from '../teams-message.ts'
-import { titleMax } from '../size-limit.ts'
+import { titleMax, truncate } from '../size-limit.ts'
 
 const section = struct(
   'msteams.plain',

@@ -1,12 +1,12 @@
 // Microsoft Teams by workflows. Source: alertmanager notify/msteamsv2.
 import { struct, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { hook, truncate } from '../exchange.ts'
+import { hook } from '../exchange.ts'
 import { templated, webhookFields, webhookGiven } from '../fields.ts'
 import type { ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { sendToTeams, teamsMarkup } from '../teams-message.ts'
-import { titleMax } from '../size-limit.ts'
+import { titleMax, truncate } from '../size-limit.ts'
 
 const section = struct(
   'msteamsv2.plain',

@@ -2,12 +2,12 @@
 import { bool, field, list, map, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import type { MapValue } from '../../../template/value.ts'
 import { statusOf } from '../../templates/data.ts'
-import { filled, groupHash, post, secretOf, truncate } from '../exchange.ts'
+import { filled, groupHash, post, secretOf } from '../exchange.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, withTrailingSlash } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { type PlainForm, shortened } from '../plain-form.ts'
-import { characters, mostThatFit } from '../size-limit.ts'
+import { characters, mostThatFit, truncate } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 const responderTypes = ['team', 'teams', 'user', 'escalation', 'schedule']

@@ -2,11 +2,11 @@
 import { escapeQuery } from '../../../base/escapes.ts'
 import { address, bool, field, goDuration, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
-import { post, secretOf, truncate } from '../exchange.ts'
+import { post, secretOf } from '../exchange.ts'
 import { commonFields, oneOfBoth, secretOrFile, templated } from '../fields.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import type { PlainForm } from '../plain-form.ts'
-import { characters } from '../size-limit.ts'
+import { characters, truncate } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 const section = struct(

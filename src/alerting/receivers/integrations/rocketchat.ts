@@ -1,13 +1,13 @@
 // Rocket.Chat. Source: alertmanager notify/rocketchat.
 import { address, always, bool, field, list, optional, struct, text, type Report, type ValueOf } from '../../../schema/schema.ts'
 import { jsonObject } from '../response.ts'
-import { filled, post, secretOf, truncate } from '../exchange.ts'
+import { filled, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, commonFields, secretOrFile, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { markdown } from '../markup.ts'
-import { codeUnits } from '../size-limit.ts'
+import { codeUnits, truncate } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 // In Alertmanager, the fields of these two structs have no YAML names, so the keys are the Go names in lower case

@@ -15,13 +15,13 @@ import {
 } from '../../../schema/schema.ts'
 import type { ReceiverData } from '../../notification.ts'
 import { type ReceiverResponse, jsonObject } from '../response.ts'
-import { accept, requestedWaitMs, bearer, exchange, filled, secretOf, truncate } from '../exchange.ts'
+import { accept, requestedWaitMs, bearer, exchange, filled, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, isGiven, secretOrFile, secretUrl, templated, webUrl } from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slackPostMessageUrl } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { slackMarkup } from '../markup.ts'
-import { bytes, characters } from '../size-limit.ts'
+import { bytes, characters, truncate } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
 const confirmation = struct(

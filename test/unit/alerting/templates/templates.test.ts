@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { templateData } from '../../../../src/alerting/templates/data.ts'
 import { openTemplates } from '../../../../src/alerting/templates/templates.ts'
@@ -64,6 +65,19 @@ it.each([
   ['{{ template "nothing" . }}', '! template: :1:12: executing "" at <{{template "nothing" .}}>: template "nothing" not defined'],
   ['{{ .Nothing }}', `! template: :1:3: executing "" at <.Nothing>: can't evaluate field Nothing in type *template.Data`],
 ])('%s', (template, expected) => expect(text(template)).toBe(expected)) // prettier-ignore
+
+// Results of Go 1.26, with a row for each method of Time, Duration, *Location, Month and Weekday. Null: Go fails too.
+const methods = JSON.parse(readFileSync(new URL('../../../golden/template/time-methods.json', import.meta.url), 'utf8')) as {
+  variables: string
+  rows: [template: string, text: string | null][]
+}
+const unsupported = /\.(AppendBinary|AppendFormat|AppendText|GobEncode|MarshalBinary)\b/
+
+it.each(methods.rows)('as in Go: %s', (template, expected) => {
+  const result = text(methods.variables + template)
+  if (unsupported.test(template)) expect(result).toContain("can't evaluate field")
+  else expect(result.startsWith('! ') ? null : result, result).toBe(expected)
+})
 
 it('HTML is escaped, and safeUrl trusted', () => {
   const html = templates.html('<a href="{{ safeUrl "tel:1" }}">{{ "<b>" }}{{ safeHtml "<i>" }}</a>', data)
