@@ -176,6 +176,13 @@ it.each([
   expect(rig.bodies.map((body) => JSON.parse(body).payload)).toMatchObject([{ severity: sent, custom_details: { num_firing: 1 } }])
 })
 
+it('Jira never gets an issue without its security level', async () => {
+  const rig = await serviceRig('jira', { fields: { security: { name: 'Staff' }, team: 'db' } })
+  rig.next.push({ status: 200, text: '{}' }, { status: 400, text: '{"errors":{"security":"invalid","team":"invalid"}}' })
+  await rig.fire({}, {}, 5)
+  expect(Object.keys(JSON.parse(rig.bodies[3]!).fields)).toEqual(['description', 'issuetype', 'labels', 'project', 'security', 'summary'])
+})
+
 it('Jira gets a summary of one line', async () => {
   const rig = await serviceRig('jira')
   await rig.fire({ error: 'exit status 1\r\nsee the log' })

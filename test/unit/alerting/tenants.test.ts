@@ -43,7 +43,7 @@ async function open({ file = receiving({}), flags = [], separatesGroups = true }
   const destinations = new Destinations(['http://hooks.test', 'smtp://mail.test'])
   const parsed = parseAlertmanagerFlags(['--cluster.listen-address=', '--storage.path=/data', ...flags], { name: '', version: '' })
   const tenancy = { label: 'team', separatesGroups }
-  const mail = { send: async (_, server) => (mails.push(server), { refused: [] }) }
+  const mail = { send: async (_, server) => (mails.push(server), { refused: [], deferred: [] }) }
   const receivers = { http: network.http('am'), mail, files: disk, environment: {}, localZone: utc, destinations }
   const ports = { clock, random, disk, logger, metrics: new MetricsRegistry(), receivers, tenancy: () => ({ ...tenancy }) }
   const { config } = parseAlertmanagerConfig(JSON.stringify(file), '')

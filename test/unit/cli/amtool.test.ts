@@ -350,6 +350,15 @@ it('sends a test to a receiver, and says what came of it', async () => {
   )
 })
 
+it('a test of a receiver fails if only the plain form is accepted', async () => {
+  const test = { configFile: '/am.yml', integration: '', resolved: false, externalUrl: 'http://am', annotation: [], timeoutMs: 1000 }
+  const config = "route: {receiver: r}\nreceivers: [{name: r, discord_configs: [{webhook_url: 'http://hook/'}]}]"
+  const { out, result } = await run((session, parts) => testReceiver('r', [], test, session, parts), [json('no', 400), json('ok')], {
+    files: { '/am.yml': config },
+  })
+  expect([out, result]).toEqual(['discord[0]: FAILED: unexpected status code 400: "no" (plain text was sent instead)\n', false])
+})
+
 it('finds flags in files, the own before those of the machine', () => {
   const own = { '/a': 'output: json\ncomment_required: false\n', '/b': 'output: simple\nauthor: me\n' } as Record<string, string>
   const io = { exists: (path: string) => path in own, readFile: (path: string) => bytes(own[path]!) }

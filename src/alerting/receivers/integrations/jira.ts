@@ -142,8 +142,9 @@ function issueFields(options: JiraOptions, { texts, plain }: Attempt, { project,
   const plainLabel = (template: string): string[] => /^\S{1,255}$/.exec(texts.extra(template).replace(/\s+/g, '_')) ?? []
   const labels = plain === null ? options.labels.map((one) => texts.fill(one)) : options.labels.flatMap(plainLabel)
   const own = { ...(priority !== '' && { priority: { name: priority } }), ...(fillStructure(options.fields, texts) as object) }
-  // A project may require any of these fields, so the plain form omits only those that Jira has named
-  const kept = Object.entries(own).filter(([name]) => plain === null || !plain.cause.fields.includes(name))
+  // A project may require any of these fields, so the plain form omits only those that Jira has named.
+  // Without its security level, an issue would be visible to more people
+  const kept = Object.entries(own).filter(([name]) => plain === null || name === 'security' || !plain.cause.fields.includes(name))
   const fields: Record<string, unknown> = {
     ...(text !== '' && (!exists || options.description.enable_update !== false) && { description: description(text, isV3) }),
     issuetype: { name: texts.fill(options.issue_type) },
