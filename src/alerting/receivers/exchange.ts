@@ -1,4 +1,4 @@
-// Shared parts of integrations that use HTTP: sending a request, judging its response, writing JSON as Go does, and truncating texts.
+// Shared parts of integrations that use HTTP: sending a request, judging its response, and writing JSON as Go does.
 import type { Cancellation } from '../../base/cancel.ts'
 import { utf8Bytes, utf8Length } from '../../base/bytes.ts'
 import { escapeJson } from '../../base/escapes.ts'
@@ -108,11 +108,20 @@ export type StatusRules = Readonly<{
   limitStatus?: number
   /** Matches the body that the service sends for its rate limit, if it does not use status 429. */
   limit?: RegExp
+  /** Statuses of 4xx that are temporary, besides rate limits. Default: 408, Request Timeout. */
+  temporary?: readonly number[]
+  /** Statuses with which the service refuses content. Default: `contentStatuses`. */
+  content?: readonly number[]
+  /** The fields that a refusal's body names. */
+  fields?: (body: string) => readonly string[]
   /** The part of a refusal's body that goes into the message; by default all of it. */
   details?: (status: number, body: string) => string
   /** Prefix of the message. */
   prefix?: string
 }>
+
+/** Bad Request, Content Too Large, URI Too Long and Unprocessable Content. */
+export const contentStatuses: readonly number[] = [400, 413, 414, 422]
 
 export function reasonOf(status: number): FailureReason {
   if (status === 401 || status === 403) return 'authError'
@@ -134,8 +143,14 @@ export function accept(response: ReceiverResponse, statusRules: StatusRules = {}
   const message = `${statusRules.prefix ?? ''}unexpected status code ${status}${details === '' ? '' : `: ${details}`}`
   const isLimit = status === statusRules.limitStatus || statusRules.limit?.test(errorBody) === true
   const reason = isLimit ? 'rateLimited' : reasonOf(status)
-  const retry = reason === 'rateLimited' || reason === 'serverError'
-  throw new SendFailure(message, retry, reason, { waitMs: requestedWaitMs(response) })
+  const { temporary = [408], content = contentStatuses } = statusRules
+  const retry = reason === 'rateLimited' || reason === 'serverError' || temporary.includes(status)
+  const isContent = !retry && content.includes(status)
+  throw new SendFailure(message, retry, reason, {
+    waitMs: requestedWaitMs(response),
+    isContent,
+    fields: statusRules.fields?.(errorBody) ?? [],
+  })
 }
 
 /** Sends a request and throws unless the response is a 2xx. */
@@ -176,12 +191,4 @@ export const bearer = (credentials: string, credentialsFile: string) => ({
 /** A short name of a group, for services that limit the length of names. */
 export function groupHash(notification: Notification): string {
   return hexOf(sha256(notification.groupKey))
-}
-
-/** Truncates a text to `charactersMax`, with an ellipsis as the last character. */
-export function truncate(text: string, charactersMax: number): string {
-  if (text.length <= charactersMax) return text
-  const characters = Array.from(text)
-  if (characters.length <= charactersMax) return text
-  return charactersMax <= 3 ? characters.slice(0, charactersMax).join('') : `${characters.slice(0, charactersMax - 1).join('')}…`
 }
