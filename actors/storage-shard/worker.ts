@@ -43,7 +43,6 @@ import { RecentSamples } from '../../src/storage/worker/recent-samples.ts'
 /** Starts the worker, which serves messages on the port until it is closed. */
 export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerPorts): void {
   const { disk, clock, random } = ports
-  const { dataDirectory } = setup
   let hasFailed = false
   const send = (message: FromWorker, transfer?: readonly ArrayBuffer[]): void => {
     if (!hasFailed) port.send(message, transfer)
@@ -77,7 +76,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const deletions = new BlockDeletions({ ...ofBlocks, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
   const compaction = new BlockCompaction({ ...ofBlocks, blocks, deletions, damage, isReplaying: () => open.isReplaying })
   const cuts = new HeadCuts({ ...ofBlocks, blocks, deletions, onCut: () => compaction.start() })
-  const snapshots = new WorkerSnapshots({ disk, dataDirectory, clock, jobs, chunks, deletions, manifests, schedule, log, send })
+  const snapshots = new WorkerSnapshots({ ...ofBlocks, dataDirectory: setup.dataDirectory, chunks, deletions, manifests, schedule, send })
 
   const metrics = new MetricsRegistry()
   const hinted = new HintedRecords(disk, head.options)

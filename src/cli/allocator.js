@@ -1,4 +1,4 @@
-// Limits the arenas of glibc's allocator in the servers. By default, each of Node's threads gets one, which keeps what the thread has freed.
+// Limits the arenas of glibc's allocator in the servers. By default, each of Node's threads gets one, which keeps what the thread frees.
 // glibc reads the limit only from the environment, when a process starts. The launchers of the package and the image set it; otherwise the
 // process replaces itself with one that has it. This file runs on old versions of Node, so it uses nothing newer than Node 18.
 

@@ -121,10 +121,8 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     }
   }
   const opening = open(member)
-  void Promise.all([preparing, opening.storage]).then(
-    ([discardThreads]) => discardThreads(),
-    () => {},
-  )
+  // The storage may have started fewer workers than expected
+  void Promise.allSettled([opening.storage]).then(async () => (await preparing)())
   await opening.recovering
   // Loaded in parts, because the records of the log are passed to the workers in between
   await import('../../api/prometheus/prometheus-api.ts')

@@ -1,16 +1,21 @@
 // Chooses the number of storage workers at the start, and connects the parts that change it later (src/storage/main/worker-scaling.ts).
+import type { Logger } from '../../base/logger.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Compute } from '../../ports/compute.ts'
+import type { Disk } from '../../ports/disk.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { usefulWorkers, workersForSeries } from '../../storage/main/worker-demand.ts'
 import { cycleWorkers, scaleWorkers, type ScalingDependencies } from '../../storage/main/worker-scaling.ts'
 import { snapshotSizes } from '../../storage/shared/shard-files.ts'
 import type { StorageOptions } from './storage-options.ts'
-import type { StorageDependencies } from './storage.ts'
 import { readWorkerCount, writeWorkerCount } from './worker-count.ts'
+
+type Ports = Readonly<{ disk: Disk; clock: Clock; compute: Compute; logger: Logger }>
 
 /** @param held the shards that this node has. */
 export function firstWorkers(
   { workers: workersMax, scaling, dataDirectory }: StorageOptions,
-  { disk, compute }: StorageDependencies,
+  { disk, compute }: Ports,
   shards: number,
   held: readonly number[],
 ): number {
@@ -24,7 +29,7 @@ export function firstWorkers(
 /** Returns a function that stops it. */
 export function startScaling(
   { workers: workersMax, scaling, dataDirectory }: StorageOptions,
-  { disk, clock, compute, logger }: StorageDependencies,
+  { disk, clock, compute, logger }: Ports,
   parts: Pick<ScalingDependencies, 'workers' | 'isolation'> & Readonly<{ appender: LogAppender }>,
 ): () => void {
   if (scaling === undefined || workersMax === 1) return () => {}

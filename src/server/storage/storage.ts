@@ -138,16 +138,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
   let started = null as StorageWorkers | null
   try {
     const { layout, damaged } = beginLayout(options, deps)
-    let { version } = layout
-    void hive?.whenSplit.then(() => {
-      if (version === layoutVersion) return
-      version = layoutVersion
-      try {
-        writeLayout(disk, own, { ...layout, version, clean: false })
-      } catch (thrown) {
-        deps.logger.warn({ err: messageOf(thrown) }, 'Cannot mark the data directory as one that older releases must not open')
-      }
-    })
+    const currentVersion = raiseVersionAtSplit(layout, own, deps)
     const cleanStart = layout.clean
     const logMetrics = new LogMetrics(options.walCompression ?? 'none')
     const ownLog = hive === undefined ? openOwnLog(options, deps, logMetrics) : null
@@ -252,7 +243,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
         hive?.stop()
         await workers.stop()
         await log.close()
-        writeLayout(disk, own, { ...layout, version, clean: true })
+        writeLayout(disk, own, { ...layout, version: currentVersion(), clean: true })
         lock?.release()
       },
     }
@@ -290,6 +281,21 @@ function beginLayout(
     logger.error({ err: thrown.message }, 'The disk is full: starting, but samples may not be stored')
   }
   return { ...found, layout }
+}
+
+/** Returns a function that gives the current version of the layout. */
+function raiseVersionAtSplit(layout: Layout, own: string, { disk, logger, hive }: StorageDependencies): () => Layout['version'] {
+  let { version } = layout
+  void hive?.whenSplit.then(() => {
+    if (version === layoutVersion) return
+    version = layoutVersion
+    try {
+      writeLayout(disk, own, { ...layout, version, clean: false })
+    } catch (thrown) {
+      logger.warn({ err: messageOf(thrown) }, 'Cannot mark the data directory as one that older releases must not open')
+    }
+  })
+  return () => version
 }
 
 function oversizedHeads(options: StorageOptions, deps: StorageDependencies, layout: Layout): OversizedHeads {

@@ -21,7 +21,7 @@ export async function stoppedAtEnd(starting) {
   return started
 }
 
-/** A real node exporter, and a relay that serves it as any number of machines. */
+/** A real node exporter, and a relay that serves it as many machines. */
 export async function startMachines() {
   const address = `127.0.0.1:${await freePort()}`
   await stoppedAtEnd(new Process('prometheus-node-exporter', [`--web.listen-address=${address}`]))
