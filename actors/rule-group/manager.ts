@@ -1,6 +1,9 @@
 // Runs an actor (machine.ts) for each rule group of this node. In a hive, each group has one owner, and groups
 // are started and stopped as the ownership changes.
+import { appendAll } from '../../src/base/append-all.ts'
 import { Serial } from '../../src/base/serial.ts'
+import { sliceMs, takeSlices } from '../../src/base/slices.ts'
+import type { Steps } from '../../src/base/steps.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry } from '../../src/base/metrics.ts'
 import type { Tracer } from '../../src/base/span.ts'
@@ -11,17 +14,18 @@ import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
 import type { OutgoingAlert } from '../../src/notifier/alert.ts'
 import { AlertMemory } from '../../src/rules/alert-memory.ts'
-import { readExpression, type Expression } from '../../src/rules/expression.ts'
 import { EvaluationPlaces } from '../../src/rules/group-queries.ts'
 import { GroupState, groupKey } from '../../src/rules/group.ts'
 import { ruleSettings, type RuleEnvironment, type RuleStore, type StoredAlerts } from '../../src/rules/environment.ts'
 import type { GapEffects } from '../../src/rules/gap-effects.ts'
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/rules/options.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/rules/querying.ts'
-import { addressesOf } from '../../src/rules/records.ts'
+import { addressSteps } from '../../src/rules/records.ts'
+import { openRules } from '../../src/rules/rule-state.ts'
 import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
 import { groupPhaseMs, pathEndings, resourceFilePrefix, sharedFile } from '../../src/rules/slots.ts'
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
+import type { RuleAddress } from '../../protocols/bus/rule-records.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { groupItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from '../membership/membership.ts'
@@ -61,7 +65,6 @@ export type RuleManagerDependencies = Readonly<{
   pauses?: Pauses
 }>
 
-const sliceMs = 5
 /** Longest time between the death of a node and the takeover of its groups. */
 const takeoverMs = 8_000
 /** How long an evaluation may continue when its group has moved to another node. */
@@ -77,6 +80,11 @@ type Running = {
   readonly replacedSlotMs: number | undefined
   actor: ActorHandle<typeof ruleGroup> | null
 }
+
+/** `state` is null if the running group is unchanged. */
+type Wanted = Readonly<{ definition: string; isTakenOver: boolean; state: GroupState | null }>
+/** How many groups, including those of other nodes, have each name and ending of a path. By groupKey. */
+type Namesakes = ReadonlyMap<string, number>
 
 /**
  * Runs all rule groups of a configuration. A reload does not interrupt unchanged groups, passes the state of changed ones to their
@@ -94,8 +102,7 @@ export class RuleManager {
   readonly #changes = new Serial()
   /** The latest options, with the groups of all nodes. */
   #options: RuleManagerOptions | null = null
-  /** How many groups, including those of other nodes, have each name and ending of a path. By groupKey. */
-  readonly #namesakes = new Map<string, number>()
+  #namesakes: Namesakes = new Map()
   readonly #unshare: (() => void) | undefined
   #expiring: Timer | null = null
   #isStarted = false
@@ -118,7 +125,7 @@ export class RuleManager {
       store,
       gaps,
       ownAlertmanager,
-      nameOf: (group) => this.#nameOf(group),
+      nameOf: (group) => sharedName(group, this.#namesakes),
       nowMs: () => clock.nowMs(),
       monotonicMs: () => clock.monotonicMs(),
       metrics: new RuleMetrics(deps.metrics),
@@ -225,17 +232,7 @@ export class RuleManager {
 
   /** How a pause names a file. A PrometheusRule has the same path everywhere, and another namespace may use its name at any time. */
   #endingOf(name: string, file: string): string {
-    return file.startsWith(resourceFilePrefix) ? file : this.#shortestEnding(name, file)
-  }
-
-  /** Names a group in the same way on all nodes. */
-  #nameOf({ name, file }: RuleGroup): string {
-    return groupKey({ file: this.#shortestEnding(name, file), name })
-  }
-
-  /** The shortest end of a path that distinguishes the groups with this name, because nodes may use different directories. */
-  #shortestEnding(name: string, file: string): string {
-    return pathEndings(file).find((ending) => (this.#namesakes.get(groupKey({ file: ending, name })) ?? 0) <= 1) ?? file
+    return file.startsWith(resourceFilePrefix) ? file : shortestEnding(name, file, this.#namesakes)
   }
 
   /** Returns a function for long loops to await, which yields to the event loop every few milliseconds. */
@@ -250,45 +247,28 @@ export class RuleManager {
 
   async #apply(options: RuleManagerOptions): Promise<void> {
     if (this.#stopped) return
-    const { share, flags } = this.#deps
+    const { share, clock } = this.#deps
     const pause = this.#pauses()
-    const before = new Set(this.#options?.groups.map(groupKey))
     const configured = new Set(options.groups.map(groupKey))
-    const wanted = new Map<string, Readonly<{ definition: string; isTakenOver: boolean; state: GroupState | null }>>()
-    for (const group of options.groups) {
-      await pause()
-      const key = groupKey(group)
-      if (share !== undefined && !share.isOwn(groupItem(group))) continue
-      const intervalMs = group.intervalMs ?? options.intervalMs
-      // The group continues after the last evaluation of another node, or of this node before its restart
-      const isTakenOver = share !== undefined && (this.#options === null || before.has(key)) && !this.#groups.has(key)
-      const running = this.#groups.get(key)
-      const mayHaveRun = this.#options === null || flags.restoreNewRuleGroups || isTakenOver
-      // Rules of an unchanged file are the same objects
-      const definition =
-        running?.state.options === group && running.state.intervalMs === intervalMs ? running.definition : definitionOf(group, intervalMs)
-      const isSame = running?.definition === definition
-      const expressions: Expression[] = []
-      if (!isSame) {
-        for (const { expr } of group.rules) {
-          expressions.push(readExpression(expr, this.#deps.features))
-          await pause()
-        }
-      }
-      wanted.set(key, {
-        definition,
-        isTakenOver,
-        state: isSame ? null : new GroupState(group, intervalMs, mayHaveRun, this.#environment, expressions),
-      })
-    }
-    if (options !== this.#options) this.#configure(options)
+    const prepared = await takeSlices(this.#prepare(options), clock, () => !this.#stopped)
+    if (prepared === null) return
+    const { wanted, namesakes, addresses } = prepared.value
+    this.#namesakes = namesakes
+    if (options !== this.#options) this.#configure(options, addresses)
     this.#options = options
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
     this.#release((group) => configured.has(groupKey(group)) && !wanted.has(groupKey(group)))
     const leaving = [...this.#groups].filter(([key]) => wanted.get(key)?.state !== null)
-    const slotsMs = new Map(share === undefined ? [] : leaving.map(([key, { actor }]) => [key, actor?.snapshot()?.context.slotMs]))
-    await Promise.all(leaving.map(([, group]) => this.#end(group)))
+    const slotsMs = new Map<string, number | undefined>()
+    const endings: Promise<void>[] = []
+    for (const [key, group] of leaving) {
+      await pause()
+      if (share !== undefined) slotsMs.set(key, group.actor?.snapshot()?.context.slotMs)
+      endings.push(this.#end(group))
+    }
+    await Promise.all(endings)
     for (const [key, { state }] of leaving) {
+      await pause()
       const successor = wanted.get(key)?.state
       if (successor !== undefined && successor !== null) successor.replace(state)
       else if (!configured.has(key)) this.#endSeriesLater(state)
@@ -305,14 +285,36 @@ export class RuleManager {
     }
   }
 
+  /** Does the long part of applying a configuration, while the running groups continue. */
+  *#prepare(options: RuleManagerOptions): Steps<{ wanted: Map<string, Wanted>; namesakes: Namesakes; addresses: RuleAddress[] }> {
+    const { share, flags } = this.#deps
+    const before = new Set(this.#options?.groups.map(groupKey))
+    const namesakes = namesakesOf(options.groups)
+    const addresses: RuleAddress[] = []
+    for (const group of options.groups) appendAll(addresses, yield* addressSteps(group, sharedName(group, namesakes)))
+    const wanted = new Map<string, Wanted>()
+    for (const group of options.groups) {
+      yield
+      const key = groupKey(group)
+      if (share !== undefined && !share.isOwn(groupItem(group))) continue
+      const intervalMs = group.intervalMs ?? options.intervalMs
+      // The group continues after the last evaluation of another node, or of this node before its restart
+      const isTakenOver = share !== undefined && (this.#options === null || before.has(key)) && !this.#groups.has(key)
+      const running = this.#groups.get(key)
+      const mayHaveRun = this.#options === null || flags.restoreNewRuleGroups || isTakenOver
+      // Rules of an unchanged file are the same objects
+      const definition =
+        running?.state.options === group && running.state.intervalMs === intervalMs ? running.definition : definitionOf(group, intervalMs)
+      const rules = running?.definition === definition ? null : yield* openRules(group, this.#environment)
+      wanted.set(key, { definition, isTakenOver, state: rules && new GroupState(group, intervalMs, mayHaveRun, this.#environment, rules) })
+    }
+    return { wanted, namesakes, addresses }
+  }
+
   /** Passes the rules of all groups to the parts that must know those of other nodes too. */
-  #configure({ groups, ...defaults }: RuleManagerOptions): void {
+  #configure({ groups, ...defaults }: RuleManagerOptions, addresses: readonly RuleAddress[]): void {
     const { store, gaps } = this.#deps
-    this.#namesakes.clear()
-    for (const { name, file } of groups)
-      for (const key of pathEndings(file).map((ending) => groupKey({ file: ending, name })))
-        this.#namesakes.set(key, (this.#namesakes.get(key) ?? 0) + 1)
-    store.records.configure(groups.flatMap((group) => addressesOf(group, this.#nameOf(group))))
+    store.records.configure(addresses)
     gaps?.configure(
       groups.flatMap((group) => {
         const [intervalMs, queryOffsetMs] = [group.intervalMs ?? defaults.intervalMs, group.queryOffsetMs ?? defaults.queryOffsetMs]
@@ -399,6 +401,23 @@ export class RuleManager {
     })
     this.#leaving.add(timer)
   }
+}
+
+function namesakesOf(groups: readonly RuleGroup[]): Namesakes {
+  const counts = new Map<string, number>()
+  for (const { name, file } of groups)
+    for (const key of pathEndings(file).map((ending) => groupKey({ file: ending, name }))) counts.set(key, (counts.get(key) ?? 0) + 1)
+  return counts
+}
+
+/** Names a group in the same way on all nodes. */
+function sharedName({ name, file }: RuleGroup, namesakes: Namesakes): string {
+  return groupKey({ file: shortestEnding(name, file, namesakes), name })
+}
+
+/** The shortest end of a path that distinguishes the groups with this name, because nodes may use different directories. */
+function shortestEnding(name: string, file: string, namesakes: Namesakes): string {
+  return pathEndings(file).find((ending) => (namesakes.get(groupKey({ file: ending, name })) ?? 0) <= 1) ?? file
 }
 
 /** A text that is equal for groups with the same definition. The position in the file does not matter. */

@@ -4,6 +4,8 @@ import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../src/base/metrics.ts'
 import { sameValue } from '../../src/base/secret.ts'
+import { sliceMs, takeSlices } from '../../src/base/slices.ts'
+import type { Steps } from '../../src/base/steps.ts'
 import { noteWork } from '../../src/base/work.ts'
 import type { Appender } from '../../src/model/appender.ts'
 import { printDuration } from '../../src/model/duration.ts'
@@ -71,6 +73,10 @@ export class ScrapeManager {
   readonly #waiting = new Set<string>()
   readonly #unshare: (() => void) | null
   #timer: Timer | null = null
+  /** Jobs whose targets are applied in the next slices. */
+  readonly #unsynced = new Set<string>()
+  /** Null if no job was synced in this turn of the event loop. */
+  #sliceEndMs: number | null = null
   #shareChanges = 0
   #stopped = false
 
@@ -101,18 +107,30 @@ export class ScrapeManager {
 
   /**
    * Applies the jobs of a configuration. Unchanged jobs are not interrupted. Changed jobs keep the targets and series that the change does
-   * not affect. Throws PromhiveError CONFIG_INVALID if a job cannot be set up; the others are still applied.
+   * not affect. Rejects with CONFIG_INVALID if a job cannot be set up; the others are still applied. Calls must not overlap.
+   * After `stop`, no further job is applied.
    */
-  applyConfig(jobs: readonly ScrapeOptions[]): void {
-    const { metrics } = this.#supplies
+  async applyConfig(jobs: readonly ScrapeOptions[]): Promise<void> {
+    if (this.#stopped) return
+    const before = this.#failureLogs
     this.#openFailureLogs(jobs)
+    try {
+      await takeSlices(this.#applySteps(jobs), this.#setup.clock, () => !this.#stopped)
+    } finally {
+      // Each job writes to its previous log until it is applied
+      for (const log of before.values()) log.close()
+    }
+  }
+
+  *#applySteps(jobs: readonly ScrapeOptions[]): Steps {
+    const { metrics } = this.#supplies
     const names = new Set(jobs.map((job) => job.jobName))
-    for (const [name, job] of this.#jobs) {
-      if (names.has(name)) continue
+    const removed = [...this.#jobs].filter(([name]) => !names.has(name))
+    for (const [name, job] of removed) {
       this.#jobs.delete(name)
-      this.#groups.delete(name)
       job.actor.send({ type: 'dissolve' })
       this.#dissolving.push(job)
+      yield
     }
     this.#tidyDissolved()
     const problems: string[] = []
@@ -129,7 +147,10 @@ export class ScrapeManager {
         problems.push(`${options.jobName}: ${messageOf(thrown)}`)
         this.#setup.logger.error({ scrape_pool: options.jobName, err: messageOf(thrown) }, 'error reloading scrape pool')
       }
+      yield
     }
+    // Only now, because discovery reports the targets of removed jobs until the configuration is applied
+    for (const [name] of removed) this.#groups.delete(name)
     if (problems.length > 0) throw new PromhiveError('CONFIG_INVALID', `cannot apply scrape configuration: ${problems.join('; ')}`)
   }
 
@@ -141,7 +162,7 @@ export class ScrapeManager {
     const first = !this.#groups.has(jobName)
     this.#groups.set(jobName, groups)
     if (first) {
-      this.#sync(jobName)
+      this.#syncSoon([jobName])
       return
     }
     this.#waiting.add(jobName)
@@ -149,7 +170,7 @@ export class ScrapeManager {
       this.#timer = null
       const jobs = [...this.#waiting]
       this.#waiting.clear()
-      for (const job of jobs) this.#sync(job)
+      this.#syncSoon(jobs)
       this.#tidyDissolved()
     })
   }
@@ -295,12 +316,10 @@ export class ScrapeManager {
   }
 
   #openFailureLogs(jobs: readonly ScrapeOptions[]): void {
-    const before = this.#failureLogs
     this.#failureLogs = new Map()
     for (const path of new Set(jobs.map((job) => job.scrapeFailureLogFile))) {
       if (path !== '') this.#failureLogs.set(path, this.#setup.openFailureLog(path))
     }
-    for (const log of before.values()) log.close()
   }
 
   /** In a hive: all targets, including those that other nodes scrape. */
@@ -320,6 +339,23 @@ export class ScrapeManager {
   #syncAll(): void {
     this.#shareChanges++
     for (const name of this.#jobs.keys()) this.#sync(name)
+  }
+
+  /** Syncs jobs at once, unless this turn of the event loop has had its slice: after a reload, discovery reports all jobs one by one. */
+  #syncSoon(jobNames: readonly string[]): void {
+    const { clock } = this.#setup
+    for (const name of jobNames) this.#unsynced.add(name)
+    for (const name of this.#unsynced) {
+      if (this.#sliceEndMs === null) {
+        this.#sliceEndMs = clock.monotonicMs() + sliceMs
+        clock.after(0, () => {
+          this.#sliceEndMs = null
+          this.#syncSoon([])
+        })
+      } else if (clock.monotonicMs() >= this.#sliceEndMs) return
+      this.#unsynced.delete(name)
+      this.#sync(name)
+    }
   }
 
   #sync(jobName: string): void {

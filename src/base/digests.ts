@@ -11,5 +11,5 @@ export const hmacSha1 = (key: string, data: string): Uint8Array => createHmac('s
 export const md5 = (data: Uint8Array): Uint8Array => createHash('md5').update(data).digest()
 
 export function hexOf(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
+  return Buffer.from(bytes).toString('hex')
 }

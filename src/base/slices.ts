@@ -1,10 +1,12 @@
 // Divides long work on the main thread: it runs for a few milliseconds, then other work has its turn, then it continues.
+import { PromhiveError } from './errors.ts'
+import { Serial } from './serial.ts'
 import type { Steps } from './steps.ts'
 
 /** The functions of a clock that are needed here. */
 export type SliceClock = Readonly<{ monotonicMs(): number; sleep(delayMs: number): Promise<void> }>
 
-const sliceMs = 5
+export const sliceMs = 5
 
 /** Runs steps for one slice. @returns the result, or null if the work is not finished. A step must not ask for a pause. */
 export function takeSlice<T>(steps: Steps<T>, clock: SliceClock): Readonly<{ value: T }> | null {
@@ -31,5 +33,36 @@ export async function takeSlices<T>(
     if (holds()) continue
     steps.return(undefined as T)
     return null
+  }
+}
+
+/**
+ * Runs work in slices. Work that needs more than one waits for its turn, because simultaneous work would add up both its slices and its
+ * memory.
+ */
+export class SliceQueue {
+  readonly #clock: SliceClock
+  readonly #serial = new Serial()
+  #isStopped = false
+
+  constructor(clock: SliceClock) {
+    this.#clock = clock
+  }
+
+  /** Rejects with what the steps throw, or with UNAVAILABLE after `stop`. */
+  async run<T>(steps: Steps<T>): Promise<T> {
+    const isRunning = (): boolean => !this.#isStopped
+    const rest = async (): ReturnType<typeof takeSlices<T>> => {
+      await this.#clock.sleep(0)
+      return isRunning() ? takeSlices(steps, this.#clock, isRunning) : null
+    }
+    const result = isRunning() ? (takeSlice(steps, this.#clock) ?? (await this.#serial.run(rest))) : null
+    if (result === null) throw new PromhiveError('UNAVAILABLE', 'the server is stopping')
+    return result.value
+  }
+
+  /** Ends the current work after its slice, and refuses all other. */
+  stop(): void {
+    this.#isStopped = true
   }
 }

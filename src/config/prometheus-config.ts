@@ -2,7 +2,12 @@
 //
 //   text ──yaml──▶ nodes with positions ──schema──▶ values with the file's names ──finish…──▶ options with the program's names
 //                                                                └──dump──▶ the redacted YAML of /api/v1/status/config
+//
+// A reload takes over the jobs whose text is unchanged. Their positions are not known, so it starts again without them after a problem.
 import { appendAll } from '../base/append-all.ts'
+import { freezeDeep } from '../base/freeze.ts'
+import { sameValue } from '../base/secret.ts'
+import { finishSteps, type Steps } from '../base/steps.ts'
 import { prometheusConfig, type PrometheusValue } from './prometheus-schema.ts'
 import { messageOf } from '../base/errors.ts'
 import type { AlertingOptions } from '../notifier/options.ts'
@@ -10,19 +15,18 @@ import { quote } from '../model/labels.ts'
 import type { Labels } from '../model/labels.ts'
 import type { NameValidation, RelabelRule } from '../relabel/rule.ts'
 import { isNull } from '../yaml/scalar.ts'
-import { parseYaml } from '../yaml/tree.ts'
 import { finishAlerting } from './alerting-config.ts'
 import type { AlertmanagerDiscovery } from './alerting-config.ts'
 import { type ConfigFiles, directoryOf, readText } from './config-files.ts'
-import { printYaml } from '../schema/dump.ts'
+import { DumpMap, printYamlSteps } from '../schema/dump.ts'
 import { finishGlobal } from './global-config.ts'
 import type { ConfigFeatures, GlobalDefaults } from './global-config.ts'
 import type { ConfigProblem } from '../schema/problem.ts'
 import { checkUniqueNames, checkWriteModes, finishRemoteRead, finishRemoteWrite } from './remote-config.ts'
 import type { RemoteReadOptions, RemoteWriteOptions } from './remote-config.ts'
-import { Reader, field, struct } from '../schema/schema.ts'
-import { finishScrapeConfig, globalEscapingProblem, scrapeConfig, scrapeConfigList } from './scrape-config.ts'
-import type { ScrapeJob, ScrapeValue } from './scrape-config.ts'
+import { Reader, field, readSteps, struct } from '../schema/schema.ts'
+import { globalEscapingProblem, scrapeConfigList, type ScrapeJob } from './scrape-config.ts'
+import { JobLoader, type KnownJobs, type LoadedJob } from './job-loader.ts'
 import { finishOtlp, finishStorage, finishTracing, translationProblem } from './storage-config.ts'
 import type { OtlpOptions, RetentionDefault, StorageOptions, TracingOptions } from './storage-config.ts'
 
@@ -66,6 +70,8 @@ export type PrometheusConfig = Readonly<{
   files: readonly string[]
   /** Warnings for the log, about environment variables that are not set. */
   warnings: readonly string[]
+  /** For the next reload. */
+  knownJobs: KnownJobs
 }>
 
 export type LoadOptions = ConfigFiles &
@@ -86,18 +92,31 @@ export type LoadResult =
 
 /** Reads a configuration file and the files that it includes, and finds all problems at once. */
 export function loadConfig(path: string, options: LoadOptions): LoadResult {
+  return finishSteps(loadConfigSteps(path, options))
+}
+
+/** @param before the jobs of an earlier load with the same options. Those that are unchanged stay the same objects. */
+export function* loadConfigSteps(path: string, options: LoadOptions, before?: KnownJobs): Steps<LoadResult> {
   const problems: ConfigProblem[] = []
   const text = readText(path, options, problems)
-  return text === null ? { config: null, problems } : parseConfig(text, path, options)
+  if (text === null) return { config: null, problems }
+  const jobs = new JobLoader(before?.byText)
+  const result = yield* parseConfigSteps(text, path, options, jobs)
+  const isFinal = !jobs.hasReused || sameValue(result.config?.knownJobs.global, before?.global)
+  return isFinal ? result : yield* parseConfigSteps(text, path, options, new JobLoader())
 }
 
 /** Like `loadConfig`, for the text of the file. */
 export function parseConfig(source: string, path: string, options: LoadOptions): LoadResult {
-  const tree = parseYaml(source, path)
+  return finishSteps(parseConfigSteps(source, path, options, new JobLoader()))
+}
+
+function* parseConfigSteps(source: string, path: string, options: LoadOptions, jobs: JobLoader): Steps<LoadResult> {
+  const tree = yield* jobs.parse(source, path)
   const ignoreUnknown = options.ignoreUnknownFields ?? false
   const reader = new Reader(tree, { file: path, directory: directoryOf(path), ignoreUnknown })
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
-  const value = isNull(tree.root) ? prometheusConfig.defaults() : prometheusConfig.read(tree.root, reader, '')
+  const value = isNull(tree.root) ? prometheusConfig.defaults() : yield* readSteps(prometheusConfig, tree.root, reader, '')
   if (value === undefined) return { config: null, problems: reader.problems }
 
   const warnings: string[] = []
@@ -109,15 +128,8 @@ export function parseConfig(source: string, path: string, options: LoadOptions):
   const escaping = globalEscapingProblem(global.value.metric_name_escaping_scheme)
   if (escaping !== null) reader.problemIn(value.global, 'metric_name_escaping_scheme', escaping)
 
-  const own = value.scrape_configs.map((job) => finishScrapeConfig(job, global, reader))
-  const jobNames = new Map<string, string>()
-  for (const { value: job } of own) {
-    if (jobNames.has(job.job_name) && job.job_name !== '') {
-      reader.problemIn(job, 'job_name', `found multiple scrape configs with job name ${quote(job.job_name)}`)
-    }
-    jobNames.set(job.job_name, 'main config file')
-  }
-  const included = includeScrapeConfigs(value.scrape_config_files, global, jobNames, options)
+  const own = yield* jobs.finish(value.scrape_configs, global, reader, 'main')
+  const included = yield* includeScrapeConfigs(value.scrape_config_files, global, jobs, options)
 
   const alerting = finishAlerting(value.alerting, global.externalLabels, global.validation, reader)
   const remoteWrite = value.remote_write.map((entry) => finishRemoteWrite(entry, global.validation, reader))
@@ -144,10 +156,9 @@ export function parseConfig(source: string, path: string, options: LoadOptions):
     ...value,
     global: hasGlobal ? global.value : { ...global.value, metric_name_escaping_scheme: 'allow-utf-8' },
     runtime: { gogc, log_level: value.runtime.log_level === '' ? (options.logLevel ?? 'info') : value.runtime.log_level },
-    scrape_configs: own.map(({ value: job }) => job),
     storage: storage.value,
   }
-  const config: PrometheusConfig = freezeDeep({
+  const config = freezeDeep({
     file: path,
     global: Object.freeze({
       scrapeIntervalMs: global.value.scrape_interval,
@@ -166,7 +177,6 @@ export function parseConfig(source: string, path: string, options: LoadOptions):
     logLevel: value.runtime.log_level as PrometheusConfig['logLevel'],
     ruleFiles: value.rule_files,
     scrapeConfigFiles: value.scrape_config_files,
-    scrapeJobs: Object.freeze([...own, ...included.jobs].map(({ job }) => job)),
     alerting: alerting.alerting,
     alertmanagers: alerting.discovery,
     remoteWrite: Object.freeze(remoteWrite),
@@ -174,55 +184,53 @@ export function parseConfig(source: string, path: string, options: LoadOptions):
     storage: storage.options,
     tracing: finishTracing(value.tracing),
     otlp: finishOtlp(value.otlp),
-    yaml: printYaml(prometheusConfig.print(printed)),
-    includedJobYaml: new Map(included.jobs.map(({ value: job }) => [job.job_name, printYaml(scrapeConfig.print(job))])),
+    yaml: yield* printConfig(printed, own),
+    includedJobYaml: new Map(included.jobs.map(({ job, yaml }) => [job.options.jobName, yaml])),
     files: Object.freeze([path, ...included.files]),
     warnings: Object.freeze(warnings),
+    knownJobs: { global: global.value, byText: jobs.byText },
   })
-  return { config, problems: [] }
+  const scrapeJobs = Object.freeze([...own, ...included.jobs].map(({ job }) => job))
+  return { config: Object.freeze({ ...config, scrapeJobs }), problems: [] }
 }
-/** Freezes a value and everything in it. */
-function freezeDeep<T>(value: T): T {
-  if (typeof value !== 'object' || value === null) return value
-  for (const inner of Object.values(value)) freezeDeep(inner)
-  return Object.freeze(value)
+
+function* printConfig(value: PrometheusValue, jobs: readonly LoadedJob[]): Steps<string> {
+  const sections = new Map((prometheusConfig.print({ ...value, scrape_configs: [] }) as DumpMap).entries)
+  let text = ''
+  for (const name of Object.keys(prometheusConfig.fields)) {
+    const section = sections.get(name)
+    if (section !== undefined) text += yield* printYamlSteps(new DumpMap([[name, section]]))
+    // Unlike `join`, adding does not copy the texts of the jobs until the result is read
+    else if (name === 'scrape_configs' && jobs.length > 0) text = jobs.reduce((sum, { yaml }) => sum + yaml, `${text}${name}:\n`)
+  }
+  return text
 }
 
 /** Reads the files of scrape_config_files. Paths in them are relative to their directories. */
-function includeScrapeConfigs(
+function* includeScrapeConfigs(
   globs: readonly string[],
   global: GlobalDefaults,
-  jobNames: Map<string, string>,
+  loader: JobLoader,
   options: LoadOptions,
-): { jobs: ReturnType<typeof finishScrapeConfig>[]; files: string[]; problems: ConfigProblem[] } {
-  const jobs: ReturnType<typeof finishScrapeConfig>[] = []
+): Steps<{ jobs: LoadedJob[]; files: string[]; problems: ConfigProblem[] }> {
+  const jobs: LoadedJob[] = []
   const files: string[] = []
   const problems: ConfigProblem[] = []
   for (const pattern of globs) {
     for (const file of globFiles(pattern, options, problems)) {
+      yield
       files.push(file)
       const text = readText(file, options, problems)
       if (text === null) continue
-      const tree = parseYaml(text, file)
+      const tree = yield* loader.parse(text, file)
       appendAll(problems, tree.problems)
       const reader = new Reader(tree, { file, directory: directoryOf(file), ignoreUnknown: options.ignoreUnknownFields ?? false })
-      const value = tree.problems.length > 0 ? undefined : scrapeConfigFile.read(tree.root, reader, '')
-      for (const written of value?.scrape_configs ?? []) {
-        jobs.push(finishScrapeConfig(written, global, reader))
-        checkJobName(written, file, jobNames, reader)
-      }
+      const value = tree.problems.length > 0 ? undefined : yield* readSteps(scrapeConfigFile, tree.root, reader, '')
+      appendAll(jobs, yield* loader.finish(value?.scrape_configs ?? [], global, reader, 'included'))
       appendAll(problems, reader.problems)
     }
   }
   return { jobs, files, problems }
-}
-
-function checkJobName(job: ScrapeValue, file: string, jobNames: Map<string, string>, reader: Reader): void {
-  const first = jobNames.get(job.job_name)
-  if (first !== undefined && job.job_name !== '') {
-    reader.problemIn(job, 'job_name', `found multiple scrape configs with job name ${quote(job.job_name)}, first found in ${first}`)
-  }
-  jobNames.set(job.job_name, quote(file))
 }
 
 /** Rejects sections that agents can't use: they only scrape and send samples. */

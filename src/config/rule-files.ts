@@ -2,16 +2,17 @@
 // The caller provides the functions that check expressions and templates, so this folder depends on neither PromQL nor templates.
 import { appendAll } from '../base/append-all.ts'
 import { crc32c } from '../base/crc32c.ts'
+import { finishSteps, type Steps } from '../base/steps.ts'
 import { isLegacyLabelName, isLegacyMetricName, metricNameLabel, compareText, labelValue, quote, type Labels } from '../model/labels.ts'
 import { isMetricType } from '../model/metadata.ts'
 import type { NameValidation } from '../relabel/rule.ts'
 import type { RuleGroup, RuleOptions, RulePairs } from '../rules/options.ts'
 import { isNull } from '../yaml/scalar.ts'
-import { parseYaml, type YamlNode } from '../yaml/tree.ts'
+import { parseYamlSteps, type YamlNode } from '../yaml/tree.ts'
 import type { ConfigProblem } from '../schema/problem.ts'
 import { readText } from './config-files.ts'
 import type { ConfigFiles } from './config-files.ts'
-import { Reader, always, duration, field, int, isValidName, list, map, optional, struct, text } from '../schema/schema.ts'
+import { Reader, always, duration, field, int, isValidName, list, map, optional, readSteps, struct, text } from '../schema/schema.ts'
 import type { ValueOf, Where } from '../schema/schema.ts'
 import type { Dump } from '../schema/dump.ts'
 
@@ -65,21 +66,26 @@ export type RuleFilesResult = Readonly<{
 export type KnownRuleFiles = ReadonlyMap<string, Readonly<{ stamp: string; result: RuleFilesResult }>>
 
 /** Reads all files that match the globs, each once. The groups must only be used if there are no problems. */
-export function loadRuleFiles(
+export function loadRuleFiles(globs: readonly string[], options: ConfigFiles & RuleChecks): RuleFilesResult {
+  return finishSteps(loadRuleFilesSteps(globs, options, new Map()))
+}
+
+export function* loadRuleFilesSteps(
   globs: readonly string[],
   options: ConfigFiles & RuleChecks,
-  before: KnownRuleFiles = new Map(),
-): RuleFilesResult & Readonly<{ known: KnownRuleFiles }> {
+  before: KnownRuleFiles,
+): Steps<RuleFilesResult & Readonly<{ known: KnownRuleFiles }>> {
   const groups: RuleGroup[] = []
   const problems: ConfigProblem[] = []
   const warnings: string[] = []
   const known = new Map<string, Readonly<{ stamp: string; result: RuleFilesResult }>>()
   const files = new Set(globs.flatMap((pattern) => options.glob(pattern)))
   for (const file of files) {
+    yield
     const read = readRuleFile(file, options, problems)
     if (read === null) continue
     const same = before.get(file)
-    const result = same?.stamp === read.stamp ? same.result : parseRuleFile(read.text(), file, options)
+    const result = same?.stamp === read.stamp ? same.result : yield* parseRuleFileSteps(read.text, file, options)
     known.set(file, { stamp: read.stamp, result })
     for (const each of result.groups) groups.push(each)
     appendAll(problems, result.problems)
@@ -92,35 +98,40 @@ export function loadRuleFiles(
  * Returns the text of a file, and a stamp that changes with the text and with the validation of names.
  * Returns null after reporting a problem.
  */
-export function readRuleFile(
+function readRuleFile(
   file: string,
   options: Pick<ConfigFiles, 'readFile'> & Pick<RuleChecks, 'nameValidation'>,
   problems: ConfigProblem[],
-): Readonly<{ stamp: string; text: () => string }> | null {
+): Readonly<{ stamp: string; text: string }> | null {
   let bytes: Uint8Array | null = null
   const text = readText(file, { readFile: (path) => (bytes = options.readFile(path)) }, problems)
   if (text === null || bytes === null) return null
   const { length } = bytes as Uint8Array
-  return { stamp: `${length} ${crc32c(bytes)} ${options.nameValidation ?? ''}`, text: () => text }
+  return { stamp: `${length} ${crc32c(bytes)} ${options.nameValidation ?? ''}`, text }
 }
 
 /** Parses the text of one rule file. Only its first YAML document is used. */
 export function parseRuleFile(source: string, file: string, checks: RuleChecks): RuleFilesResult {
-  const tree = parseYaml(source, file, 3)
+  return finishSteps(parseRuleFileSteps(source, file, checks))
+}
+
+function* parseRuleFileSteps(source: string, file: string, checks: RuleChecks): Steps<RuleFilesResult> {
+  const tree = yield* parseYamlSteps(source, file, 3)
   const reader = new Reader(tree, { file, ignoreUnknown: checks.ignoreUnknownFields ?? false, yamlVersion: 3 })
   if (tree.problems.length > 0) return { groups: [], problems: tree.problems, warnings: [], files: [file] }
   const warnings =
     tree.documents > 1 ? [`${file}: Multiple document yaml rules files are not supported, only the first document is processed`] : []
   const root = (checks.acceptsResource === true ? resourceSpec(tree.root) : undefined) ?? tree.root
-  const value = isNull(root) ? ruleFile.defaults() : ruleFile.read(root, reader, '')
+  const value = isNull(root) ? ruleFile.defaults() : yield* readSteps(ruleFile, root, reader, '')
   const names = new Set<string>()
-  const groups = (value?.groups ?? []).map((written): RuleGroup => {
+  const groups: RuleGroup[] = []
+  for (const written of value?.groups ?? []) {
     if (written.name !== '' && names.has(written.name)) {
       reader.problemIn(written, 'name', `groupname: "${written.name}" is repeated in the same file`)
     }
     names.add(written.name)
-    return toGroup(written, checks, reader)
-  })
+    groups.push(yield* toGroup(written, checks, reader))
+  }
   const problems = reader.problems.toSorted((a, b) => a.line - b.line || a.column - b.column)
   return { groups: Object.freeze(groups), problems, warnings, files: [file] }
 }
@@ -129,27 +140,30 @@ export function parseRuleFile(source: string, file: string, checks: RuleChecks):
 export type ParsedGroup = Readonly<{ group: RuleGroup | null; printed: Dump; problems: readonly ConfigProblem[] }>
 
 /** Parses a text that is a single group, as in Mimir's ruler API. */
-export function parseRuleGroup(source: string, file: string, checks: RuleChecks): ParsedGroup {
-  const tree = parseYaml(source, file, 3)
+export function* parseRuleGroup(source: string, file: string, checks: RuleChecks): Steps<ParsedGroup> {
+  const tree = yield* parseYamlSteps(source, file, 3)
   const { root } = tree
   if (tree.problems.length > 0) return { group: null, printed: null, problems: tree.problems }
   const reader = new Reader(tree, { file, yamlVersion: 3 })
   const isGroup = tree.documents === 1 && root.kind === 'map' && !root.pairs.some(({ key }) => key.text === 'groups')
   const written = isGroup
-    ? group.read(root, reader, '')
+    ? yield* readSteps(group, root, reader, '')
     : reader.problem(root.at, '', 'expected a single group, with the keys name and rules')
   if (written === undefined) return { group: null, printed: null, problems: reader.problems }
   if (written.rules.length === 0) reader.problemIn(written, 'rules', 'the group has no rules')
-  return { group: toGroup(written, checks, reader), printed: group.print(written), problems: reader.problems }
+  const checked = yield* toGroup(written, checks, reader)
+  return { group: checked, printed: group.print(written), problems: reader.problems }
 }
 
-function toGroup(written: ValueOf<typeof group>, checks: RuleChecks, reader: Reader): RuleGroup {
+function* toGroup(written: ValueOf<typeof group>, checks: RuleChecks, reader: Reader): Steps<RuleGroup> {
   if (written.name === '') reader.problemIn(written, 'name', 'Groupname must not be empty')
   checkLabels(written.labels, checks, (where, message) => reader.problemIn(written, where, message))
-  const rules = written.rules.map((one, i) => {
+  const rules: RuleOptions[] = []
+  for (const [i, one] of written.rules.entries()) {
     if (!reader.isBroken(one)) checkRule(one, written.name, i, checks, reader)
-    return toRule(one, reader)
-  })
+    rules.push(toRule(one, reader))
+    yield
+  }
   return Object.freeze({
     name: written.name,
     file: reader.file,

@@ -124,12 +124,18 @@ export class DiscoveryManager {
     if (all) this.#dirty.clear()
     for (const set of sets.keys()) if (all || changed.has(set)) this.#dirty.add(set)
     this.#applying = true
-    const replaceable = [...gone]
+    const goneBySet = Map.groupBy(
+      gone.flatMap((old) => Array.from(served.get(old)!, (set) => ({ set, old }))),
+      ({ set }) => set,
+    )
+    const replaceable = new Set(gone)
     for (const provider of fresh) {
-      const at = replaceable.findIndex(
-        (old) => old.config.kind === provider.config.kind && [...served.get(old)!].some((set) => provider.sets.has(set)),
-      )
-      if (at !== -1) this.#inherit(provider, replaceable.splice(at, 1)[0]!)
+      const candidates = [...provider.sets].flatMap((set) => goneBySet.get(set) ?? [])
+      const replaced = candidates.find(({ old }) => replaceable.has(old) && old.config.kind === provider.config.kind)?.old
+      if (replaced !== undefined) {
+        replaceable.delete(replaced)
+        this.#inherit(provider, replaced)
+      }
       provider.mechanism.start((groups) => this.#receive(provider, groups))
     }
     // only now, so that Kubernetes watches which a new provider shares stay open
@@ -198,7 +204,7 @@ export class DiscoveryManager {
     provider.mechanism.stop()
     provider.inheritanceTimer?.cancel()
     const kind = mechanismOf(provider.config)
-    const hasSame = (other: Provider): boolean => mechanismOf(other.config) === kind && other.firstSet === provider.firstSet
+    const hasSame = (other: Provider): boolean => other.firstSet === provider.firstSet && mechanismOf(other.config) === kind
     if (this.#providers.some((other) => other !== provider && hasSame(other))) return
     this.#ports.metrics.refreshFailures.remove(kind, provider.firstSet)
     this.#ports.metrics.refreshDuration.remove(kind, provider.firstSet)

@@ -139,6 +139,9 @@ export class DocumentStore {
         code,
         `cannot ${text === null ? 'delete' : 'save'} the ${noun} ${JSON.stringify(splitName(name).join('/'))}: ${why}`,
       )
+    // In a hive, a version from a node that was cut off may arrive during a long edit
+    const latest = this.get(change)?.version ?? null
+    if (latest !== current) throw refusal('CONFLICT', whoChanged(this.versions(change), latest))
     // Tools send unchanged documents again and again, which must not push earlier versions out of the history
     if (text === (before?.text ?? null) && before?.conflict === undefined) return current ?? ''
     if (expected === '*' ? current === null : expected !== undefined && expected !== current)

@@ -30,7 +30,7 @@ export interface Regex {
 }
 
 /**
- * Compiles a pattern. Small patterns are cached, so that repeated queries do not compile them again.
+ * Checks a pattern, and compiles it at the latest when it is used. Small patterns are cached, so that repeated queries do not compile them again.
  * @param options.anchored the whole text must match, and `.` also matches line ends: `^(?s:…)$`, as in matchers,
  *   relabelling and label_replace.
  * @throws PromhiveError BAD_REQUEST with Go's message: error parsing regexp: missing closing ): `(a`
@@ -38,16 +38,13 @@ export interface Regex {
  */
 export function compileRegex(source: string, options: Readonly<{ anchored?: boolean }> = {}): Regex {
   const anchored = options.anchored === true
-  const key = (anchored ? '^' : ' ') + source
-  const known = remembered.get(key)
-  if (known !== undefined) return known
-  const made = new Re2Regex(source, anchored, compilePattern(anchored ? `^(?s:${source})$` : source, source))
-  return threadCaches.compiled.keep(remembered, key, made, compiledBytes.fixed + source.length * compiledBytes.perCharacter)
+  const known = remembered.get(keyOf(source, anchored))
+  // Many patterns of a large configuration never see a text, and would only push others out of the cache
+  return known ?? (isCertainlyValid(source) ? new Re2Regex(source, anchored, null) : compiledRegex(source, anchored))
 }
 
 /** The error message that `compileRegex` throws for a pattern, or null. */
 export function regexProblem(source: string, options: Readonly<{ anchored?: boolean }> = {}): string | null {
-  if (plain.test(source)) return null
   try {
     compileRegex(source, options)
     return null
@@ -56,15 +53,25 @@ export function regexProblem(source: string, options: Readonly<{ anchored?: bool
   }
 }
 
-/**
- * Patterns that are certainly valid. They are not compiled for checking, because a start has many patterns, and compiling takes
- * milliseconds while its code is new.
- */
-const plain = /^(?:[\w:/ -]|\.[*+?]?){0,200}$/
+/** Characters, `.` and common escapes, each with an optional repetition; alternatives; and groups of these. */
+const term = String.raw`(?:[\w:/ ;,=@.-]|\\[.dw])[*+?]?|\|`
+const usual = new RegExp(String.raw`^(?:${term}|\((?:${term})*\)[*+?]?)*$`)
 
-const remembered = new Map<string, Regex>()
+/** Most patterns are. Compiling one takes much longer than this check, even milliseconds while the compiler's code is new. */
+const isCertainlyValid = (source: string): boolean => source.length <= 500 && usual.test(source)
+
+const remembered = new Map<string, Re2Regex>()
+const keyOf = (source: string, anchored: boolean): string => (anchored ? '^' : ' ') + source
 /** The memory of a compiled pattern after some use. */
 const compiledBytes = { fixed: 20_000, perCharacter: 80 }
+
+function compiledRegex(source: string, anchored: boolean): Re2Regex {
+  const key = keyOf(source, anchored)
+  const known = remembered.get(key)
+  if (known !== undefined) return known
+  const made = new Re2Regex(source, anchored, compilePattern(anchored ? `^(?s:${source})$` : source, source))
+  return threadCaches.compiled.keep(remembered, key, made, compiledBytes.fixed + source.length * compiledBytes.perCharacter)
+}
 
 function compilePattern(pattern: string, source: string): RE2JS {
   if (source.length > regexLengthMax) {
@@ -83,12 +90,15 @@ function compilePattern(pattern: string, source: string): RE2JS {
 class Re2Regex implements Regex {
   readonly source: string
   readonly anchored: boolean
-  readonly #compiled: RE2JS
+  #program: RE2JS | null
   #names: Record<string, number> | null = null
-  constructor(source: string, anchored: boolean, compiled: RE2JS) {
+  constructor(source: string, anchored: boolean, program: RE2JS | null) {
     this.source = source
     this.anchored = anchored
-    this.#compiled = compiled
+    this.#program = program
+  }
+  get #compiled(): RE2JS {
+    return (this.#program ??= compiledRegex(this.source, this.anchored).#compiled)
   }
   test(text: string): boolean {
     return this.#compiled.test(text)

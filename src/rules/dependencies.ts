@@ -11,15 +11,15 @@ export type DependentRule = Readonly<{ kind: 'record' | 'alert'; name: string; e
 
 const alertMetrics = new Map(['ALERTS', 'ALERTS_FOR_STATE'].map((name, i) => [name, i]))
 
-/** For each rule, the index of the last earlier rule whose series it may read; −1 if there is none. */
-export function lastDependencies(rules: readonly DependentRule[]): number[] {
+/** Returns a function to call for each rule in order. It gives the index of the last earlier rule whose series that may read, or −1. */
+export function dependencyFinder(): (rule: DependentRule, index: number) => number {
   /** By name, the index of the last rule so far. */
   const earlier = { record: new Map<string, number>(), alert: new Map<string, number>() }
   const lastWriter = (selector: readonly Matcher[]): number => {
     const alert = lastMatch(alertMetrics, selector, metricNameLabel) < 0 ? -1 : lastMatch(earlier.alert, selector, 'alertname')
     return Math.max(alert, lastMatch(earlier.record, selector, metricNameLabel))
   }
-  return rules.map((rule, i) => {
+  return (rule, i) => {
     // info() reads series that no selector names
     let last = nodesOf(rule.expr).some((node) => node.kind === 'call' && node.func === 'info') ? i - 1 : -1
     for (const { name, matchers } of selectorsOf(rule.expr)) {
@@ -29,7 +29,7 @@ export function lastDependencies(rules: readonly DependentRule[]): number[] {
     }
     earlier[rule.kind].set(rule.name, i)
     return last
-  })
+  }
 }
 
 /** The highest index of the names that the selector accepts as a value of `label`; −1 if there is none. */

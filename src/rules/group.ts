@@ -2,10 +2,10 @@ import { appendAll } from '../base/append-all.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Span } from '../base/span.ts'
+import { finishSteps } from '../base/steps.ts'
 import { pathOf } from '../base/url-path.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
-import type { Expression } from './expression.ts'
 import type { ScheduledRule } from './gap-effects.ts'
 import { clockSetMs, GroupRecords } from './group-records.ts'
 import { lastWrittenMs } from './last-slot.ts'
@@ -69,13 +69,13 @@ export class GroupState {
   #stopped = false
   readonly #abort = new AbortController()
 
-  /** @param expressions of the rules, if they have been parsed already. */
+  /** @param rules from `openRules`, if they have been opened already. */
   constructor(
     options: RuleGroup,
     intervalMs: number,
     mayHaveRun: boolean,
     environment: RuleEnvironment,
-    expressions?: readonly Expression[],
+    rules = finishSteps(openRules(options, environment)),
   ) {
     this.options = options
     this.intervalMs = intervalMs
@@ -83,7 +83,7 @@ export class GroupState {
     this.#mayHaveRun = mayHaveRun
     this.#environment = restrictedTo(options.owner, environment)
     this.#logger = environment.logger.child({ file: options.file, group: options.name })
-    this.#rules = openRules(options, environment, expressions)
+    this.#rules = rules
     this.#records = new GroupRecords(options, this.#rules, intervalMs, environment)
     this.#writes = new GroupWrites(environment.monotonicMs, environment.after)
     environment.metrics.addGroup(this.key, options.rules.length, intervalMs)

@@ -6,6 +6,7 @@
 // rule merges that one into its own alerts.
 import { packRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
 import { labelsHash } from '../base/xxhash64.ts'
+import { finishSteps, type Steps } from '../base/steps.ts'
 import { mergePairs } from '../model/label-changes.ts'
 import type { RuleGroup, RuleOptions } from './options.ts'
 
@@ -43,15 +44,28 @@ export function identityOf({ owner = [], labels }: RuleGroup, rule: RuleOptions)
   return JSON.stringify([owner, rule.kind, rule.name, mergePairs(labels, rule.labels)])
 }
 
+/** Each reload needs the addresses of all rules, and most groups are unchanged. */
+const knownAddresses = new WeakMap<RuleGroup, Readonly<{ name: string; addresses: readonly RuleAddress[] }>>()
+
 /** @param name of the group, the same on all nodes. */
-export function addressesOf(group: RuleGroup, name: string): RuleAddress[] {
+export function addressesOf(group: RuleGroup, name: string): readonly RuleAddress[] {
+  return finishSteps(addressSteps(group, name))
+}
+
+export function* addressSteps(group: RuleGroup, name: string): Steps<readonly RuleAddress[]> {
+  const known = knownAddresses.get(group)
+  if (known?.name === name) return known.addresses
   const counts = new Map<string, number>()
-  return group.rules.map((rule) => {
+  const addresses: RuleAddress[] = []
+  for (const rule of group.rules) {
     const identity = identityOf(group, rule)
     const position = counts.get(identity) ?? 0
     counts.set(identity, position + 1)
-    return { identity, place: `${name};${position}`, exprHash: hashOf([rule.expr]) }
-  })
+    addresses.push({ identity, place: `${name};${position}`, exprHash: hashOf([rule.expr]) })
+    yield
+  }
+  knownAddresses.set(group, { name, addresses })
+  return addresses
 }
 
 export class RuleRecords {
@@ -83,11 +97,10 @@ export class RuleRecords {
 
   /** The records of the configured rules. */
   #used(): Set<RecordEntry> {
-    const entriesOf = (namesakes: Namesakes): Iterator<RecordEntry> =>
-      this.#ids(namesakes)
-        .values()
-        .flatMap((id) => (namesakes.entries.has(id) ? [namesakes.entries.get(id)!] : []))
-    return new Set(this.#byIdentity.values().flatMap(entriesOf))
+    const used = new Set<RecordEntry>()
+    for (const namesakes of this.#byIdentity.values())
+      for (const id of this.#ids(namesakes).values()) if (namesakes.entries.has(id)) used.add(namesakes.entries.get(id)!)
+    return used
   }
 
   #delete(entry: RecordEntry): void {
@@ -195,6 +208,7 @@ export class RuleRecords {
     const ids = (namesakes.ids = new Map<string, number>())
     const free = new Set([...namesakes.entries.values()].sort((a, b) => b.version - a.version || a.id - b.id))
     const pairBy = (keyOf: (address: RuleAddress) => unknown): void => {
+      if (free.size === 0) return
       const candidates = Map.groupBy(free, keyOf)
       for (const rule of namesakes.rules) {
         const entry = ids.has(rule.place) ? undefined : candidates.get(keyOf(rule))?.shift()

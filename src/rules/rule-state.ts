@@ -1,5 +1,6 @@
 // The state of one rule in a running group.
 import { alertLimits } from '../base/limits.ts'
+import type { Steps } from '../base/steps.ts'
 import { labelsKey } from '../model/labels.ts'
 import type { AlertStatus, RuleHealth, RuleStatus } from '../../protocols/bus/status.ts'
 import { mergePairs } from '../model/label-changes.ts'
@@ -7,8 +8,8 @@ import type { Metadata } from '../model/metadata.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
 import type { AlertMemory } from './alert-memory.ts'
 import { AlertingRule } from './alerting-rule.ts'
-import { lastDependencies } from './dependencies.ts'
-import { readExpression, selectorsOf, type Expression } from './expression.ts'
+import { dependencyFinder } from './dependencies.ts'
+import { readExpression, selectorsOf } from './expression.ts'
 import type { RecordingRuleOptions, RuleFlags, RuleGroup, RulePairs } from './options.ts'
 import { isSureWhereSeen } from './partial-data.ts'
 import { keepsSeries, type MetadataRule } from './recorded-metadata.ts'
@@ -54,22 +55,22 @@ export type Rule = {
 const noSeries: ReadonlySet<number> = new Set()
 
 /** Creates the rules of a group. The syntax trees of their expressions are not kept. */
-export function openRules(
+export function* openRules(
   options: RuleGroup,
   { features, flags, alertMemory }: Readonly<{ features: PromqlFeatures; flags: RuleFlags; alertMemory?: AlertMemory }>,
-  expressions: readonly Expression[] = options.rules.map(({ expr }) => readExpression(expr, features)),
-): readonly Rule[] {
+): Steps<readonly Rule[]> {
   const tenant = labelsKey(options.owner ?? [])
-  const dependencies = lastDependencies(options.rules.map(({ kind, name }, i) => ({ kind, name, expr: expressions[i]!.expr })))
+  const lastDependencyOf = dependencyFinder()
   const counts = new Map<string, number>()
-  return options.rules.map((rule, i): Rule => {
+  const rules: Rule[] = []
+  for (const [i, rule] of options.rules.entries()) {
+    const { expr, text } = readExpression(rule.expr, features)
     const alerting = rule.kind === 'alert' ? new AlertingRule(rule, options.labels, options.owner, alertMemory?.open(tenant)) : null
-    const { expr, text } = expressions[i]!
     const labels = alerting?.labels ?? mergePairs(options.labels, rule.labels, options.owner ?? [])
     const identity = ruleIdentity({ options: rule, labels })
     const namesakes = counts.get(identity) ?? 0
     counts.set(identity, namesakes + 1)
-    return {
+    rules.push({
       options: rule,
       alerting,
       labels,
@@ -78,7 +79,7 @@ export function openRules(
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
       isHeartbeat: alerting !== null && selectorsOf(expr).length === 0,
       namesakes,
-      lastDependency: dependencies[i]!,
+      lastDependency: lastDependencyOf({ kind: rule.kind, name: rule.name, expr }, i),
       cost: 0,
       canBatch: false,
       about: {
@@ -96,8 +97,10 @@ export function openRules(
       lastError: '',
       evaluationMs: 0,
       lastEvaluationMs: 0,
-    }
-  })
+    })
+    yield
+  }
+  return rules
 }
 
 /** Of the memory for all alerts, what a rule with a label that changes with the value needs for each new series in an hour. */

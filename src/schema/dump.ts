@@ -1,4 +1,5 @@
 // Prints a configuration as YAML in exactly the layout of go-yaml v2, because users and tools compare the output of /api/v1/status/config.
+import { finishSteps, type Steps } from '../base/steps.ts'
 import { resolvePlain } from '../yaml/scalar.ts'
 
 export type Dump = string | number | bigint | boolean | null | readonly Dump[] | FlowList | DumpMap
@@ -18,22 +19,30 @@ export class DumpMap {
 
 const widthMax = 80
 
+const partsPerStep = 2_000
+
 export function printYaml(root: Dump): string {
+  return finishSteps(printYamlSteps(root))
+}
+
+export function* printYamlSteps(root: Dump): Steps<string> {
   const writer = new Writer()
-  writer.node(root, -2, 'root')
+  yield* writer.node(root, -2, 'root')
   return writer.done()
 }
 
 class Writer {
-  /** Only appended to: reading it would make V8 copy the whole text each time. */
-  #out = ''
+  /** Joined at the end, because a text that was built with `+=` keeps an object for each part. */
+  readonly #parts: string[] = []
+  #stepEnd = partsPerStep
   #column = 0
 
   done(): string {
-    return this.#column === 0 ? this.#out : `${this.#out}\n`
+    if (this.#column > 0) this.#write('\n')
+    return this.#parts.join('')
   }
   #write(text: string): void {
-    this.#out += text
+    this.#parts.push(text)
     const line = text.lastIndexOf('\n')
     this.#column = line < 0 ? this.#column + text.length : text.length - line - 1
   }
@@ -42,33 +51,36 @@ class Writer {
     this.#write(' '.repeat(Math.max(0, indent)))
   }
   /** @param indent that of the surrounding map or list; -2 at the root. */
-  node(value: Dump, indent: number, where: 'root' | 'value' | 'item'): void {
+  *node(value: Dump, indent: number, where: 'root' | 'value' | 'item'): Steps {
     if (value instanceof FlowList) return this.#flow(value.items, indent, where)
-    if (value instanceof DumpMap) return this.#map(value, indent, where)
-    if (isList(value)) return this.#list(value, indent, where)
+    if (value instanceof DumpMap) return yield* this.#map(value, indent, where)
+    if (isList(value)) return yield* this.#list(value, indent, where)
     if (where !== 'root') this.#write(' ')
     this.#scalar(value, indent, false)
   }
-  #map(map: DumpMap, indent: number, where: 'root' | 'value' | 'item'): void {
+  *#map(map: DumpMap, indent: number, where: 'root' | 'value' | 'item'): Steps {
     if (map.entries.length === 0) return this.#write(where === 'root' ? '{}' : ' {}')
     const inner = indent + 2
-    map.entries.forEach(([key, value], i) => {
+    for (const [i, [key, value]] of map.entries.entries()) {
       if (where === 'item' && i === 0) this.#write(' ')
       else this.#newLine(inner)
       this.#scalar(key, inner, true)
       this.#write(':')
-      this.node(value, inner, 'value')
-    })
+      yield* this.node(value, inner, 'value')
+    }
   }
-  #list(list: readonly Dump[], indent: number, where: 'root' | 'value' | 'item'): void {
+  *#list(list: readonly Dump[], indent: number, where: 'root' | 'value' | 'item'): Steps {
     if (list.length === 0) return this.#write(where === 'root' ? '[]' : ' []')
     const inner = where === 'value' ? indent : indent + 2 // lists in maps are not indented
-    list.forEach((item, i) => {
+    for (const [i, item] of list.entries()) {
       if (where === 'item' && i === 0) this.#write(' ')
       else this.#newLine(inner)
       this.#write('-')
-      this.node(item, inner, 'item')
-    })
+      yield* this.node(item, inner, 'item')
+      if (this.#parts.length < this.#stepEnd) continue
+      this.#stepEnd = this.#parts.length + partsPerStep
+      yield
+    }
   }
   #flow(items: readonly string[], indent: number, where: 'root' | 'value' | 'item'): void {
     if (where !== 'root') this.#write(' ')

@@ -6,6 +6,7 @@
 //
 // As in Prometheus' own decoder, null in the file means the zero value, and a missing key means the default.
 import { Secret } from '../base/secret.ts'
+import { finishSteps, type Steps } from '../base/steps.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
 import { quote } from '../model/labels.ts'
 import { isNull, resolveScalar } from '../yaml/scalar.ts'
@@ -18,10 +19,23 @@ import { printGoDuration, readGoDuration } from '../model/go-duration.ts'
 import { printSize, readSize } from './quantity.ts'
 import { parseGoUrl, redactUrl } from '../model/net/url.ts'
 
+type ReadSteps<T> = (node: YamlNode, reader: Reader, path: string) => Steps<T | undefined>
+/** Structs and lists can also be read in steps. These belong to the function, so a schema that replaces `read` does not inherit them. */
+type Read<T> = ((node: YamlNode, reader: Reader, path: string) => T | undefined) & Readonly<{ steps?: ReadSteps<T> }>
+
+function stepwise<T>(steps: ReadSteps<T>): Read<T> {
+  return Object.assign((node: YamlNode, reader: Reader, path: string) => finishSteps(steps(node, reader, path)), { steps })
+}
+
+/** Like `schema.read`, in steps between the items of lists. */
+export function* readSteps<T>({ read }: Schema<T>, node: YamlNode, reader: Reader, path: string): Steps<T | undefined> {
+  return read.steps === undefined ? read(node, reader, path) : yield* read.steps(node, reader, path)
+}
+
 /** A type of values. `T` is the type in the program. */
 export interface Schema<T> {
   /** Returns the value, or undefined after reporting a problem. */
-  read(node: YamlNode, reader: Reader, path: string): T | undefined
+  readonly read: Read<T>
   zero(): T
   isZero(value: T): boolean
   print(value: T): Dump
@@ -57,7 +71,8 @@ export class Reader {
   /** Accepts unknown keys (promtool --ignore-unknown-fields). */
   readonly ignoreUnknown: boolean
   readonly yamlVersion: 2 | 3
-  readonly #places = new WeakMap<object, { node: YamlNode; path: string; broken: boolean }>()
+  #values = 0
+  readonly #places = new Map<object, { node: YamlNode; path: string; broken: boolean }>()
 
   constructor(tree: YamlTree, options: { file: string; directory?: string; ignoreUnknown?: boolean; yamlVersion?: 2 | 3 }) {
     this.tree = tree
@@ -65,6 +80,10 @@ export class Reader {
     this.directory = options.directory ?? ''
     this.ignoreUnknown = options.ignoreUnknown ?? false
     this.yamlVersion = options.yamlVersion ?? 2
+  }
+  /** Counts a value that was read. Returns whether a step should end here. */
+  endsStep(): boolean {
+    return ++this.#values % valuesPerStep === 0
   }
   /** The message about a duplicate key, in the words of the go-yaml version that Prometheus uses for such files. */
   alreadySet(name: string, typeName: string, firstAt: number): string {
@@ -120,6 +139,7 @@ export class Reader {
 }
 
 const problemsMax = 1000
+const valuesPerStep = 100
 
 function joinPath(path: string, key: string): string {
   return path === '' ? key : `${path}.${key}`
@@ -333,24 +353,7 @@ export function optional<T>(schema: Schema<T>): Schema<T | null> {
 export function nullableList<T>(item: Schema<T>, into: string, nullItem: string | null = null): Schema<readonly T[] | null> {
   return {
     item,
-    read(node, reader, path) {
-      if (isNull(node)) return null
-      if (node.kind !== 'list') return mismatch(node, reader, path, into)
-      const out: T[] = []
-      let broken = false
-      node.items.forEach((child, i) => {
-        const itemPath = `${path}[${i}]`
-        if (nullItem !== null && isNull(child)) {
-          reader.problem(child.at, itemPath, nullItem)
-          broken = true
-          return
-        }
-        const value = item.read(child, reader, itemPath)
-        if (value === undefined) broken = true
-        else out.push(value)
-      })
-      return broken && out.length === 0 && node.items.length > 0 ? undefined : Object.freeze(out)
-    },
+    read: readList(item, into, nullItem, null),
     zero: () => null,
     isZero: (value) => value === null || value.length === 0,
     print: (value) => (value ?? []).map((entry) => item.print(entry)),
@@ -361,14 +364,29 @@ export function list<T>(item: Schema<T>, into = '[]string', nullItem: string | n
   const inner = nullableList(item, into, nullItem)
   return {
     ...inner,
-    read(node, reader, path) {
-      const value = inner.read(node, reader, path)
-      return value === null ? Object.freeze([]) : value
-    },
-    zero: () => Object.freeze([]),
+    read: readList(item, into, nullItem, noItems),
+    zero: () => noItems,
     isZero: (value) => value.length === 0,
     print: (value) => inner.print(value),
   }
+}
+
+const noItems: readonly never[] = Object.freeze([])
+
+function readList<T, Null>(item: Schema<T>, into: string, nullItem: string | null, ifNull: Null): Read<readonly T[] | Null> {
+  return stepwise<readonly T[] | Null>(function* (node, reader, path) {
+    if (isNull(node)) return ifNull
+    if (node.kind !== 'list') return mismatch(node, reader, path, into)
+    const out: T[] = []
+    for (const [i, child] of node.items.entries()) {
+      const itemPath = `${path}[${i}]`
+      const isRefused = nullItem !== null && isNull(child)
+      const value = isRefused ? reader.problem(child.at, itemPath, nullItem) : yield* readSteps(item, child, reader, itemPath)
+      if (value !== undefined) out.push(value)
+      if (reader.endsStep()) yield
+    }
+    return out.length === 0 && node.items.length > 0 ? undefined : Object.freeze(out)
+  })
 }
 
 /** A map from keys of one type to values of another, in the order of the file; printed in the order of keys. */
@@ -476,14 +494,15 @@ export function struct<F extends Fields>(typeName: string, fields: F, options: {
   const known = new Map(Object.entries(fields))
   type Value = FieldsValue<F>
   const at = (value: Value, name: string): unknown => (value as Record<string, unknown>)[name]
+  const zero = (): Value => Object.freeze(Object.fromEntries(names.map((name) => [name, fields[name]!.schema.zero()]))) as Value
   return {
     fields,
     defaults: () => Object.freeze(Object.fromEntries(names.map((name) => [name, fields[name]!.initial()]))) as Value,
-    read(node, reader, path) {
+    read: stepwise(function* (node, reader, path) {
       if (isNull(node)) {
-        const zero = this.zero()
-        reader.remember(zero, node, path, false)
-        return zero
+        const empty = zero()
+        reader.remember(empty, node, path, false)
+        return empty
       }
       if (node.kind !== 'map') return mismatch(node, reader, path, typeName)
       const out: Record<string, unknown> = {}
@@ -504,7 +523,7 @@ export function struct<F extends Fields>(typeName: string, fields: F, options: {
           continue
         }
         seen.add(name)
-        const read = member.schema.read(value, reader, joinPath(path, name))
+        const read = yield* readSteps(member.schema, value, reader, joinPath(path, name))
         if (read === undefined) broken = true
         out[name] = read === undefined ? member.initial() : read
       }
@@ -519,8 +538,8 @@ export function struct<F extends Fields>(typeName: string, fields: F, options: {
         if (failed) reader.remember(made, node, path, true)
       }
       return Object.freeze(made)
-    },
-    zero: () => Object.freeze(Object.fromEntries(names.map((name) => [name, fields[name]!.schema.zero()]))) as Value,
+    }),
+    zero,
     isZero: (value) => names.every((name) => fields[name]!.schema.isZero(at(value, name))),
     print: (value) =>
       new DumpMap(

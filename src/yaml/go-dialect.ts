@@ -10,6 +10,7 @@
 //   ]
 //
 // Source: go.yaml.in/yaml v2 and v3, scannerc.go (their scanners differ in comments alone).
+import type { Steps } from '../base/steps.ts'
 
 export type StrictYaml = Readonly<{
   text: string
@@ -17,18 +18,22 @@ export type StrictYaml = Readonly<{
   originalAt(at: number): number
   /** Explanations for errors that the parser may report in less clear words. They are used only if the parser reports an error. */
   doubts: readonly Doubt[]
+  /** Whether the text is one document without anchors, aliases and tags, and was converted to its end. */
+  isSimple: boolean
 }>
 
 /** `certain`: go-yaml reports an error here, too. */
 export type Doubt = Readonly<{ at: number; message: string; certain: boolean }>
 
-export function strictYaml(original: string): StrictYaml {
+const tokensPerStep = 2_000
+
+export function* strictYaml(original: string): Steps<StrictYaml> {
   // The line ends CR of old Macs and NEL of mainframes are replaced by LF, which has the same length, so offsets do not change
   const source = /[\r\u0085]/.test(original) ? original.replace(/\r(?!\n)|\u0085/g, '\n') : original
   const rewriting = new Rewriting(source)
   const scanner = new Scanner(source, rewriting)
-  scanner.run()
-  return { ...rewriting.finish(), doubts: scanner.doubts }
+  for (let tokens = 1; scanner.next(); tokens++) if (tokens % tokensPerStep === 0) yield
+  return { ...rewriting.finish(), doubts: scanner.doubts, isSimple: scanner.isSimple }
 }
 
 /** A copy of a text in which some parts are replaced, from start to end. */
@@ -53,7 +58,7 @@ class Rewriting {
     this.#oldStarts.push(from)
     this.#oldEnds.push(to)
   }
-  finish(): Omit<StrictYaml, 'doubts'> {
+  finish(): Pick<StrictYaml, 'text' | 'originalAt'> {
     if (this.#parts.length === 0) return { text: this.#source, originalAt: (at) => at }
     this.#parts.push(this.#source.slice(this.#copied))
     const text = this.#parts.join('')
@@ -74,7 +79,7 @@ class Rewriting {
 
 const lineEnd = /[\r\n\u0085\u2028\u2029]/
 
-export function isLineEnd(char: string | undefined): boolean {
+function isLineEnd(char: string | undefined): boolean {
   return char === '\n' || char === '\r' || char === '\u0085' || char === '\u2028' || char === '\u2029'
 }
 function isBlank(char: string | undefined): boolean {
@@ -90,7 +95,7 @@ function isOddSpace(char: string | undefined): boolean {
 }
 
 /** The position after the line end at `at`, which may be CR and LF together. */
-export function afterLineEnd(text: string, at: number): number {
+function afterLineEnd(text: string, at: number): number {
   return text[at] === '\r' && text[at + 1] === '\n' ? at + 2 : at + 1
 }
 
@@ -145,8 +150,10 @@ type SimpleKey = Readonly<{ line: number; at: number; column: number }>
 /** Finds the tokens like go-yaml. If it finds an error, it leaves the rest of the text to the parser, which then reports the error. */
 class Scanner {
   readonly doubts: Doubt[] = []
+  isSimple = true
   readonly #text: string
   readonly #out: Rewriting
+  #hasBegun = false
   #at = 0
   #line = 0
   #lineStart = 0
@@ -163,8 +170,13 @@ class Scanner {
     this.#out = out
   }
 
-  run(): void {
-    while (this.#toToken() && this.#token());
+  /** Reads one token. Returns false at the end of the text, and at an error. */
+  next(): boolean {
+    if (!this.#toToken()) return false
+    const isValid = this.#token()
+    this.isSimple &&= isValid
+    this.#hasBegun = true
+    return isValid
   }
 
   get #column(): number {
@@ -183,7 +195,8 @@ class Scanner {
   }
   #isDocumentMark(): boolean {
     const text = this.#text
-    return this.#at === this.#lineStart && /^(---|\.\.\.)$/.test(text.slice(this.#at, this.#at + 3)) && isBlankOrEnd(text[this.#at + 3])
+    const at = this.#at
+    return at === this.#lineStart && (text.startsWith('---', at) || text.startsWith('...', at)) && isBlankOrEnd(text[at + 3])
   }
 
   /** Skips spaces, comments and line ends. Returns false at the end of the text. */
@@ -230,6 +243,7 @@ class Scanner {
     }
     if (this.#isDocumentMark()) {
       if (inFlow) return false
+      if (this.#hasBegun) this.isSimple = false
       this.#indents.length = 0
       this.#keyAllowed = false
       this.#at += 3
@@ -266,6 +280,7 @@ class Scanner {
       case '&':
       case '*':
       case '!':
+        this.isSimple = false
         this.#mayBeKey()
         this.#keyAllowed = false
         while (!isBlankOrEnd(text[this.#at]) && !(inFlow && /[,[\]{}]/.test(text[this.#at]!))) this.#at++

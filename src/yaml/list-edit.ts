@@ -1,5 +1,8 @@
 // Changes one item of a list in a YAML text, and keeps the comments of the others.
 import { isAlias, isMap, isNode, isScalar, isSeq, parseDocument, visit, type YAMLMap } from 'yaml'
+import type { Steps } from '../base/steps.ts'
+import { strictYaml } from './go-dialect.ts'
+import { listItems } from './list-items.ts'
 
 /** The keys that lead to a value in nested maps. */
 export type KeyPath = readonly string[]
@@ -9,8 +12,38 @@ export type KeyPath = readonly string[]
  * Null if that is not possible, for example because the replaced item has an anchor that others use.
  * @param changed the only values in which the item differs from the one that it replaces. The others keep their spelling and comments.
  */
-export function withListItem(text: string, key: string, index: number, source: string, changed: readonly KeyPath[] | null): string | null {
+export function* withListItem(
+  text: string,
+  key: string,
+  index: number,
+  source: string,
+  changed: readonly KeyPath[] | null,
+): Steps<string | null> {
   if (changed?.length === 0) return text
+  const strict = yield* strictYaml(text)
+  const items = yield* listItems(strict, key)
+  const position = Math.min(index, items.length - 1)
+  const item = items[position]
+  if (item === undefined) return editedDocument(text, key, index, source, changed)
+  // A document is parsed and printed at once, so it gets only the replaced item, or the last one
+  const from = strict.originalAt(item.start)
+  const lines = withoutEmptyEnd(text.slice(from, strict.originalAt(item.end)))
+  const edited = editedDocument(`${key}:\n${lines}`, key, index - position, source, changed)
+  if (edited === null) return null
+  const indented = edited.replaceAll('\n  ', `\n${' '.repeat(item.column)}`).slice(`${key}:\n`.length)
+  const start = text.slice(0, from) + indented
+  const result = start + text.slice(from + lines.length)
+  // A block scalar at the end of the item would take in an indented comment that follows
+  const isIntact = (yield* strictYaml(result)).text.startsWith((yield* strictYaml(start)).text)
+  return isIntact ? result : editedDocument(text, key, index, source, changed)
+}
+
+/** Empty lines after a block scalar are part of its value only if its header has a `+`. */
+function withoutEmptyEnd(lines: string): string {
+  return /[|>]\d?\+/.test(lines) ? lines : lines.slice(0, lines.indexOf('\n', lines.trimEnd().length) + 1 || undefined)
+}
+
+function editedDocument(text: string, key: string, index: number, source: string, changed: readonly KeyPath[] | null): string | null {
   // In this schema all scalars are texts, so they are printed as they were written
   const document = parseDocument(text, { schema: 'failsafe' })
   const list = document.get(key)

@@ -1,12 +1,15 @@
 // Parses YAML into a small tree. Each node has its position, aliases are shared nodes,
 // and scalars are texts until a schema interprets them.
 // The dialect is that of Prometheus' parser (YAML 1.1 as in go-yaml): only the first document is read, and `<<` merges.
-import { isAlias, isMap, isScalar, isSeq, parseAllDocuments } from 'yaml'
-import type { Node, ParsedNode } from 'yaml'
+import { isAlias, isCollection, isMap, isScalar } from 'yaml'
+import type { Node, Scalar, YAMLMap, YAMLSeq } from 'yaml'
 import { limits } from '../base/limits.ts'
 import { hiddenCharacter } from '../base/hidden-characters.ts'
 import { messageOf } from '../base/errors.ts'
-import { afterLineEnd, isLineEnd, strictYaml } from './go-dialect.ts'
+import { finishSteps, type Steps } from '../base/steps.ts'
+import { firstDocument, type FirstDocument } from './documents.ts'
+import { strictYaml } from './go-dialect.ts'
+import { withoutKnownItems, type KnownItems } from './list-items.ts'
 
 export type YamlScalar = Readonly<{ kind: 'scalar'; text: string; plain: boolean; tag: string; at: number }>
 export type YamlPair = Readonly<{ key: YamlScalar; value: YamlNode }>
@@ -26,6 +29,8 @@ export type YamlTree = Readonly<{
   /** Number of documents in the file. Only the first one is read. */
   documents: number
   problems: readonly YamlProblem[]
+  /** See `withoutKnownItems`. */
+  itemDigests: readonly string[]
   /** Line and column of an offset, which both begin at 1. */
   place(at: number): { line: number; column: number }
 }>
@@ -33,6 +38,7 @@ export type YamlTree = Readonly<{
 /** Limits: nesting of maps and lists, and the number of nodes, in which every use of an alias counts. */
 const depthMax = 100
 const syntaxProblemsMax = 20
+const nodesPerStep = 1_000
 
 const nullAt = (at: number): YamlScalar => ({ kind: 'scalar', text: '', plain: true, tag: '', at })
 
@@ -41,14 +47,19 @@ const nullAt = (at: number): YamlScalar => ({ kind: 'scalar', text: '', plain: t
  * the later of the two wins.
  */
 export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlTree {
+  return finishSteps(parseYamlSteps(text, file, version))
+}
+
+/** @param known items that the tree is to lack. If it lacks any, its positions are wrong. */
+export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, known?: KnownItems): Steps<YamlTree> {
   const problems: YamlProblem[] = []
   const place = placesIn(text)
   const report = (at: number, message: string): void => void problems.push({ file, ...place(at), path: '', message })
-  const broken = (documents: number): YamlTree => ({ root: nullAt(0), documents, problems, place })
+  const empty = (documents: number): YamlTree => ({ root: nullAt(0), documents, problems, place, itemDigests: [] })
 
   if (text.length > limits.configBytesMax) {
     problems.push({ file, line: 0, column: 0, path: '', message: `file has ${text.length} characters, limit ${limits.configBytesMax}` })
-    return broken(0)
+    return empty(0)
   }
   const control = notAllowed.exec(text)
   if (control !== null) {
@@ -56,32 +67,26 @@ export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlT
       control.index,
       `yaml: control characters are not allowed${control[0] === '\0' ? ': is this UTF-16 without a byte-order mark?' : ''}`,
     )
-    return broken(1)
+    return empty(1)
   }
-  const strict = strictYaml(text)
-  let documents: ReturnType<typeof parseAllDocuments>
+  const strict = yield* strictYaml(text)
+  const remaining = known === undefined ? { text: strict.text, digests: [] } : yield* withoutKnownItems(strict, known)
+  let document: FirstDocument | null
   try {
-    documents = parseAllDocuments(strict.text, {
-      schema: 'failsafe',
-      resolveKnownTags: false,
-      uniqueKeys: false,
-      prettyErrors: false,
-      logLevel: 'silent',
-    })
+    document = yield* firstDocument(remaining.text)
   } catch (thrown) {
     const why = thrown instanceof RangeError ? 'exceeded max depth' : messageOf(thrown)
     problems.push({ file, line: 0, column: 0, path: '', message: `yaml: ${why}` })
-    return broken(0)
+    return empty(0)
   }
-  if (!Array.isArray(documents) || documents.length === 0) return { root: nullAt(0), documents: 0, problems, place }
-  const document = documents[0]!
+  if (document === null) return empty(0)
   const first = document.errors[0]
   if (first !== undefined) {
     const { line } = place(strict.originalAt(first.pos[0]))
     const cause = strict.doubts.find((doubt) => doubt.certain || Math.abs(place(doubt.at).line - line) <= 1)
     if (cause !== undefined) {
       report(cause.at, `yaml: ${cause.message}`)
-      return broken(documents.length)
+      return empty(document.count)
     }
   }
   for (const error of document.errors) {
@@ -93,93 +98,89 @@ export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlT
     const hint = hiddenCharacter(text.slice(lineStart).split('\n', 1)[0]!.replace(/\r$/, ''))
     report(at, `yaml: ${error.message.startsWith('Maximum call stack') ? 'exceeded max depth' : error.message}${hint}`)
   }
-  if (problems.length > 0) return broken(documents.length)
-  const root = convertDocument(document.contents, strict.originalAt, version, report)
-  return root === null || problems.length > 0 ? broken(documents.length) : { root, documents: documents.length, problems, place }
+  if (problems.length > 0) return empty(document.count)
+  const root = yield* convertDocument(document, strict.originalAt, version, report)
+  return root === null || problems.length > 0
+    ? empty(document.count)
+    : { root, documents: document.count, problems, place, itemDigests: remaining.digests }
 }
 
 type Report = (at: number, message: string) => void
+/** A node, and its size in nodes if every alias were written out. */
+type Converted = Readonly<{ node: YamlNode; size: number }>
 
 /**
  * Converts the parser's nodes and resolves aliases. Null after a problem that ends the conversion.
  * @param originalAt converts an offset of the parser to one in the file.
  */
-function convertDocument(contents: Node | null, originalAt: (at: number) => number, version: 2 | 3, report: Report): YamlNode | null {
-  const anchors = new Map<string, Node>()
-  const known = new Map<Node, { node: YamlNode; size: number }>()
-  const open = new Set<Node>()
+function* convertDocument(
+  { contents, itemsOf }: FirstDocument,
+  originalAt: (at: number) => number,
+  version: 2 | 3,
+  report: Report,
+): Steps<YamlNode | null> {
+  /** `converted` is null while the anchor's node is being converted. */
+  const anchors = new Map<string, { converted: Converted | null }>()
   let written = 0
+  let visited = 0
   const stop = new Error('stop')
+  const fail = (at: number, message: string): never => {
+    report(at, message)
+    throw stop
+  }
 
-  /** A node, and its size in nodes if every alias were written out. */
-  const convert = (node: Node | null, at: number, depth: number): { node: YamlNode; size: number } => {
-    if (node === null) return { node: nullAt(at), size: 1 }
-    const start = (node as ParsedNode).range?.[0]
+  const offsetOf = (node: Node, at: number, depth: number): number => {
+    const start = node.range?.[0]
     const offset = start === undefined ? at : originalAt(start)
-    if (depth > depthMax) {
-      report(offset, `yaml: more than ${depthMax} lists and maps within each other`)
-      throw stop
-    }
+    return depth > depthMax ? fail(offset, `yaml: more than ${depthMax} lists and maps within each other`) : offset
+  }
+
+  /** Most nodes are not collections, and a generator for each would be slow. */
+  const leaf = (node: Node | null, at: number, depth: number): Converted => {
+    if (node === null) return { node: nullAt(at), size: 1 }
+    const offset = offsetOf(node, at, depth)
     if (isAlias(node)) {
-      const target = anchors.get(node.source)
-      if (target === undefined) {
-        report(offset, `yaml: unknown anchor '${node.source}' referenced`)
-        throw stop
-      }
-      if (open.has(target)) {
-        report(offset, `yaml: anchor '${node.source}' value contains itself`)
-        throw stop
-      }
-      return known.get(target) ?? convert(target, offset, depth)
-    }
-    const anchor = (node as ParsedNode & { anchor?: string }).anchor
-    if (anchor !== undefined) {
-      anchors.set(anchor, node)
-      open.add(node)
+      const { converted } = anchors.get(node.source) ?? fail(offset, `yaml: unknown anchor '${node.source}' referenced`)
+      return converted ?? fail(offset, `yaml: anchor '${node.source}' value contains itself`)
     }
     written++
-    let made: { node: YamlNode; size: number }
-    const tag = shortTag((node as { tag?: string }).tag)
-    if (isMap(node)) {
-      const pairs: YamlPair[] = []
-      let size = 1
-      for (const pair of node.items) {
-        const key = convert(pair.key as Node | null, offset, depth + 1)
-        const value = convert(pair.value as Node | null, key.node.at, depth + 1)
-        size += key.size + value.size
-        if (key.node.kind !== 'scalar') {
-          report(key.node.at, `yaml: invalid map key: a ${key.node.kind}`)
-          continue
-        }
-        pairs.push({ key: key.node, value: value.node })
+    const converted = { node: isScalar(node) ? scalarOf(node, offset, report) : nullAt(offset), size: 1 }
+    if (node.anchor !== undefined) anchors.set(node.anchor, { converted })
+    return converted
+  }
+
+  function* collection(node: YAMLMap | YAMLSeq, at: number, depth: number): Steps<Converted> {
+    const offset = offsetOf(node, at, depth)
+    const anchor: { converted: Converted | null } = { converted: null }
+    if (node.anchor !== undefined) anchors.set(node.anchor, anchor)
+    written++
+    const tag = shortTag(node.tag)
+    const children = (isMap(node) ? node.items.flatMap(({ key, value }) => [key, value]) : itemsOf(node)) as readonly (Node | null)[]
+    const items: YamlNode[] = []
+    const pairs: YamlPair[] = []
+    let key: YamlNode | null = null
+    let size = 1
+    for (const child of children) {
+      const near: number = key?.at ?? offset
+      const converted: Converted = isCollection(child) ? yield* collection(child, near, depth + 1) : leaf(child, near, depth + 1)
+      size += converted.size
+      if (!isMap(node)) items.push(converted.node)
+      else if (key === null) key = converted.node
+      else {
+        if (key.kind === 'scalar') pairs.push({ key, value: converted.node })
+        else report(key.at, `yaml: invalid map key: a ${key.kind}`)
+        key = null
       }
-      made = { node: { kind: 'map', pairs: merged(pairs, version, report), tag: tag === '!!map' ? '' : tag, at: offset }, size }
-    } else if (isSeq(node)) {
-      let size = 1
-      const items = node.items.map((item) => {
-        const child = convert(item as Node | null, offset, depth + 1)
-        size += child.size
-        return child.node
-      })
-      made = { node: { kind: 'list', items, tag: tag === '!!seq' ? '' : tag, at: offset }, size }
-    } else if (isScalar(node)) {
-      const plain = node.type === undefined || node.type === 'PLAIN'
-      const text = node.value === null ? '' : String(node.value)
-      const decoded = tag === '!!binary' ? decodeBinary(text) : text
-      if (decoded === null) report(offset, 'yaml: !!binary value contains invalid base64 data')
-      made = { node: { kind: 'scalar', text: decoded ?? '', plain, tag, at: offset }, size: 1 }
-    } else {
-      made = { node: nullAt(offset), size: 1 }
+      if (++visited % nodesPerStep === 0) yield
     }
-    if (anchor !== undefined) {
-      open.delete(node)
-      known.set(node, made)
-    }
-    return made
+    const made: YamlNode = isMap(node)
+      ? { kind: 'map', pairs: merged(pairs, version, report), tag: tag === '!!map' ? '' : tag, at: offset }
+      : { kind: 'list', items, tag: tag === '!!seq' ? '' : tag, at: offset }
+    return (anchor.converted = { node: made, size })
   }
 
   try {
-    const { node, size } = convert(contents, 0, 0)
+    const { node, size } = isCollection(contents) ? yield* collection(contents, 0, 0) : leaf(contents, 0, 0)
     const repeated = size - written
     // The ratio of aliases that go-yaml allows: small documents may consist almost only of aliases, large ones may not
     const allowed = size <= 400_000 ? 0.99 : size >= 4_000_000 ? 0.1 : 0.99 - (0.89 * (size - 400_000)) / 3_600_000
@@ -189,6 +190,14 @@ function convertDocument(contents: Node | null, originalAt: (at: number) => numb
     if (thrown !== stop) report(0, `yaml: ${thrown instanceof RangeError ? 'exceeded max depth' : messageOf(thrown)}`)
     return null
   }
+}
+
+function scalarOf(node: Scalar, at: number, report: Report): YamlScalar {
+  const tag = shortTag(node.tag)
+  const text = (node.value as string | null) ?? ''
+  const decoded = tag === '!!binary' ? decodeBinary(text) : text
+  if (decoded === null) report(at, 'yaml: !!binary value contains invalid base64 data')
+  return { kind: 'scalar', text: decoded ?? '', plain: node.type === undefined || node.type === 'PLAIN', tag, at }
 }
 
 /** Replaces `<<` by the pairs that it refers to. Equal keys are resolved like in go-yaml. */
@@ -233,13 +242,7 @@ const notAllowed = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ufffe\uffff]/
 function placesIn(text: string): YamlTree['place'] {
   let starts: number[] | null = null
   return (at) => {
-    if (starts === null) {
-      starts = [0]
-      for (let i = 0; i < text.length;) {
-        if (isLineEnd(text[i])) starts.push((i = afterLineEnd(text, i)))
-        else i++
-      }
-    }
+    starts ??= [0, ...text.matchAll(/\r\n?|[\n\u0085\u2028\u2029]/g).map((end) => end.index + end[0].length)]
     let low = 1
     let high = starts.length
     while (low < high) {

@@ -20,7 +20,6 @@ const sources = join(root, 'src')
 const entries = {
   serve: 'cli/serve/main.ts',
   worker: 'server/worker.ts',
-  rules: 'server/rule-parser.ts',
   history: 'server/history-thread.ts',
   thread: 'ports/node/thread.ts',
   tool: 'cli/tool/main.ts',
@@ -51,7 +50,7 @@ export async function build(target = join(root, 'dist')): Promise<void> {
   for (const program of ['serve', 'tool']) {
     await bundle(modules, entries.thread, { dir: join(draft, 'cli', program), chunkFileNames: 'thread-[name].cjs' })
   }
-  for (const thread of ['worker', 'rules', 'history'] as const) {
+  for (const thread of ['worker', 'history'] as const) {
     await bundle(modules, entries[thread], { dir: join(draft, 'cli'), codeSplitting: false })
   }
   for (const program of ['tool', 'amtool', 'sim', 'chaos'] as const) {
@@ -86,6 +85,8 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
         '@platformatic/wasm-utils': fileURLToPath(import.meta.resolve('@platformatic/wasm-utils/bundled')),
         // Its default variant is UMD, whose imports a bundler cannot follow
         'jsonc-parser': fileURLToPath(import.meta.resolve('jsonc-parser/lib/esm/main.js')),
+        // Its variant for Node reads process.env for each token, which slows the parser
+        yaml: fileURLToPath(new URL('browser/index.js', import.meta.resolve('yaml/package.json'))),
       },
     },
     // In a bundle, no module is the main module

@@ -2,9 +2,13 @@
 // It is given to the parts of the server at the start and after each change, one change after the other.
 //
 //   waiting ──begin──▶ inUse ──end──▶ ended        Reloads wait until `begin`, and are refused after `end`.
+//
+// Files are read in slices, and nothing changes until all are valid. `end` abandons a reload that has not come so far.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
+import { SliceQueue } from '../../base/slices.ts'
+import type { Steps } from '../../base/steps.ts'
 import { noteWork } from '../../base/work.ts'
 import { notices, type Notifications } from '../../api/prometheus/notifications.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -20,13 +24,13 @@ export type ConfigurationDependencies = Readonly<{
   /** What the server was started with. */
   loaded: Loaded
   /** Reads the files again. @throws PromhiveError CONFIG_INVALID */
-  read: (before: Loaded) => Promise<Loaded>
+  read: (before: Loaded) => Steps<Loaded>
   /** Gives a configuration to every part of the server. @param before the one in use until now; at the start it is the same. */
   apply: (now: Configuration, before: Loaded) => Promise<void>
   /** Applies only jobs and rule groups, after Kubernetes resources or saved groups have changed. */
   follow: (effective: Loaded) => Promise<void>
   /** Makes the last additions, after those of Kubernetes. Default: none. */
-  complete?: (loaded: Loaded) => Loaded
+  complete?: (loaded: Loaded) => Promise<Loaded>
   file: string
   clock: Clock
   metrics: MetricsRegistry
@@ -40,6 +44,7 @@ export class ConfigurationInUse {
   readonly #begun = Promise.withResolvers<void>()
   /** Resolves when the last change so far has ended. */
   #changes: Promise<void> = this.#begun.promise
+  readonly #reading: SliceQueue
   #now: Configuration
   /** A refresh that has not begun yet, and so covers further changes too. */
   #nextRefresh: Promise<void> | null = null
@@ -52,6 +57,7 @@ export class ConfigurationInUse {
   constructor(deps: ConfigurationDependencies) {
     const { metrics, loaded } = deps
     this.#deps = deps
+    this.#reading = new SliceQueue(deps.clock)
     this.#now = { files: loaded, effective: loaded }
     this.#reloadSuccessful = metrics.gauge(
       'prometheus_config_last_reload_successful',
@@ -67,9 +73,15 @@ export class ConfigurationInUse {
     return this.#now.effective
   }
 
-  #completed(files: Loaded): Configuration {
+  async #completed(files: Loaded): Promise<Configuration> {
     const withMonitors = this.#monitors?.addTo(files) ?? files
-    return { files, effective: this.#deps.complete?.(withMonitors) ?? withMonitors }
+    const effective = (await this.#deps.complete?.(withMonitors)) ?? withMonitors
+    if (this.#hasEnded) throw new PromhiveError('UNAVAILABLE', 'the server is stopping')
+    return { files, effective }
+  }
+
+  get #hasEnded(): boolean {
+    return this.#state === 'ended'
   }
 
   get isReloaded(): boolean {
@@ -95,6 +107,7 @@ export class ConfigurationInUse {
   end(): void {
     this.#state = 'ended'
     this.#begun.resolve()
+    this.#reading.stop()
     this.#monitors?.stop()
   }
 
@@ -107,9 +120,14 @@ export class ConfigurationInUse {
   refresh(): Promise<void> {
     return (this.#nextRefresh ??= this.#enqueue(async () => {
       this.#nextRefresh = null
-      if (this.#state === 'ended') return
-      this.#now = this.#completed(this.#now.files)
-      await this.#deps.follow(this.effective)
+      if (this.#hasEnded) return
+      try {
+        this.#now = await this.#completed(this.#now.files)
+        await this.#deps.follow(this.effective)
+      } catch (thrown) {
+        // What was saved takes effect at the next start
+        if (!this.#hasEnded) throw thrown
+      }
     }))
   }
 
@@ -124,7 +142,9 @@ export class ConfigurationInUse {
    */
   reloaderOfChanges(): () => Promise<void> {
     return async () => {
-      if (this.isReloaded && !haveFilesChanged(this.#now.files)) return
+      // Files that a running reload has read are not a change
+      await this.#changes
+      if (this.isReloaded && !(await this.#reading.run(haveFilesChanged(this.#now.files)).catch(() => false))) return
       this.#deps.logger.info({}, 'Configuration file change detected, reloading the configuration.')
       await this.reload().catch(() => {})
     }
@@ -138,7 +158,7 @@ export class ConfigurationInUse {
 
   async #apply(loaded: Loaded): Promise<void> {
     const { apply, clock, logger } = this.#deps
-    const next = this.#completed(loaded)
+    const next = await this.#completed(loaded)
     await apply(next, this.#now.files)
     this.#now = next
     this.#monitors?.inherit(loaded)
@@ -154,13 +174,14 @@ export class ConfigurationInUse {
     const started = clock.monotonicMs()
     noteWork('reload')
     try {
-      const loaded = await read(this.#now.files)
+      const loaded = await this.#reading.run(read(this.#now.files))
       noteWork('reload')
       await this.#apply(loaded)
       notifications.remove(notices.reloadFailed)
       const totalDuration = `${Math.round(clock.monotonicMs() - started)}ms`
       logger.info({ filename: file, totalDuration }, 'Completed loading of configuration file')
     } catch (thrown) {
+      if (this.#hasEnded) throw thrown
       this.#reloadSuccessful.set(0)
       notifications.add(notices.reloadFailed, reloadProblems(thrown))
       logger.error({ err: messageOf(thrown) }, 'Error reloading config')

@@ -5,13 +5,14 @@ import { dirname, relative, resolve } from 'node:path'
 import { crc32c } from '../../base/crc32c.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { finishSteps, type Steps } from '../../base/steps.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { noSeriesLimits, type SeriesLimits } from '../../model/series-limits.ts'
 import { loadSeriesLimits } from '../../config/series-limits-config.ts'
 import { printProblem, type ConfigProblem } from '../../schema/problem.ts'
 import { type ConfigFiles } from '../../config/config-files.ts'
-import { loadConfig, type PrometheusConfig } from '../../config/prometheus-config.ts'
-import { loadRuleFiles, type KnownRuleFiles, type RuleChecks } from '../../config/rule-files.ts'
+import { loadConfigSteps, type PrometheusConfig } from '../../config/prometheus-config.ts'
+import { loadRuleFilesSteps, type KnownRuleFiles } from '../../config/rule-files.ts'
 import { configFeatures, type FeatureName } from '../../config/features.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import type { RuleGroup } from '../../rules/options.ts'
@@ -50,9 +51,7 @@ export type LoadSettings = Readonly<{
 
 /** @throws PromhiveError CONFIG_INVALID with each problem on its own line. */
 export function loadConfiguration(settings: LoadSettings, source: ConfigFiles = nodeConfigFiles): Loaded {
-  const files = readingOnce(source)
-  const config = readConfig(settings, files)
-  return withRules(settings, config, files, new Map())
+  return finishSteps(loadConfigurationSteps(settings, null, source))
 }
 
 /** Like `loadConfiguration`, but also refuses log files that cannot be written. A start opens these too late to fall back. */
@@ -71,29 +70,12 @@ export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: st
   return loaded
 }
 
-/**
- * Loads the configuration again while a server runs.
- * Unchanged rule files are not parsed again, and large changes are parsed on another thread.
- * @param parse parses the changed files.
- */
-export async function reloadConfiguration(
-  settings: LoadSettings,
-  before: Loaded,
-  parse: ParseRuleFiles,
-  source: ConfigFiles = nodeConfigFiles,
-): Promise<Loaded> {
+/** @param before the configuration in use. Its unchanged jobs and rule files are not parsed again. */
+export function* loadConfigurationSteps(settings: LoadSettings, before: Loaded | null, source = nodeConfigFiles): Steps<Loaded> {
   const files = readingOnce(source)
-  const config = readConfig(settings, files)
-  const changed = await parse(config.ruleFiles, { ...files, nameValidation: config.global.metricNameValidationScheme }, before.ruleFiles)
-  return withRules(settings, config, files, changed)
+  const config = yield* readConfig(settings, files, before?.config)
+  return yield* withRules(settings, config, files, before?.ruleFiles ?? new Map())
 }
-
-/** Parses the changed ones among the files that match the globs. Returns the content of all of them. */
-export type ParseRuleFiles = (
-  globs: readonly string[],
-  files: ConfigFiles & Pick<RuleChecks, 'nameValidation'>,
-  before: KnownRuleFiles,
-) => Promise<KnownRuleFiles>
 
 /** Caches contents for one load, so that parsing and checksums see the same version of each file. */
 function readingOnce(source: ConfigFiles): ConfigFiles {
@@ -107,19 +89,20 @@ function readingOnce(source: ConfigFiles): ConfigFiles {
   }
 }
 
-function readConfig(settings: LoadSettings, given: ConfigFiles): PrometheusConfig {
+function* readConfig(settings: LoadSettings, given: ConfigFiles, before?: PrometheusConfig): Steps<PrometheusConfig> {
   const files: ConfigFiles = {
     ...given,
     readFile: (path) => (path === settings.configFile ? ownExample(settings, given) : given.readFile(path)),
   }
-  const { config, problems } = loadConfig(settings.configFile, {
+  const options = {
     ...files,
-    env: (name) => process.env[name],
+    env: (name: string) => process.env[name],
     features: configFeatures(settings.features),
     retention: settings.retentionDefault,
     ...(settings.logLevel !== undefined && { logLevel: settings.logLevel }),
     agent: settings.isAgent ?? false,
-  })
+  }
+  const { config, problems } = yield* loadConfigSteps(settings.configFile, options, before?.knownJobs)
   if (config === null) throw invalid(settings.configFile, problems.map(printProblem))
   if (settings.features.has('st-storage') && config.storage.floatChunkEncoding === 'xor')
     throw invalid(settings.configFile, [
@@ -132,9 +115,9 @@ function readConfig(settings: LoadSettings, given: ConfigFiles): PrometheusConfi
   return config
 }
 
-function withRules(settings: LoadSettings, config: PrometheusConfig, files: ConfigFiles, before: KnownRuleFiles): Loaded {
+function* withRules(settings: LoadSettings, config: PrometheusConfig, files: ConfigFiles, before: KnownRuleFiles): Steps<Loaded> {
   const checks = { ...files, ...ruleChecks(settings.promql), nameValidation: config.global.metricNameValidationScheme }
-  const rules = loadRuleFiles(config.ruleFiles, checks, before)
+  const rules = yield* loadRuleFilesSteps(config.ruleFiles, checks, before)
   if (rules.problems.length > 0) throw invalid(settings.configFile, rules.problems.map(printProblem))
   const { limitsFile = '' } = settings
   const problems: ConfigProblem[] = []
@@ -146,6 +129,11 @@ function withRules(settings: LoadSettings, config: PrometheusConfig, files: Conf
   // Nodes with different series limits can still share their work
   const shared = [...config.files, ...rules.files]
   const all = limitsFile === '' ? shared : [...shared, limitsFile]
+  const checksums = new Map<string, number>()
+  for (const path of all) {
+    checksums.set(path, crc32c(files.readFile(path)))
+    yield
+  }
   return {
     config,
     seriesLimits,
@@ -153,8 +141,8 @@ function withRules(settings: LoadSettings, config: PrometheusConfig, files: Conf
     groups: rules.groups,
     ruleFiles: rules.known,
     warnings,
-    checksums: new Map(all.map((path) => [path, crc32c(files.readFile(path))])),
-    sharedChecksum: combinedChecksum(shared, settings.configFile, files),
+    checksums,
+    sharedChecksum: yield* combinedChecksum(shared, settings.configFile, files),
   }
 }
 
@@ -190,11 +178,16 @@ function invalid(path: string, lines: readonly string[]): PromhiveError {
 }
 
 /** Whether a file differs from what was loaded, cannot be read any more, or newly matches a glob. */
-export function haveFilesChanged({ config, checksums }: Loaded): boolean {
+export function* haveFilesChanged({ config, checksums }: Loaded): Steps<boolean> {
   const { glob, readFile } = nodeConfigFiles
   try {
     const matched = [...config.ruleFiles, ...config.scrapeConfigFiles].flatMap((pattern) => glob(pattern))
-    return matched.some((path) => !checksums.has(path)) || [...checksums].some(([path, crc]) => crc32c(readFile(path)) !== crc)
+    if (matched.some((path) => !checksums.has(path))) return true
+    for (const [path, crc] of checksums) {
+      if (crc32c(readFile(path)) !== crc) return true
+      yield
+    }
+    return false
   } catch {
     // The reload reports the error, if it still needs the file
     return true
@@ -202,12 +195,13 @@ export function haveFilesChanged({ config, checksums }: Loaded): boolean {
 }
 
 /** Covers contents and relative paths. Nodes of different releases compare the result, so the calculation must not change. */
-function combinedChecksum(paths: readonly string[], configFile: string, files: ConfigFiles): number {
+function* combinedChecksum(paths: readonly string[], configFile: string, files: ConfigFiles): Steps<number> {
   const folder = dirname(resolve(configFile))
   let crc = 0
   for (const path of new Set(paths)) {
     const name = path === configFile ? '' : relative(folder, resolve(path))
     for (const part of [utf8Bytes(`${name}\0`), files.readFile(path), utf8Bytes('\0')]) crc = crc32c(part, 0, part.length, crc)
+    yield
   }
   return crc
 }

@@ -1,6 +1,7 @@
 // Answers the API's requests about targets and rules, by asking the actors that own them.
 import { parse, stringify } from 'yaml'
 import { PromhiveError } from '../../base/errors.ts'
+import { DumpMap, printYaml } from '../../schema/dump.ts'
 import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
 import type { ApiBackend } from '../../api/prometheus/backend.ts'
 import type { TargetsBackend } from '../../api/prometheus/target-routes.ts'
@@ -63,8 +64,7 @@ export function targetsBackend({
     scrapePoolConfig(pool) {
       const included = loaded().config.includedJobYaml.get(pool)
       if (included !== undefined) return included
-      const { scrape_configs: jobs } = parse(loaded().config.yaml) as { scrape_configs?: readonly { job_name: string }[] }
-      const job = jobs?.find(({ job_name: name }) => name === pool)
+      const job = printedJob(loaded().config.yaml, pool)
       if (job === undefined) throw new PromhiveError('NOT_FOUND', `unable to find a scrape config with the name ${JSON.stringify(pool)}`)
       return stringify(job)
     },
@@ -77,4 +77,12 @@ export function targetsBackend({
     pause: (address, forMs) =>
       request(channels.pauseTargets, orderAt(clock, { kind: 'target', of: address.scrapePool, one: address.scrapeUrl }, forMs)),
   }
+}
+
+/** Parses only one job of a printed configuration, which may have thousands. */
+function printedJob(yaml: string, name: string): unknown {
+  const head = printYaml([new DumpMap([['job_name', name]])])
+  // A long name continues on lines with more indentation
+  const item = yaml.split(/\n(?=\S)/).find((lines) => lines.startsWith(head) && lines[head.length + 2] !== ' ')
+  return item === undefined ? undefined : (parse(`${item}\n`) as unknown[])[0]
 }

@@ -4,7 +4,7 @@
 //   apply:  alerting ─▶ rule groups ─▶ jobs, each through the node's control plane, which also brings discovered targets
 //   stop:   discovery, scraping ─▶ rules ─▶ notifier (sends its queues)
 import { countTargets, metadataOfJobs, selectTargets } from '../../api/prometheus/target-selection.ts'
-import { messageOf } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { RelabelRule } from '../../relabel/rule.ts'
 import { DiscoveryManager } from '../../discovery/manager.ts'
@@ -70,6 +70,7 @@ export class Roles {
   readonly #membership: Membership | null
   readonly #ownAlertmanager: RolePorts['ownAlertmanager']
   #loaded: Loaded
+  #isStopped = false
 
   /** @param loaded the configuration that will be applied first. */
   constructor(settings: Settings, storage: Storage, loaded: Loaded, ports: RolePorts) {
@@ -130,7 +131,7 @@ export class Roles {
     const [scrapes, rules, notifier] = [this.#scrapes, this.#rules, this.#notifier]
     control.handle(assignAlerting, (alerting) => (notifier.apply(alerting), null))
     control.handle(assignGroups, async (groups) => (await rules.apply(groups), null))
-    control.handle(assignJobs, (jobs) => (scrapes.applyConfig(jobs), null))
+    control.handle(assignJobs, async (jobs) => (await scrapes.applyConfig(jobs), null))
     control.handle(discoveredTargets, ({ job, groups }) => (scrapes.updateTargets(job, groups), null))
     control.handle(discoveredAlertmanagers, ({ entry, groups }) => (notifier.setTargets(entry, groups), null))
     control.handle(channels.activeTargets, (wanted) => selectTargets(scrapes.activeTargets(wanted?.pool), wanted ?? {}))
@@ -189,8 +190,10 @@ export class Roles {
     this.#loaded = loaded
   }
 
-  #assign<Q>(channel: Channel<Q, null>, share: Q): Promise<null> {
-    return this.control.request(channel, share, assignDeadlineMs)
+  /** Rejects if the node has stopped meanwhile, so that the caller starts no discovery. */
+  async #assign<Q>(channel: Channel<Q, null>, share: Q): Promise<void> {
+    await this.control.request(channel, share, assignDeadlineMs)
+    if (this.#isStopped) throw new PromhiveError('UNAVAILABLE', 'the server is stopping')
   }
 
   /** Learns what users have paused while this node was away. Never rejects: the next call learns the same. */
@@ -211,6 +214,7 @@ export class Roles {
   }
 
   async stop(): Promise<void> {
+    this.#isStopped = true
     this.#membership?.endWork?.()
     this.#scrapeDiscovery.stop()
     this.#notifyDiscovery.stop()

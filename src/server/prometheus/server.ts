@@ -40,7 +40,7 @@ import { apiBackend, type BackendDependencies } from './backend.ts'
 import { DeletedSeries } from './deleted-series.ts'
 import { apiOptions } from './api-options.ts'
 import { buildInfo } from './build-info.ts'
-import { reloadConfiguration, sharedChecksumOf, type Loaded } from './configuration.ts'
+import { loadConfigurationSteps, sharedChecksumOf, type Loaded } from './configuration.ts'
 import { ConfigurationInUse, type Configuration } from './configuration-in-use.ts'
 import { openPairLog } from '../storage/pair-log.ts'
 import { Receiving } from './receiving.ts'
@@ -49,7 +49,6 @@ import { profilesBackend } from './profiles.ts'
 import { Roles } from './roles.ts'
 import { SavedDocuments } from './saved-documents.ts'
 import type { DashboardMaps } from '../../monitors/dashboard-maps.ts'
-import { ruleFileParser } from './rule-reload.ts'
 import type { Settings } from './settings.ts'
 import { unprotectedPartsCheck } from './unprotected-parts.ts'
 import type { OtlpReceiver } from '../../write-receiver/otlp.ts'
@@ -158,16 +157,15 @@ export class Server {
     this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http: this.#http, metrics, logger })
     this.#notifications = new Notifications(() => clock.nowMs(), settings.flags['web.max-notifications-subscribers'], metrics)
     this.#teamRules = new TeamRules({
-      saved: new SavedGroups(this.#documents.store('rules'), ruleChecks(settings.promql), logger),
+      saved: new SavedGroups(this.#documents.store('rules'), ruleChecks(settings.promql), clock, logger),
       scopeLabel: this.#scopeLabel,
       unrestricted: settings.flags['kubernetes.monitors.unrestricted-rule-namespaces'].filter((name) => name !== ''),
       notices: this.#notifications,
       logger,
     })
-    const parse = ruleFileParser(deps.compute, settings.promql)
     this.#configuration = new ConfigurationInUse({
       loaded: deps.loaded,
-      read: (before) => reloadConfiguration(settings, before, parse, deps.configFiles),
+      read: (before) => loadConfigurationSteps(settings, before, deps.configFiles),
       apply: (now, before) => this.#apply(now, before).then(() => deps.configFiles.applied()),
       follow: async (effective) => {
         await opened(this.#opened).roles.follow(effective)
@@ -384,6 +382,7 @@ export class Server {
     this.#setupWarnings?.stop()
     this.#deleted?.stop()
     this.#configuration.end()
+    this.#teamRules.saved.stop()
     this.#dashboardMaps?.stop()
     this.#documents.stop()
     await this.#opened?.roles.stop()

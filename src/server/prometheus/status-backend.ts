@@ -74,11 +74,13 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
     limits: () => limitStatus(deps.storage(), settings.memory),
     tenantLimits: async (tenants) => ({
       ...(await limitStatusOf(deps.scopeLabel(), tenants, deps.storage(), settings.memory)),
-      tenants: tenants.map((tenant) => ({
-        tenant,
-        rules: countRules(groupsOf(deps, tenant)),
-        ...limitOfTenant(deps.loaded().tenantLimits, tenant),
-      })),
+      tenants: await Promise.all(
+        tenants.map(async (tenant) => ({
+          tenant,
+          rules: countRules(await groupsOf(deps, tenant)),
+          ...limitOfTenant(deps.loaded().tenantLimits, tenant),
+        })),
+      ),
     }),
     buildInfo: () => apiBuildInfo,
     runtimeInfo: () => ({

@@ -1,20 +1,19 @@
 // Answers the ruler API: checks rule groups and the limits of their tenants, and saves them.
 import type { GroupAddress, GroupChange, RulerBackend } from '../../api/prometheus/rules/ruler-routes.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { parseRuleGroup } from '../../config/rule-files.ts'
 import { joinName } from '../../documents/kinds.ts'
-import type { DocumentChange, DocumentKey } from '../../documents/store.ts'
+import type { DocumentKey } from '../../documents/store.ts'
 import { quote } from '../../model/labels.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
 import type { RuleGroup } from '../../rules/options.ts'
-import { DumpMap, printYaml, type Dump } from '../../schema/dump.ts'
+import { DumpMap, printYamlSteps, type Dump } from '../../schema/dump.ts'
 import { printProblem } from '../../schema/problem.ts'
 import { withListItem } from '../../yaml/list-edit.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
 import { changedFields } from './rule-changes.ts'
 import { countRules, limitProblem, tenantOf } from './rule-limits.ts'
-import type { SavedGroup, SavedGroups } from './saved-groups.ts'
+import type { CheckedGroup, SavedGroup, SavedGroups } from './saved-groups.ts'
 
 export type RulerDependencies = Readonly<{
   savedGroups: SavedGroups
@@ -33,79 +32,88 @@ const keyOf = ({ tenant, namespace, name }: GroupAddress): DocumentKey => ({ own
 const refusal = (why: string): PromhiveError => new PromhiveError('BAD_REQUEST', `cannot save the rule group: ${why}`)
 
 /** A tenant's saved groups, also those that are not applied yet, and the running groups of its PrometheusRules. */
-export function groupsOf(deps: Pick<RulerDependencies, 'savedGroups' | 'loaded' | 'scopeLabel'>, tenant: string): RuleGroup[] {
+export async function groupsOf(
+  deps: Pick<RulerDependencies, 'savedGroups' | 'loaded' | 'scopeLabel'>,
+  tenant: string,
+): Promise<RuleGroup[]> {
+  const all = await deps.savedGroups.list(tenant)
   const label = deps.scopeLabel()
   const ofResources = deps.loaded().groups.filter((group) => group.saved === undefined && tenantOf(group, label) === tenant)
-  return [...deps.savedGroups.list(tenant).flatMap(({ group }) => group ?? []), ...ofResources]
+  return [...all.flatMap(({ group }) => group ?? []), ...ofResources]
 }
 
 export function rulerBackend(deps: RulerDependencies): RulerBackend {
   const { savedGroups: groups } = deps
   const { store } = groups
-  const apply = async (change: GroupChange, name: string, edit: DocumentChange['edit']): Promise<string> => {
-    const version = await store.change({ ...keyOf({ ...change, name }), author: change.author, expected: change.expected, edit })
+  const apply = async (change: GroupChange, name: string, edit: Parameters<SavedGroups['change']>[1]): Promise<string> => {
+    const version = await groups.change({ ...keyOf({ ...change, name }), author: change.author, expected: change.expected }, edit)
     await deps.refreshRules()
     return version
   }
   return {
-    list: (tenant) => groups.list(tenant).map(({ data }) => data),
-    printed(tenant, namespace) {
-      const chosen = groups.list(tenant).filter(({ data }) => namespace === undefined || data.namespace === namespace)
+    list: async (tenant) => (await groups.list(tenant)).map(({ data }) => data),
+    async printed(tenant, namespace) {
+      const chosen = (await groups.list(tenant)).filter(({ data }) => namespace === undefined || data.namespace === namespace)
       const byNamespace = Map.groupBy(chosen, ({ data }) => data.namespace)
-      return printYaml(new DumpMap(Array.from(byNamespace, ([name, its]) => [name, its.map(dumpOf)])))
+      return groups.inSlices(printYamlSteps(new DumpMap(Array.from(byNamespace, ([name, its]) => [name, its.map(dumpOf)]))))
     },
     source: (address) => store.get(keyOf(address)),
     versions: (address) => store.versions(keyOf(address)),
     earlier: (address, version) => store.text(keyOf(address), version),
     async save(change, text) {
-      const group = parse(deps, change, text)
-      const edit = (): string => {
-        checkLimits(deps, change, group)
-        return text
-      }
-      return { name: group.name, version: await apply(change, group.name, edit) }
+      const checked = await parse(deps, change, text)
+      const { name } = checked.group
+      return { name, version: await apply(change, name, () => withinLimits(deps, change, checked)) }
     },
     async saveRule(change, text, replaced) {
-      const { name, rules } = parse(deps, change, text)
+      const { name, rules } = (await parse(deps, change, text)).group
       if (rules.length > 1) throw refusal('expected a single rule')
       let index = 0
-      const edit = (current: string | null): string => {
-        const { rules: present, labels } = current === null ? { rules: [], labels: [] } : parse(deps, change, current)
+      const edit = async (current: string | null): Promise<CheckedGroup> => {
+        const { rules: present, labels } = current === null ? { rules: [], labels: [] } : (await parse(deps, change, current)).group
         if (replaced === null && present.some((rule) => rule.name === rules[0]!.name))
           throw refusal(`it already has a rule ${quote(rules[0]!.name)}. Choose another name, or edit that rule`)
         index = Math.min(replaced ?? Infinity, present.length)
         const changed = changedFields(present[index], rules[0]!, labels, deps.settings.promql)
-        const next = current === null ? text : withListItem(current, 'rules', index, text, changed)
+        const next = current === null ? text : await groups.inSlices(withListItem(current, 'rules', index, text, changed))
         if (next === null) throw refusal('this rule cannot be changed alone, because of YAML anchors. Edit the whole group')
-        checkLimits(deps, change, parse(deps, change, next))
-        return next
+        return withinLimits(deps, change, await parse(deps, change, next))
       }
       const version = await apply(change, name, edit)
       return { name, version, index }
     },
-    remove: async (change, name) => void (await apply(change, name, () => null)),
+    remove: async (change, name) => void (await apply(change, name, async () => null)),
   }
 }
 
 /** A group that cannot be read is listed without rules, so that tools can replace or delete it. */
 const dumpOf = ({ printed, data }: SavedGroup): Dump => printed ?? new DumpMap(Object.entries({ name: data.name, rules: [] }))
 
-function parse({ savedGroups, scopeLabel }: RulerDependencies, { tenant, namespace }: GroupChange, text: string): RuleGroup {
-  const { group, problems } = parseRuleGroup(text, 'group', { ...savedGroups.checks, owner: tenant === '' ? [] : [scopeLabel(), tenant] })
+type ValidGroup = CheckedGroup & Readonly<{ group: RuleGroup }>
+
+async function parse(
+  { savedGroups, scopeLabel }: RulerDependencies,
+  { tenant, namespace }: GroupChange,
+  text: string,
+): Promise<ValidGroup> {
+  const checked = await savedGroups.check(text, tenant === '' ? [] : [scopeLabel(), tenant])
+  const { group, problems } = checked
   if (group === null || problems.length > 0) throw refusal(problems.slice(0, problemsShown).map(printProblem).join('\n'))
   // Both become segments of a URL
   for (const name of [namespace, group.name])
     if (/^\.{0,2}$/.test(name) || !name.isWellFormed() || name.length > nameCharsMax)
       throw refusal(`its name and namespace must have 1 to ${nameCharsMax} characters, and must not be "." or ".."`)
-  return group
+  return { ...checked, group }
 }
 
-function checkLimits(deps: RulerDependencies, { tenant, namespace }: GroupChange, group: RuleGroup): void {
-  if (tenant === '') return
+async function withinLimits(deps: RulerDependencies, { tenant, namespace }: GroupChange, checked: ValidGroup): Promise<ValidGroup> {
+  if (tenant === '') return checked
+  const { group } = checked
   const limit = limitOfTenant(deps.loaded().tenantLimits, tenant)
-  const present = groupsOf(deps, tenant)
+  const present = await groupsOf(deps, tenant)
   const count = countRules([group, ...present.filter(({ saved, name }) => saved?.namespace !== namespace || name !== group.name)])
   // After a limit was lowered, the tenant can still correct and remove rules
   const problem = limitProblem(tenant, count > countRules(present) ? limit : { ...limit, rulesMax: 0 }, [group], count)
   if (problem !== null) throw refusal(problem)
+  return checked
 }

@@ -2,9 +2,12 @@
 // files may have changed since. It is then left out and reported, and affects no other.
 import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
 import type { Logger } from '../../base/logger.ts'
-import { parseRuleGroup, type RuleChecks } from '../../config/rule-files.ts'
+import { SliceQueue, type SliceClock } from '../../base/slices.ts'
+import type { Steps } from '../../base/steps.ts'
+import { parseRuleGroup, type ParsedGroup, type RuleChecks } from '../../config/rule-files.ts'
 import { splitName } from '../../documents/kinds.ts'
-import type { DocumentStore, SavedDocument } from '../../documents/store.ts'
+import type { DocumentChange, DocumentStore, SavedDocument } from '../../documents/store.ts'
+import type { Labels } from '../../model/labels.ts'
 import type { RuleGroup } from '../../rules/options.ts'
 import type { Dump } from '../../schema/dump.ts'
 import { printProblem } from '../../schema/problem.ts'
@@ -12,21 +15,24 @@ import { printProblem } from '../../schema/problem.ts'
 /** `group` is null if there is a problem. `printed` is null if the text cannot be read at all. */
 export type SavedGroup = Readonly<{ data: SavedGroupData; group: RuleGroup | null; printed: Dump }>
 
+/** A text, and the result of parsing it under these checks. */
+export type CheckedGroup = ParsedGroup & Readonly<{ text: string; checks: RuleChecks }>
+
 export class SavedGroups {
   readonly store: DocumentStore
+  readonly #slices: SliceQueue
   readonly #logger: Logger
   #checks: RuleChecks
   #scopeLabel = ''
-  #parsed = new WeakMap<SavedDocument, SavedGroup>()
+  #parsed = new WeakMap<SavedDocument, Promise<SavedGroup>>()
+  /** The groups that are being saved, by their text, so that they are not parsed again as documents. */
+  readonly #saving = new Map<string, CheckedGroup>()
 
-  constructor(store: DocumentStore, checks: RuleChecks, logger: Logger) {
+  constructor(store: DocumentStore, checks: RuleChecks, clock: SliceClock, logger: Logger) {
     this.store = store
     this.#checks = checks
+    this.#slices = new SliceQueue(clock)
     this.#logger = logger
-  }
-
-  get checks(): RuleChecks {
-    return this.#checks
   }
 
   configure(nameValidation: NonNullable<RuleChecks['nameValidation']>, scopeLabel: string): void {
@@ -36,20 +42,56 @@ export class SavedGroups {
     this.#parsed = new WeakMap()
   }
 
-  /** An unchanged group stays the same object. @param tenant '' for the groups of no tenant; default: all groups. */
-  list(tenant?: string): readonly SavedGroup[] {
-    return this.store.list(tenant).map((document) => {
-      if (!this.#parsed.has(document)) this.#parsed.set(document, this.#parse(document))
-      return this.#parsed.get(document)!
-    })
+  /** Runs work on groups that may be long. Rejects with UNAVAILABLE after `stop`. */
+  inSlices<T>(steps: Steps<T>): Promise<T> {
+    return this.#slices.run(steps)
   }
 
-  #parse(document: SavedDocument): SavedGroup {
+  stop(): void {
+    this.#slices.stop()
+  }
+
+  /** Parses a text that is to be saved. @param owner see RuleChecks. */
+  async check(text: string, owner: Labels): Promise<CheckedGroup> {
+    const checks = this.#checks
+    return { ...(await this.inSlices(parseRuleGroup(text, 'group', { ...checks, owner }))), text, checks }
+  }
+
+  /** Like `store.change`. @param edit returns a group without problems, or null to delete it. */
+  async change(change: Omit<DocumentChange, 'edit'>, edit: (current: string | null) => Promise<CheckedGroup | null>): Promise<string> {
+    let text: string | null = null
+    const remembering = async (current: string | null): Promise<string | null> => {
+      const checked = await edit(current)
+      if (checked !== null) this.#saving.set((text = checked.text), checked)
+      return text
+    }
+    try {
+      const version = await this.store.change({ ...change, edit: remembering })
+      const document = this.store.get(change)
+      if (document !== null) await this.#groupOf(document)
+      return version
+    } finally {
+      if (text !== null) this.#saving.delete(text)
+    }
+  }
+
+  /** An unchanged group stays the same object. @param tenant '' for the groups of no tenant; default: all groups. */
+  list(tenant?: string): Promise<readonly SavedGroup[]> {
+    return Promise.all(this.store.list(tenant).map((document) => this.#groupOf(document)))
+  }
+
+  #groupOf(document: SavedDocument): Promise<SavedGroup> {
+    if (!this.#parsed.has(document)) this.#parsed.set(document, this.#parse(document))
+    return this.#parsed.get(document)!
+  }
+
+  async #parse(document: SavedDocument): Promise<SavedGroup> {
     const { owner: tenant, text, version, conflict = '' } = document
     const [namespace = '', name = ''] = splitName(document.name)
     const saved = { tenant, namespace, version }
-    const { group, printed, problems } = parseRuleGroup(text, name, this.#checks)
-    const lacksLabel = tenant !== '' && this.#scopeLabel === ''
+    const [checks, scopeLabel, checked] = [this.#checks, this.#scopeLabel, this.#saving.get(text)]
+    const { group, printed, problems } = checked?.checks === checks ? checked : await this.inSlices(parseRuleGroup(text, name, checks))
+    const lacksLabel = tenant !== '' && scopeLabel === ''
     const problem = lacksLabel
       ? 'it belongs to a tenant, but --web.access.file has no scope_label'
       : problems.slice(0, 1).map(printProblem).join()
@@ -63,7 +105,7 @@ export class SavedGroups {
     return {
       data,
       printed,
-      group: { ...group, name, file, saved, ...(tenant !== '' && { owner: [this.#scopeLabel, tenant], isLimited: true }) },
+      group: { ...group, name, file, saved, ...(tenant !== '' && { owner: [scopeLabel, tenant], isLimited: true }) },
     }
   }
 }

@@ -46,7 +46,7 @@ export class TeamRules {
     return this.#deps.scopeLabel() !== this.#label
   }
 
-  addTo(loaded: Loaded): Loaded {
+  async addTo(loaded: Loaded): Promise<Loaded> {
     const label = this.#deps.scopeLabel()
     if (label !== this.#label) {
       this.#restricted = new WeakMap()
@@ -55,7 +55,7 @@ export class TeamRules {
     }
     this.#label = label
     this.saved.configure(loaded.config.global.metricNameValidationScheme, label)
-    const all = this.saved.list()
+    const all = await this.saved.list()
     const valid = all.flatMap(({ group }) => group ?? [])
     this.#invalid = all.length - valid.length
     const groups = [...loaded.groups.map((group) => this.#restrict(group)), ...valid]

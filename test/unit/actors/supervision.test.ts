@@ -144,7 +144,7 @@ describe('targets and pools', () => {
         }),
       },
     })
-    manager.applyConfig([{ ...defaultScrapeOptions, jobName: 'j', intervalMs, timeoutMs: 500 }])
+    void manager.applyConfig([{ ...defaultScrapeOptions, jobName: 'j', intervalMs, timeoutMs: 500 }])
     const health = (): Record<string, string> =>
       Object.fromEntries(manager.activeTargets().map((target) => [target.scrapeUrl, `${target.health} ${target.lastError}`]))
     const count = (url: string): number => asked.filter((each) => each === url).length

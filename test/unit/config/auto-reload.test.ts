@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os'
 import { expect, it, onTestFinished } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { promqlFeatures } from '../../../src/promql/features.ts'
 import { ConfigurationInUse } from '../../../src/server/prometheus/configuration-in-use.ts'
-import { loadConfiguration, reloadConfiguration, sharedChecksumOf } from '../../../src/server/prometheus/configuration.ts'
-import { ruleFileParser } from '../../../src/server/prometheus/rule-reload.ts'
+import { loadConfiguration, loadConfigurationSteps, sharedChecksumOf } from '../../../src/server/prometheus/configuration.ts'
+import { manyJobs } from '../../support/bench/many-jobs.ts'
+import { slicingClock } from '../../support/slicing-clock.ts'
 
 const rules = (name) => `groups: [{ name: ${name}, rules: [] }]`
 
@@ -26,15 +26,17 @@ async function start(duringStart = (_write) => {}) {
     promql: promqlFeatures(new Set()),
   }
   const applied = []
+  const clock = slicingClock()
   const duringApply = [duringStart]
   const inUse = new ConfigurationInUse({
     loaded: loadConfiguration(settings),
-    read: (before) => reloadConfiguration(settings, before, ruleFileParser(null, settings.promql)),
+    read: (before) => loadConfigurationSteps(settings, before),
     async apply({ files }) {
       duringApply.shift()?.(write)
       applied.push(files.groups.map(({ name }) => name).join())
     },
-    clock: simulatedClock(0),
+    follow: async ({ groups }) => void applied.push(`follow ${groups.map(({ name }) => name).join()}`),
+    clock,
     metrics: new MetricsRegistry(),
     notifications: { add() {}, remove() {} },
     logger: silentLogger,
@@ -42,7 +44,7 @@ async function start(duringStart = (_write) => {}) {
   await inUse.apply()
   inUse.begin()
   const shared = () => sharedChecksumOf(inUse.effective, settings)
-  return { inUse, directory, write, applied, duringApply, shared, poll: inUse.reloaderOfChanges() }
+  return { inUse, clock, directory, write, applied, duringApply, shared, poll: inUse.reloaderOfChanges() }
 }
 
 it('reloads once for each added, removed or edited file', async () => {
@@ -112,4 +114,28 @@ it('warns when the limits file becomes empty', async () => {
   write('limits.yml', '')
   await poll()
   expect(inUse.effective.warnings).toEqual([expect.stringContaining('limits.yml is empty')])
+})
+
+const longConfig = `rule_files: ['*.rules']\n${manyJobs(20)}`
+
+it('applies what comes during a reload after it: a save, another reload, and a poll', async () => {
+  const { inUse, clock, write, applied, poll } = await start()
+  write('p.yml', longConfig)
+  write('a.rules', rules('b'))
+  const first = inUse.reload()
+  await clock.sleep()
+  expect([applied, inUse.effective.config.scrapeJobs]).toEqual([['a'], []])
+  await Promise.all([first, inUse.refresh(), inUse.reload(), poll()])
+  expect(applied).toEqual(['a', 'b', 'follow b', 'b'])
+})
+
+it('abandons a reload at a shutdown, and reports no failure', async () => {
+  const { inUse, clock, write, applied, poll } = await start()
+  write('p.yml', longConfig)
+  const ends = Promise.allSettled([inUse.reload(), inUse.refresh(), poll()])
+  await clock.sleep()
+  const { pauses } = clock
+  inUse.end()
+  expect(await ends).toMatchObject([{ reason: { code: 'UNAVAILABLE' } }, { status: 'fulfilled' }, { status: 'fulfilled' }])
+  expect([applied, inUse.isReloaded, clock.pauses]).toEqual([['a'], true, pauses])
 })

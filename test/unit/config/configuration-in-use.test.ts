@@ -12,10 +12,13 @@ function configuration() {
   const clock = simulatedClock(5_000)
   const done = []
   const shown = new Set()
-  const next = { read: async () => files('second') }
+  const next = { read: () => files('second') }
   const inUse = new ConfigurationInUse({
     loaded: files('first'),
-    read: (before) => next.read(before),
+    *read(before) {
+      yield
+      return next.read(before)
+    },
     apply: async ({ effective }, before) => {
       await clock.sleep(10)
       done.push(`${before.name} becomes ${effective.name}`)
@@ -46,7 +49,9 @@ it('makes changes in their order, and none before the start', async () => {
 it('stays as it is where files are wrong, and says so until they are right', async () => {
   const { inUse, clock, shown, next } = configuration()
   const read = next.read
-  next.read = () => Promise.reject(new Error('line 3 is wrong'))
+  next.read = () => {
+    throw new Error('line 3 is wrong')
+  }
   inUse.begin()
   await expect(inUse.reload()).rejects.toThrow('line 3 is wrong')
   expect([inUse.effective.name, inUse.isReloaded, [...shown]]).toEqual(['first', false, [notices.reloadFailed]])

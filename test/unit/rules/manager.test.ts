@@ -16,6 +16,7 @@ import type { LastSamples, QueryVector } from '../../../src/rules/querying.ts'
 import { groupPhaseMs } from '../../../src/rules/slots.ts'
 import { RecordingAppender, startedRuleStore, vectorOf } from '../../support/rules.ts'
 import { testRuntime } from '../../support/runtime.ts'
+import { slicingClock } from '../../support/slicing-clock.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 
 // Groups under a virtual clock: slots, reloads, staleness, restore, sending.
@@ -585,4 +586,25 @@ it('a group gets no alerts from its namesake in another namespace', async () => 
   await second.manager.apply(options(...groups))
   second.manager.start()
   expect(second.manager.groups().map(({ rules }) => rules[0].alerts.length)).toEqual([0, 1])
+})
+
+it('opens the rules of a large group in slices, and leaves off at a shutdown', async () => {
+  const { clock, manager } = setUp()
+  await manager.apply(options(group('g', [record('r', 'up')])))
+  const slicing = slicingClock()
+  Object.assign(clock, { monotonicMs: slicing.monotonicMs, sleep: slicing.sleep })
+  const large = (expr: string) =>
+    options(
+      group(
+        'g',
+        Array.from({ length: 600 }, (_, i) => record(`r${i}`, expr)),
+      ),
+    )
+  await manager.apply(large('up'))
+  // A slice has six steps, and a rule takes one for its address and one for its expression
+  expect(slicing.pauses).toBeGreaterThanOrEqual(200)
+  const applied = manager.apply(large('down'))
+  await slicing.sleep()
+  await Promise.all([applied, manager.stop()])
+  expect(manager.groups()[0]!.rules[599]!.query).toBe('up')
 })

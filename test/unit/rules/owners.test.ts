@@ -18,6 +18,7 @@ import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
 import { SavedGroups } from '../../../src/server/rules/saved-groups.ts'
 import { TeamRules } from '../../../src/server/rules/team-rules.ts'
 import { RecordingAppender, vectorOf } from '../../support/rules.ts'
+import { slicingClock } from '../../support/slicing-clock.ts'
 
 const checks = ruleChecks(allFeatures)
 const rules = [
@@ -26,7 +27,7 @@ const rules = [
 ]
 const resource = { kind: 'PrometheusRule', namespace: 'shop', name: 'p', spec: { groups: [{ name: 'g', rules }] } }
 
-function complete({
+async function complete({
   label = 'team',
   unrestricted = ['monitoring'],
   prometheus = {},
@@ -35,7 +36,7 @@ function complete({
   tenantLimits,
 }) {
   const warnings = []
-  const saved = new SavedGroups({ list: () => documents }, checks, silentLogger)
+  const saved = new SavedGroups({ list: () => documents }, checks, slicingClock(), silentLogger)
   const notices = new Notifications(() => 0, 0, new MetricsRegistry())
   const teams = new TeamRules({
     saved,
@@ -50,8 +51,9 @@ function complete({
     tenantLimits,
     groups: resources.flatMap((one) => ruleGroups(one, { prometheus, namespace: '' }, checks, allFeatures)),
   }
-  expect(teams.addTo(loaded).groups[0]).toBe(teams.addTo(loaded).groups[0])
-  return { ...teams.addTo(loaded), teams, notices, warnings, invalid: teams.metrics()[0].samples[0].value }
+  const completed = await teams.addTo(loaded)
+  expect((await teams.addTo(loaded)).groups[0]).toBe(completed.groups[0])
+  return { ...completed, teams, notices, warnings, invalid: teams.metrics()[0].samples[0].value }
 }
 
 it.each([
@@ -62,28 +64,28 @@ it.each([
   [{ label: '' }, undefined, 0],
   [{ unrestricted: [], prometheus: { enforcedNamespaceLabel: 'team' } }, ['team', 'shop'], 0],
   [{ prometheus: { enforcedNamespaceLabel: 'ns' } }, ['ns', 'shop', 'team', 'shop'], 0],
-])('the owner of a PrometheusRule with %j', (settings, owner, warned) => {
-  const { groups, warnings, notices } = complete(settings)
+])('the owner of a PrometheusRule with %j', async (settings, owner, warned) => {
+  const { groups, warnings, notices } = await complete(settings)
   expect(notices.list()).toHaveLength(warned)
   expect([groups[0].owner, warnings.length]).toEqual([owner, warned])
 })
 
-it('leaves out saved groups that are invalid or cannot be restricted, and tells nodes with other groups apart', () => {
+it('leaves out saved groups that are invalid or cannot be restricted, and tells nodes with other groups apart', async () => {
   const text = JSON.stringify({ name: 'g', rules })
   const documents = [
     { owner: '', name: 'n/g', text },
     { owner: 'shop', name: 'n/g', text },
     { owner: 'bank', name: 'n/g', text: '{' },
   ]
-  expect(complete({ documents })).toMatchObject({ groups: { length: 3 }, invalid: 1 })
-  expect(complete({ documents, label: '' })).toMatchObject({ groups: { length: 2 }, invalid: 2 })
-  expect(sharedChecksumOf(complete({}), {})).toBe('abc')
-  expect(sharedChecksumOf(complete({ documents }), {})).not.toBe('abc')
+  expect(await complete({ documents })).toMatchObject({ groups: { length: 3 }, invalid: 1 })
+  expect(await complete({ documents, label: '' })).toMatchObject({ groups: { length: 2 }, invalid: 2 })
+  expect(sharedChecksumOf(await complete({}), {})).toBe('abc')
+  expect(sharedChecksumOf(await complete({ documents }), {})).not.toBe('abc')
 })
 
 it.each(['shop', '{{ 1 }}'])('a group of the tenant %s reads, writes and restores only its own', async (tenant) => {
   const [reads, appender] = [[], new RecordingAppender()]
-  const group = new GroupState({ ...complete({}).groups[0], owner: ['team', tenant] }, 1_000, true, {
+  const group = new GroupState({ ...(await complete({})).groups[0], owner: ['team', tenant] }, 1_000, true, {
     query: async (_expr, _timeMs, _signal, _origin, scope) => (reads.push(scope), vectorOf([{ team: 'bank' }, 1])),
     selectLast: async (...request) => (reads.push(request[4]), { labels: [], times: new Float64Array(0), values: new Float64Array(0) }),
     appender,
@@ -119,7 +121,7 @@ it.each([
   [6, 10_000, []],
   [5, 10_000, ['a: the tenant "shop" would have 6 rules, and its limit is 5']],
   [0, 11_000, ['a: the interval of the tenant "shop" must be at least 11s']],
-])('leaves out the newest PrometheusRules beyond %i rules, and those below %i ms', (rulesMax, ruleIntervalMsMin, expected) => {
+])('leaves out the newest PrometheusRules beyond %i rules, and those below %i ms', async (rulesMax, ruleIntervalMsMin, expected) => {
   const spec = { groups: [{ name: 'g', interval: '10s', rules }] }
   const resources = [
     { ...resource, name: 'a', createdAt: '2026-02-01T00:00:00Z', spec },
@@ -128,7 +130,11 @@ it.each([
     { ...resource, namespace: 'monitoring', spec },
   ]
   const documents = [{ owner: 'shop', name: 'n/g', text: JSON.stringify({ name: 'g', rules }) }]
-  const { groups, teams } = complete({ resources, documents, tenantLimits: { usual: { rulesMax, ruleIntervalMsMin }, except: new Map() } })
+  const { groups, teams } = await complete({
+    resources,
+    documents,
+    tenantLimits: { usual: { rulesMax, ruleIntervalMsMin }, except: new Map() },
+  })
   const rejected = teams.withRejections({ resources }).resources.filter(({ state }) => state === 'rejected')
   expect(rejected.map(({ name, reason }) => `${name}: ${reason}`)).toEqual(expected)
   expect(groups).toHaveLength(5 - expected.length)

@@ -4,7 +4,7 @@ import { staleNaN } from '../../../src/model/staleness.ts'
 import { allFeatures } from '../../../src/promql/parse/parse.ts'
 import type { AlertEvaluation } from '../../../src/rules/alerting-rule.ts'
 import { AlertingRule, needsSending, resolvedRetentionMs } from '../../../src/rules/alerting-rule.ts'
-import { lastDependencies } from '../../../src/rules/dependencies.ts'
+import { dependencyFinder } from '../../../src/rules/dependencies.ts'
 import { readExpression } from '../../../src/rules/expression.ts'
 import type { AlertingRuleOptions } from '../../../src/rules/options.ts'
 import type { QueryVector } from '../../../src/rules/querying.ts'
@@ -342,10 +342,10 @@ it.each([
   ['info()', [dependent('record', 'target_info', 'x'), dependent('record', 'b', 'info(y)')], [-1, 0]],
   ['a native histogram as a classic one', [dependent('record', 'a', 'x'), dependent('record', 'b', 'a_count')], [-1, 0]],
 ])('dependencies: %s', (_, rules, want) => {
-  expect(lastDependencies(rules)).toEqual(want)
+  expect(rules.map(dependencyFinder())).toEqual(want)
 }) // prettier-ignore
 
 it('knows dependencies inside subqueries, calls and parameters', () => {
   const rules = [dependent('record', 'a', 'x'), dependent('record', 'b', 'topk(scalar(a), max_over_time((-y)[5m:1m])) + on() z')]
-  expect(lastDependencies(rules)).toEqual([-1, 0])
+  expect(rules.map(dependencyFinder())).toEqual([-1, 0])
 })

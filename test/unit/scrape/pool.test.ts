@@ -100,7 +100,7 @@ function group(...addresses: string[]): TargetGroup {
 
 it('scrapes at its slot, with the headers of a scrape', async () => {
   const rig = new Rig()
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(3 * intervalMs)
   expect(rig.requests).toHaveLength(3)
@@ -139,7 +139,7 @@ it('scrapes at its slot, with the headers of a scrape', async () => {
 
 it('ends the series of a paused target, and goes on by itself', async () => {
   const rig = new Rig()
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1', 'h:2')])
   await rig.clock.advance(2 * intervalMs)
   rig.appends()
@@ -159,7 +159,7 @@ it('ends the series of a paused target, and goes on by itself', async () => {
 it('aligned samples keep the slot though the timer is late or the scrape slow', async () => {
   const rig = new Rig()
   rig.page = () => ({ text: 'a 1\n', takesMs: 4_000 })
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(4 * intervalMs)
   const times = rig.appender.batches.map((batch) => batch[0]!.timeMs)
@@ -183,7 +183,7 @@ describe('failures end all series and say why', () => {
   ]
   it.each(rows)('%s', async (_, answer, error, bodyBytes) => {
     const rig = new Rig()
-    rig.manager.applyConfig([rig.job({ extraScrapeMetrics: true, scrapeFailureLogFile: '/log' })])
+    await rig.manager.applyConfig([rig.job({ extraScrapeMetrics: true, scrapeFailureLogFile: '/log' })])
     rig.manager.updateTargets('j', [group('h:1')])
     await rig.clock.advance(intervalMs)
     rig.appends()
@@ -206,7 +206,7 @@ describe('failures end all series and say why', () => {
 
 it('targets leave with markers after two intervals, or return without', async () => {
   const rig = new Rig()
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1', 'h:2')])
   await rig.clock.advance(intervalMs)
   rig.manager.updateTargets('j', [group('h:1')])
@@ -232,20 +232,20 @@ it('targets leave with markers after two intervals, or return without', async ()
 describe('reload', () => {
   it('changes nothing for a job that stays', async () => {
     const rig = new Rig()
-    rig.manager.applyConfig([rig.job()])
+    await rig.manager.applyConfig([rig.job()])
     rig.manager.updateTargets('j', [group('h:1')])
     await rig.clock.advance(intervalMs)
-    rig.manager.applyConfig([rig.job()])
+    await rig.manager.applyConfig([rig.job()])
     await rig.clock.advance(intervalMs)
     expect(rig.appends()).toEqual(['a 1', 'a 1'])
     expect(await rig.metric('prometheus_target_scrape_pool_reloads_total')).toBe(0)
   })
   it('keeps slots and series through a change that leaves labels alone', async () => {
     const rig = new Rig()
-    rig.manager.applyConfig([rig.job()])
+    await rig.manager.applyConfig([rig.job()])
     rig.manager.updateTargets('j', [group('h:1')])
     await rig.clock.advance(intervalMs)
-    rig.manager.applyConfig([rig.job({ bodySizeLimit: 1000, enableCompression: false })])
+    await rig.manager.applyConfig([rig.job({ bodySizeLimit: 1000, enableCompression: false })])
     await rig.clock.advance(intervalMs)
     expect(rig.appends()).toEqual(['a 1', 'a 1'])
     expect(rig.appender.opened).toBe(6)
@@ -255,11 +255,13 @@ describe('reload', () => {
   it('ends the series that new metric relabelling drops', async () => {
     const rig = new Rig()
     rig.page = () => ({ text: 'a 1\nb 2\n' })
-    rig.manager.applyConfig([rig.job()])
+    await rig.manager.applyConfig([rig.job()])
     rig.manager.updateTargets('j', [group('h:1')])
     await rig.clock.advance(intervalMs)
     rig.appends()
-    rig.manager.applyConfig([rig.job({ metricRelabelRules: [relabelRule({ sourceLabels: ['__name__'], regex: 'a', action: 'drop' })] })])
+    await rig.manager.applyConfig([
+      rig.job({ metricRelabelRules: [relabelRule({ sourceLabels: ['__name__'], regex: 'a', action: 'drop' })] }),
+    ])
     await rig.clock.advance(intervalMs)
     expect(rig.appends()).toEqual(['b 2', 'a stale'])
     await rig.clock.advance(intervalMs)
@@ -269,23 +271,23 @@ describe('reload', () => {
   it('removes the metrics of a removed job, but not those of a later job with its name', async () => {
     const rig = new Rig()
     const targets = () => rig.metric('prometheus_target_scrape_pool_targets')
-    rig.manager.applyConfig([rig.job()])
+    await rig.manager.applyConfig([rig.job()])
     rig.manager.updateTargets('j', [group('h:1')])
     await rig.clock.advance(intervalMs)
-    rig.manager.applyConfig([])
+    await rig.manager.applyConfig([])
     expect.soft(await targets()).not.toBe(1)
-    rig.manager.applyConfig([rig.job()])
+    await rig.manager.applyConfig([rig.job()])
     rig.manager.updateTargets('j', [group('h:1', 'h:2')])
     await rig.clock.advance(4 * intervalMs)
-    rig.manager.applyConfig([rig.job()])
+    await rig.manager.applyConfig([rig.job()])
     expect(await targets()).toBe(2)
   })
   it('a job that is gone ends its series and is forgotten', async () => {
     const rig = new Rig()
-    rig.manager.applyConfig([rig.job()])
+    await rig.manager.applyConfig([rig.job()])
     rig.manager.updateTargets('j', [group('h:1')])
     await rig.clock.advance(intervalMs)
-    rig.manager.applyConfig([])
+    await rig.manager.applyConfig([])
     expect(rig.manager.scrapePools()).toEqual([])
     await rig.clock.advance(3 * intervalMs)
     expect(rig.appends().at(-1)).toBe('a stale')
@@ -295,7 +297,7 @@ describe('reload', () => {
 
 it('target_limit fails all targets, and lets go when there are fewer', async () => {
   const rig = new Rig()
-  rig.manager.applyConfig([rig.job({ targetLimit: 1 })])
+  await rig.manager.applyConfig([rig.job({ targetLimit: 1 })])
   rig.manager.updateTargets('j', [group('h:1', 'h:2')])
   await rig.clock.advance(intervalMs)
   expect(rig.requests).toHaveLength(0)
@@ -311,7 +313,7 @@ it('target_limit fails all targets, and lets go when there are fewer', async () 
 
 it('target_limit counts a target once that discovery reports twice, also in a hive', async () => {
   const rig = new Rig()
-  rig.manager.applyConfig([rig.job({ targetLimit: 2 })])
+  await rig.manager.applyConfig([rig.job({ targetLimit: 2 })])
   rig.manager.updateTargets('j', [group('h:1', 'h:1', 'h:2'), group('h:2')])
   await rig.clock.advance(intervalMs)
   expect(rig.manager.activeTargets().map(({ lastError }) => lastError)).toEqual(['', ''])
@@ -319,7 +321,7 @@ it('target_limit counts a target once that discovery reports twice, also in a hi
 
 it('drops, keeps and counts dropped targets; reports wrong ones', async () => {
   const rig = new Rig()
-  rig.manager.applyConfig([
+  await rig.manager.applyConfig([
     rig.job({ keepDroppedTargets: 1, relabelRules: [relabelRule({ sourceLabels: ['__address__'], regex: 'drop.*', action: 'drop' })] }),
   ])
   rig.manager.updateTargets('j', [group('drop:1', 'drop:2', 'h:1', 'h:1', 'bad/address')])
@@ -333,7 +335,7 @@ it('drops, keeps and counts dropped targets; reports wrong ones', async () => {
 
 it('counts what the storage refuses, and survives an append that fails', async () => {
   const rig = new Rig()
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   rig.page = () => ({ text: 'a 1\na 2\n' })
   rig.appender.answer = () => ({ ...appended, outOfOrder: 2, duplicate: 3, outOfBounds: 4, tooOld: 1, exemplarsOutOfOrder: 5 })
@@ -351,7 +353,7 @@ it('counts what the storage refuses, and survives an append that fails', async (
 
 it('counts samples too far in the future and says so in the log, as Prometheus', async () => {
   const rig = new Rig()
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   rig.page = () => ({ text: `a 1 ${rig.clock.nowMs() + 600_000}\nb 2 ${rig.clock.nowMs() + 600_001}\nc 3 9223372036854775807\n` })
   await rig.clock.advance(intervalMs)
@@ -368,7 +370,7 @@ it('counts samples too far in the future and says so in the log, as Prometheus',
 it('a stopped manager writes nothing more', async () => {
   const rig = new Rig()
   rig.page = () => ({ text: 'a 1\n', takesMs: 3_000 })
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(intervalMs + 1)
   const before = rig.appender.batches.length
@@ -382,7 +384,7 @@ it('a stopped manager writes nothing more', async () => {
 it('metadata, by target', async () => {
   const rig = new Rig()
   rig.page = () => ({ text: '# HELP a Some\\nhelp\n# TYPE a gauge\na 1\n# TYPE b counter\nb 1\n' })
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(intervalMs)
   expect([...rig.manager.metadata('a')]).toEqual([
@@ -395,7 +397,7 @@ it('metadata, by target', async () => {
 it('targets that other nodes scrape are handed over and taken over without an end of their series', async () => {
   const rig = new Rig()
   rig.own = 'http://h:1/metrics'
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1', 'h:2')])
   await rig.clock.advance(2 * intervalMs)
   expect(rig.requests.map(({ url }) => url)).toEqual(['http://h:1/metrics', 'http://h:1/metrics'])
@@ -413,7 +415,7 @@ describe('a target that was handed over, before its new owner has scraped it,', 
   async function handedOver(status = 200): Promise<Rig> {
     const rig = new Rig()
     rig.page = () => ({ text: 'a 1\n', status })
-    rig.manager.applyConfig([rig.job()])
+    await rig.manager.applyConfig([rig.job()])
     rig.manager.updateTargets('j', [group('h:1')])
     while (rig.requests.length < 2) await rig.clock.advance(500)
     rig.own = ''
@@ -438,7 +440,7 @@ describe('a target that was handed over, before its new owner has scraped it,', 
 
   it('does not end if only its options change', async () => {
     const rig = await handedOver()
-    rig.manager.applyConfig([rig.job({ intervalMs: 6 * intervalMs })])
+    await rig.manager.applyConfig([rig.job({ intervalMs: 6 * intervalMs })])
     await rig.clock.advance(20 * intervalMs)
     expect(rig.appends(true)).toEqual([])
   })
@@ -463,7 +465,7 @@ it.each([
   const rig = new Rig()
   rig.own = 'http://h:1/new'
   rig.missedFromMs = 0
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1', 'h:2')])
   await rig.clock.advance(intervalMs)
   change(rig)
@@ -481,7 +483,7 @@ it('makes up for a missed slot of a target whose group changes as it is taken ov
   const rig = new Rig()
   rig.own = ''
   rig.missedFromMs = 0
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(intervalMs)
   rig.manager.updateTargets('j', [group('h:1', 'h:2')])
@@ -494,7 +496,7 @@ it('makes up for a missed slot of a target whose group changes as it is taken ov
 it('scrapes no past slot for a target that follows an empty list', async () => {
   const rig = new Rig()
   rig.missedFromMs = 0
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   for (const groups of [[group('h:1')], [], [group('h:2')]]) {
     rig.manager.updateTargets('j', groups)
     rig.shared()
@@ -506,7 +508,7 @@ it('scrapes no past slot for a target that follows an empty list', async () => {
 it('looks up owners only for changed groups, until the work is assigned anew', async () => {
   const rig = new Rig()
   rig.own = 'http://h:1/metrics'
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   const unchanged = group('h:1', 'h:2', 'h:3')
   rig.manager.updateTargets('j', [unchanged])
   rig.manager.updateTargets('j', [unchanged, group('h:4')])
@@ -523,7 +525,7 @@ describe('many new targets', () => {
   const started = (rig: Rig): number => rig.manager.activeTargets().length
   function rigWith(groups: readonly TargetGroup[], parts: Partial<ScrapeOptions> = {}): Rig {
     const rig = new Rig()
-    rig.manager.applyConfig([rig.job({ intervalMs: 86_400_000, ...parts })])
+    void rig.manager.applyConfig([rig.job({ intervalMs: 86_400_000, ...parts })])
     rig.manager.updateTargets('j', groups)
     return rig
   }
@@ -555,7 +557,7 @@ describe('many new targets', () => {
 
   it('do not start if their job is removed meanwhile', async () => {
     const rig = rigWith(pods(targetsPerStep + 1), { intervalMs })
-    rig.manager.applyConfig([])
+    await rig.manager.applyConfig([])
     await rig.clock.advance(2 * intervalMs)
     expect([rig.requests, rig.actorFailures]).toEqual([[], []])
   })
@@ -563,10 +565,10 @@ describe('many new targets', () => {
   it('do not interrupt scrapes while a new configuration relabels them', async () => {
     const rig = new Rig()
     rig.own = 'http://pod-7:1/metrics'
-    rig.manager.applyConfig([rig.job()])
+    await rig.manager.applyConfig([rig.job()])
     rig.manager.updateTargets('j', pods(targetsPerStep + 1))
     await rig.clock.advance(2 * intervalMs)
-    rig.manager.applyConfig([rig.job({ keepDroppedTargets: 5 })])
+    await rig.manager.applyConfig([rig.job({ keepDroppedTargets: 5 })])
     expect(started(rig)).toBe(1)
     await rig.clock.advance(intervalMs)
     expect(rig.appends()).toEqual(['a 1', 'a 1', 'a 1'])
@@ -580,11 +582,11 @@ it.each([
   [{ alwaysScrapeClassicHistograms: true }, 12],
 ])('a target keeps its series when a reload sets %j', async (change, scrapes) => {
   const rig = new Rig()
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(2 * intervalMs)
   rig.appends()
-  rig.manager.applyConfig([rig.job(change)])
+  await rig.manager.applyConfig([rig.job(change)])
   await rig.clock.advance(120_000)
   expect(rig.appends()).toEqual(Array(scrapes).fill('a 1'))
   rig.manager.updateTargets('j', [])
@@ -603,7 +605,7 @@ it.each([
 ])('the former owner of a target %s', async (_, page, expected) => {
   const rig = new Rig()
   rig.page = () => ({ text: 'a 1\nb 1\n' })
-  rig.manager.applyConfig([rig.job()])
+  await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(2 * intervalMs)
   rig.appends()
@@ -612,4 +614,32 @@ it.each([
   rig.shared()
   await rig.clock.advance(5 * intervalMs)
   expect([rig.appends(true), rig.requests.length, rig.actorFailures]).toEqual([expected, 3, []])
+})
+
+describe('many jobs', () => {
+  /** Each job takes a millisecond to start, and as long to get its target. */
+  function slowRig() {
+    const rig = new Rig()
+    rig.clock.monotonicMs = () => rig.clock.nowMs() + rig.manager.scrapePools().length + rig.decisions
+    return { rig, jobs: Array.from({ length: 40 }, (_, i) => rig.job({ jobName: `j${i}` })) }
+  }
+
+  it('start and get their targets in slices', async () => {
+    const { rig, jobs } = slowRig()
+    const applied = rig.manager.applyConfig(jobs)
+    expect(rig.manager.scrapePools()).toHaveLength(6)
+    await rig.clock.advance(0)
+    await applied
+    for (const { jobName } of jobs) rig.manager.updateTargets(jobName, [group('h:1')])
+    expect(rig.manager.activeTargets()).toHaveLength(5)
+    await rig.clock.advance(0)
+    expect(rig.manager.activeTargets()).toHaveLength(40)
+  })
+
+  it('do not start after a shutdown', async () => {
+    const { rig, jobs } = slowRig()
+    await Promise.all([rig.manager.applyConfig(jobs), rig.manager.stop(), rig.clock.advance(0)])
+    await rig.manager.applyConfig(jobs)
+    expect(rig.manager.scrapePools()).toEqual([])
+  })
 })

@@ -18,9 +18,9 @@ type Saved = Readonly<{ name: string; version: string }>
 /** Changes reject with BAD_REQUEST, CONFLICT, TOO_LARGE or UNAVAILABLE. */
 export interface RulerBackend {
   /** @param tenant default: the groups of all tenants, and of none. */
-  list(tenant?: string): readonly SavedGroupData[]
+  list(tenant?: string): Promise<readonly SavedGroupData[]>
   /** The groups by namespace, as YAML. @param namespace default: all. */
-  printed(tenant: string, namespace?: string): string
+  printed(tenant: string, namespace?: string): Promise<string>
   /** The group as it was sent. */
   source(address: GroupAddress): Readonly<{ text: string; version: string }> | null
   versions(address: GroupAddress): readonly VersionData[]
@@ -74,8 +74,8 @@ export function rulerRoutes({ backend, options }: EdgeOf<Readonly<{ ruler: Ruler
       methods: ['GET'],
       path: own,
       right: 'read',
-      handler: ({ scope, caller }) =>
-        success(backend.ruler.list().filter(({ tenant }) => scope?.includes([caller?.scopeLabel ?? '', tenant]) ?? true)),
+      handler: async ({ scope, caller }) =>
+        success((await backend.ruler.list()).filter(({ tenant }) => scope?.includes([caller?.scopeLabel ?? '', tenant]) ?? true)),
     },
   ]
 }
@@ -102,7 +102,8 @@ const accepted: ApiResponse = { ...success(null), status: 202 }
 /** Grafana tells a missing group from a missing API by this text. */
 const noGroup = plainError(404, 'group does not exist')
 
-const listGroups: Handle = (ruler, request) => yaml(ruler.printed(ownerOf(request), request.parameters['namespace'] || undefined))
+const listGroups: Handle = async (ruler, request) =>
+  yaml(await ruler.printed(ownerOf(request), request.parameters['namespace'] || undefined))
 
 const getGroup: Handle = (ruler, request) => {
   const found = ruler.source(addressOf(request))
@@ -139,7 +140,7 @@ const deleteGroup: Handle = async (ruler, request) => {
 const deleteNamespace: Handle = async (ruler, request) => {
   const change = changeOf(request)
   if (change.expected !== undefined && change.expected !== '*') throw badRequest('a namespace has no ETag: delete its groups one by one')
-  const groups = ruler.list(change.tenant).filter(({ namespace }) => namespace === change.namespace)
+  const groups = (await ruler.list(change.tenant)).filter(({ namespace }) => namespace === change.namespace)
   if (groups.length === 0) return plainError(404, 'group namespace does not exist')
   for (const { name } of groups) await ruler.remove(change, name)
   return accepted
