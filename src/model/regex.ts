@@ -30,7 +30,8 @@ export interface Regex {
 }
 
 /**
- * Checks a pattern, and compiles it at the latest when it is used. Small patterns are cached, so that repeated queries do not compile them again.
+ * Checks a pattern, and compiles it at the latest when it is used.
+ * Small patterns are cached, so that repeated queries do not compile them again.
  * @param options.anchored the whole text must match, and `.` also matches line ends: `^(?s:…)$`, as in matchers,
  *   relabelling and label_replace.
  * @throws PromhiveError BAD_REQUEST with Go's message: error parsing regexp: missing closing ): `(a`

@@ -43,7 +43,7 @@ export function* firstDocument(text: string, lexemesPerStep = 1_000): Steps<Firs
   const compose = (token: CST.Token): void => {
     if (token.type === 'directive' && token.source.startsWith('%TAG')) mayDivide = false
     if (token.type === 'document') isFirst = false
-    documents.push(...composer.next(token))
+    appendAll(documents, [...composer.next(token)])
   }
   const errors: YAMLError[] = []
   let lexemes = 0
@@ -57,7 +57,7 @@ export function* firstDocument(text: string, lexemesPerStep = 1_000): Steps<Firs
     yield
   }
   for (const token of parser.end()) compose(token)
-  documents.push(...composer.end())
+  appendAll(documents, [...composer.end()])
   const [first] = documents
   if (first === undefined) return null
   return {

@@ -1,4 +1,4 @@
-// Reloads of a configuration with many jobs, as the Prometheus Operator writes them, and of many rules, beside the Prometheus in BENCH_PEERS.
+// Reloads of many jobs, as the Prometheus Operator writes them, and of many rules, beside the Prometheus in BENCH_PEERS.
 // Each row has the CPU time, and how long Promhive's main thread was held at most, in its own CPU time, so that other load does not count.
 // Only with BENCH=1. JOBS: comma-separated numbers of jobs (200,600). RULES: the number of rules (5000).
 import { writeFileSync } from 'node:fs'

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import bcrypt from 'bcryptjs'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { parse } from 'yaml'
 import { labelsFromObject, printLabels } from '../../src/model/labels.ts'
 import { caCertificate, serverCertificate, serverKey } from '../support/certificates.ts'
 import { Exporter } from '../support/exporter.ts'
@@ -50,6 +51,20 @@ const reloadSuccessful = 'prometheus_config_last_reload_successful'
 const jobsOf = async (server: Server): Promise<string[]> => (await server.query('up')).map(({ metric }) => metric['job']!).sort()
 
 describe('reload', () => {
+  it('shows the configuration of each job, also if one name begins with another', async () => {
+    const names = [`${'long '.repeat(16)}name and more`, `${'long '.repeat(16).trim()}`, 'short']
+    const dir = home({ config: config({ short: a.address }) })
+    const server = await start(dir)
+    dir.write('prometheus.yml', config(Object.fromEntries(names.map((name) => [name, a.address]))))
+    server.process.signal('SIGHUP')
+    const shown = async (scrapePool: string): Promise<unknown> => {
+      const { data } = await (await fetch(`${server.url}/api/v1/scrape_pools/config?${new URLSearchParams({ scrapePool })}`)).json()
+      return data && parse(data.yaml).job_name
+    }
+    await until('it is reloaded', async () => (await shown(names[0]!)) !== undefined)
+    expect(await Promise.all(names.map(shown))).toEqual(names)
+  })
+
   it('by SIGHUP: what stays the same keeps its slots, what changed switches', async () => {
     const dir = home({ config: config({ same: a.address, changed: b.address }) })
     const server = await start(dir)

@@ -42,3 +42,18 @@ export class VirtualClock implements Clock {
 async function settle(): Promise<void> {
   for (let i = 0; i < 30; i++) await Promise.resolve()
 }
+
+/** A clock on which each reading takes a millisecond, so that a slice has a few steps. It counts the pauses between slices. */
+export function slicingClock() {
+  let timeMs = 0
+  const clock = {
+    pauses: 0,
+    nowMs: () => timeMs,
+    monotonicMs: () => timeMs++,
+    sleep: (): Promise<void> => {
+      clock.pauses++
+      return new Promise((resolve) => setImmediate(resolve))
+    },
+  }
+  return clock
+}

@@ -8,7 +8,7 @@ import { promqlFeatures } from '../../../src/promql/features.ts'
 import { ConfigurationInUse } from '../../../src/server/prometheus/configuration-in-use.ts'
 import { loadConfiguration, loadConfigurationSteps, sharedChecksumOf } from '../../../src/server/prometheus/configuration.ts'
 import { manyJobs } from '../../support/bench/many-jobs.ts'
-import { slicingClock } from '../../support/slicing-clock.ts'
+import { slicingClock } from '../../support/virtual-clock.ts'
 
 const rules = (name) => `groups: [{ name: ${name}, rules: [] }]`
 

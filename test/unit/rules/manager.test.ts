@@ -16,7 +16,7 @@ import type { LastSamples, QueryVector } from '../../../src/rules/querying.ts'
 import { groupPhaseMs } from '../../../src/rules/slots.ts'
 import { RecordingAppender, startedRuleStore, vectorOf } from '../../support/rules.ts'
 import { testRuntime } from '../../support/runtime.ts'
-import { slicingClock } from '../../support/slicing-clock.ts'
+import { slicingClock } from '../../support/virtual-clock.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 
 // Groups under a virtual clock: slots, reloads, staleness, restore, sending.

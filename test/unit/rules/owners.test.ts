@@ -18,7 +18,7 @@ import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
 import { SavedGroups } from '../../../src/server/rules/saved-groups.ts'
 import { TeamRules } from '../../../src/server/rules/team-rules.ts'
 import { RecordingAppender, vectorOf } from '../../support/rules.ts'
-import { slicingClock } from '../../support/slicing-clock.ts'
+import { slicingClock } from '../../support/virtual-clock.ts'
 
 const checks = ruleChecks(allFeatures)
 const rules = [

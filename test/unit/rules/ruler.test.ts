@@ -11,7 +11,7 @@ import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
 import { rulerBackend } from '../../../src/server/rules/ruler.ts'
 import { SavedGroups } from '../../../src/server/rules/saved-groups.ts'
 import { ruleGroup } from '../../../src/ui/pages/parts/draft-rule.ts'
-import { slicingClock } from '../../support/slicing-clock.ts'
+import { slicingClock } from '../../support/virtual-clock.ts'
 
 const address = { tenant: 'shop', namespace: 'n', name: 'g', author: '' }
 let checked = 0
@@ -19,11 +19,12 @@ const checks = ruleChecks(allFeatures)
 const countingChecks = { ...checks, checkExpr: (expr) => (checked++, checks.checkExpr(expr)) }
 
 function open(loaded = { groups: [] }, clock = slicingClock()) {
-  const store = new DocumentStore(openFolder('rules', '/d', { disk: simulatedDisk(seededRng(1)), clock: { nowMs: () => 0 }, logger }), null)
+  const folder = openFolder('rules', '/d', { disk: simulatedDisk(seededRng(1)), clock: { nowMs: () => 0 }, logger })
+  const store = new DocumentStore(folder, null)
   const savedGroups = new SavedGroups(store, countingChecks, clock, logger)
   savedGroups.configure('utf8', 'team')
   const deps = { savedGroups, settings: { promql: allFeatures }, loaded: () => loaded, scopeLabel: () => 'team' }
-  return { ...rulerBackend({ ...deps, refreshRules: () => savedGroups.list() }), savedGroups }
+  return { ...rulerBackend({ ...deps, refreshRules: () => savedGroups.list() }), savedGroups, folder }
 }
 
 const written = `name: g
@@ -140,4 +141,15 @@ it('checks a group again if a reload has changed the validation of names during 
   ruler.savedGroups.configure('legacy', 'team')
   await saving
   expect(await ruler.list()).toMatchObject([{ problem: expect.stringContaining('invalid recording rule name: a.b') }])
+})
+
+it('does not overwrite a version that arrives from another node during a long edit', async () => {
+  const clock = slicingClock()
+  const ruler = open(undefined, clock)
+  await ruler.save(address, large('g'))
+  const saving = ruler.saveRule(address, written, null)
+  const { pauses } = clock
+  while (clock.pauses < pauses + 20) await new Promise(setImmediate)
+  ruler.folder.save('shop/n/g', 'shop/n/g.yml', Buffer.from(large('g', 1)), 'ann')
+  await expect(saving).rejects.toThrow('ann has changed it')
 })
