@@ -224,6 +224,8 @@ async function listen(server: Server, address: string, taken: readonly string[])
   }
 }
 
+const idleCheckMs = 50
+
 async function closeAll(
   servers: readonly Server[],
   sessions: Http2Sessions,
@@ -232,9 +234,16 @@ async function closeAll(
   graceMs: number,
 ): Promise<void> {
   const closing = servers.map((server) => new Promise<void>((resolve) => (server.listening ? server.close(() => resolve()) : resolve())))
-  for (const server of servers) if ('closeIdleConnections' in server) server.closeIdleConnections()
+  // A connection whose request is still being served becomes idle later, and its client would keep it open
+  const closeIdle = (): void => {
+    for (const server of servers) if ('closeIdleConnections' in server) server.closeIdleConnections()
+    again = clock.after(idleCheckMs, closeIdle)
+  }
+  let again = null as ReturnType<EdgeClock['after']> | null
+  closeIdle()
   sessions.close()
   const deadline = clock.after(graceMs, () => connections.closeAll())
   await Promise.all(closing)
+  again?.cancel()
   deadline.cancel()
 }
