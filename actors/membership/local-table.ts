@@ -4,6 +4,7 @@
 //   ‹data›/promhive/table.json   {check, table}
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { isShortage } from '../../src/base/file-errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { object, text } from '../../src/base/shape.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -223,6 +224,7 @@ function readFile({ disk, path, logger }: LocalTableDependencies): ClusterTable 
     if (typeof file === 'string') throw new Error(file)
     return file && decodeTable(utf8Bytes(file.table))
   } catch (thrown) {
+    if (isShortage(thrown)) throw thrown
     logger.warn({ path, err: messageOf(thrown) }, 'The stored table of the hive is damaged: it will be read from NATS')
     return null
   }

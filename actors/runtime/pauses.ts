@@ -4,6 +4,7 @@
 //   ‹data›/promhive/pauses.json
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf } from '../../src/base/errors.ts'
+import { isShortage } from '../../src/base/file-errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { count, list, object, text, textOf, type Shape } from '../../src/base/shape.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -29,6 +30,7 @@ export class Pauses {
     try {
       if (disk.exists(this.#path)) for (const pause of fileShape(JSON.parse(utf8Text(disk.read(this.#path))), '')) this.#set(pause)
     } catch (thrown) {
+      if (isShortage(thrown)) throw thrown
       logger.error({ path: this.#path, err: messageOf(thrown) }, 'The file cannot be read: targets and rule groups are not paused any more')
     }
   }

@@ -76,6 +76,18 @@ async function run() {
   return 2
 }
 
-process.exitCode = await run()
+/**
+ * Reports an error of the system that no command expects, such as one while its code is loaded. Other errors are bugs, and keep their stack.
+ * @param {NodeJS.ErrnoException & { detail?: { errno?: string } }} thrown
+ */
+function reportSystemError(thrown) {
+  const errno = thrown.syscall === undefined ? thrown.detail?.errno : thrown.code
+  if (!errno) throw thrown
+  const remedy = errno === 'EMFILE' ? '. Raise the limit of open files (ulimit -n, or LimitNOFILE of systemd)' : ''
+  console.error(`promhive: ${thrown.message}${remedy}`)
+  return 1
+}
+
+process.exitCode = await run().catch(reportSystemError)
 // The exit code is final, so a timer or a socket that somebody left open must not keep the process.
 process.exit()

@@ -2,6 +2,7 @@
 // the files for changes, at most every few seconds, and reads changed ones again. Only the data for lists is kept in memory.
 import { tenantUid, type DashboardData, type DashboardList, type ListedDashboard } from '../../protocols/http/dashboards.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
+import { isInaccessible } from '../base/file-errors.ts'
 import { limits } from '../base/limits.ts'
 import { dashboardOf } from './dashboard.ts'
 import { documentsOf, isYaml, type Document } from './documents.ts'
@@ -278,7 +279,8 @@ export class DashboardLibrary {
       }
       return { ...file, stamp, problem: '', entries, source }
     } catch (thrown) {
-      return failed(messageOf(thrown))
+      // Without a stamp, the next check reads the file again
+      return { ...failed(messageOf(thrown)), ...(isInaccessible(thrown) && { stamp: '' }) }
     }
   }
 }

@@ -1,29 +1,35 @@
 // File patterns with the rules of Go's filepath.Glob: `*`, `?`, `[a-z]`, `[^a-z]` and `\`, in any segment of a path. Source: path/filepath.
 import type { Disk } from '../ports/disk.ts'
+import { unlessAbsent } from '../base/file-errors.ts'
 
 /** An element of a segment's pattern: any run of characters, or one character of a set. */
 type Token = 'run' | ((char: string) => boolean)
 
-/** The matching paths, sorted by segment. Directories that can't be listed have no matches. Throws a SyntaxError for an invalid pattern. */
-export function glob(disk: Disk, pattern: string): string[] {
-  if (!/[*?[\\]/.test(pattern)) return disk.exists(pattern) ? [pattern] : []
+/**
+ * The matching paths, sorted by segment. Throws a SyntaxError for an invalid pattern.
+ * Unlike in Go, only an absent directory has no matches: for other errors, this throws.
+ * @param onUnknown is called instead, with the path at and below which the matches are unknown.
+ */
+export function glob(disk: Disk, pattern: string, onUnknown?: (path: string, thrown: unknown) => void): string[] {
+  const attempt = (path: string, find: () => string[]): string[] => {
+    try {
+      return unlessAbsent(find) ?? []
+    } catch (thrown) {
+      if (onUnknown === undefined) throw thrown
+      onUnknown(path, thrown)
+      return []
+    }
+  }
+  if (!/[*?[\\]/.test(pattern)) return attempt(pattern, () => (disk.exists(pattern) ? [pattern] : []))
   const slash = pattern.lastIndexOf('/')
   const tokens = parseSegment(pattern.slice(slash + 1))
-  const directories = slash === -1 ? ['.'] : slash === 0 ? ['/'] : glob(disk, pattern.slice(0, slash))
+  const directories = slash === -1 ? ['.'] : slash === 0 ? ['/'] : glob(disk, pattern.slice(0, slash), onUnknown)
   return directories.flatMap((directory) => {
     const prefix = slash === -1 ? '' : directory === '/' ? '/' : `${directory}/`
-    return entriesOf(disk, directory)
+    return attempt(directory, () => (disk.stat(directory).isDirectory ? disk.list(directory) : []))
       .filter((name) => matches(tokens, Array.from(name)))
       .map((name) => prefix + name)
   })
-}
-
-function entriesOf(disk: Disk, directory: string): string[] {
-  try {
-    return disk.stat(directory).isDirectory ? disk.list(directory) : []
-  } catch {
-    return [] // deleted meanwhile, or no permission
-  }
 }
 
 function parseSegment(pattern: string): Token[] {

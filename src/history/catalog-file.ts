@@ -3,6 +3,7 @@
 //
 //   {"version":2}                     and a line for each block: its members, with `sources` as the bytes of their numbers in Base64
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { ifUsable } from '../base/file-errors.ts'
 import { replaceFile, type Disk } from '../ports/disk.ts'
 import { interned, type HistoryBlock } from './blocks/description.ts'
 import { integer, list, object, text, withDefault } from '../base/shape.ts'
@@ -55,9 +56,5 @@ export function writeServers(disk: Disk, path: string, servers: KnownServers): v
 
 /** Null if there is no such file, or it is damaged. */
 export function readServers(disk: Disk, path: string): KnownServers | null {
-  try {
-    return serversShape(JSON.parse(utf8Text(disk.read(path))), '')
-  } catch {
-    return null
-  }
+  return ifUsable(() => serversShape(JSON.parse(utf8Text(disk.read(path))), ''))
 }

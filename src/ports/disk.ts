@@ -11,6 +11,7 @@ export interface Disk {
   read(path: string): Uint8Array
   /** Creates or replaces a file, without syncing it. */
   write(path: string, bytes: Uint8Array): void
+  /** Throws if the system cannot tell, for example without permission for the directory. */
   exists(path: string): boolean
   stat(path: string): FileStat
   /** Sorted names of the entries, without those of foreign-files.ts; [] if the directory is missing. */

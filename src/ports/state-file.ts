@@ -2,6 +2,7 @@
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf } from '../base/errors.ts'
+import { isInaccessible } from '../base/file-errors.ts'
 import type { Shape } from '../base/shape.ts'
 import { replaceFile, type Disk } from './disk.ts'
 
@@ -19,7 +20,7 @@ export function writeState<T extends object>(disk: Disk, path: string, format: S
   replaceFile(disk, path, utf8Bytes(JSON.stringify({ ...state, [checkKey]: crc32c(utf8Bytes(checked(state))) }) + '\n'))
 }
 
-/** Returns null if the file is missing, and the problem if it is damaged. */
+/** Returns null if the file is missing, and the problem if it is damaged. Throws if it is inaccessible. */
 export function readState<T extends object>(disk: Disk, path: string, format: StateFormat<T>): T | string | null {
   if (!disk.exists(path)) return null
   try {
@@ -28,6 +29,7 @@ export function readState<T extends object>(disk: Disk, path: string, format: St
     if (check === undefined && format.mayLackCheck?.(state) === true) return state
     return check === crc32c(utf8Bytes(format.checked?.(state) ?? JSON.stringify(fields))) ? state : 'checksum does not match'
   } catch (thrown) {
+    if (isInaccessible(thrown)) throw thrown
     return messageOf(thrown)
   }
 }

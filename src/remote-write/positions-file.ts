@@ -13,6 +13,7 @@
 import { ByteWriter, utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf } from '../base/errors.ts'
+import { isShortage } from '../base/file-errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { count, integer, list, object, text } from '../base/shape.ts'
 import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
@@ -84,6 +85,7 @@ export class PositionsFile implements PositionStore {
         if (name === 'places.json') fileShape(parsed(name), '').endpoints.forEach(take)
         else if (/^now-.*\.json$/.test(name)) take(entryShape(parsed(name), ''))
       } catch (thrown) {
+        if (isShortage(thrown)) throw thrown
         // A note is incomplete if the machine crashed while it was written. Its request was not sent then.
         if (name !== 'places.json') continue
         this.#logger.error({ path: `${this.#directory}/${name}`, err: messageOf(thrown) }, 'the progress of remote write is lost')

@@ -1,10 +1,12 @@
 // Serves files as they are: those of the web application, and of --web.user-assets. The HTTP edge removes dot segments from paths.
 // Here, symbolic links are resolved as well, and files outside of the directory are refused.
-import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { readFileSync, realpathSync, statSync } from 'node:fs'
 import { extname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { AssetsBackend } from '../api/edge/application.ts'
 import { PromhiveError } from '../base/errors.ts'
+import { errnoOf, isInaccessible } from '../base/file-errors.ts'
+import { pathExists } from '../ports/node/exists.ts'
 import { limits } from '../base/limits.ts'
 
 const contentTypes: Readonly<Record<string, string>> = {
@@ -19,7 +21,7 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.txt': 'text/plain; charset=utf-8',
 }
 
-/** The content of a file below a directory; null if there is none. Throws TOO_LARGE. */
+/** The content of a file below a directory; null if there is none. Throws TOO_LARGE, or UNAVAILABLE if it is inaccessible. */
 export function readBelow(directory: string, path: string): Uint8Array | null {
   try {
     const root = realpathSync(directory)
@@ -32,6 +34,8 @@ export function readBelow(directory: string, path: string): Uint8Array | null {
     return readFileSync(file)
   } catch (thrown) {
     if (thrown instanceof PromhiveError) throw thrown
+    if (isInaccessible(thrown))
+      throw new PromhiveError('UNAVAILABLE', `cannot read ${path}: ${errnoOf(thrown)}`, { errno: errnoOf(thrown) })
     return null
   }
 }
@@ -40,7 +44,7 @@ export function readBelow(directory: string, path: string): Uint8Array | null {
 export function webApplication(): AssetsBackend | null {
   // For a built program it is next to the programs, otherwise in dist/ next to the sources
   const built = ['../../ui', '../../dist/ui'].map((path) => fileURLToPath(new URL(path, import.meta.url)))
-  const directory = built.find((path) => existsSync(`${path}/index.html`))
+  const directory = built.find((path) => pathExists(`${path}/index.html`))
   return directory === undefined ? null : userAssets(directory)
 }
 

@@ -1,8 +1,10 @@
 // Lists the files below --web.dashboards, and the saved ones. Mounted ConfigMaps consist of links, so links are followed,
 // but only to files below this directory.
 import { isUtf8 } from 'node:buffer'
-import { accessSync, constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { accessSync, constants, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { ifUsable } from '../base/file-errors.ts'
+import { pathExists } from '../ports/node/exists.ts'
 import type { DashboardFiles } from '../dashboards/library.ts'
 import { isForeignFile } from '../ports/foreign-files.ts'
 import { readBelow } from './assets.ts'
@@ -33,13 +35,13 @@ export function savedFiles(directory: string): DashboardFiles {
     ...files,
     name: 'saved dashboards',
     prefix: '‹data directory›/dashboards/',
-    list: () => (existsSync(directory) ? files.list() : []),
+    list: () => (pathExists(directory) ? files.list() : []),
   }
 }
 
 /** @param path '' for the directory itself. */
 function whyReadOnly(directory: string, path: string): string {
-  try {
+  const why = ifUsable(() => {
     const file = join(realpathSync(directory), path)
     if (realpathSync(file) !== file) return 'its file is a link, as in a mounted ConfigMap'
     accessSync(file, constants.W_OK)
@@ -47,9 +49,8 @@ function whyReadOnly(directory: string, path: string): string {
     accessSync(dirname(file), constants.W_OK)
     // Saving would replace the invalid bytes
     return isUtf8(readFileSync(file)) ? '' : 'its file is not in UTF-8'
-  } catch {
-    return 'the server may not write its file'
-  }
+  })
+  return why ?? 'the server may not write its file'
 }
 
 function filesBelow(directory: string, folder: string, depth: number): ReturnType<DashboardFiles['list']> {
@@ -58,13 +59,11 @@ function filesBelow(directory: string, folder: string, depth: number): ReturnTyp
     // Kubernetes stores versions of a ConfigMap in directories with such names, and links to their files
     if (name.startsWith('.') || isForeignFile(name)) return []
     const path = folder === '' ? name : `${folder}/${name}`
-    try {
+    const found = ifUsable(() => {
       const stat = statSync(join(directory, path))
       if (stat.isDirectory()) return depth < depthMax ? filesBelow(directory, path, depth + 1) : []
       return /\.(json|ya?ml)$/i.test(name) ? [{ path, sizeBytes: stat.size, version: `${stat.ino} ${stat.mtimeMs} ${stat.ctimeMs}` }] : []
-    } catch {
-      // The file was deleted meanwhile, or cannot be read
-      return []
-    }
+    })
+    return found ?? []
   })
 }

@@ -34,12 +34,14 @@ export class Tracing implements Tracer {
   async apply(options: TracingOptions | null): Promise<void> {
     const text = JSON.stringify(options)
     if (text === this.#applied) return
-    this.#applied = text
+    // Until the code is loaded, nothing counts as applied, so that the next reload repeats a failed attempt
+    this.#applied = options === null ? text : ''
     void this.close() // a reload must not wait for an unreachable collector
     if (options === null) return
     const generation = this.#generation
     const [{ SpanExporter }, { RecordingTracer }] = await Promise.all([import('./exporter.ts'), import('./tracer.ts')])
     if (generation !== this.#generation) return
+    this.#applied = text
     const { clock, random, logger } = this.#deps
     const exporter = new SpanExporter(options, this.#deps)
     this.#exporter = exporter

@@ -3,6 +3,7 @@
 //
 // The manifests cannot tell them apart: they also lack the remains of a removed replica, which may have samples that were deleted since.
 import { messageOf } from '../../../src/base/errors.ts'
+import { ifUsable } from '../../../src/base/file-errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { every, type Clock } from '../../../src/ports/clock.ts'
 import type { Disk } from '../../../src/ports/disk.ts'
@@ -90,7 +91,7 @@ export class BlockOrigins {
 
 function readableMetas(disk: Disk, directory: string): BlockMeta[] {
   return blockNames(disk, directory).flatMap((name) => {
-    const meta = unlessUnreadable(() => readMeta(disk, `${directory}/${name}`))
+    const meta = ifUsable(() => readMeta(disk, `${directory}/${name}`))
     return meta?.ulid === name ? [meta] : []
   })
 }

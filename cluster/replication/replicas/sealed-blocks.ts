@@ -11,6 +11,7 @@ import type { Random } from '../../../src/ports/random.ts'
 import { blockNames, deleteBlock, isDamaged, linkBlock, setAsideBlock } from '../../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../../src/tsdb/block/meta.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
+import { ifUsable } from '../../../src/base/file-errors.ts'
 import { makeForeign } from '../../../src/tsdb/block/foreign.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { takeOrigin, writeOrigin } from '../../../src/storage/shared/origin-file.ts'
@@ -48,11 +49,7 @@ export async function seal(deps: SealDependencies, write: (directory: string) =>
 
 /** Whether a block belongs to no single shard. A block whose meta.json cannot be read does not count, because it cannot be queried. */
 function isForeign(disk: Disk, block: string): boolean {
-  try {
-    return readMeta(disk, block).shard === null
-  } catch {
-    return false
-  }
+  return ifUsable(() => readMeta(disk, block))?.shard === null
 }
 
 /**

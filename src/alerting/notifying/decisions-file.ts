@@ -4,6 +4,7 @@
 //   {"alerts": [["alertname", "Down", …], …], "groups": [["{}:{…}", [{"kind": "sent", …, "alerts": [0, …]}, …]], …]}
 import { utf8Bytes } from '../../base/bytes.ts'
 import { messageOf } from '../../base/errors.ts'
+import { isShortage } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -63,6 +64,7 @@ export class DecisionsFile {
     try {
       if (disk.exists(path)) decisions.restore(decodeDecisions(disk.read(path)))
     } catch (thrown) {
+      if (isShortage(thrown)) throw thrown
       logger.warn({ file: path, err: messageOf(thrown) }, 'Earlier decisions about alerts cannot be read')
     }
     this.#schedule()

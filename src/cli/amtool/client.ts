@@ -2,6 +2,7 @@
 import { alertmanagerVersion } from '../../alerting/version.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { onFirstUse } from '../../base/first-use.ts'
 import { fail, list, object, text, type Shape } from '../../base/shape.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import type { Http } from '../../ports/http.ts'
@@ -107,17 +108,16 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       throw new PromhiveError('UNAVAILABLE', `[${method} ${path}] the answer is not JSON: is this an Alertmanager?`)
     }
   }
-  let versions: Promise<void> | null = null
   /** Compares the versions. A server that does not report its version is used without a warning. */
-  const compareVersions = async (): Promise<void> => {
+  const compareVersions = onFirstUse(async () => {
     const status = await request('GET', '/api/v2/status', []).catch(() => null)
     const theirs = (status as Status | null)?.versionInfo?.['version'] ?? ''
     if (theirs !== '' && minorOf(theirs) !== minorOf(alertmanagerVersion)) {
       io.printError(`Warning: amtool version (${alertmanagerVersion}) and alertmanager version (${theirs}) are different.`)
     }
-  }
+  })
   const checkedRequest: typeof request = async (...of) => {
-    if (server.checksVersion) await (versions ??= compareVersions())
+    if (server.checksVersion) await compareVersions()
     return request(...of)
   }
   return {

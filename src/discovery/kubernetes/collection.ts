@@ -7,6 +7,7 @@
 //
 // Objects are kept until a new list lacks them, so a lost connection removes no targets.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { retryAfterMs } from '../../base/retry-after.ts'
 import type { Logger } from '../../base/logger.ts'
 import { sameValue } from '../../base/secret.ts'
 import { parseJsonText } from '../../base/text-file.ts'
@@ -66,6 +67,8 @@ const watchSeconds = 300
 const recoveryWatchSeconds = 10
 /** Statuses of a server that is overloaded or down. They say nothing about the version, and a new list would add load. */
 const unavailable: ReadonlySet<unknown> = new Set([429, 502, 503])
+/** How often a page is requested again while the server is overloaded. A new list would meet the same limit at the same page. */
+const pageRetriesMax = 10
 const retryMsMin = 800
 const retryMsMax = 30_000
 /** After a watch of at least this duration, the next one starts without a wait. */
@@ -152,22 +155,11 @@ export class Collection<T> {
   }
 
   async #list(): Promise<void> {
-    const { client } = this.#options
     const seen = new Set<string>()
     let next = ''
     let version = ''
     do {
-      const response = await client.request({
-        method: 'GET',
-        url: this.#url({ limit: String(pageObjects), continue: next }),
-        headers: this.#headers('PartialObjectMetadataList'),
-        timeoutMs: listTimeoutMs,
-        bodyBytesMax: 0,
-        signal: this.#stopped.signal,
-      })
-      const text = new TextDecoder().decode(response.body)
-      if (response.status !== 200) throw refusal(response.status, text)
-      const list = parseJsonText(text) as RawList
+      const list = await this.#page(next)
       for (const raw of list.items ?? []) seen.add(this.#put(raw))
       next = list.metadata?.continue ?? ''
       version = list.metadata?.resourceVersion ?? ''
@@ -175,6 +167,27 @@ export class Collection<T> {
     this.#keepOnly(seen)
     this.#version = version === '' ? '0' : version
     this.#recover()
+  }
+
+  async #page(next: string): Promise<RawList> {
+    const { client, clock } = this.#options
+    const { signal } = this.#stopped
+    for (let retries = 0; ; retries++) {
+      const { status, headers, body } = await client.request({
+        method: 'GET',
+        url: this.#url({ limit: String(pageObjects), continue: next }),
+        headers: this.#headers('PartialObjectMetadataList'),
+        timeoutMs: listTimeoutMs,
+        bodyBytesMax: 0,
+        signal,
+      })
+      const text = new TextDecoder().decode(body)
+      if (status === 200) return parseJsonText(text) as RawList
+      // A refused first page loses nothing, so it is reported at once
+      if (next === '' || !unavailable.has(status) || retries === pageRetriesMax) throw refusal(status, text)
+      const waitMs = retryAfterMs(headers['retry-after'] ?? '', clock.nowMs())
+      await pause(clock, Math.min(retryMsMax, Math.max(retryMsMin, waitMs)), signal)
+    }
   }
 
   #recover(): void {

@@ -1,9 +1,10 @@
-// Target groups in files, which are read at the start, when a directory changes, and every refresh_interval. If a file is invalid, its last
-// groups are kept; if it is deleted, they are removed. Source: prometheus discovery/file.
+// Target groups in files, which are read at the start, when a directory changes, and every refresh_interval. If a file is invalid, or it or
+// its directory cannot be read, its last groups are kept; if it is deleted, they are removed. Source: prometheus discovery/file.
 import { appendAll } from '../../base/append-all.ts'
 import { directoryOf } from '../../ports/disk.ts'
 import { hexOf, sha256 } from '../../base/digests.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { isAbsent, isShortage } from '../../base/file-errors.ts'
 import { limits } from '../../base/limits.ts'
 import { always, duration, field, filePath, list } from '../../schema/schema.ts'
 import { quote, withLabel } from '../../model/labels.ts'
@@ -35,6 +36,8 @@ export const fileDiscovery = { ...section, open }
 
 /** The wait for further changes, because editors write, rename and set times in quick succession. */
 const settleMs = 50
+/** The wait after a shortage, because no watch reports its end. */
+const retryMs = 2_000
 
 function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): Mechanism {
   const { clock, disk, log, metrics, trouble, watcher } = ports
@@ -47,9 +50,12 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   let timer: Timer | null = null
   let settle: Timer | null = null
 
-  const matching = (pattern: string): string[] => {
+  /** Paths that the last scan could not examine. */
+  let unlisted = new Set<string>()
+
+  const matching = (pattern: string, onUnknown: (path: string, thrown: unknown) => void): string[] => {
     try {
-      return glob(disk, pattern)
+      return glob(disk, pattern, onUnknown)
     } catch (thrown) {
       log.error({ discovery: 'file', glob: pattern, err: messageOf(thrown) }, 'Error expanding glob')
       return []
@@ -69,10 +75,22 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
     return groups?.map((group) => ({ ...group, labels: withLabel(group.labels, '__meta_filepath', path) })) ?? null
   }
 
-  const readAll = (emit: (groups: readonly TargetGroup[]) => void): void => {
+  /** Returns false if a shortage has left something unread. */
+  const readAll = (emit: (groups: readonly TargetGroup[]) => void): boolean => {
     const started = clock.monotonicMs()
     const out: TargetGroup[] = []
-    const present = new Set(options.files.flatMap(matching))
+    let isComplete = true
+    const unlistedBefore = unlisted
+    unlisted = new Set()
+    const onUnknown = (path: string, thrown: unknown): void => {
+      unlisted.add(path)
+      isComplete &&= !isShortage(thrown)
+      metrics.fileReadErrors.inc()
+      trouble(path, messageOf(thrown))
+      log.error({ discovery: 'file', path, err: messageOf(thrown) }, 'Error expanding glob')
+    }
+    const present = new Set(options.files.flatMap((pattern) => matching(pattern, onUnknown)))
+    for (const path of unlistedBefore) if (!unlisted.has(path)) trouble(path, '')
     for (const path of present) {
       const before = known.get(path) ?? 0
       try {
@@ -83,10 +101,11 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
         appendAll(out, removed(path, groups.length, before))
         known.set(path, groups.length)
       } catch (thrown) {
-        if (!disk.exists(path)) {
+        if (isAbsent(thrown)) {
           present.delete(path) // deleted since the directory was listed
           continue
         }
+        isComplete &&= !isShortage(thrown)
         known.set(path, before)
         metrics.fileReadErrors.inc()
         trouble(path, `cannot read ${path}: ${messageOf(thrown)}`)
@@ -94,7 +113,7 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
       }
     }
     for (const [path, count] of known) {
-      if (present.has(path)) continue
+      if (present.has(path) || [...unlisted].some((top) => isAtOrBelow(path, top))) continue
       appendAll(out, removed(path, 0, count))
       known.delete(path)
       digests.delete(path)
@@ -103,6 +122,7 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
     }
     metrics.fileScanDuration.observe((clock.monotonicMs() - started) / 1000)
     emit(out)
+    return isComplete
   }
 
   /**
@@ -111,7 +131,8 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   const watchAll = (changed: () => void): void => {
     for (const watch of watches.values()) watch.close()
     watches.clear()
-    for (const directory of new Set(options.files.map(directoryOf).flatMap(matching))) {
+    // The scan that follows reports the paths that cannot be examined
+    for (const directory of new Set(options.files.flatMap((pattern) => matching(directoryOf(pattern), () => {})))) {
       const watch = watcher.watch(directory, changed, (why) => {
         metrics.fileWatcherErrors.inc()
         log.error({ discovery: 'file', path: directory, err: why }, 'Error watching directory')
@@ -122,16 +143,21 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
 
   return {
     start(emit) {
+      const scan = (): void => {
+        if (readAll(emit)) return
+        timer?.cancel()
+        timer = clock.after(Math.min(retryMs, options.refreshIntervalMs), round)
+      }
       const changed = (): void => {
         settle ??= clock.after(settleMs, () => {
           settle = null
-          readAll(emit)
+          scan()
         })
       }
       const round = (): void => {
         timer = clock.after(options.refreshIntervalMs, round)
         watchAll(changed)
-        readAll(emit)
+        scan()
       }
       round()
     },
@@ -143,6 +169,8 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
     },
   }
 }
+
+const isAtOrBelow = (path: string, top: string): boolean => top === '.' || top === '/' || `${path}/`.startsWith(`${top}/`)
 
 /** Empty groups, which remove the groups that a file no longer contains. */
 function removed(path: string, from: number, to: number): TargetGroup[] {

@@ -3,6 +3,8 @@
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
+import { pathExists } from './exists.ts'
+import { errnoOf, isShortage } from '../../base/file-errors.ts'
 import type { Disk, DiskFile } from '../disk.ts'
 import { isForeignFile } from '../foreign-files.ts'
 import { lockFile } from './lock.ts'
@@ -12,7 +14,7 @@ export function nodeDisk(): Disk {
     open: (path, mode) => attempt('open', path, () => new NodeFile(path, fs.openSync(path, openFlags[mode], 0o666))),
     read: (path) => attempt('read', path, () => asBytes(fs.readFileSync(path))),
     write: (path, bytes) => attempt('write', path, () => fs.writeFileSync(path, bytes)),
-    exists: (path) => fs.existsSync(path),
+    exists: (path) => attempt('stat', path, () => pathExists(path)),
     stat(path) {
       const stat = attempt('stat', path, () => fs.statSync(path))
       return { sizeBytes: stat.size, modifiedMs: stat.mtimeMs, isDirectory: stat.isDirectory() }
@@ -110,22 +112,24 @@ class NodeFile implements DiskFile {
   async writeSynced(parts: readonly Uint8Array[], position: number): Promise<void> {
     // Needs one round trip to the thread pool instead of two. With few writes, most of the cost is waking up threads
     this.#syncedFd ??= this.#openSynced()
-    if (this.#syncedFd >= 0) return this.#writeAll(this.#syncedFd, parts, position)
+    if (this.#syncedFd !== null && this.#syncedFd >= 0) return this.#writeAll(this.#syncedFd, parts, position)
     await this.#writeAll(this.#fd, parts, position)
     await this.sync()
   }
-  #openSynced(): number {
+  #openSynced(): number | null {
     if (!hasSyncedWrites) return -1
     let fd = -1
+    let mayWorkLater = false
     try {
       fd = fs.openSync(this.path, O_WRONLY | O_DSYNC)
       const [mine, other] = [fs.fstatSync(this.#fd), fs.fstatSync(fd)]
       if (mine.ino === other.ino && mine.dev === other.dev) return fd
-    } catch {
-      // The file was renamed or deleted meanwhile
+    } catch (thrown) {
+      // Otherwise the file was renamed or deleted meanwhile
+      mayWorkLater = isShortage(thrown)
     }
     if (fd >= 0) fs.closeSync(fd)
-    return -1
+    return mayWorkLater ? null : -1
   }
   async #writeAll(fd: number, parts: readonly Uint8Array[], position: number): Promise<void> {
     let rest = parts.filter((part) => part.length > 0)
@@ -194,10 +198,6 @@ function attempt<T>(verb: string, path: string, action: () => T): T {
   } catch (thrown) {
     throw diskError(verb, path, thrown)
   }
-}
-
-function errnoOf(thrown: unknown): string {
-  return thrown instanceof Error && 'code' in thrown ? String(thrown.code) : ''
 }
 
 /**

@@ -45,8 +45,15 @@ function load(url) {
   if (cachedData === undefined || script.cachedDataRejected === true) keepLater(path, script, sourceCrc)
   if (cachedData !== undefined) release(cachedData)
   const made = { exports: {} }
+  const loadedBefore = loaded.size
   loaded.set(url, made)
-  script.runInThisContext()(made.exports, requireFrom(url), made, path)
+  try {
+    script.runInThisContext()(made.exports, requireFrom(url), made, path)
+  } catch (thrown) {
+    // A file that this one needs could not be read. The next attempt must not find these unfinished exports, nor files that refer to them
+    for (const unfinished of [...loaded.keys()].slice(loadedBefore)) loaded.delete(unfinished)
+    throw thrown
+  }
   // Other files reach these exports through getters. V8 keeps an object with many getters as a hash table, and looks them up for every
   // call, even in a loop over samples. An object that has been used as a prototype gets a fixed shape again,
   // so that V8 can inline the calls

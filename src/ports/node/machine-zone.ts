@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setLocalZone } from '../../base/time-zone.ts'
+import { ifUsable } from '../../base/file-errors.ts'
 import { decodeZoneFile } from './zone-file.ts'
 
 /** To be called at the start of a program. */
@@ -10,9 +11,6 @@ export function loadMachineZone(): void {
   const name = (process.env['TZ'] ?? '/etc/localtime').replace(/^:/, '')
   // The mount follows the link, and so also replaces the file of UTC
   if (/^(Etc\/)?UTC$/.test(name)) return
-  try {
-    setLocalZone(decodeZoneFile(readFileSync(resolve('/usr/share/zoneinfo', name))))
-  } catch {
-    // Without such a file, the runtime's own database applies
-  }
+  // Without such a file, the runtime's own database applies
+  ifUsable(() => setLocalZone(decodeZoneFile(readFileSync(resolve('/usr/share/zoneinfo', name)))))
 }

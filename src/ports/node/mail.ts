@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import type { SMTPConnectionCustomAuthContext, SMTPConnectionSendInfo } from 'nodemailer/lib/smtp-connection'
 import { PromhiveError } from '../../base/errors.ts'
+import { onFirstUse } from '../../base/first-use.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { printAddress } from '../../model/net/address.ts'
 import { fromLegacyIpv4 } from '../../model/net/legacy-ipv4.ts'
@@ -26,10 +27,10 @@ type Connection = InstanceType<Library['SmtpConnection']>
 /** @param timeoutMs for connecting, for the greeting, and for each wait after that. */
 export function nodeMail(timeoutMs = 30_000): Mail {
   const files = new CredentialFiles()
-  let library: Promise<Library> | null = null
+  const library = onFirstUse(load)
   return {
     async send(mail, server, signal) {
-      const loaded = await (library ??= load())
+      const loaded = await library()
       const from = addressesOf(mail.from, 'from', loaded)
       const to = addressesOf(mail.to, 'to', loaded)
       if (from.length !== 1) throw new PromhiveError('BAD_REQUEST', `must be exactly one 'from' address (got: ${from.length})`)

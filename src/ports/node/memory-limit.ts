@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { join } from 'node:path'
+import { ifUsable } from '../../base/file-errors.ts'
 
 const units: Readonly<Record<string, number>> = { '': 1, B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 }
 
@@ -37,9 +38,5 @@ export function cgroupLimit(read: (path: string) => string): number {
 
 /** A container sees only some of the groups, and other systems than Linux have none. */
 function textOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch {
-    return ''
-  }
+  return ifUsable(() => readFileSync(path, 'utf8')) ?? ''
 }

@@ -9,6 +9,11 @@ function read<T>(get: () => T): T | number {
   }
 }
 
+/** Node reads a file for the resident memory, so all of these figures need a free descriptor. */
+export function memoryUsage(): Pick<NodeJS.MemoryUsage, 'rss' | 'arrayBuffers'> {
+  const usage = read(() => process.memoryUsage())
+  return typeof usage === 'number' ? { rss: NaN, arrayBuffers: NaN } : usage
+}
 export const virtualBytes = (): number => read(() => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[0]) * 4096)
 /** Size of data and heap in bytes. */
 export const dataBytes = (): number => read(() => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[5]) * 4096)

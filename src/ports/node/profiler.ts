@@ -1,8 +1,9 @@
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { onFirstUse } from '../../base/first-use.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Profiler, ThreadProfile } from '../profiler.ts'
 import type { NodeCompute } from './compute.ts'
-import type { ProfileResponse, ProfileOrder, ThreadProfiler } from './thread-profiler.ts'
+import type { ProfileResponse, ProfileOrder } from './thread-profiler.ts'
 
 /** How long a thread may take to answer. Slower threads are left out of the profile. */
 const responseWaitMs = 10_000
@@ -10,11 +11,8 @@ const responseWaitMs = 10_000
 /** Profiles the main thread and the threads of storage workers. */
 export function nodeProfiler(compute: Pick<NodeCompute, 'threads'>, logger: Logger): Profiler {
   // The inspector is loaded with the first profile
-  let loaded: Promise<ThreadProfiler> | null = null
-  const own = async (order: ProfileOrder): Promise<ProfileResponse> => {
-    loaded ??= import('./thread-profiler.ts').then((program) => new program.ThreadProfiler())
-    return (await loaded).do(order)
-  }
+  const profiler = onFirstUse(async () => new (await import('./thread-profiler.ts')).ThreadProfiler())
+  const own = async (order: ProfileOrder): Promise<ProfileResponse> => (await profiler()).do(order)
   let busy = ''
   const one = async (thread: string, response: Promise<ProfileResponse>): Promise<ThreadProfile[]> => {
     let late: NodeJS.Timeout | undefined

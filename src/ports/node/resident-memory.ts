@@ -1,23 +1,34 @@
 import { openSync, readSync } from 'node:fs'
+import { isShortage } from '../../base/file-errors.ts'
 
 /** Stays open, because opening the file costs more than reading it. Null where there is none. */
 let statm: number | null | undefined
 let pageBytes = 0
+let lastBytes = 0
 const line = Buffer.alloc(128)
 
-/** The resident memory of this process in bytes. On Linux, without the pages of mapped files, which the kernel can drop. */
+/**
+ * The resident memory of this process in bytes. On Linux, without the pages of mapped files, which the kernel can drop.
+ * Never throws: while it cannot be measured, the last result stands.
+ */
 export function residentBytes(): number {
-  if (statm === null) return process.memoryUsage.rss()
   try {
-    statm ??= openSync('/proc/self/statm', 'r')
-    const [, resident, mapped] = line
-      .toString('latin1', 0, readSync(statm, line, 0, line.length, 0))
-      .split(' ')
-      .map(Number)
-    pageBytes ||= 2 ** Math.round(Math.log2(process.memoryUsage.rss() / resident!))
-    return (resident! - mapped!) * pageBytes
-  } catch {
-    statm = null
-    return process.memoryUsage.rss()
+    lastBytes = statm === null ? process.memoryUsage.rss() : unmappedBytes()
+  } catch (thrown) {
+    if (statm !== null && !isShortage(thrown)) {
+      statm = null
+      return residentBytes()
+    }
   }
+  return lastBytes
+}
+
+function unmappedBytes(): number {
+  statm ??= openSync('/proc/self/statm', 'r')
+  const [, resident, mapped] = line
+    .toString('latin1', 0, readSync(statm, line, 0, line.length, 0))
+    .split(' ')
+    .map(Number)
+  pageBytes ||= 2 ** Math.round(Math.log2(process.memoryUsage.rss() / resident!))
+  return (resident! - mapped!) * pageBytes
 }

@@ -4,6 +4,7 @@ import { getServers } from 'node:dns'
 import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { ifUsable } from '../../base/file-errors.ts'
 import { parseAddress, splitHostPort } from '../../model/net/address.ts'
 import type { RecordOf, RecordType, Resolver } from '../resolver.ts'
 import { NameServers } from './net/name-servers.ts'
@@ -58,7 +59,7 @@ function namesToTry(name: string, search: readonly string[], ndots: number): str
 
 function versionOf(path: string): string {
   const stat = statSync(path, { throwIfNoEntry: false })
-  return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs}`
+  return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs} ${stat.ctimeMs}`
 }
 
 function readResolvConf(path: string): { listed: string[]; isTcpOnly: boolean; search: string[]; ndots: number } {
@@ -66,22 +67,18 @@ function readResolvConf(path: string): { listed: string[]; isTcpOnly: boolean; s
   let isTcpOnly = false
   let search: string[] = []
   let ndots = 1
-  try {
-    for (const line of readFileSync(path, 'utf8').split('\n')) {
-      const [word, ...rest] = line
-        .replace(/[#;].*/, '')
-        .trim()
-        .split(/\s+/)
-      if (word === 'nameserver' && isIP(splitHostPort(rest[0] ?? '').host) !== 0) listed.push(rest[0]!)
-      if (word === 'domain') search = rest.slice(0, 1)
-      if (word === 'search') search = rest
-      if (word !== 'options') continue
-      isTcpOnly ||= rest.some((option) => /^(use-?vc|tcp)$/.test(option))
-      const given = rest.findLast((option) => /^ndots:\d+$/.test(option))
-      if (given !== undefined) ndots = Math.min(15, Number(given.slice('ndots:'.length)))
-    }
-  } catch {
-    // The file is missing, so there are no search domains
+  for (const line of (ifUsable(() => readFileSync(path, 'utf8')) ?? '').split('\n')) {
+    const [word, ...rest] = line
+      .replace(/[#;].*/, '')
+      .trim()
+      .split(/\s+/)
+    if (word === 'nameserver' && isIP(splitHostPort(rest[0] ?? '').host) !== 0) listed.push(rest[0]!)
+    if (word === 'domain') search = rest.slice(0, 1)
+    if (word === 'search') search = rest
+    if (word !== 'options') continue
+    isTcpOnly ||= rest.some((option) => /^(use-?vc|tcp)$/.test(option))
+    const given = rest.findLast((option) => /^ndots:\d+$/.test(option))
+    if (given !== undefined) ndots = Math.min(15, Number(given.slice('ndots:'.length)))
   }
   return { listed, isTcpOnly, search: search.map((domain) => domain.replace(/\.$/, '')), ndots }
 }

@@ -6,11 +6,12 @@
 // Lines and columns begin at 1. An entry is valid up to the next one. The table is read when the first stack is printed.
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { isShortage } from '../../base/file-errors.ts'
 
 export type SourcePlace = Readonly<{ path: string; line: number }>
 type Table = Readonly<{ paths: readonly string[]; places: Uint32Array }>
 
-const tables = new Map<string, Table | null>()
+const tables = new Map<string, Table | null | undefined>()
 
 /** Encodes a table. The entries must be sorted by line and column. */
 export function encodePlaces(paths: readonly string[], places: readonly (readonly [number, number, number, number])[]): Uint8Array {
@@ -31,7 +32,7 @@ export function encodePlaces(paths: readonly string[], places: readonly (readonl
 export function sourcePlace(url: string, line: number, column: number): SourcePlace | null {
   let table = tables.get(url)
   if (table === undefined) tables.set(url, (table = readTable(url)))
-  if (table === null) return null
+  if (table === null || table === undefined) return null
   const { paths, places } = table
   if (places.length === 0) return null
   let low = 0
@@ -48,15 +49,16 @@ export function sourcePlace(url: string, line: number, column: number): SourcePl
   return path === undefined ? null : { path, line: place & 0xffff }
 }
 
-function readTable(url: string): Table | null {
+/** Null if there is none; undefined if it cannot be read now. */
+function readTable(url: string): Table | null | undefined {
   if (!url.startsWith('file:') && !url.startsWith('/')) return null
   try {
     const bytes = readFileSync(`${url.startsWith('/') ? url : fileURLToPath(url)}.places`)
     const end = bytes.indexOf(10)
     const numbers = bytes.subarray(align(end + 1))
     return { paths: JSON.parse(bytes.toString('utf8', 0, end)) as string[], places: new Uint32Array(new Uint8Array(numbers).buffer) }
-  } catch {
-    return null
+  } catch (thrown) {
+    return isShortage(thrown) ? undefined : null
   }
 }
 

@@ -2,9 +2,9 @@
 import { parentPort } from 'node:worker_threads'
 import type { WorkerEntry } from '../compute.ts'
 import { messageOf } from '../../base/errors.ts'
+import { onFirstUse } from '../../base/first-use.ts'
 import { portOf, type WorkerNotice, type WorkerStart, type ThreadOrder } from './compute.ts'
 import { nameSourcesInStacks } from './source-places.ts'
-import type { ThreadProfiler } from './thread-profiler.ts'
 
 /** @param setup resolves to the worker's setup. @param load imports a program, built or not. */
 export async function run(start: WorkerStart, setup: Promise<unknown>, load: (url: string) => Promise<object>): Promise<void> {
@@ -15,10 +15,9 @@ export async function run(start: WorkerStart, setup: Promise<unknown>, load: (ur
   const notify = (notice: WorkerNotice): void => parentPort!.postMessage(notice)
 
   // The inspector is loaded with the first profile
-  let profiler: Promise<ThreadProfiler> | null = null
+  const profiler = onFirstUse(async () => new (await import('./thread-profiler.ts')).ThreadProfiler())
   parentPort!.on('message', ({ id, order }: ThreadOrder) => {
-    profiler ??= import('./thread-profiler.ts').then((loaded) => new loaded.ThreadProfiler())
-    profiler
+    profiler()
       .then((mine) => mine.do(order))
       .then(
         (response) => notify({ kind: 'profile', id, answer: response }),

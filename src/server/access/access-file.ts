@@ -1,6 +1,8 @@
 // Reads --web.access.file, and again when it changes. An invalid file leaves the last valid one in force.
 import type { AccessOptions, AccessSource } from '../../api/edge/access/options.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { isInaccessible } from '../../base/file-errors.ts'
+import { onFirstUse } from '../../base/first-use.ts'
 import type { Logger } from '../../base/logger.ts'
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import { decodeText } from '../../base/text-file.ts'
@@ -33,8 +35,10 @@ export class AccessFile implements AccessSource {
   #versions = new Map<string, string>()
   #checkedMs: number
   #isValid = true
+  /** Why the last reload could not read a file. The file's version does not change when that passes, so each check tries again. */
+  #inaccessible: string | null = null
   /** The issuers keep their keys while the section `jwt` is unchanged. */
-  #jwt: Readonly<{ section: string; issuers: Promise<JwtIssuers> }> | null = null
+  #jwt: Readonly<{ section: string; issuers: () => Promise<JwtIssuers> }> | null = null
 
   /** Throws CONFIG_INVALID. */
   constructor(path: string, deps: AccessFileDependencies) {
@@ -57,7 +61,7 @@ export class AccessFile implements AccessSource {
     const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs - this.#checkedMs >= checkEveryMs) {
       this.#checkedMs = nowMs
-      if ([...this.#versions].some(([path, version]) => versionOf(path) !== version)) this.reload()
+      if (this.#inaccessible !== null || [...this.#versions].some(([path, version]) => versionOf(path) !== version)) this.reload()
     }
     return this.#options
   }
@@ -76,8 +80,8 @@ export class AccessFile implements AccessSource {
     const section = JSON.stringify([configs, configs.map(toHttpClientOptions)])
     return async (token) => {
       if (this.#jwt?.section !== section)
-        this.#jwt = { section, issuers: import('./jwt-issuers.ts').then((loaded) => new loaded.JwtIssuers(configs, this.#deps)) }
-      return (await this.#jwt.issuers).verify(token)
+        this.#jwt = { section, issuers: onFirstUse(async () => new (await import('./jwt-issuers.ts')).JwtIssuers(configs, this.#deps)) }
+      return (await this.#jwt.issuers()).verify(token)
     }
   }
 
@@ -86,12 +90,15 @@ export class AccessFile implements AccessSource {
     try {
       this.#options = this.#read()
       this.#isValid = true
+      this.#inaccessible = null
       logger.info({ file: this.#path }, 'Loaded the access file')
       return null
     } catch (thrown) {
       this.#isValid = false
-      logger.error({ err: messageOf(thrown) }, 'The access file is invalid; the last valid one stays in force')
-      return messageOf(thrown)
+      const err = messageOf(thrown)
+      if (err !== this.#inaccessible) logger.error({ err }, 'The access file is invalid; the last valid one stays in force')
+      this.#inaccessible = thrown instanceof PromhiveError && isInaccessible(thrown.cause) ? err : null
+      return err
     }
   }
 }

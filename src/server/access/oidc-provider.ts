@@ -39,21 +39,24 @@ export class OidcProvider implements IdentityProvider {
     this.#method = config.client_auth_method || 'client_secret_post'
   }
 
-  async begin(redirectUri: string, asksAgain: boolean): ReturnType<IdentityProvider['begin']> {
+  async begin(redirectUri: string, asksAgain: boolean, fewer?: readonly string[]): ReturnType<IdentityProvider['begin']> {
     const client = await this.#client()
     const checks = { state: randomState(), nonce: randomNonce(), verifier: randomPKCECodeVerifier() }
     // Some providers send groups only with the scope of that name, and others refuse scopes that they do not know.
     const defaults = ['email', 'profile', ...(client.serverMetadata().scopes_supported?.includes('groups') === true ? ['groups'] : [])]
+    const isConfigured = this.#config.scopes.length > 0
+    const scopes = isConfigured ? this.#config.scopes : (fewer ?? defaults)
     const url = buildAuthorizationUrl(client, {
       redirect_uri: redirectUri,
-      scope: [...new Set(['openid', ...(this.#config.scopes.length > 0 ? this.#config.scopes : defaults)])].join(' '),
+      scope: [...new Set(['openid', ...scopes])].join(' '),
       state: checks.state,
       nonce: checks.nonce,
       code_challenge: await calculatePKCECodeChallenge(checks.verifier),
       code_challenge_method: 'S256',
       ...(asksAgain && { prompt: 'login' }),
     })
-    return { url: url.href, checks }
+    // Keycloak lists the scopes of all clients in its realm, and refuses those that this client lacks. It does not say which.
+    return { url: url.href, checks: { ...checks, ...(!isConfigured && scopes.length > 0 && { fewerScopes: scopes.slice(0, -1) }) } }
   }
 
   async finish(url: string, checks: LoginChecks): Promise<Identity> {
@@ -137,7 +140,8 @@ function failureOf(thrown: unknown): PromhiveError {
     return new PromhiveError('FORBIDDEN', `the provider refused the credentials of this server: check ${keys}`)
   }
   if (thrown instanceof AuthorizationResponseError || (thrown instanceof ResponseBodyError && thrown.status < 500)) {
-    return new PromhiveError('FORBIDDEN', `the provider refused it: ${thrown.error} ${thrown.error_description ?? ''}`.trim().slice(0, 500))
+    const why = `the provider refused it: ${thrown.error} ${thrown.error_description ?? ''}`.trim().slice(0, 500)
+    return new PromhiveError('FORBIDDEN', thrown.error === 'invalid_scope' ? `${why}; check oidc.scopes` : why)
   }
   return new PromhiveError('UNAVAILABLE', `cannot use the response of the provider: ${reasonOf(thrown)}`)
 }

@@ -4,10 +4,11 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { SingleSignOn } from '../../api/edge/access/options.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { ifUsable } from '../../base/file-errors.ts'
+import { onFirstUse } from '../../base/first-use.ts'
 import { Secret } from '../../base/secret.ts'
 import { decodeText } from '../../base/text-file.ts'
 import type { OidcConfig } from '../../config/provider-config.ts'
-import type { OidcProvider } from './oidc-provider.ts'
 
 /** Every user has a cookie, with which a short secret could be found by trying. */
 const cookieSecretCharsMin = 32
@@ -24,8 +25,7 @@ export type OwnSecret = Readonly<{
 export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): SingleSignOn {
   const clientSecret = readSecret('client_secret_file', config.client_secret_file, 1)
   const given = config.cookie_secret_file === '' ? null : readSecret('cookie_secret_file', config.cookie_secret_file, cookieSecretCharsMin)
-  let opened: Promise<OidcProvider> | null = null
-  const provider = () => (opened ??= import('./oidc-provider.ts').then((loaded) => new loaded.OidcProvider(config, clientSecret)))
+  const provider = onFirstUse(async () => new (await import('./oidc-provider.ts')).OidcProvider(config, clientSecret))
   // Another provider, client secret or meaning of the claims ends all sessions.
   const context = JSON.stringify([
     'cookies',
@@ -40,7 +40,7 @@ export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): S
   return {
     sessionMs: config.session_duration,
     provider: {
-      begin: async (redirectUri, asksAgain) => (await provider()).begin(redirectUri, asksAgain),
+      begin: async (...request) => (await provider()).begin(...request),
       finish: async (url, checks) => (await provider()).finish(url, checks),
     },
     cookieKey() {
@@ -70,12 +70,9 @@ export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: strin
 const randomSecret = (): string => randomBytes(32).toString('hex')
 
 function storedSecret(path: string, onUnstored: (why: string) => void): string {
-  try {
-    const found = readFileSync(path, 'utf8')
-    if (/^[0-9a-f]{64}$/.test(found)) return found
-  } catch {
-    // A new secret only makes users sign in again.
-  }
+  const found = ifUsable(() => readFileSync(path, 'utf8')) ?? ''
+  if (/^[0-9a-f]{64}$/.test(found)) return found
+  // A new secret only makes users sign in again.
   const secret = randomSecret()
   try {
     mkdirSync(dirname(path), { recursive: true })

@@ -2,6 +2,7 @@
 // Methods that need the storage are called only when it is ready; src/api sees to that.
 import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import { onFirstUse } from '../../base/first-use.ts'
 import { maxTimeMs, minTimeMs } from '../../api/prometheus/parameters.ts'
 import type { ApiBackend } from '../../api/prometheus/backend.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -136,9 +137,7 @@ function cardinalityBackend(deps: BackendDependencies, dashboards: MetricUseDepe
 
 /** Loads the code of backtests with the first one. */
 function backtestBackend(deps: BackendDependencies): ApiBackend['backtests'] {
-  let backend: Promise<ApiBackend['backtests']> | null = null
-  const open = (): Promise<ApiBackend['backtests']> =>
-    (backend ??= import('../backtest/server-backtests.ts').then(({ ServerBacktests }) => new ServerBacktests(deps)))
+  const open = onFirstUse(async () => new (await import('../backtest/server-backtests.ts')).ServerBacktests(deps))
   return {
     run: async (request, range, signal) => (await open()).run(request, range, signal),
     unitTest: async (request, firing, signal) => (await open()).unitTest(request, firing, signal),

@@ -1,8 +1,9 @@
 // Reads configuration files and resolves globs on the disk, for src/config.
-import { globSync, readFileSync, statSync } from 'node:fs'
+import { globSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { normalize, sep } from 'node:path'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { limits } from '../../base/limits.ts'
+import { unlessAbsent } from '../../base/file-errors.ts'
 import { glob } from '../../discovery/glob.ts'
 import { isForeignFile } from '../../ports/foreign-files.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
@@ -23,7 +24,13 @@ export const nodeConfigFiles: ConfigFiles = {
   },
 }
 
-const asInShells = (pattern: string): string[] => globSync(pattern).sort()
+/** Node's own function takes every error for an absent file. So the place at which it begins is examined first. */
+function asInShells(pattern: string): string[] {
+  const special = pattern.search(/[*?[\\{(]/)
+  if (special < 0) return unlessAbsent(() => lstatSync(pattern)) === null ? [] : [normalize(pattern)]
+  unlessAbsent(() => nodeDisk().list(pattern.slice(0, pattern.lastIndexOf('/', special) + 1) || '.'))
+  return globSync(pattern).sort()
+}
 
 /**
  * Unlike in Go, wildcards skip hidden files, and an invalid pattern matches nothing:
@@ -35,7 +42,8 @@ function asInGo(pattern: string): string[] {
     return glob(nodeDisk(), pattern)
       .map(normalize)
       .filter((path) => path.split('/').every((name, i) => !name.startsWith('.') || named[i]?.startsWith('.')))
-  } catch {
-    return []
+  } catch (thrown) {
+    if (thrown instanceof SyntaxError) return []
+    throw thrown
   }
 }

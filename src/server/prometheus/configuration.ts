@@ -1,10 +1,11 @@
 // Loads everything that a configuration consists of: prometheus.yml, scrape config files, rule files.
 // If any part is invalid, nothing is applied.
-import { accessSync, constants, existsSync } from 'node:fs'
+import { accessSync, constants } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { crc32c } from '../../base/crc32c.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { pathExists } from '../../ports/node/exists.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { noSeriesLimits, type SeriesLimits } from '../../model/series-limits.ts'
 import { loadSeriesLimits } from '../../config/series-limits-config.ts'
@@ -60,7 +61,7 @@ export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: st
   const loaded = loadConfiguration(settings, source)
   const { global, scrapeJobs } = loaded.config
   for (const path of new Set([global.queryLogFile, ...scrapeJobs.map(({ options }) => options.scrapeFailureLogFile)])) {
-    const written = existsSync(path) ? path : dirname(path)
+    const written = pathExists(path) ? path : dirname(path)
     try {
       // A first start has yet to create the data directory
       if (path !== '' && resolve(written) !== resolve(settings.dataDirectory)) accessSync(written, constants.W_OK)

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import type { DashboardEditing } from '../../api/prometheus/dashboards/edit-routes.ts'
 import type { DashboardsBackend, DashboardSource } from '../../api/prometheus/dashboards/read-routes.ts'
 import type { Logger } from '../../base/logger.ts'
+import { onFirstUse } from '../../base/first-use.ts'
 import { printDuration } from '../../model/duration.ts'
 import { labelValue } from '../../model/labels.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -41,7 +42,7 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
   const saved = { directory: savedDirectory(deps.dataDirectory), files: savedFiles(savedDirectory(deps.dataDirectory)) }
   const files = resolve(deps.directory) === resolve(saved.directory) ? null : dashboardFiles(deps.directory)
   const scrapeInterval = (): string => printDuration(deps.scrapeIntervalMs())
-  const library = once(async () => {
+  const library = onFirstUse(async () => {
     const [{ DashboardLibrary: Library }, { ownDashboards }] = await Promise.all([
       import('../../dashboards/library.ts'),
       import('../../dashboards/own/all.ts'),
@@ -56,7 +57,7 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
     documents.store('dashboards').onChange(() => made.invalidate())
     return made
   })
-  const editing = once(async (): Promise<DashboardEditing> => {
+  const editing = onFirstUse(async (): Promise<DashboardEditing> => {
     const { dashboardEditing } = await import('./dashboard-editing.ts')
     const given = files === null ? null : { directory: deps.directory, files }
     return dashboardEditing({ ...deps, library: await library(), saved, given, scrapeInterval })
@@ -105,11 +106,6 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
     }
   }
   return { ...over(deps), showing: async (metrics) => (await library()).showing(metrics) }
-}
-
-function once<T>(make: () => Promise<T>): () => Promise<T> {
-  let made: Promise<T> | null = null
-  return () => (made ??= make())
 }
 
 function jobsOf({ labelValues, metadata }: DashboardSource): Jobs {

@@ -2,7 +2,7 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import v8 from 'node:v8'
 import { singleMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
-import { networkBytes, openFiles, openFilesMax, virtualBytes, virtualBytesMax } from '../../ports/node/process-facts.ts'
+import { memoryUsage, networkBytes, openFiles, openFilesMax, virtualBytes, virtualBytesMax } from '../../ports/node/process-facts.ts'
 
 export type BuildNames = Readonly<{ version: string; revision: string; branch: string }>
 
@@ -15,15 +15,13 @@ export function processMetrics(
   build: BuildNames,
   program: 'prometheus' | 'alertmanager' | 'pushgateway' = 'prometheus',
 ): () => MetricFamily[] {
-  const filesMax = openFilesMax()
-  const virtualMax = virtualBytesMax()
   const delay = monitorEventLoopDelay({ resolution: pollEveryMs })
   // Node measures the time between two calls of the timer
   const late = (nanoseconds: number): number => Math.max(0, nanoseconds / 1e9 - pollEveryMs / 1000)
   delay.enable()
   return () => {
     const usage = process.cpuUsage()
-    const memory = process.memoryUsage()
+    const memory = memoryUsage()
     const heap = v8.getHeapStatistics()
     const loop = { p50: late(delay.percentile(50)), p99: late(delay.percentile(99)), max: late(delay.max) }
     delay.reset()
@@ -32,12 +30,12 @@ export function processMetrics(
       ['counter', 'process_cpu_seconds_total', 'Total user and system CPU time spent in seconds.', (usage.user + usage.system) / 1e6],
       ['gauge', 'process_resident_memory_bytes', 'Resident memory size in bytes.', memory.rss],
       ['gauge', 'process_virtual_memory_bytes', 'Virtual memory size in bytes.', virtualBytes()],
-      ['gauge', 'process_virtual_memory_max_bytes', 'Maximum amount of virtual memory available in bytes.', virtualMax],
+      ['gauge', 'process_virtual_memory_max_bytes', 'Maximum amount of virtual memory available in bytes.', virtualBytesMax()],
       ['counter', 'process_network_receive_bytes_total', 'Number of bytes received by the process over the network.', received],
       ['counter', 'process_network_transmit_bytes_total', 'Number of bytes sent by the process over the network.', sent],
       ['gauge', 'process_start_time_seconds', 'Start time of the process since unix epoch in seconds.', startTimeMs / 1000],
       ['gauge', 'process_open_fds', 'Number of open file descriptors.', openFiles()],
-      ['gauge', 'process_max_fds', 'Maximum number of open file descriptors.', filesMax],
+      ['gauge', 'process_max_fds', 'Maximum number of open file descriptors.', openFilesMax()],
       [
         'gauge',
         'go_goroutines',
@@ -54,11 +52,11 @@ export function processMetrics(
         'gauge',
         'go_memstats_alloc_bytes',
         'Stands for the bytes allocated and in use: JavaScript heap and array buffers.',
-        memory.heapUsed + memory.arrayBuffers,
+        heap.used_heap_size + memory.arrayBuffers,
       ],
-      ['gauge', 'nodejs_heap_size_total_bytes', 'Size of the JavaScript heap of the main thread.', memory.heapTotal],
-      ['gauge', 'nodejs_heap_size_used_bytes', 'Used part of the JavaScript heap of the main thread.', memory.heapUsed],
-      ['gauge', 'nodejs_external_memory_bytes', 'Memory outside the JavaScript heap that JavaScript objects use.', memory.external],
+      ['gauge', 'nodejs_heap_size_total_bytes', 'Size of the JavaScript heap of the main thread.', heap.total_heap_size],
+      ['gauge', 'nodejs_heap_size_used_bytes', 'Used part of the JavaScript heap of the main thread.', heap.used_heap_size],
+      ['gauge', 'nodejs_external_memory_bytes', 'Memory outside the JavaScript heap that JavaScript objects use.', heap.external_memory],
       ['gauge', 'nodejs_eventloop_lag_p50_seconds', 'Median delay of the main event loop since the last scrape.', loop.p50],
       ['gauge', 'nodejs_eventloop_lag_p99_seconds', '99th percentile of the delay of the main event loop since the last scrape.', loop.p99],
       ['gauge', 'nodejs_eventloop_lag_max_seconds', 'Longest delay of the main event loop since the last scrape.', loop.max],

@@ -1,7 +1,8 @@
 // Settings that follow from the command line, for several parts of the server.
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { PromhiveError } from '../../base/errors.ts'
+import { pathExists } from '../../ports/node/exists.ts'
 import { memoryBudget, type MemoryBudget } from '../../base/memory/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { embeddedAlertmanagerFlagNames } from '../../config/alertmanager/embedded-flags.ts'
@@ -73,7 +74,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
   const prefix = given.has('web.route-prefix') ? flags['web.route-prefix'] : parseHttpUrl(externalUrl)!.pathname
   const noRetention = flags['storage.tsdb.retention.time'] === 0 && flags['storage.tsdb.retention.size'] === 0
   const routePrefix = `/${prefix.replace(/^\/+|\/+$/g, '')}`
-  const isConfigured = given.has('config.file') || existsSync(flags['config.file'])
+  const isConfigured = given.has('config.file') || pathExists(flags['config.file'])
   const dataDirectory = flags[flags.agent ? 'storage.agent.path' : 'storage.tsdb.path'].replace(/(?<=.)\/+$/, '')
   return {
     flags,
@@ -131,7 +132,7 @@ export function checkIsAlone({ flags, given, dataDirectory }: Settings): void {
   const needless = [...given].find((name) => name.startsWith('cluster.') && name !== 'cluster.nats')
   if (needless !== undefined)
     throw new PromhiveError('CONFIG_INVALID', `cannot use --${needless} without --cluster.nats, which names the NATS servers of the hive`)
-  if (existsSync(`${dataDirectory}/promhive/member.json`))
+  if (pathExists(`${dataDirectory}/promhive/member.json`))
     throw new PromhiveError(
       'CONFIG_INVALID',
       `cannot start alone on ${dataDirectory}: it belongs to a node of a hive and contains only a part of the samples. Start it with --cluster.nats; to continue without the hive, create a snapshot of the hive and start with that`,
@@ -149,7 +150,7 @@ function ownAddress(flags: ServeFlags): string {
 
 /** Whether the web configuration has a certificate. An unreadable configuration is reported when the server begins to listen. */
 function servesTls(path: string): boolean {
-  if (path === '' || !existsSync(path)) return false
+  if (path === '' || !pathExists(path)) return false
   return (parseWebConfig(decodeText(readFileSync(path)), path).config?.tls ?? null) !== null
 }
 

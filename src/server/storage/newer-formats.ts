@@ -5,6 +5,7 @@
 // A test (test/compatibility/version.test.ts) fails if a format changes while the version in package.json does not.
 import { utf8Text } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import { ifUsable } from '../../base/file-errors.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { checkSegmentHead, segmentMagic, segmentVersion } from '../../../cluster/embedded/log-format.ts'
 import { listNumbered } from '../../ports/foreign-files.ts'
@@ -79,27 +80,21 @@ function hasDamagedVersion(file: Uint8Array, name: string, known: number, check:
 
 /** The content of a JSON file. Empty if it is missing or damaged, which is reported by the code that needs the file. */
 function jsonOf(disk: Disk, path: string): Readonly<Record<string, unknown>> {
-  if (!disk.exists(path)) return {}
-  try {
-    const value: unknown = JSON.parse(utf8Text(disk.read(path)))
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
-  } catch {
-    return {}
-  }
+  const value = ifUsable((): unknown => JSON.parse(utf8Text(disk.read(path))))
+  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
 }
 
 function firstWords(disk: Disk, path: string): [number, number] {
   const bytes = new Uint8Array(8)
-  try {
+  // The code that needs the file reports why it is unusable
+  ifUsable(() => {
     const file = disk.open(path, 'read')
     try {
       file.read(bytes, 0)
     } finally {
       file.close()
     }
-  } catch {
-    // The code that needs the file reports the error
-  }
+  })
   const view = new DataView(bytes.buffer)
   return [view.getUint32(0, true), view.getUint32(4, true)]
 }

@@ -2,6 +2,7 @@
 // `manifest` and `decisions-…`. Two snapshots are kept, so that a start can use the older one if the newer one is damaged.
 import { crc32 } from '../../base/crc32.ts'
 import { messageOf } from '../../base/errors.ts'
+import { ifUsable, isInaccessible } from '../../base/file-errors.ts'
 import { freeColumn } from '../../base/short-lived-columns.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -163,6 +164,7 @@ export function readSnapshot(
       const before = head.count
       if (problem === null) return { state: restoreSnapshot(head, bytes, shard), series: head.count - before }
     } catch (thrown) {
+      if (isInaccessible(thrown)) throw thrown
       // nothing of this snapshot is in the head, because it is checked as a whole first
       problem = messageOf(thrown)
     }
@@ -228,12 +230,8 @@ export function removeReplicaFiles(disk: Disk, dataDirectory: string, shard: num
 
 /** Whether a block belongs to a shard; false if its metadata can't be read. */
 export function isBlockOf(disk: Disk, path: string, shard: number, hive?: string): boolean {
-  try {
-    const meta = readMeta(disk, path)
-    return meta.shard?.shard === shard && !isOfOtherStorage(meta, hive)
-  } catch {
-    return false
-  }
+  const meta = ifUsable(() => readMeta(disk, path))
+  return meta?.shard?.shard === shard && !isOfOtherStorage(meta, hive)
 }
 
 export type WrittenSnapshot = Readonly<{ applied: number; series: number; bytes: number }>

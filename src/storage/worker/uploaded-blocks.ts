@@ -1,6 +1,7 @@
 // Delays the compaction of blocks until another program, such as the Thanos sidecar, has uploaded them. That program lists its uploads in a
 // file. Source: prometheus cmd/prometheus, exludeBlocksPendingUpload.
 import { messageOf } from '../../base/errors.ts'
+import { isShortage } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { utf8Text } from '../../base/bytes.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -18,6 +19,7 @@ export function waitingForUpload(disk: Disk, path: string, logger: Logger): (met
     // blocks that were compacted before count as uploaded
     return ({ ulid, compaction }) => compaction.level === 1 && !known.has(ulid)
   } catch (thrown) {
+    if (isShortage(thrown)) throw thrown
     logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the file of uploaded blocks')
     return () => false
   }

@@ -1,6 +1,7 @@
 // The blocks in a data directory, and the leftovers of crashes. Source: prometheus tsdb/db.go (reloadBlocks, openBlocks,
 // removeBestEffortTmpDirs).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { ifUsable, unlessAbsent } from '../../base/file-errors.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { listNumbered } from '../../ports/foreign-files.ts'
 import { PageCache } from './pages.ts'
@@ -37,12 +38,7 @@ export function visitBlocks(disk: Disk, directory: string, visit: (ulid: string)
 }
 
 function isDirectory(disk: Disk, path: string): boolean {
-  try {
-    return disk.stat(path).isDirectory
-  } catch (thrown) {
-    if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') return false
-    throw thrown
-  }
+  return unlessAbsent(() => disk.stat(path))?.isDirectory === true
 }
 
 /** Names of the blocks in a directory. */
@@ -91,14 +87,9 @@ export function deleteBlock(disk: Disk, directory: string, ulid: string): void {
   disk.remove(path + deletionSuffix)
 }
 
-/** Whether a block cannot be opened. Damage within its chunks is only found when they are read. */
+/** Whether a block cannot be opened. Damage within its chunks is only found when they are read. Throws in a shortage. */
 export function isDamaged(disk: Disk, path: string): boolean {
-  try {
-    BlockReader.open(disk, new PageCache(0), path).close()
-    return false
-  } catch {
-    return true
-  }
+  return ifUsable(() => BlockReader.open(disk, new PageCache(0), path).close()) === null
 }
 
 /** Renames a block to `damaged-‹ULID›`, which frees its name and keeps its files for a repair by hand. */
@@ -121,7 +112,10 @@ export function sweepUnfinished(disk: Disk, directory: string): string[] {
 /** Removes temporary files from all blocks, which are left if the program ends while it replaces a file. */
 export function sweepBlockFiles(disk: Disk, directory: string): void {
   for (const ulid of blockNames(disk, directory)) {
-    for (const name of disk.list(`${directory}/${ulid}`)) if (name.endsWith('.tmp')) disk.remove(`${directory}/${ulid}/${name}`)
+    // A block without permissions is reported when it is opened
+    ifUsable(() => {
+      for (const name of disk.list(`${directory}/${ulid}`)) if (name.endsWith('.tmp')) disk.remove(`${directory}/${ulid}/${name}`)
+    })
   }
 }
 

@@ -2,6 +2,7 @@
 // This happens before they are opened.
 // Source: prometheus tsdb/repair.go.
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { ifUsable } from '../../base/file-errors.ts'
 import { replaceFile, type Disk } from '../../ports/disk.ts'
 import { metaFile } from './meta.ts'
 
@@ -23,10 +24,6 @@ export function repairIndexVersion(disk: Disk, block: string): boolean {
 
 /** The content of meta.json if it says version 2, otherwise null. */
 function oldMeta(disk: Disk, path: string): object | null {
-  try {
-    const meta: unknown = JSON.parse(utf8Text(disk.read(`${path}/${metaFile}`)))
-    return typeof meta === 'object' && meta !== null && 'version' in meta && meta.version === 2 ? meta : null
-  } catch {
-    return null
-  }
+  const meta = ifUsable((): unknown => JSON.parse(utf8Text(disk.read(`${path}/${metaFile}`))))
+  return typeof meta === 'object' && meta !== null && 'version' in meta && meta.version === 2 ? meta : null
 }

@@ -26,5 +26,5 @@ it.each<[string, Record<string, string>, string[]]>([
   ],
   ['none', { SSL_CERT_FILE: join(one, 'notes.txt'), SSL_CERT_DIR: '/no/such/directory' }, []],
 ])('authorities of %s', (_, environment, expected) => {
-  expect(systemRoots(environment).sort()).toEqual(expected.sort())
+  expect(systemRoots(environment).certificates.toSorted()).toEqual(expected.sort())
 })

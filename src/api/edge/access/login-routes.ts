@@ -33,7 +33,7 @@ export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route
     if (sessions === null) throw new PromhiveError('FORBIDDEN', 'the access file has no section oidc')
     const finish = async (): Promise<ApiResponse> => {
       const done = await sessions.finish(request.raw, request.query)
-      guard.noteSession(request.raw, done.user, 'signed in')
+      if (done.user !== undefined) guard.noteSession(request.raw, done.user, 'signed in')
       return redirect(done)
     }
     return step(sessions, finish, request)

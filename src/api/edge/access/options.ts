@@ -28,12 +28,22 @@ export type Identity = Readonly<{
 }>
 
 /** The secrets of one login, which the browser keeps in a cookie until the provider sends it back. */
-export type LoginChecks = Readonly<{ state: string; nonce: string; verifier: string }>
+export type LoginChecks = Readonly<{
+  state: string
+  nonce: string
+  verifier: string
+  /** If the provider refuses a scope, the login begins again with these. Absent if none can be left out. */
+  fewerScopes?: readonly string[]
+}>
 
 /** An OpenID provider. Both methods reject with UNAVAILABLE if it cannot be reached, and with FORBIDDEN if the login is refused. */
 export interface IdentityProvider {
-  /** The provider's page for signing in. @param asksAgain the user must sign in even if the provider still has a session. */
-  begin(redirectUri: string, asksAgain: boolean): Promise<Readonly<{ url: string; checks: LoginChecks }>>
+  /**
+   * The provider's page for signing in.
+   * @param asksAgain the user must sign in even if the provider still has a session.
+   * @param scopes `fewerScopes` of a refused login.
+   */
+  begin(redirectUri: string, asksAgain: boolean, scopes?: readonly string[]): Promise<Readonly<{ url: string; checks: LoginChecks }>>
   /** @param url the redirect URI with the provider's parameters. */
   finish(url: string, checks: LoginChecks): Promise<Identity>
 }

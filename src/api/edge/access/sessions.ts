@@ -57,26 +57,36 @@ export class Sessions {
     return `${this.#externalUrl}/login?to=${encodeURIComponent(to.toWellFormed())}`
   }
 
-  async begin(request: Pick<IncomingMessage, 'headers'>, to: string): Promise<LoginStep> {
-    const { url, checks } = await this.#options.provider.begin(this.#redirectUri, this.userOf(request) === null)
+  async begin(request: Pick<IncomingMessage, 'headers'>, to: string, scopes?: readonly string[]): Promise<LoginStep> {
+    const { url, checks } = await this.#options.provider.begin(this.#redirectUri, this.userOf(request) === null, scopes)
     // The text follows the external URL, so a leading slash keeps the redirect on this server.
     const isPath = /^\/[!-~]*$/.test(to) && JSON.stringify(to).length <= returnCharsMax
     const pending: PendingLogin = { ...checks, to: isPath ? to : '/' }
     return { location: url, cookies: [this.#cookies.write(purposeOf(checks.state), pending, loginMs, this.#isSecure)] }
   }
 
-  /** Rejects with FORBIDDEN or UNAVAILABLE. @param query the provider's parameters. */
-  async finish(request: Pick<IncomingMessage, 'headers'>, query: string): Promise<LoginStep & Readonly<{ user: Identity }>> {
-    const purpose = purposeOf(new URLSearchParams(query).get('state') ?? '')
+  /**
+   * Without a `user`, the step leads to the provider again, with fewer scopes. Rejects with FORBIDDEN or UNAVAILABLE.
+   * @param query the provider's parameters.
+   */
+  async finish(request: Pick<IncomingMessage, 'headers'>, query: string): Promise<LoginStep & Readonly<{ user?: Identity }>> {
+    const parameters = new URLSearchParams(query)
+    const purpose = purposeOf(parameters.get('state') ?? '')
     const pending = this.#cookies.read(request, purpose) as PendingLogin | undefined
     if (pending === undefined) {
       throw new PromhiveError('FORBIDDEN', `this login has expired, or did not begin at ${this.#externalUrl} in this browser`)
+    }
+    const ended = this.#cookies.write(purpose, null, 0, this.#isSecure)
+    // The refusal is not remembered for other logins, because anybody can forge one.
+    if (parameters.get('error') === 'invalid_scope' && pending.fewerScopes !== undefined) {
+      const { location, cookies } = await this.begin(request, pending.to, pending.fewerScopes)
+      return { location, cookies: [...cookies, ended] }
     }
     const identity = await this.#options.provider.finish(`${this.#redirectUri}?${query}`, pending)
     const wanted = this.#externalUrl + pending.to
     const session = this.#sessionCookie(identity, headerBytesMax - wanted.length)
     const location = session.length + wanted.length <= headerBytesMax ? wanted : `${this.#externalUrl}/`
-    return { location, cookies: [session, this.#cookies.write(purpose, null, 0, this.#isSecure)], user: identity }
+    return { location, cookies: [session, ended], user: identity }
   }
 
   /** The cookie that ends a session. It is not just deleted, because the provider would sign the user in again without asking. */

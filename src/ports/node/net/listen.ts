@@ -2,8 +2,9 @@
 // if it has one.
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { isIPv6, type AddressInfo, type Server } from 'node:net'
+import { ifUsable } from '../../../base/file-errors.ts'
 import { isWildcard, printAddress, type Address } from '../../../model/net/address.ts'
 import { addressesOf } from './lookup.ts'
 
@@ -34,8 +35,7 @@ export async function listenUdp({ host, port }: Address): Promise<Socket> {
 
 /** Node overrides this setting of Linux only for TCP. */
 function bindsOneFamily(): boolean {
-  const path = '/proc/sys/net/ipv6/bindv6only'
-  return existsSync(path) && readFileSync(path, 'latin1').startsWith('1')
+  return ifUsable(() => readFileSync('/proc/sys/net/ipv6/bindv6only', 'latin1'))?.startsWith('1') === true
 }
 
 async function bind(address: string, port: number): Promise<Socket> {

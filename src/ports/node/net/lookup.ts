@@ -3,6 +3,7 @@
 // Names that DNS does not know are passed to the system (getaddrinfo also knows mDNS and the machine's own name).
 // This needs a thread of libuv's small pool, which the log also needs for writes and syncs, so only a few names are looked up at a time.
 import { Semaphore } from '../../../base/semaphore.ts'
+import { ifUsable } from '../../../base/file-errors.ts'
 import { lookup as getAddresses } from 'node:dns'
 import { readFileSync, statSync } from 'node:fs'
 import { isIP } from 'node:net'
@@ -97,22 +98,17 @@ class HostsFile {
 
   addresses(host: string): readonly string[] {
     const stat = statSync(this.#path, { throwIfNoEntry: false })
-    const stamp = stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs}`
+    const stamp = stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeMs} ${stat.ctimeMs}`
     if (stamp !== this.#stamp) {
-      this.#stamp = stamp
       this.#names = stamp === '' ? new Map() : this.#read()
+      this.#stamp = stamp
     }
     return this.#names.get(host.toLowerCase().replace(/\.$/, '')) ?? []
   }
 
   #read(): Map<string, string[]> {
     const names = new Map<string, string[]>()
-    let text: string
-    try {
-      text = readFileSync(this.#path, 'latin1')
-    } catch {
-      return names // treated like a missing file
-    }
+    const text = ifUsable(() => readFileSync(this.#path, 'latin1')) ?? ''
     for (const line of text.split('\n')) {
       const [address, ...all] = line.replace(/#.*/, '').trim().split(/\s+/)
       if (isIP(address!) === 0) continue

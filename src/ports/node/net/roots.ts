@@ -3,6 +3,8 @@
 import { X509Certificate } from 'node:crypto'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { ifUsable, isDenied, isShortage } from '../../../base/file-errors.ts'
+import { messageOf, PromhiveError } from '../../../base/errors.ts'
 
 const bundles = [
   '/etc/ssl/certs/ca-certificates.crt', // Debian, Alpine
@@ -14,41 +16,48 @@ const bundles = [
 ]
 const directories = ['/etc/ssl/certs', '/etc/pki/tls/certs']
 
-/** Certificates as PEM; [] if the system has none. Reads the files at every call. */
-export function systemRoots(environment: Readonly<Record<string, string | undefined>>): string[] {
+export type SystemRoots = Readonly<{
+  /** As PEM; [] if the system has none. */
+  certificates: readonly string[]
+  /** Bundles and directories without permission. As in Go, the other authorities are used. */
+  denied: readonly string[]
+}>
+
+/** Reads the files at every call. Throws UNAVAILABLE in a shortage, because a part of the authorities must not be taken for all. */
+export function systemRoots(environment: Readonly<Record<string, string | undefined>>): SystemRoots {
   const found = new Set<string>()
-  const take = (path: string): boolean => {
-    const certificates = certificatesIn(path)
-    for (const certificate of certificates ?? []) found.add(certificate)
-    return certificates !== null
+  const denied: string[] = []
+  const add = (path: string): void => {
+    for (const one of readFileSync(path, 'latin1').match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [])
+      found.add(one.replaceAll('\r', ''))
   }
-  const file = environment['SSL_CERT_FILE']
-  ;(file ? [file] : bundles).some(take)
-  const given = environment['SSL_CERT_DIR']
-  for (const directory of given ? given.split(':') : directories) for (const name of namesIn(directory)) take(join(directory, name))
-  return [...found]
+  const addAll = (directory: string): void => {
+    for (const name of namesIn(directory)) ifUsable(() => add(join(directory, name)))
+  }
+  const attempt = (read: (path: string) => void, path: string): boolean => {
+    try {
+      read(path)
+      return true
+    } catch (thrown) {
+      if (isShortage(thrown))
+        throw new PromhiveError('UNAVAILABLE', `cannot read the certificate authorities of the system: ${messageOf(thrown)}`, {}, thrown)
+      if (isDenied(thrown)) denied.push(path)
+      return false
+    }
+  }
+  const { SSL_CERT_FILE: file, SSL_CERT_DIR: given, NODE_EXTRA_CA_CERTS: extra } = environment
+  for (const bundle of file ? [file] : bundles) if (attempt(add, bundle)) break
+  for (const directory of given ? given.split(':') : directories) attempt(addAll, directory)
+  // Node adds these to its own authorities, which are used if the system has none
+  if (extra && found.size > 0) attempt(add, extra)
+  return { certificates: [...found], denied }
 }
 
 /** Files in a directory. Leaves out links to other files of the same directory, which are hashes of their contents. */
 function namesIn(directory: string): string[] {
-  try {
-    return readdirSync(directory, { withFileTypes: true })
-      .filter((entry) => entry.isFile() || (entry.isSymbolicLink() && readlinkSync(join(directory, entry.name)).includes('/')))
-      .map(({ name }) => name)
-  } catch {
-    return []
-  }
-}
-
-/** Null if the file cannot be read, because another file may exist. */
-export function certificatesIn(path: string): string[] | null {
-  let text: string
-  try {
-    text = readFileSync(path, 'latin1')
-  } catch {
-    return null
-  }
-  return (text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).map((one) => one.replaceAll('\r', ''))
+  return readdirSync(directory, { withFileTypes: true })
+    .filter((entry) => entry.isFile() || (entry.isSymbolicLink() && readlinkSync(join(directory, entry.name)).includes('/')))
+    .map(({ name }) => name)
 }
 
 /** What `openssl x509 -addtrust serverAuth` appends to a certificate. */

@@ -1,11 +1,13 @@
 // Converts the TLS options of a client to a secure context, and creates it again when one of its files changes.
+import { accessSync, constants } from 'node:fs'
 import { createSecureContext, DEFAULT_CIPHERS, type SecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
+import { ifUsable } from '../../../base/file-errors.ts'
 import type { TlsOptions, TlsVersion } from '../../../model/http-options.ts'
 import { ciphersAsInGo } from '../../../model/tls-as-in-go.ts'
 import type { TlsConnect } from './handshake.ts'
 import type { CredentialFiles } from './files.ts'
-import { authoritiesIn, certificatesIn, systemRoots } from './roots.ts'
+import { authoritiesIn, systemRoots } from './roots.ts'
 
 /** Settings for a connection. `version` increases when files change, so that connections with the old ones can be closed. */
 export type TlsSettings = Readonly<{ version: number; options: TlsConnect }>
@@ -20,15 +22,26 @@ export class Roots {
   readonly #environment: Readonly<Record<string, string | undefined>>
   #options: SecureContextOptions | null = null
   #context: SecureContext | null = null
+  #denied: readonly string[] = []
+  #version = 0
   constructor(environment: Readonly<Record<string, string | undefined>>) {
     this.#environment = environment
   }
+  /** Increases when a file that was denied has become readable. The authorities are then loaded again. */
+  version(): number {
+    if (this.#denied.some((path) => ifUsable(() => accessSync(path, constants.R_OK)) !== null)) {
+      this.#denied = []
+      this.#options = this.#context = null
+      this.#version++
+    }
+    return this.#version
+  }
   options(): SecureContextOptions {
     if (this.#options !== null) return this.#options
-    const found = systemRoots(this.#environment)
-    const extra = this.#environment['NODE_EXTRA_CA_CERTS'] ? (certificatesIn(this.#environment['NODE_EXTRA_CA_CERTS']) ?? []) : []
+    const { certificates, denied } = systemRoots(this.#environment)
+    this.#denied = denied
     const ciphers = ciphersAsInGo(DEFAULT_CIPHERS, '')
-    return (this.#options = found.length === 0 ? { ciphers } : { ciphers, ca: [...found, ...extra], allowPartialTrustChain: true })
+    return (this.#options = certificates.length === 0 ? { ciphers } : { ciphers, ca: [...certificates], allowPartialTrustChain: true })
   }
   /** The context for all clients without TLS options. */
   context(): SecureContext {
@@ -67,8 +80,8 @@ export class TlsSource {
    * The present settings. Fast if no files are used. Throws PromhiveError CONFIG_INVALID if a certificate or key is invalid or unreadable.
    */
   current(): TlsSettings {
-    if (this.#settings !== null && this.#paths.length === 0) return this.#settings
-    const stamp = this.#paths.map((path) => this.#files.stamp(path)).join(',')
+    let stamp = String(this.#roots.version())
+    for (const path of this.#paths) stamp += `,${this.#files.stamp(path)}`
     if (this.#settings !== null && stamp === this.#stamp) return this.#settings
     const settings = { version: (this.#settings?.version ?? 0) + 1, options: this.#build() }
     this.#stamp = stamp
