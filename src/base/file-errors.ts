@@ -28,9 +28,6 @@ export const isShortage = (thrown: unknown): boolean => isInaccessible(thrown) &
 /** The result of `read`, or null if its file is absent. */
 export const unlessAbsent = <T>(read: () => T): T | null => unless(isAbsent, read)
 
-/** The result of `read`, or null if its file is absent or damaged. */
-export const unlessDamaged = <T>(read: () => T): T | null => unless((thrown) => !isInaccessible(thrown), read)
-
 /** For files that the program can do without: the result of `read`, or null if its file is absent, damaged or denied. */
 export const ifUsable = <T>(read: () => T): T | null => unless((thrown) => !isShortage(thrown), read)
 

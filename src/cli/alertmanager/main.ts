@@ -1,5 +1,6 @@
 // `promhive alertmanager`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure, 2 invalid flags, as in Alertmanager).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { errnoOf } from '../../base/file-errors.ts'
 import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
 import { setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
@@ -45,7 +46,7 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     await server.stop()
     return 0
   } catch (thrown) {
-    if (thrown instanceof PromhiveError) for (const line of thrown.message.split('\n')) logger.error({}, line)
+    if (thrown instanceof PromhiveError || errnoOf(thrown) !== '') for (const line of thrown.message.split('\n')) logger.error({}, line)
     else logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
     await server?.stop().catch(() => {})
     return 1

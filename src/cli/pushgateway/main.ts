@@ -1,5 +1,6 @@
 // `promhive pushgateway`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { errnoOf } from '../../base/file-errors.ts'
 import { parsePushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import { setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
@@ -37,7 +38,8 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
     await server.stop()
     return 0
   } catch (thrown) {
-    logger.error(thrown instanceof PromhiveError ? {} : { err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
+    const expected = thrown instanceof PromhiveError || errnoOf(thrown) !== ''
+    logger.error(expected ? {} : { err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
     await server.stop().catch(() => {})
     return 1
   }

@@ -3,6 +3,7 @@
 import module from 'node:module'
 import type { Worker } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { errnoOf } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { workersWithin } from '../../base/memory/memory-budget.ts'
 import type { FeatureName } from '../../config/features.ts'
@@ -237,7 +238,7 @@ async function run(
     logger.info({}, 'See you next time!')
     return 0
   } catch (thrown) {
-    const expected = thrown instanceof PromhiveError
+    const expected = thrown instanceof PromhiveError || errnoOf(thrown) !== ''
     logger.error(expected ? {} : { err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
     await pushgateway?.stop().catch(() => {})
     await server.stop().catch(() => {})

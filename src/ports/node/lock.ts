@@ -15,6 +15,7 @@
 import * as fs from 'node:fs'
 import type * as Sqlite from 'node:sqlite'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { isShortage } from '../../base/file-errors.ts'
 import type { DiskLock } from '../disk.ts'
 
 const attemptsMax = 100
@@ -102,7 +103,9 @@ function lockAsPrometheus(path: string, file: number): Promise<void> {
       if (foreign === null) resolve()
       else reject(heldBy(path, foreign))
     }
-    child.on('error', unlessHeld)
+    child.on('error', (error) =>
+      isShortage(error) ? reject(new PromhiveError('UNAVAILABLE', `cannot lock ${path}: ${error.message}`, { path }, error)) : unlessHeld(),
+    )
     child.on('exit', (code) => (code === 0 ? resolve() : code === 1 ? reject(heldBy(path, holder(path, 'FLOCK'))) : unlessHeld()))
   })
 }

@@ -320,8 +320,9 @@ function withWorks(found: Omit<HistoryOverview, 'waiting'>, works: readonly Hist
 async function firstList(client: HistoryClient, directory: string, { disk, clock, logger }: HistoryPorts): Promise<void> {
   client.status = await client.call('status', null)
   const used = `${directory}/used`
+  const isFirstUse = !disk.exists(used)
   const listed = client.call('list', null)
-  if (!disk.exists(used)) return listed.then(() => replaceFile(disk, used, new Uint8Array(0)))
+  if (isFirstUse) return listed.then(() => replaceFile(disk, used, new Uint8Array(0)))
   const ended = listed.catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'The history cannot be read now'))
   await Promise.race([ended, clock.sleep(startListMs)])
 }

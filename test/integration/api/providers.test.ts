@@ -49,11 +49,30 @@ async function start(habits, oidc = () => ({}), jwt = [{}]) {
     for (const { headers } of [begun, done]) expect([...headers].flat().join(': ').length).toBeLessThan(4_000)
     return done.status === 302 ? caller(cookieOf(done)) : outcome(done)
   }
-  return { provider, clock, access, signIn, bearing: (token, more) => caller({ Authorization: `Bearer ${token}`, ...more }) }
+  /** The scopes of each attempt at a provider that refuses all of them, and the last page. */
+  const refuseScopes = async () => {
+    const scopes = []
+    for (let response = await get('/login'); ;) {
+      if (response.status !== 302) return { scopes, page: await outcome(response) }
+      const { state, scope } = Object.fromEntries(new URL(response.headers.get('location')).searchParams)
+      scopes.push(scope)
+      response = await get(`/login/callback?state=${state}&error=invalid_scope`, cookieOf(response))
+    }
+  }
+  return { provider, clock, access, signIn, refuseScopes, bearing: (token, more) => caller({ Authorization: `Bearer ${token}`, ...more }) }
 }
 const matched = (result) => (typeof result === 'string' ? result : result.grants.map(({ through }) => through).join())
 
 describe('logins', () => {
+  it.each([
+    [{}, ['openid email profile groups', 'openid email profile', 'openid email', 'openid']],
+    [{ scopes: ['groups'] }, ['openid groups']],
+  ])('begin again without a refused scope, unless it is configured: %j', async (oidc, scopes) => {
+    const { refuseScopes } = await start({ scopes: ['openid', 'groups'] }, () => oidc)
+    // A refusal is not remembered
+    for (let i = 0; i < 2; i++) expect(await refuseScopes()).toEqual({ scopes, page: expect.stringMatching(/^403.*oidc\.scopes/s) })
+  })
+
   const basic = 'client_secret_basic'
   const other = { email: 'other@example.org' }
   it.each([

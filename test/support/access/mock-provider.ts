@@ -28,7 +28,7 @@ export async function startMockProvider(habits = {}) {
         userinfo_endpoint: `${issuer}/userinfo`,
       }
       const methods = { token_endpoint_auth_methods_supported: offers, id_token_signing_alg_values_supported: ['ES256'] }
-      return [200, { issuer, jwks_uri: `${issuer}/keys`, ...endpoints, ...methods }]
+      return [200, { issuer, jwks_uri: `${issuer}/keys`, scopes_supported: habits.scopes, ...endpoints, ...methods }]
     }
     const form = new URLSearchParams(await text(request))
     const basic = decodeURIComponent(atob(request.headers.authorization?.slice(6) ?? '')).split(':')[1]

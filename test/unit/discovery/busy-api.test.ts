@@ -1,6 +1,7 @@
 // A cloud that answers 429 when it is asked too often: the refresh waits as it is told, and ends with all targets.
 import { expect, it } from 'vitest'
 import { Secret } from '../../../src/base/secret.ts'
+import { Collection } from '../../../src/discovery/kubernetes/collection.ts'
 import { openMechanism } from '../../../src/discovery/open.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
@@ -48,4 +49,28 @@ it.each([
   // A date has only whole seconds.
   expect(firstWaitsMs.filter((waitMs) => waitMs <= Math.max(0, firstWaitMs - 1_000) || waitMs > firstWaitMs)).toEqual([])
   mechanism.stop()
+})
+
+it('a list of Kubernetes continues with the page that was refused', async () => {
+  const { network, ports, clock } = discoveryBench()
+  const requests = []
+  network.serve('kubernetes', ({ url }) => {
+    if (url.searchParams.has('watch')) return new Promise(() => {})
+    const page = Number(url.searchParams.get('continue'))
+    if (requests.push([page, Math.floor(clock.monotonicMs() / 1000)]) % 4 === 0) return { status: 429, headers: { 'retry-after': '3' } }
+    return json({
+      metadata: { resourceVersion: '9', continue: page < 4 ? String(page + 1) : '' },
+      items: [{ metadata: { name: `s${page}` } }],
+    })
+  })
+  const failures = []
+  const collection = new Collection({
+    client: ports.http.client(defaultHttpClientOptions), clock, log: ports.log, url: 'http://kubernetes/api/v1/services', userAgent: '',
+    selector: { label: '', field: '' }, metadataOnly: false, read: (raw) => raw, changed() {}, synced() {}, failed: (why) => failures.push(why),
+  }) // prettier-ignore
+  collection.start()
+  await clock.advance(10_000)
+  collection.stop()
+  expect(requests.join(' ')).toBe('0,0 1,0 2,0 3,0 3,3 4,3')
+  expect([collection.size, failures]).toEqual([5, []])
 })

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { fileDiscovery } from '../../../src/discovery/mechanisms/file.ts'
 import { glob } from '../../../src/discovery/glob.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
-import { nodeDisk } from '../../../src/ports/node/disk.ts'
+import { diskError, nodeDisk } from '../../../src/ports/node/disk.ts'
 import type { Watcher } from '../../../src/ports/watcher.ts'
 import { discoveryBench, targetsOf, type DiscoveryBench } from '../../support/discovery/discovery.ts'
 
@@ -237,4 +237,28 @@ it('a broken pattern is told and the others go on', () => {
   const { found } = run(bench, [at('[.json'), at('a.json')])
   expect(found()).toHaveLength(1)
   expect(bench.logged[0]).toMatchObject({ level: 'error', message: 'Error expanding glob' })
+})
+
+it('keeps the targets of a directory that cannot be listed, reads the others, and tries again soon after a shortage', async () => {
+  const bench = discoveryBench()
+  const { disk } = bench.ports
+  let isShort = false
+  const list = (path: string) => {
+    if (isShort && path === at('a')) throw diskError('list', path, Object.assign(new Error('too many open files'), { code: 'EMFILE' }))
+    return disk.list(path)
+  }
+  const put = (name: string, target: string) => write(`${name}/x.json`, JSON.stringify([{ targets: [target] }]))
+  for (const name of ['a', 'ab']) mkdirSync(at(name))
+  put('a', 'a:1')
+  put('ab', 'b:1')
+  const { found } = run({ ...bench, ports: { ...bench.ports, disk: { ...disk, list } } }, [at('*/x.json')])
+  const addresses = () => found().map((target) => target.split('{')[0])
+  isShort = true
+  put('a', 'a:2')
+  rmSync(at('ab'), { recursive: true })
+  await bench.clock.advance(5 * minute)
+  expect([addresses(), [...bench.troubles.values()]]).toEqual([['a:1'], [`cannot list ${at('a')}: too many open files`]])
+  isShort = false
+  await bench.clock.advance(2_000)
+  expect([addresses(), bench.troubles.size]).toEqual([['a:2'], 0])
 })

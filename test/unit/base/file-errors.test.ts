@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest'
+import { ifUsable, isAbsent, isInaccessible, isShortage, unlessAbsent } from '../../../src/base/file-errors.ts'
+import { onFirstUse } from '../../../src/base/first-use.ts'
+import { diskError } from '../../../src/ports/node/disk.ts'
+
+const errorOf = (code) => Object.assign(new Error(code), { code })
+
+// prettier-ignore
+it.each([
+  // error, absent, inaccessible, shortage
+  ['ENOENT', true, false, false],
+  ['ENOTDIR', true, false, false],
+  ['EIO', false, false, false],
+  ['ERR_OUT_OF_RANGE', false, false, false],
+  ['EACCES', false, true, false],
+  ['EMFILE', false, true, true],
+  ['ESTALE', false, true, true],
+])('%s', (code, absent, inaccessible, shortage) => {
+  for (const error of [errorOf(code), diskError('read', '/a', errorOf(code))]) {
+    expect([isAbsent(error), isInaccessible(error), isShortage(error)]).toEqual([absent, inaccessible, shortage])
+    const outcome = (guard) => {
+      try {
+        return guard(() => { throw error })
+      } catch (thrown) {
+        return thrown
+      }
+    }
+    expect([outcome(unlessAbsent), outcome(ifUsable)]).toEqual([absent ? null : error, shortage ? error : null])
+  }
+})
+
+it('onFirstUse shares an attempt, forgets its failure, and keeps a result', async () => {
+  let attempts = 0
+  const load = onFirstUse(async () => (++attempts === 1 ? Promise.reject(errorOf('EMFILE')) : attempts))
+  expect((await Promise.allSettled([load(), load()])).map(({ status }) => status)).toEqual(['rejected', 'rejected'])
+  expect([await load(), await load()]).toEqual([2, 2])
+})
