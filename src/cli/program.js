@@ -21,8 +21,27 @@ if (isServe) process.on('SIGHUP', () => {})
 // The clock's timers do not keep a process alive, and a start may wait for one before it has a worker or a socket
 if (isServe || command === 'alertmanager' || command === 'pushgateway') setInterval(() => {}, 2 ** 30)
 
+/**
+ * Reports an error of the system that no command expects, such as one while code is loaded. Other errors are bugs, and keep their stack.
+ * @param {unknown} thrown
+ * @returns {never}
+ */
+function exitForSystemError(thrown) {
+  const { syscall, code, detail, message } = /** @type {NodeJS.ErrnoException & { detail?: { errno?: string } }} */ (thrown)
+  const errno = syscall === undefined ? detail?.errno : code
+  if (!errno) throw thrown
+  const remedy = errno === 'EMFILE' ? '. Raise the limit of open files (ulimit -n, or LimitNOFILE of systemd)' : ''
+  console.error(`promhive: ${message}${remedy}`)
+  process.exit(1)
+}
+
 const root = fileURLToPath(new URL('../..', import.meta.url)).slice(0, -1)
-const built = isBuilt(root)
+let built = false
+try {
+  built = isBuilt(root)
+} catch (thrown) {
+  exitForSystemError(thrown)
+}
 if (!built && !existsSync(new URL('serve/main.ts', import.meta.url))) {
   console.error(
     'promhive: this package was installed from git without being built, because its install script was not allowed to run. ' +
@@ -76,18 +95,6 @@ async function run() {
   return 2
 }
 
-/**
- * Reports an error of the system that no command expects, such as one while its code is loaded. Other errors are bugs, and keep their stack.
- * @param {NodeJS.ErrnoException & { detail?: { errno?: string } }} thrown
- */
-function reportSystemError(thrown) {
-  const errno = thrown.syscall === undefined ? thrown.detail?.errno : thrown.code
-  if (!errno) throw thrown
-  const remedy = errno === 'EMFILE' ? '. Raise the limit of open files (ulimit -n, or LimitNOFILE of systemd)' : ''
-  console.error(`promhive: ${thrown.message}${remedy}`)
-  return 1
-}
-
-process.exitCode = await run().catch(reportSystemError)
+process.exitCode = await run().catch(exitForSystemError)
 // The exit code is final, so a timer or a socket that somebody left open must not keep the process.
 process.exit()

@@ -3,6 +3,7 @@
 //   keys of the section ─▶ environment ─▶ web identity (a pod's role) ─▶ profile in ~/.aws ─▶ container ─▶ instance metadata        role_arn: a role assumed with them
 import { awsDomain } from '../base/aws/domain.ts'
 import { PromhiveError } from '../base/errors.ts'
+import { hasOptionalFile } from '../ports/disk.ts'
 import { signRequest, type AwsCredentials, type AwsRequest } from '../base/aws/sigv4.ts'
 import { decodeText } from '../base/text-file.ts'
 import type { SigV4Options } from '../model/http-options.ts'
@@ -251,7 +252,7 @@ export class AwsAccount {
       [this.#env('AWS_SHARED_CREDENTIALS_FILE') || `${home}/credentials`, [profile]],
     ]
     for (const [path, sections] of files) {
-      if (!this.#ports.disk.exists(path)) continue
+      if (!hasOptionalFile(this.#ports.disk, path)) continue
       let inside = false
       // Indented lines after a key without a value, such as `s3 =`, belong to that key
       let isNested = false

@@ -1,6 +1,7 @@
 // Credentials for Google: the configured key file, the one that the environment names, that of the gcloud tool,
 // or the machine's service account.
 import { PromhiveError } from '../base/errors.ts'
+import { hasOptionalFile } from '../ports/disk.ts'
 import { decodeJsonText } from '../base/text-file.ts'
 import { cloudHttpClientOptions, type HttpClientOptions } from '../model/http-options.ts'
 import type { Api } from './api.ts'
@@ -36,7 +37,7 @@ type GivenKey = Readonly<{ file?: string; text?: string }>
 export function googleLogin({ clock, disk, environment }: LoginPorts, scope: string, { file = '', text = '' }: GivenKey = {}): Login {
   const named = file || (environment['GOOGLE_APPLICATION_CREDENTIALS'] ?? '')
   const usual = `${environment['HOME'] ?? ''}/.config/gcloud/application_default_credentials.json`
-  const path = text === '' ? named || (disk.exists(usual) ? usual : '') : 'the service account'
+  const path = text === '' ? named || (hasOptionalFile(disk, usual) ? usual : '') : 'the service account'
   const key = path === '' ? null : keyIn(text || decodeJsonText(disk.read(path)), path)
   if (key?.type === 'service_account') {
     const { client_email: email = '', private_key = '', private_key_id = '', token_uri = tokenUrl } = key

@@ -42,6 +42,8 @@ const waitGrowth = 1.5
 const troublesMax = 100
 /** A section that fails for longer may lack new targets. */
 const troubleMsMax = 60_000
+/** The wait before a section that could not be opened is tried again, because its files may have become readable. */
+const reopenMs = 10_000
 
 type ManagerPorts = Omit<DiscoveryPorts, 'trouble'>
 
@@ -59,6 +61,7 @@ export class DiscoveryManager {
   #waitMs = firstWaitMs
   /** Problems of sections that could not be opened. */
   #unopened: DiscoveryTrouble[] = []
+  #reopening: Timer | null = null
   /** True during `apply`, which sends all updates at its end. */
   #applying = false
 
@@ -90,6 +93,7 @@ export class DiscoveryManager {
     const fresh: Provider[] = []
     const served = new Map(before.map((provider) => [provider, provider.sets]))
     const changed = new Set<string>()
+    const unopened = this.#unopened
     this.#unopened = []
     for (const provider of before) provider.sets = new Set()
     for (const [set, configs] of sets) {
@@ -97,7 +101,7 @@ export class DiscoveryManager {
         const text = textOf(config)
         const similar = byText.get(text) ?? []
         const known = similar.find((one) => sameValue(one.config, config))
-        const provider = known ?? this.#open(config, text, set)
+        const provider = known ?? this.#open(config, text, set, unopened)
         if (provider === null) continue
         if (known === undefined) {
           fresh.push(provider)
@@ -108,7 +112,9 @@ export class DiscoveryManager {
         provider.sets.add(set)
       }
     }
-    const { metrics } = this.#ports
+    const { clock, metrics } = this.#ports
+    this.#reopening?.cancel()
+    if (this.#unopened.length > 0) this.#reopening = clock.after(reopenMs, () => this.apply(sets, false))
     metrics.failedConfigs.labels(this.#name).set(this.#unopened.length)
     this.#providers = [...next]
     const gone = before.filter((provider) => !next.has(provider))
@@ -156,6 +162,7 @@ export class DiscoveryManager {
   }
 
   stop(): void {
+    this.#reopening?.cancel()
     this.#timer?.cancel()
     this.#timer = null
     for (const provider of this.#providers) this.#close(provider)
@@ -163,8 +170,11 @@ export class DiscoveryManager {
     this.#dirty.clear()
   }
 
-  /** Returns null if the section can't be opened. This is logged and counted, and other sections are not affected. */
-  #open(config: DiscoveryConfig, text: string, set: string): Provider | null {
+  /**
+   * Returns null if the section can't be opened. This is logged and counted, and other sections are not affected.
+   * @param reported problems of the previous attempt, which are not logged again.
+   */
+  #open(config: DiscoveryConfig, text: string, set: string, reported: readonly DiscoveryTrouble[]): Provider | null {
     try {
       const { clock } = this.#ports
       const troubles: Provider['troubles'] = new Map()
@@ -188,8 +198,10 @@ export class DiscoveryManager {
         troubles,
       }
     } catch (thrown) {
-      this.#unopened.push({ set, mechanism: mechanismOf(config), reason: messageOf(thrown), sinceMs: this.#ports.clock.nowMs() })
-      this.#ports.log.error({ err: messageOf(thrown), type: config.kind, config: set }, 'Cannot create service discovery')
+      const reason = messageOf(thrown)
+      const known = reported.find((one) => one.set === set && one.reason === reason)
+      this.#unopened.push({ set, mechanism: mechanismOf(config), reason, sinceMs: known?.sinceMs ?? this.#ports.clock.nowMs() })
+      if (known === undefined) this.#ports.log.error({ err: reason, type: config.kind, config: set }, 'Cannot create service discovery')
       return null
     }
   }

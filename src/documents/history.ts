@@ -6,6 +6,7 @@
 //   ‹directory›/‹name›/‹hash›.json    a text, in any format; it is written before the index that refers to it
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
+import { isShortage } from '../base/file-errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { count, flag, list, object, text, textOf, withDefault } from '../base/shape.ts'
 import { xxhash64 } from '../base/xxhash64.ts'
@@ -91,7 +92,7 @@ export class VersionHistory {
         if (file !== indexFiles[0]) this.#damaged.add(uid)
         return
       } catch (thrown) {
-        if (thrown instanceof PromhiveError && thrown.code === 'STORAGE_NEWER') throw thrown
+        if (isShortage(thrown) || (thrown instanceof PromhiveError && thrown.code === 'STORAGE_NEWER')) throw thrown
         logger.warn({ path, err: messageOf(thrown) }, 'Cannot read the earlier versions of a saved document')
       }
     }

@@ -1,3 +1,4 @@
+import { ifUsable } from '../base/file-errors.ts'
 /**
  * Files and directories. Paths are absolute or relative to the process. Reads and writes of open files are synchronous, because storage
  * workers need them next to the data. `writeSynced` and `sync` are asynchronous for the log, which is on the main thread.
@@ -94,6 +95,9 @@ export function replaceFile(disk: Disk, path: string, bytes: Uint8Array, tempora
   disk.rename(temporary, path)
   disk.syncDirectory(directoryOf(path))
 }
+
+/** For a file at a default place, such as the home directory. Services often may not look there, which is no error. */
+export const hasOptionalFile = (disk: Pick<Disk, 'exists'>, path: string): boolean => ifUsable(() => disk.exists(path)) === true
 
 /** The directory of a file; `.` for a name without one. */
 export function directoryOf(path: string): string {

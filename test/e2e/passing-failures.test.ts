@@ -16,9 +16,13 @@ it('an undisturbed server passes the scenario, and reaches hundreds of places', 
   expect(places.length).toBeGreaterThan(200)
 })
 
+/** Places at which a failure once did harm. */
+const regressions =
+  /^(open \S+\/(jwt-issuers|otlp|library|rolldown-runtime)\.cjs|write \S+cookie-secret|watch|open and read \/etc\/hosts|list ~\/rules )/
+
 // Several places in one run save time. Those that another failure has bypassed get a run of their own
-const tried = selected(places, 2)
-const runs = Math.ceil(tried.length / Number(process.env['TOGETHER'] ?? 1))
+const tried = selected(places, 3, regressions)
+const runs = Math.ceil(tried.length / Number(process.env['TOGETHER'] ?? (process.env['FAILURES'] === undefined ? 12 : 1)))
 const groups = Array.from({ length: runs }, (_, run) => tried.filter((__, i) => i % runs === run))
 
 it.for(groups.map((group) => [group.map(({ name }) => name).join(', '), group]))(

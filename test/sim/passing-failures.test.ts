@@ -7,6 +7,9 @@ const places = await simulatedPlaces()
 
 it('the scripts reach hundreds of places', () => expect(places.length).toBeGreaterThan(300))
 
-it.for(selected(places, 8).map((place) => [place.name, place]))('%s', async ([, place]) => {
+/** Places at which a failure once did harm. */
+const regressions = /^(read an existing .*(layout|shard-files|positions-file)|exists an existing .*history\/open)\.ts/
+
+it.for(selected(places, 4, regressions).map((place) => [place.name, place]))('%s', async ([, place]) => {
   expect((await runInSimulator(place.script, place)).problem).toBeNull()
 })

@@ -104,6 +104,8 @@ export class ShardSender {
   #heard: Sent | null = null
   /** Progress that this node made but could not store in NATS. */
   #unsaved: Taken | null = null
+  /** The end of the log at the first of the attempts to take over that have failed in a row. `begin` identifies the log. */
+  #firstAttempt: Readonly<{ begin: Offset; end: Offset }> | null = null
   /** Serializes state changes. */
   readonly #changes = new Serial()
   #isPolling = false
@@ -171,7 +173,9 @@ export class ShardSender {
     const isLeader = leaderOf(membership, shard) === membership.number
     const nowMs = remoteWrite.clock.monotonicMs()
     const isLost = isSending && (state.positions.isLost || membership.fence !== null)
-    switch (nextStep({ isSending, isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })) {
+    const step = nextStep({ isSending, isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })
+    if (step !== 'takeOver') this.#firstAttempt = null
+    switch (step) {
       case 'stay':
         // This node is partitioned and cannot see whether the previous sender is still active, so that time must not count as waiting.
         if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }
@@ -234,6 +238,8 @@ export class ShardSender {
     await log.refresh(shard)
     // A log that ends before the replica's last record has been lost by NATS. Wait until a new log replaces it.
     if (log.end(shard) < workers.appliedTo(shard)) return
+    const beginRetried = this.#beginAfterFailure(begin)
+    this.#firstAttempt ??= { begin, end: log.end(shard) }
     await this.#ensureBase(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
     const allows = (key: string, section: Section | undefined): Promise<boolean> => this.#splits.allows(key, section)
     const onLost = (): void => void this.poll()
@@ -259,7 +265,7 @@ export class ShardSender {
       stored,
       lostEnd: () => membership.table.rows[shard]!.logs?.at(-1)?.base ?? 0,
       replicaEnd: () => workers.positionOf(shard)?.offset ?? 0,
-      beginNew,
+      beginNew: beginNew ?? beginRetried,
       isChild: splitLogOf(membership.table.rows[shard]!) !== undefined,
     })
     const sender = new RemoteWrite({
@@ -278,6 +284,7 @@ export class ShardSender {
       await this.#handOver()
       throw thrown
     }
+    this.#firstAttempt = null
     logger.debug({ shard, before: owner }, 'This node sends a shard by remote write')
   }
 
@@ -306,6 +313,14 @@ export class ShardSender {
     if (split !== undefined && split.first < begin && remoteWrite.clock.nowMs() - split.splitMs! < newBaseAgeMs) return split.first
     const bases = file.bases(shard)
     return bases.includes(begin - 1) ? bases[0]! + 1 : undefined
+  }
+
+  /** Where a new endpoint would have begun if the first attempt had succeeded. Undefined if that record can no longer be sent. */
+  #beginAfterFailure(begin: Offset): Offset | undefined {
+    const { shard, log, file } = this.#deps
+    if (this.#firstAttempt?.begin !== begin) return undefined
+    const { end } = this.#firstAttempt
+    return log.first(shard) <= end + 1 && file.bases(shard).some((base) => base <= end) ? end + 1 : undefined
   }
 
   /** The initial progress of a shard that a split has created. Null for other shards, and once its first log is trimmed or replaced. */

@@ -1,10 +1,11 @@
 // The event recorder writes each event of alerts and silences as JSON to files, standard output, web servers and Kafka. Alerting never
 // waits for an output: one that cannot keep up loses events, which are counted. Source: alertmanager eventrecorder/recorder.go.
 import { messageOf } from '../../base/errors.ts'
+import { isShortage } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import { momentOf } from '../../model/moment.ts'
-import type { Clock } from '../../ports/clock.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Http } from '../../ports/http.ts'
 import type { OpenKafkaProducer } from '../../ports/kafka.ts'
 import type { OpenLineFile } from '../../ports/line-file.ts'
@@ -33,6 +34,9 @@ export type RecorderDependencies = Readonly<{
   position: () => number
 }>
 
+/** The wait before outputs are opened again after a shortage, such as one of file descriptors. */
+const reopenMs = 2_000
+
 export class EventRecorder {
   readonly #deps: RecorderDependencies
   readonly #recorded
@@ -43,6 +47,7 @@ export class EventRecorder {
   readonly #groupIds = new WeakMap<AlertGroup, string>()
   #options = noEventOutputs
   #outputs: readonly EventOutput[] = []
+  #reopening: Timer | null = null
 
   constructor(deps: RecorderDependencies) {
     const { metrics } = deps
@@ -61,6 +66,7 @@ export class EventRecorder {
    * If one of them cannot be opened, all old outputs stay, so that no event reaches only some of the outputs.
    */
   apply(options: EventOutputOptions): void {
+    this.#reopening?.cancel()
     if (JSON.stringify(options) === JSON.stringify(this.#options)) return
     const opened: EventOutput[] = []
     try {
@@ -74,6 +80,7 @@ export class EventRecorder {
     } catch (thrown) {
       this.#deps.logger.error({ err: messageOf(thrown) }, 'The outputs of event_recorder cannot be opened; those in use stay')
       this.#closeAll(opened)
+      if (isShortage(thrown)) this.#reopening = this.#deps.clock.after(reopenMs, () => this.apply(options))
       return
     } // prettier-ignore
     for (const name of options.stdouts) opened.push(this.#stdout(name))
@@ -110,6 +117,7 @@ export class EventRecorder {
   }
 
   async close(): Promise<void> {
+    this.#reopening?.cancel()
     const outputs = this.#outputs
     this.#outputs = []
     await Promise.all(outputs.map((output) => output.close()))

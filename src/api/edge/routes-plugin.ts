@@ -141,7 +141,7 @@ function identifyCallers(app: FastifyInstance, access: AccessGuard): void {
       next()
     }
     const identified = access.identify(request.raw, route)
-    if (identified instanceof Promise) void identified.then(finish)
+    if (identified instanceof Promise) identified.then(finish, next)
     else finish(identified)
   })
 }

@@ -26,8 +26,10 @@ export function isBuilt(root) {
   let inputs
   try {
     inputs = JSON.parse(readFileSync(`${root}/dist/inputs.json`, 'utf8'))
-  } catch {
-    return false // never built, or being built
+  } catch (thrown) {
+    // Never built, or being built
+    if (thrown instanceof SyntaxError || /** @type {NodeJS.ErrnoException} */ (thrown).code === 'ENOENT') return false
+    throw thrown
   }
   if (statSync(`${root}/src/cli/serve`, { throwIfNoEntry: false }) === undefined) return true
   const orNothing = { throwIfNoEntry: false }

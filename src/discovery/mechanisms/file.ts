@@ -36,8 +36,8 @@ export const fileDiscovery = { ...section, open }
 
 /** The wait for further changes, because editors write, rename and set times in quick succession. */
 const settleMs = 50
-/** The wait after a shortage, because no watch reports its end. */
-const retryMs = 2_000
+/** The first wait after a shortage or a failed watch, because nothing reports their end. It doubles up to refresh_interval. */
+const retryMsMin = 2_000
 
 function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): Mechanism {
   const { clock, disk, log, metrics, trouble, watcher } = ports
@@ -128,14 +128,17 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   /**
    * Replaces all watches, because a directory may be new, or may have been deleted and created again, which its old watch does not report.
    */
-  const watchAll = (changed: () => void): void => {
+  const watchAll = (changed: () => void, failed: () => void): void => {
     for (const watch of watches.values()) watch.close()
     watches.clear()
     // The scan that follows reports the paths that cannot be examined
-    for (const directory of new Set(options.files.flatMap((pattern) => matching(directoryOf(pattern), () => {})))) {
+    for (const directory of new Set(
+      options.files.flatMap((pattern) => matching(directoryOf(pattern), (_, thrown) => isShortage(thrown) && failed())),
+    )) {
       const watch = watcher.watch(directory, changed, (why) => {
         metrics.fileWatcherErrors.inc()
         log.error({ discovery: 'file', path: directory, err: why }, 'Error watching directory')
+        failed()
       })
       watches.set(directory, watch)
     }
@@ -143,21 +146,27 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
 
   return {
     start(emit) {
-      const scan = (): void => {
-        if (readAll(emit)) return
+      let retryMs = retryMsMin
+      let isRetrying = false
+      const retry = (): void => {
+        if (isRetrying) return
+        isRetrying = true
         timer?.cancel()
         timer = clock.after(Math.min(retryMs, options.refreshIntervalMs), round)
+        retryMs *= 2
       }
       const changed = (): void => {
         settle ??= clock.after(settleMs, () => {
           settle = null
-          scan()
+          if (!readAll(emit)) retry()
         })
       }
       const round = (): void => {
         timer = clock.after(options.refreshIntervalMs, round)
-        watchAll(changed)
-        scan()
+        isRetrying = false
+        watchAll(changed, retry)
+        if (!readAll(emit)) retry()
+        if (!isRetrying) retryMs = retryMsMin
       }
       round()
     },

@@ -1,5 +1,6 @@
 // Servers of a STACKIT project. Source: prometheus discovery/stackit, docs.api.eu01.stackit.cloud "IaaS API".
 import { PromhiveError } from '../../base/errors.ts'
+import { hasOptionalFile } from '../../ports/disk.ts'
 import { decodeJsonText, decodeText } from '../../base/text-file.ts'
 import { address, always, duration, field, int, secret, text } from '../../schema/schema.ts'
 import { parseGoUrl, redactUrl } from '../../model/net/url.ts'
@@ -91,7 +92,7 @@ function withAccount(options: StackitDiscovery, { disk, environment }: Discovery
     const [key, path] = [environment['STACKIT_PRIVATE_KEY'] ?? '', environment['STACKIT_PRIVATE_KEY_PATH'] ?? '']
     if (key + path !== '') return path === '' ? key : text('', path)
     const file = credentialsFilePath || environment['STACKIT_CREDENTIALS_PATH'] || `${environment['HOME'] ?? ''}/.stackit/credentials.json`
-    if (!disk.exists(file)) return ''
+    if (!hasOptionalFile(disk, file)) return ''
     const known = JSON.parse(decodeJsonText(disk.read(file))) as Readonly<Record<string, string | undefined>>
     return text(known['STACKIT_PRIVATE_KEY_PATH'] ? '' : (known['STACKIT_PRIVATE_KEY'] ?? ''), known['STACKIT_PRIVATE_KEY_PATH'] ?? '')
   }

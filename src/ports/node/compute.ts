@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os'
 import { dirname } from 'node:path'
 import { MessageChannel, receiveMessageOnPort, Worker, type MessagePort, type ResourceLimits, type Transferable } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { errnoOf } from '../../base/file-errors.ts'
 import type { Compute, RunningWorker, WorkerEntry, WorkerPort } from '../compute.ts'
 import { threadLimits } from './heap-flags.js'
 import type { ProfileResponse, ProfileOrder } from './thread-profiler.ts'
@@ -72,7 +73,10 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
     worker.postMessage(start, [port2])
     const made: Thread = { name, module: start.module, worker, port: port1, profiles: new Map(), why: '', ready: false, exited: false }
     threads.add(made)
-    worker.on('error', (thrown) => (made.why = thrown instanceof Error ? (thrown.stack ?? thrown.message) : messageOf(thrown)))
+    worker.on(
+      'error',
+      (thrown) => (made.why = thrown instanceof Error && errnoOf(thrown) === '' ? (thrown.stack ?? thrown.message) : messageOf(thrown)),
+    )
     worker.on('exit', (code) => {
       made.exited = true
       made.why ||= `exit code ${code}`

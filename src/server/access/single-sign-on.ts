@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { SingleSignOn } from '../../api/edge/access/options.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { ifUsable } from '../../base/file-errors.ts'
+import { ifUsable, isShortage } from '../../base/file-errors.ts'
 import { onFirstUse } from '../../base/first-use.ts'
 import { Secret } from '../../base/secret.ts'
 import { decodeText } from '../../base/text-file.ts'
@@ -61,25 +61,32 @@ function readSecret(key: string, path: string, charsMin: number): Secret {
   }
 }
 
-/** Returns a function that gives the secret. The file is read or created on first use, when the program has locked its directory. */
+/**
+ * Returns a function that gives the secret. The file is read or created on first use, when the program has locked its directory.
+ * If a shortage prevents the write, each later use repeats it.
+ */
 export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: string) => void): () => string {
-  let stored: string | null = null
-  return () => shared?.() ?? (stored ??= path === undefined ? randomSecret() : storedSecret(path, onUnstored))
-}
-
-const randomSecret = (): string => randomBytes(32).toString('hex')
-
-function storedSecret(path: string, onUnstored: (why: string) => void): string {
-  const found = ifUsable(() => readFileSync(path, 'utf8')) ?? ''
-  if (/^[0-9a-f]{64}$/.test(found)) return found
-  // A new secret only makes users sign in again.
-  const secret = randomSecret()
-  try {
-    mkdirSync(dirname(path), { recursive: true })
-    writeFileSync(`${path}.tmp`, secret, { mode: 0o600 })
-    renameSync(`${path}.tmp`, path)
-  } catch (thrown) {
-    onUnstored(messageOf(thrown))
+  let secret: string | null = null
+  let needsWrite = false
+  const own = (): string => {
+    const isFirstUse = secret === null
+    if (secret === null) {
+      const found = path === undefined ? '' : (ifUsable(() => readFileSync(path, 'utf8')) ?? '')
+      // A new secret only makes users sign in again.
+      needsWrite = !/^[0-9a-f]{64}$/.test(found)
+      secret = needsWrite ? randomBytes(32).toString('hex') : found
+    }
+    if (!needsWrite || path === undefined) return secret
+    try {
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(`${path}.tmp`, secret, { mode: 0o600 })
+      renameSync(`${path}.tmp`, path)
+      needsWrite = false
+    } catch (thrown) {
+      needsWrite = isShortage(thrown)
+      if (isFirstUse) onUnstored(messageOf(thrown))
+    }
+    return secret
   }
-  return secret
+  return () => shared?.() ?? own()
 }

@@ -61,8 +61,8 @@ export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: st
   const loaded = loadConfiguration(settings, source)
   const { global, scrapeJobs } = loaded.config
   for (const path of new Set([global.queryLogFile, ...scrapeJobs.map(({ options }) => options.scrapeFailureLogFile)])) {
-    const written = pathExists(path) ? path : dirname(path)
     try {
+      const written = pathExists(path) ? path : dirname(path)
       // A first start has yet to create the data directory
       if (path !== '' && resolve(written) !== resolve(settings.dataDirectory)) accessSync(written, constants.W_OK)
     } catch (thrown) {

@@ -1,6 +1,7 @@
 // Executes console templates, which are files on the disk.
 import { readFileSync } from 'node:fs'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { ifUsable } from '../../base/file-errors.ts'
 import { pathExists } from '../../ports/node/exists.ts'
 import type { ConsolesBackend } from '../../api/prometheus/backend.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -26,7 +27,7 @@ export function consoles(deps: ConsoleDependencies): ConsolesBackend {
   return {
     // the file may be added or removed while the server runs
     get indexPath() {
-      return pathExists(`${deps.templates}/index.html`) ? '/consoles/index.html' : ''
+      return ifUsable(() => pathExists(`${deps.templates}/index.html`)) === true ? '/consoles/index.html' : ''
     },
     async expand(path, parameters, { clientIp: clientIP, method, path: requestPath }, signal) {
       const bytes = readBelow(deps.templates, path)

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { PromhiveError } from '../../base/errors.ts'
+import { ifUsable } from '../../base/file-errors.ts'
 import { pathExists } from '../../ports/node/exists.ts'
 import { memoryBudget, type MemoryBudget } from '../../base/memory/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
@@ -74,7 +75,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
   const prefix = given.has('web.route-prefix') ? flags['web.route-prefix'] : parseHttpUrl(externalUrl)!.pathname
   const noRetention = flags['storage.tsdb.retention.time'] === 0 && flags['storage.tsdb.retention.size'] === 0
   const routePrefix = `/${prefix.replace(/^\/+|\/+$/g, '')}`
-  const isConfigured = given.has('config.file') || pathExists(flags['config.file'])
+  const isConfigured = given.has('config.file') || ifUsable(() => pathExists(flags['config.file'])) === true
   const dataDirectory = flags[flags.agent ? 'storage.agent.path' : 'storage.tsdb.path'].replace(/(?<=.)\/+$/, '')
   return {
     flags,

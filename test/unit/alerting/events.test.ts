@@ -13,7 +13,7 @@ import { paging, peer } from '../../support/alertmanager/paging.ts'
 import { serviceWorld, type ServiceAnswer } from '../../support/alertmanager/receiver.ts'
 import { draft, openSilences } from '../../support/alertmanager/shared-state.ts'
 
-function recorder(clock: Clock, http = serviceWorld([{ status: 200 }], []).parts.http) {
+function recorder(clock: Clock, http = serviceWorld([{ status: 200 }], []).parts.http, openErrors = []) {
   const [files, printed, metrics]: [string[][], string[], MetricsRegistry] = [[], [], new MetricsRegistry()]
   const events = new EventRecorder({
     clock,
@@ -23,6 +23,7 @@ function recorder(clock: Clock, http = serviceWorld([{ status: 200 }], []).parts
     http,
     openKafka: () => expect.unreachable(),
     openFile: () => {
+      if (openErrors.length > 0) throw openErrors.shift()
       const lines: string[] = []
       files.push(lines)
       return { write: (line) => void lines.push(line), close: () => Promise.resolve() }
@@ -34,6 +35,15 @@ function recorder(clock: Clock, http = serviceWorld([{ status: 200 }], []).parts
   return { events, files, printed, metrics }
 }
 const kindOf = (line: string): string => Object.keys((JSON.parse(line) as { data: object }).data)[0]!
+
+it('opens its outputs when a shortage has passed', async () => {
+  const { clock } = paging()
+  const { events, files } = recorder(clock, undefined, [Object.assign(new Error('too many open files'), { code: 'EMFILE' })])
+  events.apply({ ...noEventOutputs, files: [{ name: '', path: 'events' }] })
+  expect(files).toHaveLength(0)
+  await clock.advance(10_000)
+  expect(files).toHaveLength(1)
+})
 
 it('tells the life of an alert, as protobuf writes JSON', async () => {
   const world = paging()

@@ -1,10 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { DiscoveryManager } from '../../../src/discovery/manager.ts'
 import type { DiscoveryConfig } from '../../../src/discovery/open.ts'
 import { Secret } from '../../../src/base/secret.ts'
+import { temporaryDirectory } from '../../support/processes.ts'
 import { labelsFrom } from '../../../src/model/labels.ts'
 import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
@@ -222,6 +223,27 @@ it('a section that cannot be made is counted and told; the others run', async ()
   expect(bench.logged[0]).toMatchObject({ message: 'Cannot create service discovery', fields: { config: 'a', type: 'consul' } })
   apply({ a: [fixed('a:1')] })
   expect(await bench.metric('prometheus_sd_failed_configs', 'scrape')).toBe(0)
+})
+
+it('a section whose file cannot be read is opened later, without a reload', async () => {
+  const { apply, bench, targets, manager } = start()
+  const directory = temporaryDirectory()
+  onTestFinished(() => (manager.stop(), directory.remove()))
+  const kubeconfigFile = join(directory.path, 'kubeconfig')
+  const service = { metadata: { name: 's', namespace: 'n' }, spec: { ports: [{ port: 80 }] } }
+  const body = new TextEncoder().encode(JSON.stringify({ items: [service] }))
+  bench.network.serve('kubernetes', ({ url }) => (url.searchParams.has('watch') ? new Promise(() => {}) : { status: 200, body }))
+  const rest = { namespaces: { ownNamespace: false, names: [] }, selectors: [], attachMetadata: {}, http: defaultHttpClientOptions }
+  apply({ a: [{ kind: 'kubernetes', apiServer: '', role: 'service', kubeconfigFile, ...rest }] })
+  await bench.clock.advance(25_000)
+  expect([bench.logged.length, manager.troubles().length]).toEqual([1, 1])
+  const contexts = [{ name: 'c', context: { cluster: 'k' } }]
+  writeFileSync(
+    kubeconfigFile,
+    JSON.stringify({ 'current-context': 'c', contexts, clusters: [{ name: 'k', cluster: { server: 'http://kubernetes' } }] }),
+  )
+  await bench.clock.advance(15_000)
+  expect([targets('a'), manager.troubles()]).toEqual([['s.n.svc:80'], []])
 })
 
 it('a file that a new section reads stays listed over the reload', async () => {
