@@ -46,7 +46,7 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     await server.stop()
     return 0
   } catch (thrown) {
-    if (thrown instanceof PromhiveError || errnoOf(thrown) !== '') for (const line of thrown.message.split('\n')) logger.error({}, line)
+    if (thrown instanceof PromhiveError || errnoOf(thrown) !== '') for (const line of messageOf(thrown).split('\n')) logger.error({}, line)
     else logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
     await server?.stop().catch(() => {})
     return 1
