@@ -4,7 +4,7 @@ export interface Watcher {
    * Calls `changed` after a file in the directory was created, changed or removed. If the directory cannot be watched, or not any more,
    * calls `failed`, at once or later, and ends the watch.
    */
-  watch(directory: string, changed: () => void, failed: (why: string) => void): Watch
+  watch(directory: string, changed: () => void, failed: (why: string, isShortage: boolean) => void): Watch
 }
 export interface Watch {
   close(): void

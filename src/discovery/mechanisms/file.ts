@@ -36,7 +36,7 @@ export const fileDiscovery = { ...section, open }
 
 /** The wait for further changes, because editors write, rename and set times in quick succession. */
 const settleMs = 50
-/** The first wait after a shortage or a failed watch, because nothing reports their end. It doubles up to refresh_interval. */
+/** The first wait after a shortage, because no watch reports its end. It doubles up to refresh_interval. */
 const retryMsMin = 2_000
 
 function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): Mechanism {
@@ -128,17 +128,17 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   /**
    * Replaces all watches, because a directory may be new, or may have been deleted and created again, which its old watch does not report.
    */
-  const watchAll = (changed: () => void, failed: () => void): void => {
+  const watchAll = (changed: () => void, onShortage: () => void): void => {
     for (const watch of watches.values()) watch.close()
     watches.clear()
     // The scan that follows reports the paths that cannot be examined
     for (const directory of new Set(
-      options.files.flatMap((pattern) => matching(directoryOf(pattern), (_, thrown) => isShortage(thrown) && failed())),
+      options.files.flatMap((pattern) => matching(directoryOf(pattern), (_, thrown) => isShortage(thrown) && onShortage())),
     )) {
-      const watch = watcher.watch(directory, changed, (why) => {
+      const watch = watcher.watch(directory, changed, (why, mayPass) => {
         metrics.fileWatcherErrors.inc()
         log.error({ discovery: 'file', path: directory, err: why }, 'Error watching directory')
-        failed()
+        if (mayPass) onShortage()
       })
       watches.set(directory, watch)
     }

@@ -1,5 +1,6 @@
 import { watch } from 'node:fs'
 import { messageOf } from '../../base/errors.ts'
+import { isShortage } from '../../base/file-errors.ts'
 import type { Watcher } from '../watcher.ts'
 
 /** Watches directories with the kernel's notifications. */
@@ -10,11 +11,11 @@ export function nodeWatcher(): Watcher {
         const watching = watch(directory, { persistent: false }, () => changed())
         watching.on('error', (error) => {
           watching.close()
-          failed(error.message)
+          failed(error.message, isShortage(error))
         })
         return { close: () => watching.close() }
       } catch (thrown) {
-        failed(messageOf(thrown))
+        failed(messageOf(thrown), isShortage(thrown))
         return { close: () => {} }
       }
     },
