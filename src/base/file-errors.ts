@@ -8,8 +8,10 @@ import { PromhiveError } from './errors.ts'
 
 /** The name of the system's error, such as `EMFILE`, from an error of Node or of a disk; '' for other errors. */
 export function errnoOf(thrown: unknown): string {
-  const code: unknown = thrown instanceof PromhiveError ? thrown.detail['errno'] : (thrown as { code?: unknown } | null)?.code
-  return typeof code === 'string' && /^E[A-Z0-9]+$/.test(code) ? code : ''
+  // Not by `instanceof`, because the error of another thread has lost its class
+  const { code, detail } = (thrown ?? {}) as Readonly<{ code?: unknown; detail?: Readonly<{ errno?: unknown }> }>
+  const errno = detail?.errno ?? code
+  return typeof errno === 'string' && /^E[A-Z0-9]+$/.test(errno) ? errno : ''
 }
 
 export function isAbsent(thrown: unknown): boolean {

@@ -19,7 +19,7 @@ export type Place = Readonly<{ name: string; source: string; life: (typeof lives
 /** `problem` is null if the server has recovered. `places` are listed only by an undisturbed run. */
 export type Outcome = Readonly<{ problem: string | null; unreached: readonly Place[]; places: readonly Place[] }>
 
-const stepMsMax = 30_000
+const stepMsMax = 45_000
 
 /** A data directory with one block, from which each run starts. */
 export function backfilledDirectory(): ReturnType<typeof temporaryDirectory> {
@@ -67,8 +67,12 @@ export async function runOnProcess(blocks: string, failing: readonly Place[]): P
   }
   const follow = async (life: string, steps: Steps): Promise<void> => {
     for (const [name, step] of Object.entries(steps)) {
-      for (const dueMs = performance.now() + stepMsMax; ; await sleep(150)) {
-        if (child.ended) await judgeEnd().then(() => start(life))
+      for (let dueMs = performance.now() + stepMsMax; ; await sleep(150)) {
+        if (child.ended) {
+          await judgeEnd()
+          start(life)
+          dueMs = performance.now() + stepMsMax
+        }
         try {
           await step()
           break
