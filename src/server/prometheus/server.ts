@@ -138,6 +138,8 @@ export class Server {
   readonly #configuration: ConfigurationInUse
   #state: 'starting' | 'ready' | 'stopping' = 'starting'
   #opened: Opened | null = null
+  /** Known before `#opened`, so that a failed start also releases its claim in the bucket. */
+  #history: ServerHistory | null = null
   #dashboardMaps: DashboardMaps | null = null
   #endSubjects: (() => void) | null = null
   #api: PrometheusApi | null = null
@@ -296,7 +298,7 @@ export class Server {
     if (hasHistory) {
       const { openHistory } = await import('../history/open.ts')
       const ports = { compute, disk, clock, random, metrics, logger: logger.child({ component: 'history' }) }
-      history = await openHistory(this.#settings, loaded.config.global.externalLabels, storage, ports, member)
+      history = this.#history = await openHistory(this.#settings, loaded.config.global.externalLabels, storage, ports, member)
     } else if (!isAgent)
       noteRunWithoutBucket(
         { disk, dataDirectory: this.#settings.dataDirectory },
@@ -390,10 +392,14 @@ export class Server {
     await alertmanager?.stop()
     await this.#api?.close()
     this.#otlp?.close()
-    // if the start has failed, the storage may still be opening
-    await (await opening.storage.catch(() => null))?.close()
-    await this.#opened?.roles.close()
-    await this.#opened?.history?.close()
+    try {
+      // if the start has failed, the storage may still be opening
+      await (await opening.storage.catch(() => null))?.close()
+      await this.#opened?.roles.close()
+    } finally {
+      // otherwise the next start would wait for minutes, to rule out that this server is still running
+      await this.#history?.close()
+    }
     await member?.hive.close()
     await this.#tracing.close()
     this.#watch.stop()
