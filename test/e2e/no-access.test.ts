@@ -52,7 +52,7 @@ it.skipIf(lacksTools)(
           .on('error', reject)
           .end(body)
       })
-    await until('it is ready', async () => /^200/.test(await send('/-/ready')), 30_000)
+    await until('it is ready', async () => (await send('/-/ready')).startsWith('200'), 30_000)
 
     const crowd = Array.from({ length: 120 }, () =>
       connect(port, '127.0.0.1')

@@ -18,7 +18,7 @@ it('an undisturbed server passes the scenario, and reaches hundreds of places', 
 
 /** Places at which a failure once did harm. */
 const regressions =
-  /^(open \S+\/(jwt-issuers|otlp|library|rolldown-runtime)\.cjs|write \S+cookie-secret|remove \S+backups|watch|open and read \/etc\/hosts|list ~\/rules )/
+  /^(open \S+\/(jwt-issuers|otlp|expression-metrics|rolldown-runtime)\.cjs|write \S+cookie-secret|remove \S+backups|watch|open and read \/etc\/hosts|list ~\/rules )/
 
 // Several places in one run save time. Those that another failure has bypassed get a run of their own
 const tried = selected(places, 3, regressions)
