@@ -60,7 +60,9 @@ export async function runOnProcess(blocks: string, failing: readonly Place[]): P
   /** Only the injected failure may end the process, and the last lines must name it. */
   const judgeEnd = async (): Promise<void> => {
     const code = await child.exited
-    const last = child.log.trimEnd().split('\n').slice(-12).join('\n')
+    // A request that has failed earlier is logged with its stack
+    const lines = child.log.split('\n').filter((line) => line !== '' && !line.includes('Error while serving a request'))
+    const last = lines.slice(-12).join('\n')
     const isClear = typeof code === 'number' && code !== 0 && namesCause.test(last) && !/(\n|\\n) +at /.test(last)
     if (!isClear) throw new Error(`the process has ended with ${code}, without a clear message`)
     log += child.log
