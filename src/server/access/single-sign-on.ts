@@ -4,10 +4,11 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { SingleSignOn } from '../../api/edge/access/options.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { ifUsable, isShortage } from '../../base/file-errors.ts'
+import { onFirstUse } from '../../base/first-use.ts'
 import { Secret } from '../../base/secret.ts'
 import { decodeText } from '../../base/text-file.ts'
 import type { OidcConfig } from '../../config/provider-config.ts'
-import type { OidcProvider } from './oidc-provider.ts'
 
 /** Every user has a cookie, with which a short secret could be found by trying. */
 const cookieSecretCharsMin = 32
@@ -24,8 +25,7 @@ export type OwnSecret = Readonly<{
 export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): SingleSignOn {
   const clientSecret = readSecret('client_secret_file', config.client_secret_file, 1)
   const given = config.cookie_secret_file === '' ? null : readSecret('cookie_secret_file', config.cookie_secret_file, cookieSecretCharsMin)
-  let opened: Promise<OidcProvider> | null = null
-  const provider = () => (opened ??= import('./oidc-provider.ts').then((loaded) => new loaded.OidcProvider(config, clientSecret)))
+  const provider = onFirstUse(async () => new (await import('./oidc-provider.ts')).OidcProvider(config, clientSecret))
   // Another provider, client secret or meaning of the claims ends all sessions.
   const context = JSON.stringify([
     'cookies',
@@ -40,7 +40,7 @@ export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): S
   return {
     sessionMs: config.session_duration,
     provider: {
-      begin: async (redirectUri, asksAgain) => (await provider()).begin(redirectUri, asksAgain),
+      begin: async (...request) => (await provider()).begin(...request),
       finish: async (url, checks) => (await provider()).finish(url, checks),
     },
     cookieKey() {
@@ -61,28 +61,32 @@ function readSecret(key: string, path: string, charsMin: number): Secret {
   }
 }
 
-/** Returns a function that gives the secret. The file is read or created on first use, when the program has locked its directory. */
+/**
+ * Returns a function that gives the secret. The file is read or created on first use, when the program has locked its directory.
+ * If a shortage prevents the write, each later use repeats it.
+ */
 export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: string) => void): () => string {
-  let stored: string | null = null
-  return () => shared?.() ?? (stored ??= path === undefined ? randomSecret() : storedSecret(path, onUnstored))
-}
-
-const randomSecret = (): string => randomBytes(32).toString('hex')
-
-function storedSecret(path: string, onUnstored: (why: string) => void): string {
-  try {
-    const found = readFileSync(path, 'utf8')
-    if (/^[0-9a-f]{64}$/.test(found)) return found
-  } catch {
-    // A new secret only makes users sign in again.
+  let secret: string | null = null
+  let needsWrite = false
+  const own = (): string => {
+    const isFirstUse = secret === null
+    if (secret === null) {
+      const found = path === undefined ? '' : (ifUsable(() => readFileSync(path, 'utf8')) ?? '')
+      // A new secret only makes users sign in again.
+      needsWrite = !/^[0-9a-f]{64}$/.test(found)
+      secret = needsWrite ? randomBytes(32).toString('hex') : found
+    }
+    if (!needsWrite || path === undefined) return secret
+    try {
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(`${path}.tmp`, secret, { mode: 0o600 })
+      renameSync(`${path}.tmp`, path)
+      needsWrite = false
+    } catch (thrown) {
+      needsWrite = isShortage(thrown)
+      if (isFirstUse) onUnstored(messageOf(thrown))
+    }
+    return secret
   }
-  const secret = randomSecret()
-  try {
-    mkdirSync(dirname(path), { recursive: true })
-    writeFileSync(`${path}.tmp`, secret, { mode: 0o600 })
-    renameSync(`${path}.tmp`, path)
-  } catch (thrown) {
-    onUnstored(messageOf(thrown))
-  }
-  return secret
+  return () => shared?.() ?? own()
 }
