@@ -18,11 +18,13 @@ import { silenceState, type Silence, type SilenceDraft, type Silences, type Sile
 import { SilenceIndex } from './silence-index.ts'
 import { checkDraft, mayChangeInPlace } from './silence-rules.ts'
 import { tenantsKey } from './silence-tenants.ts'
-import { limitForTenant } from './tenant-reserve.ts'
+import { limitForTenant } from '../base/memory/tenant-reserve.ts'
 import { StateFile } from './state-file.ts'
 import { stateMetrics, type StateMetrics } from './state-metrics.ts'
 import type { GossipedState, StateOptions } from './state-options.ts'
 import { limits } from '../base/limits.ts'
+import { memoryExcess } from '../base/memory/client-memory.ts'
+import { checkPatterns, patternBytes } from '../model/matching.ts'
 
 export type SilenceOptions = StateOptions &
   Readonly<{
@@ -31,6 +33,8 @@ export type SilenceOptions = StateOptions &
     silencesMax: number
     /** Largest silence, in the encoding that Alertmanager stores; 0 = no limit. */
     silenceBytesMax: number
+    /** Memory of all silences, as `memoryOfSilence` estimates it. Default: no limit. */
+    memoryBytesMax?: number
     /** Whether matchers may use a name, which depends on the matcher mode. */
     isLabelName: (name: string) => boolean
     /** The label whose values are the tenants. Default: none. */
@@ -38,7 +42,13 @@ export type SilenceOptions = StateOptions &
   }>
 
 /** The last version of a silence, with its encoding for files and peers. */
-type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: number }>
+type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: number; memoryBytes: number }>
+
+/** A silence with its encoding, its compiled matchers and its entries in the index, and its share of a list of all silences. */
+function memoryOfSilence({ matcherSets, annotations }: Silence, encodedBytes: number): number {
+  const ownBytes = 1_500 + 5 * encodedBytes + 100 * Object.keys(annotations).length
+  return matcherSets.flat().reduce((sum, matcher) => sum + 400 + patternBytes(matcher), ownBytes)
+}
 
 /** How long ended silences are remembered, because no peer is away for longer. */
 const rememberMs = 366 * 86_400_000
@@ -158,6 +168,7 @@ export class SilenceStore implements Silences, GossipedState {
   async #set(draft: SilenceDraft): Promise<string> {
     const nowMs = this.#options.clock.nowMs()
     const startsAtMs = draft.startsAtMs ?? nowMs
+    checkPatterns(draft.matcherSets.flat())
     checkDraft(draft, startsAtMs, this.#options.isLabelName)
     const before = draft.id === '' ? null : this.get(draft.id)
     if (draft.id !== '' && before === null) throw new PromhiveError('NOT_FOUND', 'silence not found', { id: draft.id })
@@ -273,7 +284,7 @@ export class SilenceStore implements Silences, GossipedState {
     const expiresAtMs = this.#options.clock.nowMs() + this.#options.retentionMs
     const mesh = { ...version.mesh, expiresAtNs: msToNs(expiresAtMs) }
     const bytes = encodeSilence(mesh)
-    this.#versions.set(old.silence.id, { mesh, bytes, expiresAtMs })
+    this.#versions.set(old.silence.id, { ...version, mesh, bytes, expiresAtMs })
     this.#write(bytes)
     this.broadcast(bytes)
   }
@@ -294,7 +305,12 @@ export class SilenceStore implements Silences, GossipedState {
     const isLonger = rememberNs > mesh.expiresAtNs && rememberNs > mesh.rememberNs
     const kept = isLonger ? { ...mesh, rememberNs } : mesh
     const bytes = isLonger ? encodeSilence(kept) : new Uint8Array(encoded)
-    this.#versions.set(silence.id, { mesh: kept, bytes, expiresAtMs: nsToMs(mesh.expiresAtNs) })
+    this.#versions.set(silence.id, {
+      mesh: kept,
+      bytes,
+      expiresAtMs: nsToMs(mesh.expiresAtNs),
+      memoryBytes: memoryOfSilence(silence, bytes.length),
+    })
     try {
       this.#index.put(silence)
     } catch (thrown) {
@@ -309,18 +325,33 @@ export class SilenceStore implements Silences, GossipedState {
     return expiresAtMs <= this.#options.clock.nowMs()
   }
 
-  /** A change that does not enlarge a silence is always allowed. Silences of peers are never refused, because all peers must agree. */
   #checkTotalSize(silence: Silence, size: number): void {
-    const growth = size - (this.#versions.get(silence.id)?.bytes.length ?? 0)
-    const sizeOf = (versions: readonly Version[]): number => versions.reduce((sum, { bytes }) => sum + bytes.length, growth)
+    const excess = this.#excess(silence, size, ({ bytes }) => bytes.length, limits.silencesBytesMax)
+    if (excess !== null)
+      throw new PromhiveError(
+        'BAD_REQUEST',
+        `silences exceeded their maximum total size: ${excess.total} bytes (limit: ${excess.bytesMax} bytes)`,
+      )
+    const { memoryBytesMax = Infinity } = this.#options
+    if (this.#excess(silence, memoryOfSilence(silence, size), ({ memoryBytes }) => memoryBytes, memoryBytesMax) !== null)
+      throw new PromhiveError('BAD_REQUEST', `cannot store the silence: ${memoryExcess('all silences', memoryBytesMax)}`)
+  }
+
+  /**
+   * Null if a silence of this size fits beside the others. A change that does not enlarge a silence is always allowed. Silences of peers
+   * are never refused, because all peers must agree.
+   */
+  #excess(silence: Silence, size: number, sizeOf: (version: Version) => number, limit: number): { total: number; bytesMax: number } | null {
+    const before = this.#versions.get(silence.id)
+    const growth = size - (before === undefined ? 0 : sizeOf(before))
+    const totalOf = (versions: readonly Version[]): number => versions.reduce((sum, version) => sum + sizeOf(version), growth)
     const held = [...this.#versions.values()].filter((version) => !this.#isForgotten(version))
-    const total = sizeOf(held)
-    if (growth <= 0 || total <= limitForTenant(limits.silencesBytesMax, total)) return
+    const total = totalOf(held)
+    if (growth <= 0 || total <= limitForTenant(limit, total)) return null
     const tenants = this.#tenantsOf(silence)
-    const tenantBytes = tenants === '' ? 0 : sizeOf(held.filter(({ mesh }) => this.#tenantsOf(mesh.silence) === tenants))
-    const bytesMax = Math.floor(limitForTenant(limits.silencesBytesMax, tenantBytes))
-    if (total > bytesMax)
-      throw new PromhiveError('BAD_REQUEST', `silences exceeded their maximum total size: ${total} bytes (limit: ${bytesMax} bytes)`)
+    const tenantBytes = tenants === '' ? 0 : totalOf(held.filter(({ mesh }) => this.#tenantsOf(mesh.silence) === tenants))
+    const bytesMax = Math.floor(limitForTenant(limit, tenantBytes))
+    return total > bytesMax ? { total, bytesMax } : null
   }
 
   #heldCount(tenants: string): number {

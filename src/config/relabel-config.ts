@@ -11,7 +11,7 @@ import { always, field, isValidName, list, nullableList, struct, text, uint64 } 
 import type { Reader, Report, Schema, ValueOf } from '../schema/schema.ts'
 
 /** Null if the key is missing: some actions forbid the key even with its default value. */
-const regexText = text({ check: (source) => regexProblem(source, { anchored: true }) })
+const regexText = text({ check: (source) => regexProblem(source, { anchored: true, isTrusted: true }) })
 const regex: Schema<string | null> = {
   read: (node, reader, path) => (isNull(node) ? '' : regexText.read(node, reader, path)),
   zero: () => null,

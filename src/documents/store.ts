@@ -3,6 +3,8 @@ import type { VersionData } from '../../protocols/http/dashboard-edits.ts'
 import { utf8Bytes } from '../base/bytes.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { limits } from '../base/limits.ts'
+import { memoryExcess } from '../base/memory/client-memory.ts'
+import { limitForTenant } from '../base/memory/tenant-reserve.ts'
 import { ChangeQueue, versionData, whoChanged, type Sharing } from './changes.ts'
 import type { DocumentFolder } from './folder.ts'
 import { hashOf } from './history.ts'
@@ -31,6 +33,9 @@ export type DocumentChange = DocumentKey &
     edit: (current: string | null) => string | null | Promise<string | null>
   }>
 
+/** The memory for the documents of all owners, and what one of them takes while it is in use. */
+export type DocumentMemory = Readonly<{ bytesMax: number; bytesOf: (text: string) => number }>
+
 const deletedKeptMs = 30 * 86_400_000
 
 const uidOf = ({ owner, name }: DocumentKey): string => `${joinName(owner)}/${name}`
@@ -43,11 +48,14 @@ export class DocumentStore {
   readonly #documents = new Map<string, SavedDocument>()
   readonly #listeners = new Set<() => void>()
   readonly #isShared: boolean
+  readonly #memory: DocumentMemory | null
+  readonly #memoryBytes = new WeakMap<SavedDocument, number>()
   /** Deleted documents that have no texts any more. */
   readonly #pruned = new Set<string>()
 
   /** @param sharing null outside a hive. */
-  constructor(folder: DocumentFolder, sharing: Sharing | null) {
+  constructor(folder: DocumentFolder, sharing: Sharing | null, memory: DocumentMemory | null = null) {
+    this.#memory = memory
     this.#folder = folder
     this.#isShared = sharing !== null
     this.#changes = new ChangeQueue(sharing)
@@ -151,9 +159,25 @@ export class DocumentStore {
       if (before === null && others.length >= savedDocumentsMax) throw refusal('TOO_LARGE', `there are already ${savedDocumentsMax}`)
       if (others.reduce((sum, one) => sum + Buffer.byteLength(one.text), bytes.length) > savedBytesMax)
         throw refusal('TOO_LARGE', `all of them together would have more than ${savedBytesMax} bytes`)
+      const excess = this.#memoryExcess(owner, before, text!)
+      if (excess !== null) throw refusal('TOO_LARGE', excess)
     }
     this.#folder.save(uid, pathOf(uid), bytes, author)
     return bytes === null ? '' : hashOf(bytes)
+  }
+
+  /** Null if the text fits. A document may always shrink, and those from the disk and from other nodes are never refused. */
+  #memoryExcess(owner: string, before: SavedDocument | null, text: string): string | null {
+    if (this.#memory === null) return null
+    const { bytesMax, bytesOf } = this.#memory
+    const sizeOf = (document: SavedDocument): number => {
+      if (!this.#memoryBytes.has(document)) this.#memoryBytes.set(document, bytesOf(document.text))
+      return this.#memoryBytes.get(document)!
+    }
+    const growth = bytesOf(text) - (before === null ? 0 : sizeOf(before))
+    const totalOf = (documents: readonly SavedDocument[]): number => documents.reduce((sum, one) => sum + sizeOf(one), growth)
+    const fits = growth <= 0 || totalOf(this.list()) <= limitForTenant(bytesMax, totalOf(this.list(owner)))
+    return fits ? null : memoryExcess('all of them together', bytesMax)
   }
 
   #load(uid: string): void {

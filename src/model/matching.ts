@@ -2,10 +2,13 @@
 // Also provides information for looking up values in an index.
 
 import { keyPart } from './labels.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { compileLimit, memoryExcess } from '../base/memory/client-memory.ts'
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import type { Matcher, MatchKind } from './matcher.ts'
 import { compileRegex, type Regex } from './regex.ts'
-import { regexPrefix, regexShape, type Glob } from './regex-shape.ts'
+import { regexPrefix, regexShape, type Glob, type Shape } from './regex-shape.ts'
+import { regexBytes } from './regex-size.ts'
 
 export interface CompiledMatcher {
   readonly name: string
@@ -42,7 +45,31 @@ export function compileMatcher(matcher: Matcher): CompiledMatcher {
   const key = kind + keyPart(name) + '\xff' + value
   const known = remembered.get(key)
   if (known !== undefined) return known
-  return threadCaches.compiled.keep(remembered, key, compilePattern(matcher), matcherBytes.fixed + value.length * matcherBytes.perCharacter)
+  return threadCaches.compiled.keep(remembered, key, compilePattern(matcher), patternBytes(matcher) * keptShare)
+}
+
+/** About the memory that compiling the pattern of a matcher takes; 0 if it has none. The pattern need not be valid. */
+export function patternBytes({ kind, value }: Matcher): number {
+  if (kind === '=' || kind === '!=') return 0
+  return patternSizes.get(value) ?? threadCaches.compiled.keep(patternSizes, value, measurePattern(value))
+}
+
+/** Returns the memory of a request's patterns. Throws BAD_REQUEST if that is too much. @param bytes that of its earlier ones. */
+export function checkPatterns(matchers: readonly Matcher[], bytes = 0): number {
+  for (const matcher of matchers) {
+    bytes += patternBytes(matcher)
+    if (bytes > compileLimit.bytesMax)
+      throw new PromhiveError('BAD_REQUEST', `cannot compile the regular expressions: ${memoryExcess('they', compileLimit.bytesMax)}`)
+  }
+  return bytes
+}
+
+function measurePattern(source: string): number {
+  const shape = regexShape(source)
+  if (shape === null) return 2 * regexBytes(source)
+  const textsBytes = (texts: readonly string[]): number => texts.reduce((sum, text) => sum + 150 + 4 * text.length, 0)
+  const shapeBytes = shape.globs.reduce((sum, glob) => sum + 300 + textsBytes(glob.literals), 2_000 + textsBytes(shape.literals))
+  return hasManyGlobs(shape) ? shapeBytes + regexBytes(source) : shapeBytes
 }
 
 /** Compiles all matchers. Throws the errors of compileMatcher. */
@@ -52,8 +79,9 @@ export function compileMatchers(matchers: readonly Matcher[]): CompiledMatcher[]
 
 /** Cached matchers with patterns, including their results for label values, because rules and dashboards repeat their queries. */
 const remembered = new Map<string, CompiledMatcher>()
-/** The memory of a matcher besides its regular expression. */
-const matcherBytes = { fixed: 1_000, perCharacter: 20 }
+const patternSizes = new Map<string, number>()
+/** The rest of what compiling takes is garbage. */
+const keptShare = 0.25
 
 type Test = (text: string) => boolean
 
@@ -107,8 +135,7 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
     )
   }
   const literals = [...new Set(shape.literals)]
-  const others = shape.globs.filter(({ literals: parts, gaps }) => parts.length !== 1 || gaps[0] !== 'none')
-  if (others.length > manyGlobs) {
+  if (hasManyGlobs(shape)) {
     const prefix = regexPrefix(source)
     return ready(slowTest(compileRegex(source, { anchored: true }), prefix), null, prefix)
   }
@@ -135,6 +162,8 @@ function anyOf(literals: readonly string[], globs: readonly Glob[]): Test {
 const fewGlobs = 8
 /** If there are more alternatives, RE2 is used, because it reads a value only once and not once for each alternative. */
 const manyGlobs = 64
+const hasManyGlobs = ({ globs }: Shape): boolean =>
+  globs.filter(({ literals, gaps }) => literals.length !== 1 || gaps[0] !== 'none').length > manyGlobs
 
 /** Tests many alternatives such as `literal.*` and `literal.+` at once, with one lookup for each length of literals. */
 function prefixTest(globs: readonly Glob[]): Test {

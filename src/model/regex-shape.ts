@@ -27,6 +27,8 @@ const alternativesMax = 100_000
 const productMax = 1024
 const partsMax = 64
 const depthMax = 20
+/** The text of all alternatives together. Combining groups repeats the text around them. */
+const charactersMax = 2 << 20
 
 /** A concatenation: text and wildcards, in order. */
 type Sequence = readonly (Readonly<{ text: string }> | Readonly<{ gap: 'any' | 'some' }>)[]
@@ -41,6 +43,8 @@ export function regexShape(source: string): Shape | null {
   const reader = new ShapeReader(source, flags === null ? 0 : flags[0].length)
   const sequences = reader.alternation(0)
   if (sequences === null || reader.at !== source.length) return null
+  const lengthOf = (sequence: Sequence): number => sequence.reduce((sum, part) => sum + ('text' in part ? part.text.length : 0), 0)
+  if (sequences.reduce((sum, sequence) => sum + lengthOf(sequence), 0) > charactersMax) return null
   const literals: string[] = []
   const globs: Glob[] = []
   for (const sequence of sequences) {

@@ -2,8 +2,10 @@
 // and replacement templates. Used by matchers, relabelling, label_replace and templates.
 
 import { RE2JS } from 're2js'
+import { compileLimit, memoryExcess } from '../base/memory/client-memory.ts'
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
+import { regexBytes } from './regex-size.ts'
 
 /** Longest pattern in UTF-16 units. It is as long as a query or rule file may be, so every pattern in them is accepted. */
 const regexLengthMax = 1 << 20
@@ -29,24 +31,30 @@ export interface Regex {
   replaceAll(text: string, template: string): string
 }
 
+type RegexOptions = Readonly<{ anchored?: boolean; isTrusted?: boolean }>
+
 /**
  * Compiles a pattern. Small patterns are cached, so that repeated queries do not compile them again.
  * @param options.anchored the whole text must match, and `.` also matches line ends: `^(?s:…)$`, as in matchers,
  *   relabelling and label_replace.
+ * @param options.isTrusted the pattern is from the configuration, and may take any memory.
  * @throws PromhiveError BAD_REQUEST with Go's message: error parsing regexp: missing closing ): `(a`
  * @see Go regexp.Compile, RE2's syntax page
  */
-export function compileRegex(source: string, options: Readonly<{ anchored?: boolean }> = {}): Regex {
+export function compileRegex(source: string, options: RegexOptions = {}): Regex {
   const anchored = options.anchored === true
   const key = (anchored ? '^' : ' ') + source
   const known = remembered.get(key)
   if (known !== undefined) return known
+  const bytes = regexBytes(source)
+  if (options.isTrusted !== true && bytes > compileLimit.bytesMax)
+    throw new PromhiveError('BAD_REQUEST', `error parsing regexp: ${memoryExcess('the expression', compileLimit.bytesMax)}`)
   const made = new Re2Regex(source, anchored, compilePattern(anchored ? `^(?s:${source})$` : source, source))
-  return threadCaches.compiled.keep(remembered, key, made, compiledBytes.fixed + source.length * compiledBytes.perCharacter)
+  return threadCaches.compiled.keep(remembered, key, made, keptBytes.fixed + bytes * keptBytes.share)
 }
 
 /** The error message that `compileRegex` throws for a pattern, or null. */
-export function regexProblem(source: string, options: Readonly<{ anchored?: boolean }> = {}): string | null {
+export function regexProblem(source: string, options: RegexOptions = {}): string | null {
   if (plain.test(source)) return null
   try {
     compileRegex(source, options)
@@ -63,8 +71,8 @@ export function regexProblem(source: string, options: Readonly<{ anchored?: bool
 const plain = /^(?:[\w:/ -]|\.[*+?]?){0,200}$/
 
 const remembered = new Map<string, Regex>()
-/** The memory of a compiled pattern after some use. */
-const compiledBytes = { fixed: 20_000, perCharacter: 80 }
+/** The memory of a compiled pattern after some use. The rest of what compiling takes is garbage. */
+const keptBytes = { fixed: 20_000, share: 0.2 }
 
 function compilePattern(pattern: string, source: string): RE2JS {
   if (source.length > regexLengthMax) {

@@ -8,6 +8,7 @@ import { compareLabels, compareText, labelsKey, labelValue, quote, withoutLabels
 import { valuesOf, type FamilyType, type PushedFamily, type PushedMetric } from '../../protocols/exposition/families.ts'
 import { describeMetric, familyProblem } from './family-check.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
+import { groupBytes, PushMemory } from './push-memory.ts'
 
 export type TimedFamily = Readonly<{ family: PushedFamily; timeMs: number }>
 export type Group = Readonly<{
@@ -34,12 +35,15 @@ export class PushStore {
   readonly #ownType: (name: string) => FamilyType | null
   readonly #isChecked: boolean
   readonly #tenantLabel: () => string
+  readonly #memory: PushMemory
 
   /**
    * @param ownType returns the type of one of the Pushgateway's own metrics, otherwise null.
    * @param tenantLabel returns the label whose values are the tenants; '' if there are none.
+   * @param bytesMax the memory for all groups. Restored groups count, but are never refused.
    */
-  constructor(ownType: (name: string) => FamilyType | null, isChecked: boolean, tenantLabel = () => '') {
+  constructor(ownType: (name: string) => FamilyType | null, isChecked: boolean, tenantLabel = () => '', bytesMax = Infinity) {
+    this.#memory = new PushMemory(bytesMax)
     this.#tenantLabel = tenantLabel
     this.#ownType = ownType
     this.#isChecked = isChecked
@@ -47,6 +51,11 @@ export class PushStore {
 
   get groups(): readonly Group[] {
     return [...this.#groups.values()]
+  }
+
+  /** The estimated memory of all groups. */
+  get bytes(): number {
+    return this.#memory.usedBytes
   }
 
   /** Why stored families are not exposed. */
@@ -60,20 +69,22 @@ export class PushStore {
 
   /**
    * Adds families to a group. They replace either all families of the group, or only those with the same names.
-   * Throws BAD_REQUEST if they are malformed or inconsistent, and then only records the time of the failure.
+   * Throws BAD_REQUEST if they are malformed or inconsistent, and TOO_LARGE if they do not fit into the memory. Then only the time of the
+   * failure is recorded, if the group exists or fits.
    * @returns the new state of the group.
    */
   push(labels: GroupLabels, families: readonly PushedFamily[], isReplacing: boolean, nowMs: number): Group {
     const key = groupKey(labels)
     const before = this.#groups.get(key)
-    const pushed = new Map<string, TimedFamily>()
-    for (const family of families) {
-      if (!reserved.has(family.name)) pushed.set(family.name, { family: inGroup(family, labels), timeMs: nowMs })
-    }
-    const kept = isReplacing ? [] : [...(before?.families ?? [])].filter(([name]) => !pushed.has(name))
-    const next = new Map([...kept, ...pushed])
+    const given = new Map(families.filter(({ name }) => !reserved.has(name)).map((family) => [family.name, family]))
+    const next = new Map(isReplacing ? [] : [...(before?.families ?? [])].filter(([name]) => !given.has(name)))
+    const fits = (all: readonly PushedFamily[]): boolean => this.#memory.fits(key, this.#ownerOf(labels), groupBytes(labels, all))
     try {
-      for (const { family } of pushed.values()) {
+      // Before every series gets a copy of the group's labels
+      if (!fits([...familiesIn(next), ...given.values()])) throw this.#memory.refusal()
+      const pushed = Array.from(given.values(), (family) => inGroup(family, labels))
+      for (const family of pushed) next.set(family.name, { family, timeMs: nowMs })
+      for (const family of pushed) {
         const problem = familyProblem(family)
         if (problem !== null) refuse(problem)
         if (!this.#isChecked) continue
@@ -81,7 +92,8 @@ export class PushStore {
         this.#checkSuffixes(family, key, next)
       }
     } catch (thrown) {
-      this.#set(key, { labels, families: before?.families ?? new Map(), pushedMs: before?.pushedMs ?? 0, failedMs: nowMs })
+      if (before !== undefined || fits([]))
+        this.#set(key, { labels, families: before?.families ?? new Map(), pushedMs: before?.pushedMs ?? 0, failedMs: nowMs })
       throw thrown
     }
     return this.#set(key, { labels, families: next, pushedMs: nowMs, failedMs: before?.failedMs ?? 0 })
@@ -92,9 +104,11 @@ export class PushStore {
     const key = groupKey(labels)
     this.#forget(key)
     this.#groups.delete(key)
+    this.#memory.set(key, '', 0)
   }
 
   wipe(): void {
+    for (const key of this.#groups.keys()) this.#memory.set(key, '', 0)
     this.#groups.clear()
     this.#known.clear()
   }
@@ -134,9 +148,14 @@ export class PushStore {
     )
   }
 
+  #ownerOf(labels: GroupLabels): string {
+    return labels.get(this.#tenantLabel()) ?? labels.get('job') ?? ''
+  }
+
   #set(key: string, group: Group): Group {
     this.#forget(key)
     this.#groups.set(key, group)
+    this.#memory.set(key, this.#ownerOf(group.labels), groupBytes(group.labels, familiesIn(group.families)))
     for (const { family } of group.families.values()) {
       let known = this.#known.get(family.name)
       if (known === undefined) this.#known.set(family.name, (known = new Map<string, Known>()))
@@ -206,6 +225,8 @@ export class PushStore {
   }
 }
 
+const familiesIn = (families: Group['families']): PushedFamily[] => Array.from(families.values(), ({ family }) => family)
+
 /** Joins the families that tenants have pushed with one name and type. It has a help text or a unit only if they agree on it. */
 function joinTenants(families: readonly PushedFamily[]): PushedFamily {
   const first = families[0]!
@@ -243,20 +264,14 @@ function refuse(why: string): never {
  */
 function inGroup(family: PushedFamily, group: GroupLabels): PushedFamily {
   const metrics = family.metrics.map((metric) => {
-    let { labels } = metric
-    for (const [name, value] of group) labels = setLabel(labels, name, value)
-    if (!labels.some((label, i) => i % 2 === 0 && label === 'instance')) labels = setLabel(labels, 'instance', '')
-    return { ...metric, labels }
+    const pairs = [...group]
+    for (let i = 0; i < metric.labels.length; i += 2)
+      if (!group.has(metric.labels[i]!)) pairs.push([metric.labels[i]!, metric.labels[i + 1]!])
+    // Here, empty values are kept, because they prevent a scrape from adding the label
+    if (!pairs.some(([name]) => name === 'instance')) pairs.push(['instance', ''])
+    return { ...metric, labels: pairs.sort(([a], [b]) => compareText(a, b)).flat() }
   })
   return { ...family, metrics }
-}
-
-/** Sets a label. Here, empty values are kept, because they prevent a scrape from adding the label. */
-function setLabel(labels: Labels, name: string, value: string): Labels {
-  const others = withoutLabels(labels, new Set([name])).slice()
-  const at = others.findIndex((label, i) => i % 2 === 0 && compareText(label, name) > 0)
-  others.splice(at < 0 ? others.length : at, 0, name, value)
-  return others
 }
 
 /** The metrics with the times of a group's last successful and last failed push. */

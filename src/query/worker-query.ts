@@ -179,11 +179,12 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
 
   function begin(request: QueryRequest, context: RequestContext, view: ReadView | null): Coordinated {
     const timing = { startedMs: context.monotonicMs(), preparedMs: 0, evaluatedMs: 0 }
-    const planned = planOf(request)
+    const planned = planOf(request, () => checkPlanning(request, context, timing))
     timing.preparedMs = context.monotonicMs()
     const id = context.reservation
     const memory = queryMemory.open(id)
-    const budget = budgetOf(request, memory, view, context, () => query.context)
+    const timeoutMs = request.timeoutMs - (timing.preparedMs - timing.startedMs)
+    const budget = budgetOf({ ...request, timeoutMs }, memory, view, context, () => query.context)
     const evaluation = new Evaluation(planned, budget)
     const explanation = request.form === 'plan' ? new Explanation(planned, request.query) : null
     const query: Coordinated = { id, request, planned, evaluation, budget, memory, pages, schedule: null, explanation, timing, context, hidden: [], writer: null, continues: false, staged: 0 } // prettier-ignore
@@ -343,7 +344,7 @@ function costResponse(request: QueryRequest, evaluation: Evaluation, timing: Tim
 const trees = new Map<string, Expr>()
 const treeBytesPerCharacter = 30
 
-function planOf(request: QueryRequest): Plan {
+function planOf(request: QueryRequest, poll: () => void): Plan {
   const { query, promql, external } = request
   const key = `${Number(promql.experimentalFunctions)}${Number(promql.binopFillModifiers)}${query}`
   let expr = trees.get(key)
@@ -363,7 +364,13 @@ function planOf(request: QueryRequest): Plan {
     plainLeaves: request.plainLeaves === true,
     features: promql,
     scope: request.scope,
+    poll,
   })
+}
+
+function checkPlanning({ timeoutMs }: QueryRequest, context: RequestContext, { startedMs }: Timing): void {
+  if (context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in query preparation')
+  if (context.monotonicMs() - startedMs >= timeoutMs) throw new PromhiveError('QUERY_TIMEOUT', 'query timed out in query preparation')
 }
 
 /** Evaluates the rest of a query whose leaves have been provided, and returns its response or the first piece of it. */

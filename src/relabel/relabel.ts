@@ -178,7 +178,7 @@ function compileReplace(rule: RelabelRule, source: (working: WorkingLabels) => s
       }
     }
   }
-  const regex = compileRegex(rule.regex, { anchored: true })
+  const regex = compileRegex(rule.regex, { anchored: true, isTrusted: true })
   if (fixedTarget && !isTemplate(replacement)) {
     const test = compileTest(rule.regex)
     return (working) => {
@@ -231,12 +231,12 @@ function compileTest(source: string): (text: string) => boolean {
     const least = prefixed[2] === '+' ? prefix.length + 1 : 0
     return (text) => text.length >= least && text.startsWith(prefix)
   }
-  const regex: Regex = compileRegex(source, { anchored: true })
+  const regex: Regex = compileRegex(source, { anchored: true, isTrusted: true })
   return remember((text) => regex.test(text))
 }
 
 function compileRename(rule: RelabelRule): (name: string) => string | null {
-  const regex = compileRegex(rule.regex, { anchored: true })
+  const regex = compileRegex(rule.regex, { anchored: true, isTrusted: true })
   return remember((name) => (regex.test(name) ? regex.replaceAll(name, rule.replacement) : null))
 }
 

@@ -70,7 +70,7 @@ const partBytes = 128 << 10
  * Shorter messages are decoded as a whole: senders put a few thousand series into a request, which are new only once,
  * but parts always have a cost.
  */
-const wholeBytesMax = 1 << 20
+export const wholeBytesMax = 1 << 20
 
 const nothing = { samples: 0, histograms: 0, exemplars: 0 }
 

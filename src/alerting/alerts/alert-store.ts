@@ -2,7 +2,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Labels } from '../../model/labels.ts'
 import { labelsEqual, labelsKey, labelValue } from '../../model/labels.ts'
-import { limitForTenant } from '../tenant-reserve.ts'
+import { limitForTenant } from '../../base/memory/tenant-reserve.ts'
 import { AlertIdentity, isResolved, mergeAlert, type Alert } from './alert.ts'
 
 export type AlertLimits = Readonly<{

@@ -3,7 +3,7 @@
 import { messageOf } from '../../base/errors.ts'
 import { compareText, isLegacyLabelName, isUtf8Name, labelValue, quote, type Labels } from '../../model/labels.ts'
 import type { Matcher, MatchKind } from '../../model/matcher.ts'
-import type { CompiledMatcher } from '../../model/matching.ts'
+import { checkPatterns, type CompiledMatcher } from '../../model/matching.ts'
 import { parseClassicMatcher, parseClassicMatchers, type ParsedMatchers } from './classic-matchers.ts'
 import { compileAlertMatcher } from './compile.ts'
 import { isReservedName, parseUtf8Matchers } from './utf8-matchers.ts'
@@ -47,6 +47,7 @@ type Choice = Readonly<{ parsed: ParsedMatchers; warning: string | null }>
 function compile({ parsed, warning }: Choice): ReadMatchers {
   if (parsed.matchers === null) return { matchers: null, problem: parsed.problem, warning: null }
   try {
+    checkPatterns(parsed.matchers)
     return { matchers: parsed.matchers.map(compileAlertMatcher), problem: null, warning }
   } catch (thrown) {
     return { matchers: null, problem: messageOf(thrown), warning: null }

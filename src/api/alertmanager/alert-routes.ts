@@ -34,8 +34,8 @@ export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Rou
       right: 'write',
       forTenants: true,
       ownBody: true,
-      handler: async ({ raw }) => {
-        const problems = await backend.post(await readInOrder(await readJson(raw, 'alerts')))
+      handler: async (request) => {
+        const problems = await backend.post(await readInOrder(await readJson(request, 'alerts')))
         if (problems.length > 0) throw new PromhiveError('BAD_REQUEST', problems.join('\n'))
         return empty()
       },

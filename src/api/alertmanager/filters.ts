@@ -2,17 +2,19 @@
 import { matchesAll, readMatcher, type MatcherMode } from '../../alerting/matching/matchers.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { labelsFromObject } from '../../model/labels.ts'
-import type { CompiledMatcher } from '../../model/matching.ts'
+import { checkPatterns, type CompiledMatcher } from '../../model/matching.ts'
 import { compileRegex } from '../../model/regex.ts'
 import type { Form } from '../edge/form.ts'
 import { allReceivers, type AlertmanagerBackend } from './backend.ts'
 
 /** `filter=a="b"&filter=…`. Throws BAD_REQUEST. */
 export function matchersOf(form: Form, name: string, mode: MatcherMode): readonly CompiledMatcher[] {
+  let bytes = 0
   return form.all(name).flatMap((text) => {
     const { matchers, problem } = readMatcher(text, mode)
-    if (matchers !== null) return matchers
-    throw new PromhiveError('BAD_REQUEST', name === 'filter' ? problem : `failed to parse ${name} param: ${problem}`)
+    if (matchers === null) throw new PromhiveError('BAD_REQUEST', name === 'filter' ? problem : `failed to parse ${name} param: ${problem}`)
+    bytes = checkPatterns(matchers, bytes)
+    return matchers
   })
 }
 

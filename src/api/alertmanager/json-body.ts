@@ -1,16 +1,17 @@
 // Reads JSON bodies of requests with a limit for their size, and checks their members.
-import type { IncomingMessage } from 'node:http'
 import { messageOf } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
+import { parsingCosts } from '../../base/memory/text-cost.ts'
 import { compareText, type Labels } from '../../model/labels.ts'
 import { parseMoment, type Moment } from '../../model/moment.ts'
-import { readBody } from '../edge/read-body.ts'
+import { readBody, type BodySource } from '../edge/read-body.ts'
+import { MemoryRefusal } from '../edge/request-memory.ts'
 import { missingValue, RequestProblem, wrongType } from './responses.ts'
 
 /** @param what the name of the body in the API's description. */
-export async function readJson(request: IncomingMessage, what: string): Promise<unknown> {
-  const type = (request.headers['content-type'] ?? 'application/octet-stream').split(';')[0]!.trim()
+export async function readJson(request: BodySource, what: string): Promise<unknown> {
+  const type = (request.raw.headers['content-type'] ?? 'application/octet-stream').split(';')[0]!.trim()
   if (type.toLowerCase() !== 'application/json') {
     throw new RequestProblem(415, `unsupported media type ${JSON.stringify(type)}, only [application/json] are allowed`)
   }
@@ -18,9 +19,10 @@ export async function readJson(request: IncomingMessage, what: string): Promise<
   if (body === null) throw new RequestProblem(413, `the body has more than ${limits.alertsBodyBytesMax} bytes`)
   try {
     if (body.bytes.length === 0) throw missingValue(what)
+    request.memory.reserveParsed(body.bytes, parsingCosts.alerts)
     return JSON.parse(decodeJsonText(body.bytes))
   } catch (thrown) {
-    if (thrown instanceof RequestProblem) throw thrown
+    if (thrown instanceof RequestProblem || thrown instanceof MemoryRefusal) throw thrown
     throw new RequestProblem(400, `parsing ${what} body from "" failed, because ${messageOf(thrown)}`)
   } finally {
     body.release()

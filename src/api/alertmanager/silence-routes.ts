@@ -34,8 +34,9 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       right: 'silence',
       forTenants: true,
       ownBody: true,
-      handler: async ({ raw, caller, audited }) => {
-        const draft = readSilence(await readJson(raw, 'silence'), backend)
+      handler: async (request) => {
+        const { caller, audited } = request
+        const draft = readSilence(await readJson(request, 'silence'), backend)
         audited['matchers'] = printMatchers(draft.matcherSets[0]!)
         if (draft.id !== '') audited['replaces'] = draft.id
         // A client can write any name into the request, so the authenticated name replaces it.

@@ -8,6 +8,7 @@ import type { IncomingMessage } from 'node:http'
 import { fastify, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { failure, plainError, type ApiResponse } from './envelope.ts'
 import { uncleanPathResponse, notFoundResponse } from './not-found.ts'
+import { MemoryRefusal } from './request-memory.ts'
 import { send } from './responder.ts'
 import { routesPlugin, type RouteDependencies } from './routes-plugin.ts'
 import { prefixOf, type PeerEndpoint, type Surface } from './routes.ts'
@@ -53,7 +54,8 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
   app.setErrorHandler((thrown, request, reply) => {
     // A streamed body ends with this error if the client disconnects before its first byte.
     if ((thrown as NodeJS.ErrnoException | null)?.code === 'ERR_STREAM_PREMATURE_CLOSE' && request.cancellation.aborted) return
-    send(reply.removeHeader('Content-Encoding'), surface.errorResponse(thrown, request.routeOptions.config.api === true))
+    const response = surface.errorResponse(thrown, request.routeOptions.config.api === true)
+    send(reply.removeHeader('Content-Encoding'), thrown instanceof MemoryRefusal ? thrown.response(response) : response)
   })
   if (peers !== undefined) {
     app.all(peers.path.replaceAll(':', '::'), { config: { peersOnly: true } }, ({ raw }, reply) => peers.serve(raw, reply.hijack().raw))

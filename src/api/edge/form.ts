@@ -1,14 +1,14 @@
 // Parses parameters of URLs and form bodies like Go's net/url.
-import type { IncomingMessage } from 'node:http'
-import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { pushTo } from '../../base/multi-map.ts'
+import { parsingCosts } from '../../base/memory/text-cost.ts'
 import { quote } from '../../model/labels.ts'
-import { readBody } from './read-body.ts'
+import { readBody, type BodySource } from './read-body.ts'
 
 /** The maximum number of parameters, and size of a form body (Go's limit). */
 const pairsMax = 10_000
 const formBytesMax = 10 << 20
+const percentSign = 0x25
 
 /** Values by name: those of the body precede those of the URL. */
 export class Form {
@@ -20,8 +20,8 @@ export class Form {
   add(query: string): void {
     if (query === '') return
     let count = 0
-    for (const pair of query.split('&')) {
-      if (pair === '') continue
+    // Unlike `split`, this makes no strings for the pairs beyond the limit
+    for (const [pair] of query.matchAll(/[^&]+/g)) {
       if (++count > pairsMax) {
         this.problem ??= `more than ${pairsMax} parameters`
         return
@@ -72,25 +72,28 @@ function unescape(text: string): { text: string; problem: string | null } {
   try {
     return { text: decodeURIComponent(spaced), problem: null }
   } catch {
-    const bytes: number[] = []
-    for (let i = 0; i < spaced.length; i++) {
-      if (spaced[i] === '%') {
-        bytes.push(Number.parseInt(spaced.slice(i + 1, i + 3), 16))
+    const bytes = Buffer.from(spaced)
+    let length = 0
+    for (let i = 0; i < bytes.length; i++) {
+      if (bytes[i] === percentSign) {
+        bytes[length++] = Number.parseInt(bytes.toString('latin1', i + 1, i + 3), 16)
         i += 2
-      } else appendAll(bytes, new TextEncoder().encode(spaced[i]))
+      } else bytes[length++] = bytes[i]!
     }
-    return { text: new TextDecoder().decode(Uint8Array.from(bytes)), problem: null }
+    return { text: new TextDecoder().decode(bytes.subarray(0, length)), problem: null }
   }
 }
 
 /** Reads the parameters of the URL and of a form body. Other bodies are left to the handlers. */
-export async function readForm(raw: IncomingMessage, form: Form, query: string): Promise<void> {
+export async function readForm(request: BodySource & Readonly<{ form: Form; query: string }>): Promise<void> {
+  const { raw, memory, form, query } = request
   const type = raw.headers['content-type'] ?? ''
   const kind = type.split(';')[0]!.trim().toLowerCase()
   if (kind !== 'application/x-www-form-urlencoded' && kind !== 'multipart/form-data') return form.add(query)
-  const body = await readBody(raw, formBytesMax)
+  const body = await readBody(request, formBytesMax)
   if (body === null) throw new PromhiveError('TOO_LARGE', 'error parsing form values: http: POST too large', { bytesMax: formBytesMax })
   try {
+    memory.reserveParsed(body.bytes, parsingCosts.form)
     if (kind === 'application/x-www-form-urlencoded') form.add(new TextDecoder().decode(body.bytes))
     // as in Go: parameters of the URL precede those of multipart bodies, but follow those of URL-encoded ones
     form.add(query)

@@ -5,7 +5,9 @@ import { readZstdFrame } from '../../base/zstd-frame.ts'
 import { ByteReader } from '../../base/bytes.ts'
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import type { RequestMemory } from './request-memory.ts'
 
+export type BodySource = Readonly<{ raw: IncomingMessage; memory: RequestMemory }>
 export type Body = Readonly<{ bytes: Uint8Array; release: () => void }>
 
 /** Reusable buffers for bodies that arrive in several chunks. A request uses one only while its body arrives. */
@@ -16,13 +18,15 @@ const nothing = (): void => {}
 
 /**
  * Returns the whole body in one piece, or null if it exceeds the limit (then the rest is dropped with the connection's next step).
- * A single chunk is returned without a copy; several are copied once, into a reusable buffer. Rejects if the client disconnects.
+ * A single chunk is returned without a copy; several are copied once, into a reusable buffer. Rejects if the client disconnects,
+ * and with MemoryRefusal. Memory is reserved as the body arrives, so that a client cannot take it by only announcing a large body.
  */
-export function readBody(raw: IncomingMessage, bytesMax: number): Promise<Body | null> {
+export async function readBody({ raw, memory }: BodySource, bytesMax: number): Promise<Body | null> {
   const announced = Number(raw.headers['content-length'] ?? NaN)
-  if (announced > bytesMax) return Promise.resolve(null)
-  if (raw.aborted) return Promise.reject(clientGone(0))
-  if (raw.readableEnded) return Promise.resolve({ bytes: Buffer.alloc(0), release: nothing })
+  if (announced > bytesMax) return null
+  if (announced > 0) memory.expect(announced)
+  if (raw.aborted) throw clientGone(0)
+  if (raw.readableEnded) return { bytes: Buffer.alloc(0), release: nothing }
   return new Promise((resolve, reject) => {
     let first: Buffer | null = null
     let buffer: Buffer | null = null
@@ -37,6 +41,13 @@ export function readBody(raw: IncomingMessage, bytesMax: number): Promise<Body |
         raw.resume()
         settle(null)
         return
+      }
+      try {
+        // A buffer of unknown size grows by doubling
+        memory.reserve(announced > 0 ? chunk.length : 2 * chunk.length)
+      } catch (refusal) {
+        raw.resume()
+        return fail(refusal)
       }
       if (first === null) first = chunk
       else {
@@ -61,10 +72,11 @@ export function readBody(raw: IncomingMessage, bytesMax: number): Promise<Body |
       if (held !== null) settle({ bytes: held.subarray(0, length), release: () => giveBack(held) })
       else settle({ bytes: first ?? Buffer.alloc(0), release: nothing })
     }
-    const onAbort = (): void => {
+    const onAbort = (): void => fail(clientGone(length))
+    const fail = (thrown: unknown): void => {
       raw.off('data', onData).off('end', onEnd).off('error', onAbort).off('close', onAbort)
       if (buffer !== null) giveBack(buffer)
-      reject(clientGone(length))
+      reject(thrown)
     }
     raw.on('data', onData).on('end', onEnd).on('error', onAbort).on('close', onAbort)
   })
@@ -88,8 +100,13 @@ function giveBack(buffer: Buffer): void {
 
 const zstdFramesMax = 1_024
 
-/** Decompresses outside the main thread, and stops as soon as the limit is exceeded. Throws DECODE or TOO_LARGE. */
-export async function decompress(encoding: 'gzip' | 'zstd', bytes: Uint8Array, bytesMax: number): Promise<Uint8Array> {
+/** Decompresses outside the main thread, and stops as soon as the limit is exceeded. Throws DECODE, TOO_LARGE or MemoryRefusal. */
+export async function decompress(
+  encoding: 'gzip' | 'zstd',
+  bytes: Uint8Array,
+  bytesMax: number,
+  memory: RequestMemory,
+): Promise<Uint8Array> {
   const parts: Buffer[] = []
   let length = 0
   const read = (packed: Uint8Array): Promise<void> =>
@@ -98,9 +115,15 @@ export async function decompress(encoding: 'gzip' | 'zstd', bytes: Uint8Array, b
       stream.on('data', (part: Buffer) => {
         length += part.length
         parts.push(part)
-        if (length <= bytesMax) return
-        stream.destroy()
-        reject(new PromhiveError('TOO_LARGE', `${encoding}: more than ${bytesMax} bytes after decompression`, { bytesMax }))
+        try {
+          if (length > bytesMax)
+            throw new PromhiveError('TOO_LARGE', `${encoding}: more than ${bytesMax} bytes after decompression`, { bytesMax })
+          // For the part, and for its copy in the result
+          memory.reserve(2 * part.length)
+        } catch (thrown) {
+          stream.destroy()
+          reject(thrown)
+        }
       })
       stream.on('end', resolve)
       stream.on('error', (thrown) => reject(new PromhiveError('DECODE', `${encoding}: ${thrown.message}`, { bytes: bytes.length }, thrown)))

@@ -18,6 +18,7 @@ import { loginRoutes } from './access/login-routes.ts'
 import { CrossOriginPolicy, crossOriginRefusal, isUnsafeMethod } from './cross-origin.ts'
 import { failure, type ApiResponse } from './envelope.ts'
 import { Form, readForm } from './form.ts'
+import { RequestMemory, type RequestPool } from './request-memory.ts'
 import { byteLength, compress, send } from './responder.ts'
 import type { ResponseMemory } from './response-memory.ts'
 import { prefixOf, splitUrl, type ApiRequest, type EdgeClock, type Handler, type Observer, type Route, type Surface } from './routes.ts'
@@ -45,6 +46,7 @@ export type RouteDependencies = Readonly<{
   logger: Logger
   tracer?: Tracer
   memory: ResponseMemory
+  requestPool?: RequestPool
   /** Null without an access file. */
   access: AccessGuard | null
 }>
@@ -158,21 +160,15 @@ function authorizer(scopes: RequestScopes, access: AccessGuard | null): Authoriz
   return (route, request) => (isAudited(route, request.method) ? access.audit(request, () => call(route, request)) : call(route, request))
 }
 
-/** Calls the handler of a route and sends its response. */
-async function serve(route: Route, { logger, memory, prefix, authorize }: ServeContext, request: FastifyRequest, reply: FastifyReply) {
+function apiRequest(request: FastifyRequest, prefix: string, memory: RequestMemory): PendingRequest {
   const { raw, method, cancellation, caller } = request
-  // The client left while its password was checked. Node has discarded the body, and no later event would release the handler's resources.
-  if (raw.aborted || reply.raw.destroyed) return
   const { path, query } = splitUrl(request.url)
-  const form = new Form()
-  if (route.ownBody === true || (method !== 'POST' && method !== 'PUT')) form.add(query)
-  else await readForm(raw, form, query)
-  const fields = {
+  return Object.assign(new WithSignal(), {
     method,
     path: path.slice(prefix.length),
     query,
     parameters: request.params as ApiRequest['parameters'],
-    form,
+    form: new Form(),
     header: (name: string) => {
       const value = raw.headers[name]
       return Array.isArray(value) ? value.join(', ') : (value ?? '')
@@ -184,8 +180,25 @@ async function serve(route: Route, { logger, memory, prefix, authorize }: ServeC
     cancellation,
     span: request.span,
     raw,
+    memory,
+  })
+}
+
+/** Calls the handler of a route and sends its response. */
+async function serve(route: Route, context: ServeContext, request: FastifyRequest, reply: FastifyReply) {
+  const { logger, memory, requestPool, prefix, authorize } = context
+  const { raw, method, cancellation } = request
+  // The client left while its password was checked. Node has discarded the body, and no later event would release the handler's resources.
+  if (raw.aborted || reply.raw.destroyed) return
+  const pending = apiRequest(request, prefix, new RequestMemory(requestPool))
+  let response: Awaited<ReturnType<Handler>>
+  try {
+    if (route.ownBody === true || (method !== 'POST' && method !== 'PUT')) pending.form.add(pending.query)
+    else await readForm(pending)
+    response = await authorize(route, pending)
+  } finally {
+    pending.memory.release()
   }
-  const response = await authorize(route, Object.assign(new WithSignal(), fields))
   const isClosed = cancellation.aborted || reply.raw.destroyed
   if (typeof response === 'function') {
     try {

@@ -8,6 +8,7 @@ import type { Scope } from '../../model/scope.ts'
 import type { Caller } from './access/caller.ts'
 import type { ApiResponse } from './envelope.ts'
 import type { Form } from './form.ts'
+import type { RequestMemory } from './request-memory.ts'
 
 /** The part of the clock in src/ports that the edge uses. */
 export interface EdgeClock {
@@ -86,6 +87,8 @@ export type ApiRequest = Readonly<{
   /** The span of this request; null if it is not traced. */
   span: Span | null
   raw: IncomingMessage
+  /** Where the handler reserves what it reads and parses. */
+  memory: RequestMemory
 }>
 
 /** Writes the raw response itself. All hooks before the handler have run, and the headers that they set are kept. */
@@ -121,7 +124,7 @@ export type Route = Readonly<{
   compress?: boolean
   /** The route is also served without the route prefix, if there is one. A text is its path there. */
   alsoAtRoot?: boolean | string
-  /** The handler reads the body itself. */
+  /** The handler reads the body itself, and reserves memory for it. test/e2e/request-memory.test.ts needs to know its format. */
   ownBody?: boolean
   /** After the handler has succeeded, the access file is read again. The request fails if that file is invalid. */
   reloadsAccess?: boolean

@@ -1,8 +1,10 @@
 // Reads what all requests for saved documents have in common: the owner, the expected version and the text.
 import { utf8Text } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import type { TextCost } from '../../base/memory/text-cost.ts'
 import { badRequest } from './form.ts'
-import { readBody } from './read-body.ts'
+import { readBody, type BodySource } from './read-body.ts'
+import { MemoryRefusal } from './request-memory.ts'
 import type { ApiRequest } from './routes.ts'
 
 /** The tenant whose documents a request concerns; '' for those of no tenant. Throws BAD_REQUEST or FORBIDDEN. */
@@ -28,13 +30,15 @@ export function expectedVersionOf({ header }: Pick<ApiRequest, 'header'>): strin
   return version
 }
 
-/** The body of a route with `ownBody`. Throws TOO_LARGE or BAD_REQUEST. */
-export async function documentText({ raw }: Pick<ApiRequest, 'raw'>, bytesMax: number, noun: string): Promise<string> {
-  const body = await readBody(raw, bytesMax)
+/** The body of a route with `ownBody`. Throws TOO_LARGE, BAD_REQUEST or MemoryRefusal. */
+export async function documentText(request: BodySource, bytesMax: number, noun: string, cost: TextCost): Promise<string> {
+  const body = await readBody(request, bytesMax)
   if (body === null) throw new PromhiveError('TOO_LARGE', `cannot read the ${noun}: it may have ${bytesMax} bytes`)
   try {
+    request.memory.reserveParsed(body.bytes, cost)
     return utf8Text(body.bytes)
-  } catch {
+  } catch (thrown) {
+    if (thrown instanceof MemoryRefusal) throw thrown
     throw badRequest(`cannot read the ${noun}: it is not in UTF-8`)
   } finally {
     body.release()

@@ -41,6 +41,8 @@ export type EdgeOptions = Readonly<{
   connectionsMax: number
   /** The limit for the total size of all large responses that wait for their clients; 0 for none. */
   responseBytesMax: number
+  /** The limit for the memory of all requests that are being served (request-memory.ts). Default: none. */
+  requestBytesMax?: number
   /** Also accepts HTTP/2 without TLS. */
   http2WithoutTls?: boolean
 }>
@@ -87,7 +89,8 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
   const surface = surfaceOf(closing.signal)
   const access =
     source === null ? null : new (await import('./access/guard.ts')).AccessGuard({ source, surface, web: guard, clock, logger })
-  const app = await buildApp(surface, { ...tools, guard, memory, access })
+  const requestPool = { bytesMax: options.requestBytesMax ?? Infinity, reservedBytes: 0 }
+  const app = await buildApp(surface, { ...tools, guard, memory, requestPool, access })
   const connections = new Connections(options.connectionsMax, logger, tools.connections)
   const sessions = new Http2Sessions(clock, connections, options.readTimeoutMs)
   const onRequest: OnRequest = (request, response) => {

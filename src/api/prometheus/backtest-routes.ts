@@ -3,6 +3,7 @@ import type { Backtest } from '../../../protocols/http/backtest.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { backtestLimits } from '../../base/limits.ts'
+import { parsingCosts } from '../../base/memory/text-cost.ts'
 import type { Scope } from '../../model/scope.ts'
 import { success } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
@@ -34,6 +35,7 @@ export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBacken
     const { rulesBytesMax } = backtestLimits
     if (Buffer.byteLength(rules) > rulesBytesMax)
       throw new PromhiveError('TOO_LARGE', `cannot backtest more than ${rulesBytesMax >> 10} KiB of rules: use promhive tool backtest`)
+    request.memory.reserveParsed(Buffer.from(rules), parsingCosts.yaml)
     return { rules, origin: originOf(edge, request) }
   }
   return [

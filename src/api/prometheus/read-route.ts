@@ -22,6 +22,9 @@ import type { StatusBackend } from './status-routes.ts'
 import { copiedBytes } from '../../base/query-memory/estimate.ts'
 import type { Reservation } from '../../base/query-memory/reservation.ts'
 import { reservedResponse } from './reserved-response.ts'
+import { MemoryRefusal } from '../edge/request-memory.ts'
+import { snappyLength } from '../../../protocols/remote/snappy.ts'
+import { checkPatterns } from '../../model/matching.ts'
 
 type Edge = EdgeOf<Readonly<{ series: SeriesBackend; status: StatusBackend }>>
 
@@ -57,19 +60,21 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
     },
     ownBody: true,
     compress: false,
-    handler: async ({ raw, signal }) => {
+    handler: async ({ raw, memory, signal }) => {
       queries.inc()
       try {
         const startMs = clock.monotonicMs()
         const giveBack = await places.take(signal).finally(() => waits.observe((clock.monotonicMs() - startMs) / 1000))
         try {
-          const body = await readBody(raw, readRequestBytesMax)
+          const body = await readBody({ raw, memory }, readRequestBytesMax)
           if (body === null) return plainError(413, `request body exceeds the ${readRequestBytesMax} bytes limit`)
           let request: ReadRequest
           try {
+            memory.reserve(snappyLength(body.bytes, readRequestBytesMax).length * memoryPerByte)
             request = decodeReadRequest(body.bytes)
+            checkPatterns(request.queries.flatMap(({ matchers }) => matchers))
           } catch (thrown) {
-            if (thrown instanceof PromhiveError) return plainError(400, thrown.message)
+            if (thrown instanceof PromhiveError && !(thrown instanceof MemoryRefusal)) return plainError(400, thrown.message)
             throw thrown
           } finally {
             body.release()
@@ -89,6 +94,7 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
           )
         } catch (thrown) {
           if (!(thrown instanceof PromhiveError)) throw thrown
+          if (thrown instanceof MemoryRefusal) return thrown.response()
           if (thrown.code === 'TOO_LARGE') {
             return plainError(400, 'bytesMax' in thrown.detail ? thrown.message : `exceeded sample limit (${options.remoteReadSamplesMax})`)
           }
@@ -102,6 +108,9 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
     },
   }
 }
+
+/** For a decompressed request that has only short matchers. */
+const memoryPerByte = 20
 
 /** Values of ReadRequest.ResponseType. */
 const samples = 0

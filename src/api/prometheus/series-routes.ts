@@ -6,7 +6,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { type Labels, quote } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
-import { compileMatcher } from '../../model/matching.ts'
+import { checkPatterns, compileMatcher } from '../../model/matching.ts'
 import { type ApiResponse, successBytes } from '../edge/envelope.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 import { defaultRange } from './default-range.ts'
@@ -177,7 +177,12 @@ export function seriesRoute(edge: Edge): ApiRoute {
 
 /** Parses the selectors in match[]. Each must contain a matcher that does not match the empty text. */
 export function matcherSets(language: QueryLanguage, texts: readonly string[]): (readonly Matcher[])[] {
-  const sets = texts.map((text) => language.selector(text))
+  let bytes = 0
+  const sets = texts.map((text) => {
+    const matchers = language.selector(text)
+    bytes = checkPatterns(matchers, bytes)
+    return matchers
+  })
   for (const matchers of sets) {
     if (matchers.every((matcher) => compileMatcher(matcher).isEmptyMatch)) {
       throw badRequest('match[] must contain at least one non-empty matcher')

@@ -1,10 +1,11 @@
 // Reads the body of a push: the text format, or protobuf if the content type says so; optionally compressed with gzip or framed snappy.
-import type { IncomingMessage } from 'node:http'
 import { crc32c } from '../../base/crc32c.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import { parsingCosts } from '../../base/memory/text-cost.ts'
 import { readPushedProtobuf, readPushedText, type PushedFamily } from '../../../protocols/exposition/families.ts'
-import { unsnappy } from '../../../protocols/remote/snappy.ts'
-import { decompress, readBody } from '../edge/read-body.ts'
+import { snappyLength, unsnappy } from '../../../protocols/remote/snappy.ts'
+import { decompress, readBody, type BodySource } from '../edge/read-body.ts'
+import type { RequestMemory } from '../edge/request-memory.ts'
 
 export type PushBody = Readonly<{ bytesReceived: number; /** Throws SCRAPE where they are broken. */ families: () => PushedFamily[] }>
 
@@ -12,20 +13,21 @@ const bytesMax = 64 << 20
 const unpackedBytesMax = 256 << 20
 
 /**
- * Throws TOO_LARGE, and DECODE if the encoding is unknown or the compressed data is invalid.
+ * Throws TOO_LARGE or MemoryRefusal, and DECODE if the encoding is unknown or the compressed data is invalid.
  * @param utf8Names whether metrics and labels may have names outside the legacy alphabet.
  */
-export async function readPush(raw: IncomingMessage, utf8Names: boolean): Promise<PushBody> {
-  const body = await readBody(raw, bytesMax)
+export async function readPush({ raw, memory }: BodySource, utf8Names: boolean): Promise<PushBody> {
+  const body = await readBody({ raw, memory }, bytesMax)
   if (body === null) throw new PromhiveError('TOO_LARGE', `cannot accept a push of more than ${bytesMax} bytes`)
   try {
     const encoding = String(raw.headers['content-encoding'] ?? '').toLowerCase()
-    const bytes = await unpacked(body.bytes, encoding)
+    const bytes = await unpacked(body.bytes, encoding, memory)
     const type = String(raw.headers['content-type'] ?? '')
     const isProtobuf =
       /^application\/vnd\.google\.protobuf\b/.test(type) &&
       /proto="?io\.prometheus\.client\.MetricFamily"?/.test(type) &&
       /encoding="?delimited"?/.test(type)
+    memory.reserveParsed(bytes, isProtobuf ? parsingCosts.pushedProtobuf : parsingCosts.pushedText)
     return {
       bytesReceived: body.bytes.length,
       families: () => (isProtobuf ? readPushedProtobuf(bytes, utf8Names) : readPushedText(bytes, utf8Names)),
@@ -36,15 +38,15 @@ export async function readPush(raw: IncomingMessage, utf8Names: boolean): Promis
 }
 
 /** Always returns a copy, because the body's memory is reused. */
-async function unpacked(bytes: Uint8Array, encoding: string): Promise<Uint8Array> {
+async function unpacked(bytes: Uint8Array, encoding: string, memory: RequestMemory): Promise<Uint8Array> {
   if (encoding === '' || encoding === 'identity') return Uint8Array.from(bytes)
-  if (encoding === 'gzip') return decompress(encoding, Uint8Array.from(bytes), unpackedBytesMax)
-  if (encoding === 'snappy') return unframed(bytes)
+  if (encoding === 'gzip') return decompress(encoding, Uint8Array.from(bytes), unpackedBytesMax, memory)
+  if (encoding === 'snappy') return unframed(bytes, memory)
   throw new PromhiveError('DECODE', `content encoding ${JSON.stringify(encoding)} is not supported: use gzip or snappy`)
 }
 
 /** The framing format of snappy: (kind, length in 3 bytes, CRC and data)… Source: google/snappy framing_format.txt. */
-function unframed(bytes: Uint8Array): Uint8Array {
+function unframed(bytes: Uint8Array, memory: RequestMemory): Uint8Array {
   const parts: Uint8Array[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let total = 0
@@ -54,6 +56,8 @@ function unframed(bytes: Uint8Array): Uint8Array {
     if (!(end <= bytes.length) || (kind >= 2 && kind < 128)) throw new PromhiveError('DECODE', 'snappy: the frame is broken')
     if (kind < 2) {
       const data = bytes.subarray(at + 8, end)
+      // The part is copied twice, and an empty one still is an object
+      memory.reserve(200 + 3 * (kind === 1 ? data.length : snappyLength(data, unpackedBytesMax - total).length))
       const part = kind === 1 ? Uint8Array.from(data) : unsnappy(data, unpackedBytesMax - total)
       total += part.length
       if (total > unpackedBytesMax) throw new PromhiveError('TOO_LARGE', `snappy: more than ${unpackedBytesMax} bytes`)

@@ -37,7 +37,7 @@ export type PushgatewayOptions = Readonly<{
 
 /** The functions that the routes use. Parts of a path are the decoded segments after /metrics/; a scope adds its labels to these. */
 export interface PushgatewayBackend {
-  /** Rejects with BAD_REQUEST if the path or the metrics are invalid; returns null if there is no such path. */
+  /** Rejects with BAD_REQUEST if the path or the metrics are invalid, and TOO_LARGE if they do not fit. Null: there is no such path. */
   push(path: readonly string[], families: readonly PushedFamily[], isReplacing: boolean, scope: Scope | null): Promise<'pushed' | null>
   delete(path: readonly string[], scope: Scope | null): Promise<'deleted' | null>
   wipe(): Promise<void>
@@ -76,7 +76,7 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
   const push = async (request: ApiRequest): Promise<ApiResponse> => {
     const startMs = monotonicMs()
     const method = request.method.toLowerCase()
-    const body = await readPush(request.raw, options.utf8Names)
+    const body = await readPush(request, options.utf8Names)
     sizes.labels(method).observe(body.bytesReceived)
     try {
       const done = await backend.push(partsOf(request), body.families(), request.method === 'PUT', request.scope)

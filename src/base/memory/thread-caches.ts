@@ -1,6 +1,7 @@
 // The many small caches of a thread, which belong to modules or to compiled rules, and cannot each be given a share of the memory budget.
 // Caches of one kind share an allowance of bytes, and all are emptied when it is used up. That needs no bookkeeping for a hit, and a
 // working set that does not fit costs about what it would without a cache.
+import { clientBytes, compileLimit } from './client-memory.ts'
 import { cacheBytes, type MemoryBudget } from './memory-budget.ts'
 
 /** An entry of a Map, and the header of its key. */
@@ -53,6 +54,7 @@ export function limitThreadCaches(budget: MemoryBudget, workers: number): void {
   const kinds = ['compiled', 'results', 'selections'] as const
   const patternBytes = cacheBytes(budget, 'patterns', Infinity) / (workers + 1) / kinds.length
   for (const kind of kinds) threadCaches[kind].bytesMax = Math.min(usualBytes[kind], leastBytes[kind] + patternBytes)
+  compileLimit.bytesMax = clientBytes(budget.limitBytes, 'requests')
   threadCaches.labelValueBytesMax = cacheBytes(budget, 'labelValues', Infinity) / workers
   threadCaches.spareBytesMax = Math.min(usualBytes.spare, leastBytes.spare + budget.scrapeBytes / 8)
 }

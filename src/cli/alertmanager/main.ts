@@ -1,5 +1,6 @@
 // `promhive alertmanager`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure, 2 invalid flags, as in Alertmanager).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { clientBytes, compileLimit } from '../../base/memory/client-memory.ts'
 import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
 import { setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
@@ -32,7 +33,9 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
   const ended = Promise.withResolvers<void>()
   let server: AlertmanagerServer | null = null
   try {
-    server = new AlertmanagerServer(alertmanagerSettings(flags, features, memoryLimit(1) / 2), logger)
+    const limitBytes = memoryLimit(1)
+    compileLimit.bytesMax = clientBytes(limitBytes, 'requests')
+    server = new AlertmanagerServer(alertmanagerSettings(flags, features, limitBytes / 2, limitBytes), logger)
     logger.info({ version: buildInfo.version, node: process.version, config: flags['config.file'] }, 'Starting Alertmanager')
     for (const [flag, why] of parsed.needless) logger.info({ flag, why }, 'This flag has no effect here')
     onShutdownSignal((signal) => {

@@ -1,9 +1,12 @@
 // `promhive pushgateway`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { clientBytes } from '../../base/memory/client-memory.ts'
 import { parsePushgatewayFlags } from '../../config/pushgateway-flags.ts'
+import { limitGarbage } from '../../ports/node/garbage-limit.ts'
 import { setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
 import { loadMachineZone } from '../../ports/node/machine-zone.ts'
+import { memoryLimit } from '../../ports/node/memory-limit.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { PushgatewayServer } from '../../server/pushgateway/server.ts'
@@ -24,7 +27,9 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
   loadMachineZone()
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
   const ended = Promise.withResolvers<void>()
-  const server = new PushgatewayServer(flags, logger, () => ended.resolve())
+  const limitBytes = memoryLimit(1)
+  const memory = { pushesBytes: clientBytes(limitBytes, 'pushes'), requestsBytes: clientBytes(limitBytes, 'requests') }
+  const server = new PushgatewayServer(flags, logger, () => ended.resolve(), null, null, memory)
   onShutdownSignal((signal) => {
     logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')
     ended.resolve()
@@ -33,6 +38,7 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
     await server.start()
     logger.info({ address: server.addresses.join(', '), version: buildInfo.version }, 'Pushgateway is ready')
     setSmallHeapFlags()
+    limitGarbage(limitBytes, 50)
     await ended.promise
     await server.stop()
     return 0

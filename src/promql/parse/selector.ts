@@ -2,7 +2,7 @@
 
 import { quote } from '../../model/labels.ts'
 import type { MatchKind, Matcher } from '../../model/matcher.ts'
-import { compileMatcher } from '../../model/matching.ts'
+import { compileMatcher, patternBytes } from '../../model/matching.ts'
 import { messageOf } from '../../base/errors.ts'
 import { unquoteString } from '../lex/string.ts'
 import { canBeLabelName, type Token } from '../lex/token.ts'
@@ -10,12 +10,15 @@ import type { VectorSelector } from '../ast.ts'
 import type { TokenStream } from './tokens.ts'
 
 const nameLabel = '__name__'
+/** A selector becomes a leaf of the plan, which is copied to the shards. */
+const selectorBytes = 4_000
 
 /** Parses a selector that starts with a name, which has been taken already, or with braces. The matcher of a name in front comes last. */
 export function parseSelector(tokens: TokenStream, name: Token | null): VectorSelector {
   const matchers: Matcher[] = []
   const from = name?.from ?? tokens.peek().from
   let to = name?.to ?? from
+  tokens.reserve(selectorBytes, { from, to })
   if (tokens.peek().kind === '{') to = parseMatchers(tokens, matchers)
   if (name !== null) matchers.push({ name: nameLabel, kind: '=', value: name.text })
   return {
@@ -58,6 +61,7 @@ function parseMatcher(tokens: TokenStream): Matcher | null {
   const value = tokens.expect('string', 'label matching', 'string')
   const matcher = { name, kind: sign.kind, value: unquoteString(value.text) }
   if (matcher.kind === '=' || matcher.kind === '!=') return matcher
+  tokens.reserve(patternBytes(matcher), value)
   try {
     compileMatcher(matcher)
     return matcher

@@ -1,12 +1,16 @@
-// What all parts of the PromQL parser share: the tokens with one look ahead, the problems, and the limit of nesting.
+// What all parts of the PromQL parser share: the tokens with one look ahead, the problems, and the limits of nesting and memory.
 
 import { limits } from '../../base/limits.ts'
+import { compileLimit, memoryExcess } from '../../base/memory/client-memory.ts'
 import type { Problem, Span } from '../ast.ts'
 import { describeToken, type Token, type TokenKind } from '../lex/token.ts'
 import { Lexer } from '../lex/lex.ts'
 
 /** Ends the parsing after a problem has been recorded. parse.ts catches this error. */
 export class ParseAbort extends Error {}
+
+/** A token's part of the syntax tree, and of the plan or the JSON that is made of the tree. */
+const tokenBytes = 600
 
 export class TokenStream {
   readonly problems: Problem[] = []
@@ -15,6 +19,7 @@ export class TokenStream {
   readonly #lexer: Lexer
   #ahead: Token | null = null
   #depth = 0
+  #memoryBytes = 0
 
   constructor(text: string) {
     this.#lexer = new Lexer(text)
@@ -35,7 +40,16 @@ export class TokenStream {
   take(): Token {
     const token = this.peek()
     this.#ahead = null
+    this.reserve(tokenBytes, token)
     return token
+  }
+
+  /** Counts memory that the query will take, and ends the parsing if that is too much. */
+  reserve(bytes: number, { from, to }: Span): void {
+    this.#memoryBytes += bytes
+    if (this.#memoryBytes <= compileLimit.bytesMax) return
+    this.problem({ from, to }, memoryExcess('the query', compileLimit.bytesMax))
+    throw new ParseAbort()
   }
 
   /** Takes the next token if it is of this kind. */

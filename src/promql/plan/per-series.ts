@@ -25,7 +25,7 @@ export function hasOneName({ matchers }: VectorSelector): boolean {
  * them. The coordinator evaluates the remaining operations.
  */
 const knownValuesMax = 1 << 20
-/** Planning cannot be cancelled, so it applies operators only this often. */
+/** Planning cannot be cancelled during a search, so it applies operators only this often. */
 const knownOperationsMax = 1 << 22
 
 /** Searches the expressions of one query. */

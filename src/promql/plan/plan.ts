@@ -40,6 +40,8 @@ export type PlanOptions = Readonly<{
   features?: Partial<PromqlFeatures>
   /** Matchers that all series must pass, also those that no selector names, such as the info series of info(). Default: none. */
   scope?: readonly Matcher[] | undefined
+  /** Called after every few expressions. Throws to end the planning. */
+  poll?: () => void
 }>
 
 /** Plans any valid expression. Throws PROMQL_PARSE if a duration is invalid, or if the type of the expression does not fit the query. */
@@ -79,6 +81,8 @@ const histogramsPass: ReadonlySet<string> = new Set([
   'unless',
 ])
 
+const expressionsBetweenPolls = 64
+
 class PlanBuilder {
   readonly #options: PlanOptions
   readonly #features: PromqlFeatures
@@ -89,6 +93,7 @@ class PlanBuilder {
   /** True inside histogram_count and similar functions, which need only count and sum, as long as nothing in between needs more. */
   #statsSuffice = false
   #subqueries = 0
+  #expressions = 0
 
   constructor(options: PlanOptions, graph: PlanGraph) {
     this.#options = options
@@ -99,6 +104,7 @@ class PlanBuilder {
   }
 
   build(expr: Expr, grid: Grid): Node {
+    if (++this.#expressions % expressionsBetweenPolls === 0) this.#options.poll?.()
     if (expr.kind === 'paren') return this.build(expr.expr, grid)
     if (grid.steps > 1) {
       const { invariant, wrap } = this.#invariance.of(expr)

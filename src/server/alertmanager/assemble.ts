@@ -22,6 +22,7 @@ import { SilenceStore } from '../../alerting/silences.ts'
 import { alertmanagerVersion } from '../../alerting/version.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
+import { clientBytes } from '../../base/memory/client-memory.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -90,6 +91,7 @@ export async function openAlertmanager(
     random,
     silencesMax: Math.max(0, flags['silences.max-silences']),
     silenceBytesMax: Math.max(0, flags['silences.max-silence-size-bytes']),
+    memoryBytesMax: clientBytes(settings.limitBytes, 'silences'),
     isLabelName: (name) => isLabelName(name, options.matcherMode),
     tenantLabel: () => tenancy().label,
   })

@@ -10,6 +10,7 @@ import { printFlag } from '../../config/flag-parser.ts'
 import { memoryLimit } from '../../ports/node/memory-limit.ts'
 import type { AccessFile } from '../access/access-file.ts'
 import { fallbackFiles, withoutFallback } from '../fallback-files.ts'
+import { budgetOf } from '../prometheus/settings.ts'
 import { checkAlertmanagerFiles } from './config-file.ts'
 import type { Alertmanager } from './alertmanager.ts'
 import type { OwnAlertmanager } from './own-alertmanager.ts'
@@ -48,7 +49,8 @@ export function embeddedAlertmanager(
   const files = fallbackFiles(flags['config.fallback-path'], 'alertmanager', logger)
   if (files !== withoutFallback) files.loadFirst(() => checkAlertmanagerFiles(flags['alertmanager.config.file'], files))
   const usesCopy = files.usesCopy()
-  const server = new AlertmanagerServer(alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8), logger, access, files)
+  const settings = alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8, budgetOf(flags).limitBytes)
+  const server = new AlertmanagerServer(settings, logger, access, files)
   return {
     async start(host) {
       await server.start({ ...host, destinations, separatesGroups: flags['web.enable-config-api'] })

@@ -16,6 +16,7 @@ import type { Logger } from '../../base/logger.ts'
 import { md5 } from '../../base/md5.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import { localZone } from '../../base/time-zone.ts'
+import { clientBytes } from '../../base/memory/client-memory.ts'
 import { loadAlertmanagerConfig, parseAlertmanagerConfig, type AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { DocumentStore } from '../../documents/store.ts'
 import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts'
@@ -192,6 +193,7 @@ export class AlertmanagerServer {
         readTimeoutMs: 6 * 60_000,
         connectionsMax: 0,
         responseBytesMax: 0,
+        requestBytesMax: clientBytes(this.#settings.limitBytes, 'requests'),
         http2WithoutTls: true,
       },
       (closing) =>

@@ -14,6 +14,8 @@ export type AlertmanagerSettings = Readonly<{
   /** `/` or `/alertmanager`, without a trailing slash. */
   routePrefix: string
   options: AlertmanagerOptions
+  /** The memory limit of the process; Infinity: none. */
+  limitBytes: number
 }>
 
 /** Room for about 400,000 alerts. */
@@ -21,18 +23,21 @@ const alertsBytesMax = 1 << 30
 
 /**
  * @param memoryBytes how much of the process's memory alerts may take by default.
+ * @param limitBytes the memory limit of the process.
  * @throws PromhiveError CONFIG_INVALID if the external URL is invalid.
  */
 export function alertmanagerSettings(
   flags: AlertmanagerFlags,
   features: ReadonlySet<AlertmanagerFeature>,
   memoryBytes = Infinity,
+  limitBytes = Infinity,
 ): AlertmanagerSettings {
   const externalUrl = externalUrlOf(flags)
   const prefix = flags['web.route-prefix'] === '' ? parseHttpUrl(externalUrl)!.pathname : flags['web.route-prefix']
   return {
     flags,
     features,
+    limitBytes,
     dataDirectory: flags['storage.path'].replace(/(?<=.)\/+$/, ''),
     routePrefix: `/${prefix.replace(/^\/+|\/+$/g, '')}`,
     options: {

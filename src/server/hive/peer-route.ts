@@ -13,6 +13,7 @@ import { utf8Bytes } from '../../base/bytes.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { MemberStorageDependencies } from './member-parts.ts'
+import { RequestMemory } from '../../api/edge/request-memory.ts'
 
 const requestBytesMax = 64 << 20
 
@@ -32,7 +33,7 @@ export async function servePeer(node: Responder, hiveSecret: string, request: In
   const secret = String(request.headers[peerSecretHeader] ?? '')
   let reply = secretRefusal(secret, hiveSecret)
   if (reply === null) {
-    const body = await readBody(request, requestBytesMax).catch(() => null)
+    const body = await readBody({ raw: request, memory: new RequestMemory() }, requestBytesMax).catch(() => null)
     reply = body === null ? { status: 413, body: utf8Bytes('the request is too large') } : await node.respond(secret, body.bytes, gone)
     body?.release()
   }

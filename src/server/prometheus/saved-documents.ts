@@ -4,18 +4,33 @@ import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { DocumentData, DocumentsBackend } from '../../api/prometheus/rules/saved-document-routes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
+import { clientBytes } from '../../base/memory/client-memory.ts'
+import { keepingCosts, memoryOf } from '../../base/memory/text-cost.ts'
 import type { Sharing } from '../../documents/changes.ts'
 import type { DocumentFolder, FolderDependencies } from '../../documents/folder.ts'
 import { kindNames, openFolder, protectSecrets, type KindName } from '../../documents/kinds.ts'
 import { DocumentStore } from '../../documents/store.ts'
 import type { Random } from '../../ports/random.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { expansionBytes } from '../../model/regex-size.ts'
 
 export type DocumentDependencies = FolderDependencies &
-  Readonly<{ clock: Clock; random: Random; hive: Pick<ReplicationDependencies, 'bus' | 'membership'> | null }>
+  Readonly<{
+    clock: Clock
+    random: Random
+    hive: Pick<ReplicationDependencies, 'bus' | 'membership'> | null
+    /** The memory limit of the process. Default: none. */ limitBytes?: number
+  }>
 
 const ownedKinds = kindNames.filter((kind) => kind !== 'sharedDashboards')
 const unreadableNotice = 'Some saved rules, routes or dashboards cannot be read, and have no effect. Save them again.'
+
+/** Routes keep their compiled patterns. Those of rules are in a cache, and dashboards are parsed when they are opened. */
+const memoryInUse = {
+  dashboards: (text: string) => memoryOf(Buffer.from(text), keepingCosts.text),
+  rules: (text: string) => memoryOf(Buffer.from(text), keepingCosts.yaml),
+  alertmanager: (text: string) => memoryOf(Buffer.from(text), keepingCosts.yaml) + expansionBytes(text),
+}
 
 export class SavedDocuments implements DocumentsBackend {
   readonly #dataDirectory: string
@@ -33,7 +48,8 @@ export class SavedDocuments implements DocumentsBackend {
 
   /** Can be read before `start`. Shared dashboards have a store of their own, because their files are the source of truth. */
   store(kind: Exclude<KindName, 'sharedDashboards'>): DocumentStore {
-    return (this.#stores[kind] ??= new DocumentStore(this.folder(kind), this.sharing(kind)))
+    const bytesMax = clientBytes(this.#deps.limitBytes ?? Infinity, 'documents')
+    return (this.#stores[kind] ??= new DocumentStore(this.folder(kind), this.sharing(kind), { bytesMax, bytesOf: memoryInUse[kind] }))
   }
 
   folder(kind: KindName): DocumentFolder {

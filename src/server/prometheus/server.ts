@@ -154,7 +154,11 @@ export class Server {
     this.#receiving = new Receiving(clock, deps.member?.hive ?? null, settings.memory.headBytes)
     this.#watch = new LoopWatch(logger)
     const ports = { disk: this.#disk, clock, random: this.#random, logger: logger.child({ component: 'documents' }) }
-    this.#documents = new SavedDocuments(settings.dataDirectory, { ...ports, hive: deps.member?.hive ?? null })
+    this.#documents = new SavedDocuments(settings.dataDirectory, {
+      ...ports,
+      hive: deps.member?.hive ?? null,
+      limitBytes: settings.memory.limitBytes,
+    })
     this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http: this.#http, metrics, logger })
     this.#notifications = new Notifications(() => clock.nowMs(), settings.flags['web.max-notifications-subscribers'], metrics)
     this.#teamRules = new TeamRules({

@@ -4,12 +4,14 @@ import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerView } from '../../../protocols/bus/peer-message.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
+import { clientBytes } from '../../base/memory/client-memory.ts'
 import { parsePushgatewayFlags } from '../../config/pushgateway-flags.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { DrainRecord } from '../../pushgateway/drains.ts'
 import type { AccessFile } from '../access/access-file.ts'
 import type { HiveNode } from '../hive/open.ts'
+import { budgetOf } from '../prometheus/settings.ts'
 import { PushgatewayServer } from './server.ts'
 
 export function embeddedPushgateway(
@@ -29,7 +31,9 @@ export function embeddedPushgateway(
   ]
   const parsed = parsePushgatewayFlags(own, '')
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
-  if (member === null) return new PushgatewayServer(parsed.flags, logger, () => {}, access)
+  const { limitBytes } = budgetOf(flags)
+  const memory = { pushesBytes: clientBytes(limitBytes, 'embeddedPushes'), requestsBytes: clientBytes(limitBytes, 'requests') }
+  if (member === null) return new PushgatewayServer(parsed.flags, logger, () => {}, access, null, memory)
   const { membership } = member.hive
   const request = member.storage.requestPeer
   const learnTable = async (node: number): Promise<void> => {
@@ -39,7 +43,14 @@ export function embeddedPushgateway(
   }
   // Revisions belong to one hive, and this directory is emptied when the node joins another
   const record = new DrainRecord({ membership, disk: nodeDisk(), path: `${dataDirectory}/promhive/pushgateway.json`, logger })
-  const server = new PushgatewayServer(parsed.flags, logger, () => {}, access, { peers: { membership, request, learnTable }, record })
+  const server = new PushgatewayServer(
+    parsed.flags,
+    logger,
+    () => {},
+    access,
+    { peers: { membership, request, learnTable }, record },
+    memory,
+  )
   member.storage.pushgateway = (received) => server.replication!.respond(received)
   return server
 }

@@ -1,7 +1,7 @@
 // `promhive pushgateway` on a machine: pushed metrics, the persistence file, and the HTTP server.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { MetricsRegistry, type MetricKind } from '../../base/metrics.ts'
+import { MetricsRegistry, singleMetric, type MetricKind } from '../../base/metrics.ts'
 import type { Route, Surface } from '../../api/edge/routes.ts'
 import { startEdge, type Api } from '../../api/edge/server.ts'
 import { pushgatewaySurface, type PushgatewayBackend } from '../../api/pushgateway/pushgateway-api.ts'
@@ -27,12 +27,16 @@ import { buildInfo } from '../prometheus/build-info.ts'
 import { processMetrics } from '../prometheus/process-metrics.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 
+/** In bytes: for pushed metrics, and for requests while they are served. */
+export type PushgatewayMemory = Readonly<{ pushesBytes: number; requestsBytes: number }>
+
 export class PushgatewayServer {
   /** Null outside a hive. */
   readonly replication: PushReplication | null
   readonly #flags: PushgatewayFlags
   readonly #logger: Logger
   readonly #onQuit: () => void
+  readonly #memory: PushgatewayMemory
   #access: AccessFile | null
   readonly #clock = nodeClock()
   readonly #startMs = this.#clock.nowMs()
@@ -52,7 +56,9 @@ export class PushgatewayServer {
     onQuit: () => void,
     hostAccess: AccessFile | null = null,
     hive: Pick<ReplicationDependencies, 'peers' | 'record'> | null = null,
+    memory: PushgatewayMemory = { pushesBytes: Infinity, requestsBytes: Infinity },
   ) {
+    this.#memory = memory
     this.#access = hostAccess
     this.#flags = flags
     this.#logger = logger
@@ -61,12 +67,18 @@ export class PushgatewayServer {
       (name) => this.#ownTypes.get(name) ?? null,
       !flags['push.disable-consistency-check'],
       () => this.#access?.current().scopeLabel ?? '',
+      memory.pushesBytes,
     )
     const path = flags['persistence.file']
     const persistence = path === '' ? null : new Persistence(this.#store, { disk: nodeDisk(), path, logger, isReplicated: hive !== null })
     this.#persistence = persistence
     this.replication = hive && persistence && new PushReplication({ ...hive, store: this.#store, persistence, clock: this.#clock, logger })
     this.#metrics.collect(processMetrics(this.#startMs, buildInfo, 'pushgateway'))
+    if (memory.pushesBytes < Infinity)
+      this.#metrics.collect(() => [
+        singleMetric('gauge', 'promhive_pushed_memory_bytes', 'Estimated memory of all pushed metrics.', this.#store.bytes),
+        singleMetric('gauge', 'promhive_pushed_memory_limit_bytes', 'Memory beyond which pushes are refused.', memory.pushesBytes),
+      ])
   }
 
   get addresses(): readonly string[] {
@@ -96,6 +108,7 @@ export class PushgatewayServer {
         readTimeoutMs: 5 * 60_000,
         connectionsMax: 0,
         responseBytesMax: 0,
+        requestBytesMax: this.#memory.requestsBytes,
       },
       () =>
         whileCurrent(
@@ -170,7 +183,7 @@ export class PushgatewayServer {
           store.push(labels, families, isReplacing, this.#clock.nowMs())
         } catch (thrown) {
           // Alerts depend on the time of the failure. A disk error must not hide the refusal; the next save retries and reports it
-          await this.#commit([labels], { kind: 'refused' }).catch(() => {})
+          if (store.find(labels) !== null) await this.#commit([labels], { kind: 'refused' }).catch(() => {})
           throw thrown
         }
         const names = families.map(({ name }) => name).filter((name) => name !== pushFailureName)

@@ -163,9 +163,9 @@ it.each(['1.1', '2'])('runs no handler for a client of HTTP/%s that left during 
     .spyOn(WebGuard.prototype, 'check')
     .mockImplementationOnce((_request, response) => (arrived.resolve(response), verdict.promise))
   const bodies = []
-  server.page.handler = async ({ raw }) => {
+  server.page.handler = async ({ raw, memory }) => {
     bodies.push('unread')
-    bodies.push((await readBody(raw, 100)).bytes.toString())
+    bodies.push((await readBody({ raw, memory }, 100)).bytes.toString())
     return plain(200, '')
   }
   const client =
@@ -184,9 +184,9 @@ it.each(['1.1', '2'])('runs no handler for a client of HTTP/%s that left during 
 it.each([0, 8])('takes no part of a body for the whole when its stream is reset with code %i', async (code) => {
   await using server = await start()
   const outcome = Promise.withResolvers()
-  server.page.handler = async ({ raw }) => {
+  server.page.handler = async ({ raw, memory }) => {
     outcome.resolve(
-      await readBody(raw, 100).then(
+      await readBody({ raw, memory }, 100).then(
         ({ bytes }) => bytes.toString(),
         (thrown) => thrown.code,
       ),

@@ -49,7 +49,7 @@ it('keeps the spelling of header names, and adds no charset', async () => {
 })
 
 it.each(['text', '', 'application/json'])('leaves a body with the content type %j to its route', async (type) => {
-  const handler = async ({ raw }) => plain(200, String((await readBody(raw, 10)).bytes))
+  const handler = async (request) => plain(200, String((await readBody(request, 10)).bytes))
   await using server = await start([{ methods: ['POST'], path: '/push/*', ownBody: true, handler }])
   expect(await server.exchange('POST /push/a', `Content-Type: ${type}\r\nContent-Length: 3\r\n`, 'a 1')).toMatch(/ 200 [^]*\na 1$/)
 })

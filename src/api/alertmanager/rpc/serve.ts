@@ -25,6 +25,8 @@ export type Procedure = Readonly<{
 const registry = registryOf(servedFiles)
 /** The largest limit that the library accepts. */
 const frameBytesMax = 0xffffffff
+/** The library parses messages itself, so they reserve nothing. A byte of JSON can take 50 bytes, in each of several calls at a time. */
+const memoryPerByte = 400
 
 /** Resolves when the response is closed. */
 export async function serve(procedure: Procedure, request: ApiRequest, response: ServerResponse): Promise<void> {
@@ -48,9 +50,10 @@ export async function serve(procedure: Procedure, request: ApiRequest, response:
     // The error would never reach a client that does not read
     if (error !== null && response.writableNeedDrain) response.destroy()
   }
+  const affordableBytes = Math.floor(request.memory.roomBytes / memoryPerByte)
   const router = createConnectRouter({
     acceptCompression: [compressionGzip],
-    readMaxBytes: Math.min(limits.readBytesMax || bodyBytesMax || globalLimits.alertsBodyBytesMax, frameBytesMax),
+    readMaxBytes: Math.min(limits.readBytesMax || bodyBytesMax || globalLimits.alertsBodyBytesMax, frameBytesMax, affordableBytes),
     writeMaxBytes: Math.min(limits.sendBytesMax || Infinity, frameBytesMax),
     requestGate({ signal, protocolName }: HandlerContext) {
       call = admit((code, message) => ending.abort(new ConnectError(message, Code[code])))

@@ -5,6 +5,7 @@ import type { Place } from '../../../../protocols/http/dashboard-grid.ts'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { limits } from '../../../base/limits.ts'
 import { count, fail, flag, list, object, text, withDefault, type Shape } from '../../../base/shape.ts'
+import { parsingCosts } from '../../../base/memory/text-cost.ts'
 import { failure, success, type ApiResponse } from '../../edge/envelope.ts'
 import { badRequest } from '../../edge/form.ts'
 import { documentText, expectedVersionOf, ownerOf } from '../../edge/saved-documents.ts'
@@ -51,7 +52,7 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
     },
   })
   const draft = route('POST', 'draft', async (editing, request) =>
-    success(editing.draft(draftOf(await documentText(request, draftBytesMax, 'draft')))),
+    success(editing.draft(draftOf(await documentText(request, draftBytesMax, 'draft', parsingCosts.dashboard)))),
   )
   return [
     { ...draft, readsOnly: true },
@@ -84,7 +85,7 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
       'bad_data',
       'cannot change the dashboard: send If-Match with the ETag of its source, or If-None-Match: * for a new one',
     )
-  const text = method === 'DELETE' ? null : await documentText(request, limits.dashboardBytesMax, 'dashboard')
+  const text = method === 'DELETE' ? null : await documentText(request, limits.dashboardBytesMax, 'dashboard', parsingCosts.dashboard)
   if (expected !== null) audited['replaces'] = expected
   const { uid, tenant } = addressOf(request)
   const version = await editing.change({ uid, text, expected, resolves: form.first('resolve') === '1', author: caller?.name ?? '' }, tenant)

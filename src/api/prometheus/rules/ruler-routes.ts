@@ -3,6 +3,7 @@ import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
 import type { SavedGroupData, SavedRuleData } from '../../../../protocols/http/saved-rules.ts'
 import { errorCodes, PromhiveError } from '../../../base/errors.ts'
 import { limits } from '../../../base/limits.ts'
+import { parsingCosts } from '../../../base/memory/text-cost.ts'
 import { plainError, success, type ApiResponse } from '../../edge/envelope.ts'
 import { badRequest } from '../../edge/form.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
@@ -90,7 +91,7 @@ const changeOf = (request: ApiRequest): GroupChange => ({
   author: request.caller?.name ?? '',
   expected: expectedVersionOf(request),
 })
-const textOf = (request: ApiRequest): Promise<string> => documentText(request, limits.savedYamlBytesMax, 'rule group')
+const textOf = (request: ApiRequest): Promise<string> => documentText(request, limits.savedYamlBytesMax, 'rule group', parsingCosts.yaml)
 
 const yaml = (body: string, headers = {}): ApiResponse => ({
   status: 200,

@@ -1,11 +1,15 @@
 // /api/v1/write, /read, /otlp/v1/metrics: requests with protobuf bodies.
-import { otlpResponse, type OtlpOutcome } from '../../../../protocols/otlp/response.ts'
+import { otlpResponse, otlpTypes, type OtlpOutcome } from '../../../../protocols/otlp/response.ts'
+import { snappyLength } from '../../../../protocols/remote/snappy.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import { limits } from '../../../base/limits.ts'
+import { parsingCosts } from '../../../base/memory/text-cost.ts'
 import type { Scope } from '../../../model/scope.ts'
-import { plainError } from '../../edge/envelope.ts'
+import { wholeBytesMax } from '../../../write-receiver/remote-write.ts'
+import { plainError, type ApiResponse } from '../../edge/envelope.ts'
 import { decompress, readBody } from '../../edge/read-body.ts'
-import type { ApiRequest } from '../../edge/routes.ts'
+import { MemoryRefusal } from '../../edge/request-memory.ts'
+import type { ApiRequest, Handler } from '../../edge/routes.ts'
 import { LateSenders } from './late-senders.ts'
 import type { ApiRoute, Operation } from '../openapi-operation.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
@@ -31,6 +35,9 @@ const otherPaths: Readonly<Record<string, readonly string[]>> = {
   ],
   '/api/v1/otlp/v1/metrics': ['/otlp/v1/metrics', '/api/v1/otlp', '/opentelemetry/v1/metrics', '/insert/:account/opentelemetry/v1/metrics'],
 }
+
+/** For a decompressed message and its samples in columns. New series count for the limit of the head. */
+const memoryPerByte = 5
 
 export function writeRoutes(edge: Edge): ApiRoute[] {
   const receiving = receivingRoutes(edge)
@@ -59,15 +66,19 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
       },
       ownBody: true,
       compress: false,
-      handler: async (request) => {
-        const { raw, header, scope } = request
+      handler: withPlainRefusals(async (request) => {
+        const { header, scope, memory } = request
         if (receiver === null) return plainError(404, 'remote write receiver needs to be enabled with --web.enable-remote-write-receiver')
         const message = receiver.accept(header('content-type'), header('content-encoding'))
         if (typeof message !== 'string') return plainError(message.status, message.message)
-        const body = await readBody(raw, limits.remoteWriteCompressedBytesMax)
+        const body = await readBody(request, limits.remoteWriteCompressedBytesMax)
         if (body === null) return plainError(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
+        const length = decompressedLength(body.bytes)
+        memory.reserve(length * memoryPerByte)
         const outcome = receiver.receive(message, body.bytes, scope)
         body.release() // all data has been copied into columns
+        // The samples wait for the log under a limit of their own, but a longer message is kept until they are stored
+        if (length <= wholeBytesMax) memory.release()
         const { status, message: text, written, retryAfterSeconds } = await outcome
         lateSenders.note(request, text)
         const headers: Record<string, string> = {}
@@ -79,7 +90,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         if (retryAfterSeconds > 0) headers['Retry-After'] = String(retryAfterSeconds)
         if (status === 204) return { status, contentType: '', body: '', headers }
         return plainError(status, text, headers)
-      },
+      }),
     },
     {
       methods: post,
@@ -113,9 +124,26 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
   ]
 }
 
+function withPlainRefusals(handler: (request: ApiRequest) => Promise<ApiResponse>): Handler {
+  return (request) =>
+    handler(request).catch((thrown: unknown) => {
+      if (thrown instanceof MemoryRefusal) return thrown.response()
+      throw thrown
+    })
+}
+
+/** 0 if the length is invalid, which the receiver reports. */
+function decompressedLength(body: Uint8Array): number {
+  try {
+    return snappyLength(body, limits.remoteWriteDecompressedBytesMax).length
+  } catch {
+    return 0
+  }
+}
+
 async function receiveOtlp(
   { options, backend }: Edge,
-  { raw, scope }: ApiRequest,
+  { raw, memory, scope }: ApiRequest,
   contentType: string,
   encoding: string,
 ): Promise<OtlpOutcome> {
@@ -125,13 +153,16 @@ async function receiveOtlp(
   }
   if (encoding !== '' && encoding !== 'gzip' && encoding !== 'zstd')
     return refused(415, `unsupported compression: ${encoding}. Only "gzip", "zstd" or no compression supported`)
-  const body = await readBody(raw, limits.remoteWriteCompressedBytesMax)
-  if (body === null) return refused(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
-  let { bytes } = body
+  let bytes: Uint8Array
   try {
-    if (encoding !== '') bytes = await decompress(encoding, bytes, limits.remoteWriteDecompressedBytesMax)
+    const body = await readBody({ raw, memory }, limits.remoteWriteCompressedBytesMax)
+    if (body === null) return refused(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
+    bytes = encoding === '' ? body.bytes : await decompress(encoding, body.bytes, limits.remoteWriteDecompressedBytesMax, memory)
+    if (contentType === otlpTypes.json) memory.reserveParsed(bytes, parsingCosts.json)
+    else memory.reserve(bytes.length * memoryPerByte)
   } catch (thrown) {
-    if (!(thrown instanceof PromhiveError)) throw thrown
+    if (!(thrown instanceof PromhiveError) || thrown.code === 'QUERY_CANCELED') throw thrown
+    if (thrown.code === 'UNAVAILABLE') return { ...refused(503, thrown.message), retryAfterSeconds: 1 }
     return refused(thrown.code === 'TOO_LARGE' ? 413 : 400, thrown.message)
   }
   // the body is not released, because the decoder may still read it while waiting

@@ -1,0 +1,66 @@
+// Limits the memory of the requests that are being served at one address. A request reserves its body as that arrives, and what the body
+// will be parsed into before it is parsed. Requests are refused and do not wait, because a waiting one would keep its body.
+import { PromhiveError } from '../../base/errors.ts'
+import { memoryExcess } from '../../base/memory/client-memory.ts'
+import { memoryOf, type TextCost } from '../../base/memory/text-cost.ts'
+import { plainError, type ApiResponse } from './envelope.ts'
+
+/** Requests up to this size may exceed the limit by a quarter, so that large ones cannot keep alerts or queries out. */
+const smallBytesMax = 1 << 20
+const smallShare = 1.25
+
+/** Has the same status on all routes: 413 if the request can never fit, 503 if others have the memory. */
+export class MemoryRefusal extends PromhiveError {
+  /** @param response has the message in the format of the route's errors. Default: plain text. */
+  response(response = plainError(500, this.message)): ApiResponse {
+    if (this.code === 'TOO_LARGE') return { ...response, status: 413 }
+    return { ...response, status: 503, headers: { ...response.headers, 'Retry-After': '1' } }
+  }
+}
+
+/** `bytesMax` is Infinity without a limit. */
+export type RequestPool = { readonly bytesMax: number; reservedBytes: number }
+
+/** The reservation of one request. The edge releases it when the handler has ended. */
+export class RequestMemory {
+  #pool: RequestPool
+  #bytes = 0
+
+  constructor(pool: RequestPool = { bytesMax: Infinity, reservedBytes: 0 }) {
+    this.#pool = pool
+  }
+
+  /** How much more this request could reserve if it were alone. */
+  get roomBytes(): number {
+    return this.#pool.bytesMax - this.#bytes
+  }
+
+  /** Throws MemoryRefusal if the request could never reserve this much more. */
+  expect(bytes: number): void {
+    if (bytes <= this.roomBytes) return
+    const why = memoryExcess('it', this.#pool.bytesMax)
+    throw new MemoryRefusal('TOO_LARGE', `cannot accept the request: ${why}. Send less at a time, or raise the limit`)
+  }
+
+  /** To be called before memory is allocated. Throws MemoryRefusal. */
+  reserve(bytes: number): void {
+    this.expect(bytes)
+    const pool = this.#pool
+    if (pool.reservedBytes + bytes > pool.bytesMax * (this.#bytes + bytes <= smallBytesMax ? smallShare : 1))
+      throw new MemoryRefusal('UNAVAILABLE', `cannot accept the request now: ${memoryExcess('all running requests', pool.bytesMax)}`)
+    this.#bytes += bytes
+    pool.reservedBytes += bytes
+  }
+
+  /** To be called before a text is parsed. Throws MemoryRefusal. */
+  reserveParsed(text: Uint8Array, cost: TextCost): void {
+    if (this.#pool.bytesMax < Infinity) this.reserve(memoryOf(text, cost))
+  }
+
+  /** A handler that has outlived its timeout may still reserve, and nobody would release that. So it no longer counts for the others. */
+  release(): void {
+    this.#pool.reservedBytes -= this.#bytes
+    this.#pool = { bytesMax: this.#pool.bytesMax, reservedBytes: 0 }
+    this.#bytes = 0
+  }
+}

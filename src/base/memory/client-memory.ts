@@ -1,0 +1,25 @@
+// How much memory clients can make the process use: for requests while they are served, and for what stays of them. Most servers need
+// little of either, so these are upper bounds, and are not set aside from the shares in memory-budget.ts.
+
+const parts = {
+  /** The bodies of all requests at one address, and what they are parsed into. Also one query or pattern while it is compiled. */
+  requests: 1 / 5,
+  /** Pushed metrics, inside `promhive serve` and in `promhive pushgateway`. */
+  embeddedPushes: 1 / 8,
+  pushes: 1 / 3,
+  silences: 1 / 16,
+  /** Saved documents of one kind. */
+  documents: 1 / 16,
+} as const
+
+/** @param limitBytes the memory limit of the process; Infinity: none. */
+export const clientBytes = (limitBytes: number, part: keyof typeof parts): number => Math.floor(limitBytes * parts[part])
+
+/** The memory for compiling one query or pattern in this thread. Parsers are called from too many places to be given a limit by each. */
+export const compileLimit = { bytesMax: Infinity }
+
+/** The reason for a refusal. @param subject what would need the memory: `the request`. */
+export function memoryExcess(subject: string, bytesMax: number): string {
+  const mebibytes = Number((bytesMax / 2 ** 20).toFixed(1))
+  return `${subject} would need more than the ${mebibytes} MiB that the memory limit (GOMEMLIMIT) allows for this`
+}

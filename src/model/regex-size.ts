@@ -1,0 +1,39 @@
+// Estimates the memory of a regular expression without compiling it. RE2 copies what is repeated, so `a{1000}` takes as much as a thousand
+// characters, and a class such as `\pL` has hundreds of ranges.
+
+/** For one instruction, with the garbage of compiling it. */
+const instructionBytes = 500
+const patternBytes = 6_000
+/** What a Unicode class weighs, in instructions. */
+const unicodeClassSize = 50
+/** RE2 refuses more repetitions, also nested ones. */
+const repetitionsMax = 1_000
+
+/** The pattern need not be valid. */
+export const regexBytes = (source: string): number => patternBytes + instructionCount(source) * instructionBytes
+
+/** The part of `regexBytes` that the length of a text does not show. The text may have several patterns, and other things. */
+export const expansionBytes = (text: string): number => Math.max(0, instructionCount(text) - text.length) * instructionBytes
+
+function instructionCount(source: string): number {
+  const piece = /\\[pP](?:\{[\w^]*\}|.)|\\x\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\]){0,1000}\]|\{(\d+)(?:,(\d*))?\}|./gs
+  /** The count at the start of each open group. */
+  const groupStarts: number[] = []
+  let count = 0
+  let lastSize = 0
+  for (const [text, least, most] of source.matchAll(piece)) {
+    if (least !== undefined) {
+      count +=
+        lastSize * Math.min(Math.max(Number(least), Number(most ?? 0), 1) - 1, repetitionsMax) +
+        (most ? Math.min(Number(most), repetitionsMax) : 0)
+      lastSize = 0
+    } else if (text === '(') groupStarts.push(count++)
+    else if (text === ')') lastSize = ++count - (groupStarts.pop() ?? count)
+    else {
+      // The copies of a class share its ranges
+      count += 1 + (text.length === 1 ? 0 : (text.split(/\\[pP]/).length - 1) * unicodeClassSize)
+      lastSize = 1
+    }
+  }
+  return count
+}

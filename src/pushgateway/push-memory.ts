@@ -1,0 +1,73 @@
+// Counts the memory of pushed metrics. The estimates are measured, and include what a scrape and a save of the metrics need for a moment.
+import { PromhiveError } from '../base/errors.ts'
+import { memoryExcess } from '../base/memory/client-memory.ts'
+import { limitForTenant } from '../base/memory/tenant-reserve.ts'
+import type { PushedFamily } from '../../protocols/exposition/families.ts'
+import type { GroupLabels } from './grouping.ts'
+
+const fixedBytes = { group: 3_000, family: 900, series: 600, text: 40 }
+const bytesPerCharacter = 5
+/** The encoded values of a histogram become a line for each bucket. */
+const bytesPerValueByte = 16
+
+const textBytes = (text: string): number => fixedBytes.text + bytesPerCharacter * text.length
+
+/** A group with these families. It does not matter whether their series already have the labels that the store adds. */
+export function groupBytes(group: GroupLabels, families: readonly PushedFamily[]): number {
+  const sharedBytes = [...group].reduce((sum, [name, value]) => sum + textBytes(name) + textBytes(value), 0)
+  const isAdded = (name: string, value: string): boolean => group.has(name) || (name === 'instance' && value === '')
+  // The labels of the group are also those of its two times
+  let bytes = fixedBytes.group + 3 * sharedBytes
+  for (const { name, help, unit, metrics } of families) {
+    bytes += fixedBytes.family + textBytes(name) + textBytes(help) + textBytes(unit)
+    for (const { labels, rest } of metrics) {
+      bytes += fixedBytes.series + name.length + sharedBytes + bytesPerValueByte * rest.length
+      for (let i = 0; i < labels.length; i += 2)
+        if (!isAdded(labels[i]!, labels[i + 1]!)) bytes += textBytes(labels[i]!) + textBytes(labels[i + 1]!)
+    }
+  }
+  return bytes
+}
+
+/** An owner is a tenant, or else a job. The end of the memory is kept for small owners, so that one careless job cannot block all. */
+export class PushMemory {
+  readonly #bytesMax: number
+  readonly #groups = new Map<string, Readonly<{ owner: string; bytes: number }>>()
+  readonly #bytesByOwner = new Map<string, number>()
+  #bytes = 0
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  get usedBytes(): number {
+    return this.#bytes
+  }
+
+  /** Whether a group may have this size. One that does not grow always may, so that known jobs continue. */
+  fits(key: string, owner: string, bytes: number): boolean {
+    const growth = bytes - (this.#groups.get(key)?.bytes ?? 0)
+    return growth <= 0 || this.#bytes + growth <= limitForTenant(this.#bytesMax, (this.#bytesByOwner.get(owner) ?? 0) + growth)
+  }
+
+  refusal(): PromhiveError {
+    const why = memoryExcess('all pushed metrics', this.#bytesMax)
+    return new PromhiveError('TOO_LARGE', `cannot store the push: ${why}. Delete groups, push fewer series, or raise the limit`)
+  }
+
+  /** @param bytes 0 for a deleted group. */
+  set(key: string, owner: string, bytes: number): void {
+    const before = this.#groups.get(key)
+    if (before !== undefined) this.#charge(before.owner, -before.bytes)
+    this.#charge(owner, bytes)
+    if (bytes === 0) this.#groups.delete(key)
+    else this.#groups.set(key, { owner, bytes })
+  }
+
+  #charge(owner: string, growth: number): void {
+    const bytes = (this.#bytesByOwner.get(owner) ?? 0) + growth
+    if (bytes === 0) this.#bytesByOwner.delete(owner)
+    else this.#bytesByOwner.set(owner, bytes)
+    this.#bytes += growth
+  }
+}
