@@ -10,22 +10,24 @@ const unicodeClassSize = 50
 const repetitionsMax = 1_000
 
 /** The pattern need not be valid. */
-export const regexBytes = (source: string): number => patternBytes + instructionCount(source) * instructionBytes
+export const regexBytes = (source: string): number => patternBytes + instructionsOf(source).count * instructionBytes
 
 /** The part of `regexBytes` that the length of a text does not show. The text may have several patterns, and other things. */
-export const expansionBytes = (text: string): number => Math.max(0, instructionCount(text) - text.length) * instructionBytes
+export const expansionBytes = (text: string): number => instructionsOf(text).added * instructionBytes
 
-function instructionCount(source: string): number {
+/** `added` are those for repetitions and Unicode classes. */
+function instructionsOf(source: string): { count: number; added: number } {
   const piece = /\\[pP](?:\{[\w^]*\}|.)|\\x\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\]){0,1000}\]|\{(\d+)(?:,(\d*))?\}|./gs
   /** The count at the start of each open group. */
   const groupStarts: number[] = []
   let count = 0
+  let pieces = 0
   let lastSize = 0
   for (const [text, least, most] of source.matchAll(piece)) {
     if (least !== undefined) {
-      count +=
-        lastSize * Math.min(Math.max(Number(least), Number(most ?? 0), 1) - 1, repetitionsMax) +
-        (most ? Math.min(Number(most), repetitionsMax) : 0)
+      const copies = Math.min(Math.max(Number(least), Number(most ?? 0), 1), repetitionsMax)
+      // An optional copy also has a branch
+      count += 1 + (copies - 1) * (most ? lastSize + 1 : lastSize)
       lastSize = 0
     } else if (text === '(') groupStarts.push(count++)
     else if (text === ')') lastSize = ++count - (groupStarts.pop() ?? count)
@@ -35,5 +37,5 @@ function instructionCount(source: string): number {
       lastSize = 1
     }
   }
-  return count
+  return { count, added: count - pieces }
 }

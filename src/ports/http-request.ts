@@ -51,7 +51,7 @@ export async function follow<A extends Readonly<{ status: number; headers: Reado
   once: (hop: Hop) => Promise<A>,
   parsed?: URL,
 ): Promise<A> {
-  const first = parsed ?? parseHttpUrl(request.url)
+  const first = parsed ?? parseHttpUrl(withLocalHost(request.url))
   if (first === null) {
     const url = redactUrl(request.url)
     const why = /^https?:\/\//i.test(url) ? 'its host or port is not valid' : 'a URL begins with http:// or https://'
@@ -77,6 +77,9 @@ export async function follow<A extends Readonly<{ status: number; headers: Reado
     }
   }
 }
+
+/** As in Go, an address that is only a port means this machine. */
+const withLocalHost = (url: string): string => url.replace(/^(https?:\/\/(?:[^/?#]*@)?)(?=:\d+(?:[/?#]|$))/i, '$1localhost')
 
 /** Go's rule for sending credentials after a redirect: only to the same host or a subdomain. */
 function isDomainOrSubdomain(name: string, parent: string): boolean {

@@ -46,6 +46,7 @@ export const faultTests = [
   'test/sim/{hive-alert-moves,hive-traffic,rule-batches}.test.ts',
   'test/sim/{paging,restart-paging}.test.ts',
   'test/e2e/many-senders.test.ts',
+  'test/e2e/{nginx,request-memory}.test.ts',
   'test/e2e/page-{faults,gaps}.test.ts',
   'test/e2e/hive-pushgateway.test.ts',
   'test/{sim,e2e}/secrets.test.ts',

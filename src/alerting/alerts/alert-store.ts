@@ -23,7 +23,9 @@ const sweepEveryMs = 10_000
 
 /** The texts of an alert, and what the store, its groups and their timers keep for it. */
 function bytesOf({ identity, annotations, generatorUrl }: Alert): number {
-  return annotations.reduce((bytes, text) => bytes + 32 + text.length, 2_048 + 2 * identity.key.length + generatorUrl.length)
+  // The fixed part includes the strings of 16 labels
+  const fixedBytes = 1_024 + 32 * Math.max(32, identity.labels.length)
+  return annotations.reduce((bytes, text) => bytes + 32 + text.length, fixedBytes + 2 * identity.key.length + generatorUrl.length)
 }
 
 /** Most updates only repeat an alert, so unchanged annotations and links are shared with its previous version. */

@@ -3,12 +3,10 @@
 import type { SavedRoutesData } from '../../../protocols/http/saved-routes.ts'
 import { errorCodes, PromhiveError } from '../../base/errors.ts'
 import { savedRoutesLimits } from '../../base/limits.ts'
-import { parsingCosts } from '../../base/memory/text-cost.ts'
 import { plainError, type ApiResponse } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
-import { documentText, expectedVersionOf, ownerOf } from '../edge/saved-documents.ts'
+import { expectedVersionOf, ownerOf, yamlText } from '../edge/saved-documents.ts'
 import { empty, json } from './responses.ts'
-import { expansionBytes } from '../../model/regex-size.ts'
 
 /** `text` null deletes. `expected`: the version that is replaced; null if there must be none; undefined for any. */
 export type RoutesChange = Readonly<{ owner: string; author: string; text: string | null; expected: string | null | undefined }>
@@ -35,9 +33,7 @@ export function configRoutes(saved: SavedRoutesBackend): Route[] {
       return { status: 200, contentType: 'application/yaml', body: found.text, headers: headersOf(found.version) }
     }),
     route('POST', '/api/v1/alerts', async (request) => {
-      const text = await documentText(request, savedRoutesLimits.bytesMax, 'Alertmanager configuration', parsingCosts.yaml)
-      request.memory.reserve(expansionBytes(text))
-      const version = await change(request, text)
+      const version = await change(request, await yamlText(request, savedRoutesLimits.bytesMax, 'Alertmanager configuration'))
       request.audited['version'] = version
       return { ...empty(201), headers: headersOf(version) }
     }),

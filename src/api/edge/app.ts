@@ -22,7 +22,7 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
   const apiPath = prefixOf(surface) + surface.apiPrefix
   const admit = ({ raw, url }: FastifyRequest, reply: FastifyReply, next: () => void): void => {
     const finish = (rejection: ApiResponse | null): void => {
-      const response = rejection ?? uncleanPathResponse(url)
+      const response = rejection ?? uncleanPathResponse(url, surface)
       if (response === null) next()
       else send(reply, response)
     }

@@ -8,7 +8,7 @@ import { prefixOf, splitUrl, type Surface } from './routes.ts'
 const unclean = /\/(?:\/|\.\.?(?:\/|$))/
 
 /** Redirects to the clean form of a path, like Go's ServeMux. Null if the path is clean. */
-export function uncleanPathResponse(url: string): ApiResponse | null {
+export function uncleanPathResponse(url: string, surface: Surface): ApiResponse | null {
   const { path } = splitUrl(url)
   // Fastify's router skips the first character, and would take `*` for `/`.
   if (!path.startsWith('/')) return plainError(404, '404 page not found')
@@ -19,7 +19,10 @@ export function uncleanPathResponse(url: string): ApiResponse | null {
     else if (segment !== '' && segment !== '.') segments.push(segment)
   }
   const end = path.endsWith('/') && segments.length > 0 ? '/' : ''
-  const location = `/${segments.join('/')}${end}${url.slice(path.length)}`.replace(/[^!#-[\]-~]/g, encodeURIComponent)
+  const location = (locationOf(`/${segments.join('/')}${end}`, path, surface) + url.slice(path.length)).replace(
+    /[^!#-[\]-~]/g,
+    encodeURIComponent,
+  )
   return redirect(307, location, `<a href="${location.replaceAll('&', '&amp;')}">Temporary Redirect</a>.\n\n`)
 }
 
@@ -35,8 +38,21 @@ export function notFoundResponse({ server, method, url }: FastifyRequest, surfac
   if (allowed.length > 0)
     return isApi ? surface.notFound(path, method, allowed) : plainError(405, 'Method Not Allowed', { Allow: allowed.join(', ') })
   const other = path.endsWith('/') ? path.slice(0, -1) : `${path}/`
-  if (other !== '' && hasRoute(server, method, other)) return moved(other)
+  if (other !== '' && hasRoute(server, method, other)) return moved(locationOf(other, path, surface))
   return isApi ? surface.notFound(path, method, []) : plainError(404, '404 page not found')
+}
+
+/**
+ * How a client that has requested the path `from` gets to the path `to`. If a proxy changes the prefix, that is a relative address, because
+ * some clients come through the proxy and others do not.
+ */
+function locationOf(to: string, from: string, surface: Surface): string {
+  const prefix = prefixOf(surface)
+  const isChanged = (pathOf(surface.externalUrl) || prefix) !== prefix
+  if (!isChanged || !to.startsWith(`${prefix}/`) || !from.startsWith(`${prefix}/`)) return to
+  const folders = from.slice(prefix.length).split('/').slice(1, -1)
+  const depth = folders.reduce((levels, name) => (name === '..' ? Math.max(0, levels - 1) : name === '.' ? levels : levels + 1), 0)
+  return (depth === 0 ? './' : '../'.repeat(depth)) + to.slice(prefix.length + 1)
 }
 
 /** Ignores wildcards and empty parameters, which also match paths that do not exist. */

@@ -18,15 +18,34 @@ export class MemoryRefusal extends PromhiveError {
   }
 }
 
-/** `bytesMax` is Infinity without a limit. */
-export type RequestPool = { readonly bytesMax: number; reservedBytes: number }
+export class RequestPool {
+  readonly bytesMax: number
+  reservedBytes = 0
+  readonly #collect: (() => void) | undefined
+  #garbageBytes = 0
+
+  /** @param collect runs a full garbage collection. */
+  constructor(bytesMax = Infinity, collect?: () => void) {
+    this.bytesMax = bytesMax
+    this.#collect = collect
+  }
+
+  /** V8 frees what small requests leave with the young objects, but may keep that of large ones for a long time. */
+  release(bytes: number): void {
+    this.reservedBytes -= bytes
+    if (bytes > this.bytesMax / 8) this.#garbageBytes += bytes
+    if (this.#garbageBytes <= this.bytesMax / 2) return
+    this.#garbageBytes = 0
+    this.#collect?.()
+  }
+}
 
 /** The reservation of one request. The edge releases it when the handler has ended. */
 export class RequestMemory {
   #pool: RequestPool
   #bytes = 0
 
-  constructor(pool: RequestPool = { bytesMax: Infinity, reservedBytes: 0 }) {
+  constructor(pool = new RequestPool()) {
     this.#pool = pool
   }
 
@@ -59,8 +78,8 @@ export class RequestMemory {
 
   /** A handler that has outlived its timeout may still reserve, and nobody would release that. So it no longer counts for the others. */
   release(): void {
-    this.#pool.reservedBytes -= this.#bytes
-    this.#pool = { bytesMax: this.#pool.bytesMax, reservedBytes: 0 }
+    this.#pool.release(this.#bytes)
+    this.#pool = new RequestPool(this.#pool.bytesMax)
     this.#bytes = 0
   }
 }

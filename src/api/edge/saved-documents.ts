@@ -1,7 +1,8 @@
 // Reads what all requests for saved documents have in common: the owner, the expected version and the text.
 import { utf8Text } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import type { TextCost } from '../../base/memory/text-cost.ts'
+import { parsingCosts, type TextCost } from '../../base/memory/text-cost.ts'
+import { expansionBytes } from '../../model/regex-size.ts'
 import { badRequest } from './form.ts'
 import { readBody, type BodySource } from './read-body.ts'
 import { MemoryRefusal } from './request-memory.ts'
@@ -43,4 +44,11 @@ export async function documentText(request: BodySource, bytesMax: number, noun: 
   } finally {
     body.release()
   }
+}
+
+/** Like `documentText`, for rules or routes. Checking them compiles their regular expressions. */
+export async function yamlText(request: BodySource, bytesMax: number, noun: string): Promise<string> {
+  const text = await documentText(request, bytesMax, noun, parsingCosts.yaml)
+  request.memory.reserve(expansionBytes(text))
+  return text
 }

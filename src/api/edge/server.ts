@@ -16,6 +16,7 @@ import { isWildcard, parseAddress, printAddress, splitHostPort } from '../../mod
 import { trustAnyOf } from '../../model/tls-as-in-go.ts'
 import { listenTcp } from '../../ports/node/net/listen.ts'
 import type { AccessSource } from './access/options.ts'
+import { RequestPool } from './request-memory.ts'
 import { ResponseMemory } from './response-memory.ts'
 import { takeBareLines, withReadTimeout } from './bare-lines.ts'
 import { Connections, type ListenerCounts } from './connections.ts'
@@ -43,6 +44,8 @@ export type EdgeOptions = Readonly<{
   responseBytesMax: number
   /** The limit for the memory of all requests that are being served (request-memory.ts). Default: none. */
   requestBytesMax?: number
+  /** Runs a full garbage collection, after large requests. */
+  collectGarbage?: () => void
   /** Also accepts HTTP/2 without TLS. */
   http2WithoutTls?: boolean
 }>
@@ -89,7 +92,7 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
   const surface = surfaceOf(closing.signal)
   const access =
     source === null ? null : new (await import('./access/guard.ts')).AccessGuard({ source, surface, web: guard, clock, logger })
-  const requestPool = { bytesMax: options.requestBytesMax ?? Infinity, reservedBytes: 0 }
+  const requestPool = new RequestPool(options.requestBytesMax, options.collectGarbage)
   const app = await buildApp(surface, { ...tools, guard, memory, requestPool, access })
   const connections = new Connections(options.connectionsMax, logger, tools.connections)
   const sessions = new Http2Sessions(clock, connections, options.readTimeoutMs)

@@ -9,6 +9,7 @@ import { success } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import { invalidParameter, timeOf, timeOr } from './parameters.ts'
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
+import { expansionBytes } from '../../model/regex-size.ts'
 
 export type BacktestRequest = Readonly<{
   /** The text of a rule file. */
@@ -36,6 +37,7 @@ export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBacken
     if (Buffer.byteLength(rules) > rulesBytesMax)
       throw new PromhiveError('TOO_LARGE', `cannot backtest more than ${rulesBytesMax >> 10} KiB of rules: use promhive tool backtest`)
     request.memory.reserveParsed(Buffer.from(rules), parsingCosts.yaml)
+    request.memory.reserve(expansionBytes(rules))
     return { rules, origin: originOf(edge, request) }
   }
   return [

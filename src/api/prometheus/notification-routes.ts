@@ -77,7 +77,8 @@ function liveNotifications(edge: Edge, signal: AbortSignal): ApiResponse | ((res
   if (unsubscribe === null) return { status: 204, contentType: 'text/event-stream', body: '', headers: { 'Cache-Control': 'no-cache' } }
   return (opened) =>
     new Promise((resolve) => {
-      opened.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-cache' })
+      // nginx would otherwise hold the events back until its buffer is full
+      opened.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-cache', 'X-Accel-Buffering': 'no' })
       opened.flushHeaders()
       for (const notification of early) opened.write(`data: ${JSON.stringify(notificationData(notification))}\n\n`)
       response = opened

@@ -7,7 +7,7 @@ const parts = {
   /** Pushed metrics, inside `promhive serve` and in `promhive pushgateway`. */
   embeddedPushes: 1 / 8,
   pushes: 1 / 3,
-  silences: 1 / 16,
+  silences: 1 / 8,
   /** Saved documents of one kind. */
   documents: 1 / 16,
 } as const

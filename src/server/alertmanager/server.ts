@@ -21,6 +21,7 @@ import { loadAlertmanagerConfig, parseAlertmanagerConfig, type AlertmanagerConfi
 import type { DocumentStore } from '../../documents/store.ts'
 import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
+import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { nodeHttp } from '../../ports/node/http/http.ts'
 import { nodeKafkaProducer } from '../../ports/node/kafka.ts'
@@ -194,6 +195,7 @@ export class AlertmanagerServer {
         connectionsMax: 0,
         responseBytesMax: 0,
         requestBytesMax: clientBytes(this.#settings.limitBytes, 'requests'),
+        collectGarbage,
         http2WithoutTls: true,
       },
       (closing) =>

@@ -1,5 +1,6 @@
 import type { ApiOptions } from '../../api/prometheus/options.ts'
 import type { Random } from '../../ports/random.ts'
+import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import type { Settings } from './settings.ts'
 import { clientBytes } from '../../base/memory/client-memory.ts'
@@ -16,6 +17,7 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memory }
     headBytes: memory.headBytes,
     responseBytesMax: Math.min(1 << 30, memory.limitBytes / 4),
     requestBytesMax: clientBytes(memory.limitBytes, 'requests'),
+    collectGarbage,
     corsOrigin: flags['web.cors.origin'],
     enableLifecycle: flags['web.enable-lifecycle'],
     enableConfigApi: flags['web.enable-config-api'],

@@ -25,11 +25,12 @@ export type DocumentDependencies = FolderDependencies &
 const ownedKinds = kindNames.filter((kind) => kind !== 'sharedDashboards')
 const unreadableNotice = 'Some saved rules, routes or dashboards cannot be read, and have no effect. Save them again.'
 
-/** Routes keep their compiled patterns. Those of rules are in a cache, and dashboards are parsed when they are opened. */
+const yamlInUse = (text: string): number => memoryOf(Buffer.from(text), keepingCosts.yaml) + expansionBytes(text)
+/** Dashboards are only parsed when they are opened. */
 const memoryInUse = {
   dashboards: (text: string) => memoryOf(Buffer.from(text), keepingCosts.text),
-  rules: (text: string) => memoryOf(Buffer.from(text), keepingCosts.yaml),
-  alertmanager: (text: string) => memoryOf(Buffer.from(text), keepingCosts.yaml) + expansionBytes(text),
+  rules: yamlInUse,
+  alertmanager: yamlInUse,
 }
 
 export class SavedDocuments implements DocumentsBackend {

@@ -12,6 +12,7 @@ import type { AccessFile } from '../access/access-file.ts'
 import { openAccess } from '../access/open.ts'
 import { absoluteExternalUrl } from '../external-url.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
+import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { labelsFrom } from '../../model/labels.ts'
 import type { Scope } from '../../model/scope.ts'
@@ -109,6 +110,7 @@ export class PushgatewayServer {
         connectionsMax: 0,
         responseBytesMax: 0,
         requestBytesMax: this.#memory.requestsBytes,
+        collectGarbage,
       },
       () =>
         whileCurrent(

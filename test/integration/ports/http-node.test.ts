@@ -1,5 +1,6 @@
 // What only the real HTTP client has: TLS, proxies, credential files, OAuth2, Unix sockets, connections that are kept.
 import { createPublicKey, generateKeyPairSync, verify, X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http'
 import { createSecureServer } from 'node:http2'
@@ -12,6 +13,7 @@ import { defaultTlsOptions, defaultHttpClientOptions, type HttpClientOptions, ty
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import type { HttpResponse, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
 import { caCertificate, clientCertificate, clientKey, serverCertificate, serverKey } from '../../support/certificates.ts'
+import { oldTlsServer } from '../../support/net/old-tls.ts'
 import { intermediateCertificate, lowerCertificate, lowerKey, shortCertificate, shortKey } from '../../support/odd-certificates.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-http-'))
@@ -478,7 +480,41 @@ describe('connections', () => {
   })
 })
 
+describe('a server without secure renegotiation', () => {
+  const start = async (options = {}) => {
+    const server = oldTlsServer(options)
+    return { url: `https://127.0.0.1:${await listen(server)}/`, server }
+  }
+  const trusting = (tls = {}) => client({ tls: { ...defaultTlsOptions, ca: caCertificate, ...tls } })
+
+  it('is reached with a CA of the client, and with one of the system', async () => {
+    const { url } = await start()
+    writeFileSync(join(directory, 'system.pem'), caCertificate)
+    expect(text(await get(trusting(), url))).toBe('old')
+    expect(text(await get(client({}, { SSL_CERT_FILE: join(directory, 'system.pem') }), url))).toBe('old')
+  })
+
+  it('is verified like any other', async () => {
+    const { url } = await start()
+    await expect(get(client(), url)).rejects.toThrow('certificate signed by unknown authority')
+    await expect(get(trusting({ serverName: 'other.test' }), url)).rejects.toThrow('failed to verify certificate')
+  })
+
+  it('cannot make the client renegotiate', async () => {
+    const { url, server } = await start({ renegotiates: true })
+    const reaction = once(server, 'reaction')
+    await get(trusting(), url).catch(() => {})
+    expect(await reaction).toEqual(['no_renegotiation'])
+  })
+})
+
 describe('hosts are those that are written', () => {
+  it('a port alone means this machine', async () => {
+    const port = await plain((request, response) => response.end(request.url))
+    expect(text(await get(client(), `http://:${port}/metrics?a=b`))).toBe('/metrics?a=b')
+    await expect(get(client(), 'http:///metrics')).rejects.toThrow('its host or port is not valid')
+  })
+
   it('behind a proxy', async () => {
     const asked: (string | undefined)[] = []
     const proxy = createServer((request, response) => {

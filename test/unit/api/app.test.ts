@@ -8,7 +8,7 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { SharedPages } from '../../../src/base/memory/shared-pages.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
 
-async function start(routes, routePrefix = '/') {
+async function start(routes, routePrefix = '/', externalUrl = '') {
   const observed = []
   const errors = []
   const api = await startEdge(
@@ -16,7 +16,7 @@ async function start(routes, routePrefix = '/') {
     () => ({
       routes: routes.map((route) => ({ methods: ['GET'], path: '/', right: 'read', ...route })),
       routePrefix,
-      externalUrl: '',
+      externalUrl,
       corsOrigin: '',
       apiPrefix: '/api/',
       errorResponse: () => plainError(500, 'failed'),
@@ -100,4 +100,18 @@ it('gives a raw response the headers of the hooks, and disconnects if its functi
   ])
   expect(await server.exchange('GET /')).toMatch(/\nVary: Accept-Encoding, Origin\r[^]*raw$/)
   expect([await server.exchange('GET /broken'), server.errors]).toEqual(['', ['broken']])
+})
+
+it.each([
+  ['/', '/a/b/?c', '/outer/a/b?c'],
+  ['/', '/a//b', '/outer/a/b'],
+  ['/', '//a/b', '/outer/a/b'],
+  ['/', '/a/./c/../b', '/outer/a/b'],
+  ['/inner', '/inner/a/b/', '/outer/a/b'],
+])('with the prefix %s, redirects %s both through a proxy and without it', async (prefix, from, to) => {
+  await using server = await start([{ path: '/a/b', handler: () => plain(200, '') }], prefix, 'http://proxy/outer')
+  const location = /^Location: (.*)\r$/m.exec(await server.exchange(`GET ${from}`))[1]
+  const own = prefix === '/' ? '' : prefix
+  expect(new URL(location, `http://proxy/outer${from.slice(own.length)}`).href).toBe(`http://proxy${to}`)
+  expect(new URL(location, `http://server${from}`).href).toBe(`http://server${to.replace('/outer', own)}`)
 })

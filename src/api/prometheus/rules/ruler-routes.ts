@@ -3,11 +3,10 @@ import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
 import type { SavedGroupData, SavedRuleData } from '../../../../protocols/http/saved-rules.ts'
 import { errorCodes, PromhiveError } from '../../../base/errors.ts'
 import { limits } from '../../../base/limits.ts'
-import { parsingCosts } from '../../../base/memory/text-cost.ts'
 import { plainError, success, type ApiResponse } from '../../edge/envelope.ts'
 import { badRequest } from '../../edge/form.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
-import { documentText, expectedVersionOf, ownerOf } from '../../edge/saved-documents.ts'
+import { expectedVersionOf, ownerOf, yamlText } from '../../edge/saved-documents.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 
 /** `tenant` is '' for none. */
@@ -91,7 +90,7 @@ const changeOf = (request: ApiRequest): GroupChange => ({
   author: request.caller?.name ?? '',
   expected: expectedVersionOf(request),
 })
-const textOf = (request: ApiRequest): Promise<string> => documentText(request, limits.savedYamlBytesMax, 'rule group', parsingCosts.yaml)
+const textOf = (request: ApiRequest): Promise<string> => yamlText(request, limits.savedYamlBytesMax, 'rule group')
 
 const yaml = (body: string, headers = {}): ApiResponse => ({
   status: 200,

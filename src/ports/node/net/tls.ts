@@ -1,4 +1,5 @@
 // Converts the TLS options of a client to a secure context, and creates it again when one of its files changes.
+import { constants } from 'node:crypto'
 import { createSecureContext, DEFAULT_CIPHERS, type SecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { TlsOptions, TlsVersion } from '../../../model/http-options.ts'
@@ -11,6 +12,12 @@ import { authoritiesIn, certificatesIn, systemRoots } from './roots.ts'
 export type TlsSettings = Readonly<{ version: number; options: TlsConnect }>
 
 const versions: Readonly<Record<TlsVersion, SecureVersion>> = { TLS10: 'TLSv1', TLS11: 'TLSv1.1', TLS12: 'TLSv1.2', TLS13: 'TLSv1.3' }
+
+/**
+ * As in Go, clients never renegotiate, and connect to old devices that lack secure renegotiation (RFC 5746). The second option alone would
+ * also allow insecure renegotiation.
+ */
+const secureOptions = constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_LEGACY_SERVER_CONNECT
 
 /**
  * The trusted authorities for clients that do not specify any: those of the system, or else those of Node.
@@ -32,7 +39,7 @@ export class Roots {
   }
   /** The context for all clients without TLS options. */
   context(): SecureContext {
-    return (this.#context ??= createSecureContext(this.options()))
+    return (this.#context ??= createSecureContext({ ...this.options(), secureOptions }))
   }
 }
 
@@ -106,7 +113,7 @@ export class TlsSource {
 
 function make(options: SecureContextOptions, failure: string): SecureContext {
   try {
-    return createSecureContext(options)
+    return createSecureContext({ ...options, secureOptions })
   } catch (thrown) {
     throw invalid(`${failure}: ${messageOf(thrown)}`, thrown)
   }
