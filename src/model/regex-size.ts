@@ -24,6 +24,7 @@ function instructionsOf(source: string): { count: number; added: number } {
   let pieces = 0
   let lastSize = 0
   for (const [text, least, most] of source.matchAll(piece)) {
+    pieces++
     if (least !== undefined) {
       const copies = Math.min(Math.max(Number(least), Number(most ?? 0), 1), repetitionsMax)
       // An optional copy also has a branch

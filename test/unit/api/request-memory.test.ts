@@ -1,0 +1,100 @@
+// Requests that run at the same time share one limit, and return their memory however they end.
+import { request } from 'node:http'
+import { expect, it, vi } from 'vitest'
+import { plain, plainError } from '../../../src/api/edge/envelope.ts'
+import { readBody } from '../../../src/api/edge/read-body.ts'
+import { RequestMemory, RequestPool } from '../../../src/api/edge/request-memory.ts'
+import { startEdge } from '../../../src/api/edge/server.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { VirtualClock } from '../../support/virtual-clock.ts'
+
+const mib = 1 << 20
+
+/** Has 8 MiB for requests. `rooms` tells for each request how much more it could reserve. */
+async function start() {
+  const rooms = []
+  const handler = async (received) => {
+    rooms.push(() => received.memory.roomBytes)
+    await readBody(received, 64 * mib)
+    if (received.query === 'fail') throw new Error('failed')
+    return plain(200, '')
+  }
+  const api = await startEdge(
+    {
+      listenAddresses: ['127.0.0.1:0'],
+      webConfig: null,
+      readTimeoutMs: 60_000,
+      connectionsMax: 0,
+      responseBytesMax: 0,
+      requestBytesMax: 8 * mib,
+    },
+    () => ({
+      routes: [{ methods: ['POST'], path: '/', right: 'write', ownBody: true, handler }],
+      routePrefix: '/',
+      externalUrl: '',
+      corsOrigin: '',
+      apiPrefix: '/api/',
+      errorResponse: ({ message }) => plainError(500, message),
+      observer: () => () => {},
+    }),
+    { clock: new VirtualClock(), logger: silentLogger },
+  )
+  const url = `http://${api.addresses[0]}/`
+  return {
+    post: async (bytes, query = '') => {
+      const response = await fetch(`${url}?${query}`, { method: 'POST', body: new Uint8Array(bytes) })
+      await response.text()
+      return [response.status, response.headers.get('retry-after')]
+    },
+    /** Sends the beginning of a body of 8 MiB, and resolves when the server has it. */
+    begin: async (bytes) => {
+      const index = rooms.length
+      const sending = request(url, { method: 'POST', headers: { 'content-length': 8 * mib }, agent: false }).on('error', () => {})
+      sending.write(new Uint8Array(bytes))
+      await vi.waitUntil(() => rooms[index]?.() === 8 * mib - bytes, { timeout: 20_000 })
+      return { abort: () => (sending.destroy(), vi.waitUntil(() => rooms[index]() === 8 * mib, { timeout: 20_000 })) }
+    },
+    [Symbol.asyncDispose]: () => api.close(0),
+  }
+}
+
+it('refuses for good what can never fit, and for now what others have left no room for', async () => {
+  await using server = await start()
+  expect(await server.post(9 * mib)).toEqual([413, null])
+  const stalled = await server.begin(8 * mib - 1)
+  expect(await server.post(2 * mib)).toEqual([503, '1'])
+  expect(await server.post(mib)).toEqual([200, null])
+  await stalled.abort()
+  expect(await server.post(8 * mib, 'fail')).toEqual([500, null])
+  expect(await server.post(8 * mib)).toEqual([200, null])
+})
+
+it('gives no memory to a body that is only announced', async () => {
+  await using server = await start()
+  const stalled = await server.begin(1)
+  const response = await server.post(7 * mib)
+  await stalled.abort()
+  expect(response).toEqual([200, null])
+})
+
+it('loses nothing to a handler that reserves after its timeout', () => {
+  const pool = new RequestPool(8 * mib)
+  const memory = new RequestMemory(pool)
+  memory.release()
+  memory.reserve(mib)
+  expect(pool.reservedBytes).toBe(0)
+})
+
+it('collects the garbage of large requests, but not that of many small ones', () => {
+  const collect = vi.fn()
+  const pool = new RequestPool(64 * mib, collect)
+  const serve = (bytes) => {
+    const memory = new RequestMemory(pool)
+    memory.reserve(bytes)
+    memory.release()
+  }
+  for (let i = 0; i < 1_000; i++) serve(mib)
+  expect(collect).toHaveBeenCalledTimes(0)
+  for (let i = 0; i < 4; i++) serve(20 * mib)
+  expect(collect).toHaveBeenCalledTimes(2)
+})
