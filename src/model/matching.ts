@@ -8,7 +8,7 @@ import { threadCaches } from '../base/memory/thread-caches.ts'
 import type { Matcher, MatchKind } from './matcher.ts'
 import { compileRegex, type Regex } from './regex.ts'
 import { regexPrefix, regexShape, type Glob, type Shape } from './regex-shape.ts'
-import { regexBytes } from './regex-size.ts'
+import { regexBytes } from '../base/memory/regex-size.ts'
 
 export interface CompiledMatcher {
   readonly name: string

@@ -5,7 +5,7 @@ import { RE2JS } from 're2js'
 import { compileLimit, memoryExcess } from '../base/memory/client-memory.ts'
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
-import { regexBytes } from './regex-size.ts'
+import { regexBytes } from '../base/memory/regex-size.ts'
 
 /** Longest pattern in UTF-16 units. It is as long as a query or rule file may be, so every pattern in them is accepted. */
 const regexLengthMax = 1 << 20

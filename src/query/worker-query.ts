@@ -183,8 +183,7 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     timing.preparedMs = context.monotonicMs()
     const id = context.reservation
     const memory = queryMemory.open(id)
-    const timeoutMs = request.timeoutMs - (timing.preparedMs - timing.startedMs)
-    const budget = budgetOf({ ...request, timeoutMs }, memory, view, context, () => query.context)
+    const budget = budgetOf(afterPlanning(request, timing), memory, view, context, () => query.context)
     const evaluation = new Evaluation(planned, budget)
     const explanation = request.form === 'plan' ? new Explanation(planned, request.query) : null
     const query: Coordinated = { id, request, planned, evaluation, budget, memory, pages, schedule: null, explanation, timing, context, hidden: [], writer: null, continues: false, staged: 0 } // prettier-ignore
@@ -366,6 +365,11 @@ function planOf(request: QueryRequest, poll: () => void): Plan {
     scope: request.scope,
     poll,
   })
+}
+
+/** The time of planning counts towards the timeout. */
+function afterPlanning(request: QueryRequest, { startedMs, preparedMs }: Timing): QueryRequest {
+  return { ...request, timeoutMs: request.timeoutMs - (preparedMs - startedMs) }
 }
 
 function checkPlanning({ timeoutMs }: QueryRequest, context: RequestContext, { startedMs }: Timing): void {

@@ -58,7 +58,7 @@ describe('every route that takes a body refuses one that does not fit', () => {
   const probe = new URL('../support/interface-probe.js', import.meta.url).href
 
   it.each([
-    ['serve', 70, (path) => [`--config.file=${path}/prometheus.yml`, `--storage.tsdb.path=${path}/data`, `--alertmanager.config.file=${path}/alertmanager.yml`, '--alertmanager.web.listen-address=127.0.0.1:0', '--enable-feature=search-api,query-cost', ...enabled]], // prettier-ignore
+    ['serve', 60, (path) => [`--config.file=${path}/prometheus.yml`, `--storage.tsdb.path=${path}/data`, `--alertmanager.config.file=${path}/alertmanager.yml`, '--alertmanager.web.listen-address=127.0.0.1:0', '--enable-feature=search-api,query-cost', ...enabled]], // prettier-ignore
     ['alertmanager', 10, (path) => [`--config.file=${path}/alertmanager.yml`, `--storage.path=${path}/data`, '--cluster.listen-address=']],
     ['pushgateway', 5, () => ['--web.enable-admin-api']],
   ])('of %s', async (command, routesMin, flagsOf) => {

@@ -2,7 +2,7 @@
 import { utf8Text } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { parsingCosts, type TextCost } from '../../base/memory/text-cost.ts'
-import { expansionBytes } from '../../model/regex-size.ts'
+import { expansionBytes } from '../../base/memory/regex-size.ts'
 import { badRequest } from './form.ts'
 import { readBody, type BodySource } from './read-body.ts'
 import { MemoryRefusal } from './request-memory.ts'

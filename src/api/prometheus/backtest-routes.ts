@@ -9,7 +9,7 @@ import { success } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import { invalidParameter, timeOf, timeOr } from './parameters.ts'
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
-import { expansionBytes } from '../../model/regex-size.ts'
+import { expansionBytes } from '../../base/memory/regex-size.ts'
 
 export type BacktestRequest = Readonly<{
   /** The text of a rule file. */

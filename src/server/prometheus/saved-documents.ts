@@ -12,7 +12,7 @@ import { kindNames, openFolder, protectSecrets, type KindName } from '../../docu
 import { DocumentStore } from '../../documents/store.ts'
 import type { Random } from '../../ports/random.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { expansionBytes } from '../../model/regex-size.ts'
+import { expansionBytes } from '../../base/memory/regex-size.ts'
 
 export type DocumentDependencies = FolderDependencies &
   Readonly<{

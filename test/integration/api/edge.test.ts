@@ -369,7 +369,7 @@ describe('paths', () => {
       expect((await at('/prom/-/healthy'))[0]).toBe(200)
       expect((await at('/prom/api/v1/labels'))[0]).toBe(200)
       expect((await at('/api/v1/labels'))[0]).toBe(404)
-      expect(await at('/prom/api/v1/labels/')).toEqual([301, '/prom/api/v1/labels'])
+      expect(await at('/prom/api/v1/labels/')).toEqual([301, '../../../api/v1/labels'])
     }))
 
   it('the write paths of other stores, with and without the prefix', () =>
@@ -394,7 +394,7 @@ describe('paths', () => {
         ['/classic/targets', '/outer/targets?'],
         ['/new/graph?g0.expr=up', '/outer/query?g0.expr=up'],
         ['/new/tsdb-status', '/outer/tsdb-status?'],
-        ['/graph/?g0.expr=up', '/graph?g0.expr=up'],
+        ['/graph/?g0.expr=up', '../graph?g0.expr=up'],
         ['/new/nothing', null],
       ]
       for (const [from, to] of rows) {

@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream'
 import { expect, it, onTestFinished } from 'vitest'
 import { alertRoutes } from '../../../src/api/alertmanager/alert-routes.ts'
+import { RequestMemory } from '../../../src/api/edge/request-memory.ts'
 import { momentOf } from '../../../src/model/moment.ts'
 import { startAlertmanager } from '../../support/alertmanager/alertmanager.ts'
 
@@ -34,7 +35,8 @@ it('a small request does not overtake one that is still being decoded, also afte
   const backend = { post: async (alerts) => (sizes.push(alerts.length), []) }
   const { handler } = alertRoutes(backend, slowClock).find(({ methods }) => methods.includes('POST'))
   const headers = { 'content-type': 'application/json' }
-  const post = (body) => handler({ raw: Object.assign(Readable.from([Buffer.from(JSON.stringify(body))]), { headers }) })
+  const post = (body) =>
+    handler({ raw: Object.assign(Readable.from([Buffer.from(JSON.stringify(body))]), { headers }), memory: new RequestMemory() })
   const alert = { labels: { a: 'b' } }
   await Promise.allSettled([post([alert, alert, alert]), post([{}]), post([alert])])
   expect(sizes).toEqual([3, 1])

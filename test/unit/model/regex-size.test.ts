@@ -2,7 +2,7 @@ import { afterEach, expect, it } from 'vitest'
 import { compileLimit } from '../../../src/base/memory/client-memory.ts'
 import { compileMatcher } from '../../../src/model/matching.ts'
 import { compileRegex } from '../../../src/model/regex.ts'
-import { expansionBytes, regexBytes } from '../../../src/model/regex-size.ts'
+import { expansionBytes, regexBytes } from '../../../src/base/memory/regex-size.ts'
 
 afterEach(() => void (compileLimit.bytesMax = Infinity))
 
