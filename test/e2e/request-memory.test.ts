@@ -113,6 +113,17 @@ it.each([
   expect(server.growthMib()).toBeLessThan(growthMibMax)
 })
 
+it.each([
+  ['alert with a text', 4_000_000],
+  ['query of selectors', 5_000],
+])('%s: many at once are served or refused for now', async (name, size) => {
+  await using server = await start('256MiB')
+  const responses = await Promise.all(Array.from({ length: 20 }, () => server.send(name, size)))
+  expect(responses.filter((response) => !/^(200|400 .*cannot store|503 .*GOMEMLIMIT)/.test(response))).toEqual([])
+  expect(responses.some((response) => response.startsWith('200'))).toBe(true)
+  expect(server.growthMib()).toBeLessThan(growthMibMax)
+})
+
 it('without a limit, such requests are served', async () => {
   await using server = await start('off')
   for (const name of ['push of series', 'silence with repetitions', 'query of numbers', 'dashboard of empty panels'])

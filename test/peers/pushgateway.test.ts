@@ -39,7 +39,9 @@ describe.skipIf(missing !== '')(`pushgateway${missing === '' ? '' : ` (${missing
   /** What was pushed, without times and own metrics. */
   const metrics = async ({ url }) => {
     const lines = (await (await fetch(`${url}/metrics`)).text()).split('\n')
-    return lines.filter((line) => line !== '' && !/^(# \w+ )?(go_|process_|promhttp_|pushgateway_|nodejs_|push_\w*time_)/.test(line)).sort()
+    return lines
+      .filter((line) => line !== '' && !/^(# \w+ )?(go_|process_|promhttp_|pushgateway_|promhive_|nodejs_|push_\w*time_)/.test(line))
+      .sort()
   }
 
   it('answers and keeps as the stock one does', async () => {

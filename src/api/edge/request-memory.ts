@@ -33,7 +33,7 @@ export class RequestPool {
   /** V8 frees what small requests leave with the young objects, but may keep that of large ones for a long time. */
   release(bytes: number): void {
     this.reservedBytes -= bytes
-    if (bytes > this.bytesMax / 8) this.#garbageBytes += bytes
+    if (bytes > Math.max(smallBytesMax, this.bytesMax / 64)) this.#garbageBytes += bytes
     if (this.#garbageBytes <= this.bytesMax / 2) return
     this.#garbageBytes = 0
     this.#collect?.()

@@ -30,6 +30,7 @@ import {
 } from './parameters.ts'
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
 import type { ResponseHold } from '../../base/query-memory/reservation.ts'
+import { planBytes } from './query-size.ts'
 
 /** `scope`: matchers that restrict a request to the series of a tenant. */
 export type Scoped = Readonly<{ scope?: readonly Matcher[] }>
@@ -436,6 +437,7 @@ function queryOptions(edge: Edge, request: ApiRequest, limit: number): QueryOpti
     // as in Prometheus, zero and negative values select the server's default
     if (lookbackMs <= 0) lookbackMs = null
   }
+  request.memory.reserve(planBytes(form.first('query')))
   const stats = form.first('stats')
   return {
     query: form.first('query'),

@@ -13,7 +13,7 @@ const repetitionsMax = 1_000
 export const regexBytes = (source: string): number => patternBytes + instructionsOf(source).count * instructionBytes
 
 /** The part of `regexBytes` that the length of a text does not show. The text may have several patterns, and other things. */
-export const expansionBytes = (text: string): number => instructionsOf(text).added * instructionBytes
+export const expansionBytes = (text: string): number => (/\{\d|\\[pP]/.test(text) ? instructionsOf(text).added * instructionBytes : 0)
 
 /** `added` are those for repetitions and Unicode classes. */
 function instructionsOf(source: string): { count: number; added: number } {

@@ -28,7 +28,7 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
   const ended = Promise.withResolvers<void>()
   const limitBytes = memoryLimit(1)
-  const memory = { pushesBytes: clientBytes(limitBytes, 'pushes'), requestsBytes: clientBytes(limitBytes, 'requests') }
+  const memory = { limitBytes, pushesBytes: clientBytes(limitBytes, 'pushes') }
   const server = new PushgatewayServer(flags, logger, () => ended.resolve(), null, null, memory)
   onShutdownSignal((signal) => {
     logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')

@@ -16,12 +16,10 @@ import type { Logger } from '../../base/logger.ts'
 import { md5 } from '../../base/md5.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import { localZone } from '../../base/time-zone.ts'
-import { clientBytes } from '../../base/memory/client-memory.ts'
 import { loadAlertmanagerConfig, parseAlertmanagerConfig, type AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { DocumentStore } from '../../documents/store.ts'
 import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
-import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { nodeHttp } from '../../ports/node/http/http.ts'
 import { nodeKafkaProducer } from '../../ports/node/kafka.ts'
@@ -54,6 +52,7 @@ import { SavedRoutes } from './saved-routes.ts'
 import type { AlertmanagerSettings } from './settings.ts'
 import type { Notices } from './storage-problems.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
+import { requestLimits } from '../request-limits.ts'
 
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
@@ -194,8 +193,7 @@ export class AlertmanagerServer {
         readTimeoutMs: 6 * 60_000,
         connectionsMax: 0,
         responseBytesMax: 0,
-        requestBytesMax: clientBytes(this.#settings.limitBytes, 'requests'),
-        collectGarbage,
+        ...requestLimits(this.#settings.limitBytes),
         http2WithoutTls: true,
       },
       (closing) =>

@@ -1,9 +1,8 @@
 import type { ApiOptions } from '../../api/prometheus/options.ts'
 import type { Random } from '../../ports/random.ts'
-import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import type { Settings } from './settings.ts'
-import { clientBytes } from '../../base/memory/client-memory.ts'
+import { requestLimits } from '../request-limits.ts'
 
 export function apiOptions({ flags, features, externalUrl, routePrefix, memory }: Settings, random: Random): ApiOptions {
   return {
@@ -16,8 +15,7 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memory }
     connectionsMax: flags['web.max-connections'],
     headBytes: memory.headBytes,
     responseBytesMax: Math.min(1 << 30, memory.limitBytes / 4),
-    requestBytesMax: clientBytes(memory.limitBytes, 'requests'),
-    collectGarbage,
+    ...requestLimits(memory.limitBytes),
     corsOrigin: flags['web.cors.origin'],
     enableLifecycle: flags['web.enable-lifecycle'],
     enableConfigApi: flags['web.enable-config-api'],

@@ -32,7 +32,7 @@ export function embeddedPushgateway(
   const parsed = parsePushgatewayFlags(own, '')
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const { limitBytes } = budgetOf(flags)
-  const memory = { pushesBytes: clientBytes(limitBytes, 'embeddedPushes'), requestsBytes: clientBytes(limitBytes, 'requests') }
+  const memory = { limitBytes, pushesBytes: clientBytes(limitBytes, 'embeddedPushes') }
   if (member === null) return new PushgatewayServer(parsed.flags, logger, () => {}, access, null, memory)
   const { membership } = member.hive
   const request = member.storage.requestPeer

@@ -12,7 +12,6 @@ import type { AccessFile } from '../access/access-file.ts'
 import { openAccess } from '../access/open.ts'
 import { absoluteExternalUrl } from '../external-url.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
-import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { labelsFrom } from '../../model/labels.ts'
 import type { Scope } from '../../model/scope.ts'
@@ -27,9 +26,10 @@ import { listenAddresses } from '../listen-addresses.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import { processMetrics } from '../prometheus/process-metrics.ts'
 import { webFiles } from '../../config/node/web-files.ts'
+import { requestLimits } from '../request-limits.ts'
 
-/** In bytes: for pushed metrics, and for requests while they are served. */
-export type PushgatewayMemory = Readonly<{ pushesBytes: number; requestsBytes: number }>
+/** The memory limit of the process, and its part for pushed metrics. */
+export type PushgatewayMemory = Readonly<{ limitBytes: number; pushesBytes: number }>
 
 export class PushgatewayServer {
   /** Null outside a hive. */
@@ -57,7 +57,7 @@ export class PushgatewayServer {
     onQuit: () => void,
     hostAccess: AccessFile | null = null,
     hive: Pick<ReplicationDependencies, 'peers' | 'record'> | null = null,
-    memory: PushgatewayMemory = { pushesBytes: Infinity, requestsBytes: Infinity },
+    memory: PushgatewayMemory = { limitBytes: Infinity, pushesBytes: Infinity },
   ) {
     this.#memory = memory
     this.#access = hostAccess
@@ -109,8 +109,7 @@ export class PushgatewayServer {
         readTimeoutMs: 5 * 60_000,
         connectionsMax: 0,
         responseBytesMax: 0,
-        requestBytesMax: this.#memory.requestsBytes,
-        collectGarbage,
+        ...requestLimits(this.#memory.limitBytes),
       },
       () =>
         whileCurrent(

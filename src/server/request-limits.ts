@@ -1,0 +1,18 @@
+// The options with which the HTTP server of each program limits the memory of its requests.
+import type { EdgeOptions } from '../api/edge/server.ts'
+import { clientBytes } from '../base/memory/client-memory.ts'
+import { collectGarbage } from '../ports/node/collect-garbage.ts'
+import { residentBytes } from '../ports/node/resident-memory.ts'
+
+/** Below this share of the limit, garbage does no harm, and a collection is not worth its pause. */
+const collectFrom = 0.6
+
+/** @param limitBytes the memory limit of the process; Infinity: none. */
+export function requestLimits(limitBytes: number): Pick<EdgeOptions, 'requestBytesMax' | 'collectGarbage'> {
+  return {
+    requestBytesMax: clientBytes(limitBytes, 'requests'),
+    collectGarbage() {
+      if (residentBytes() > limitBytes * collectFrom) collectGarbage()
+    },
+  }
+}
