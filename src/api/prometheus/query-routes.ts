@@ -30,7 +30,7 @@ import {
 } from './parameters.ts'
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
 import type { ResponseHold } from '../../base/query-memory/reservation.ts'
-import { planBytes } from './query-size.ts'
+import { planBytes } from '../../base/memory/plan-size.ts'
 
 /** `scope`: matchers that restrict a request to the series of a tenant. */
 export type Scoped = Readonly<{ scope?: readonly Matcher[] }>

@@ -1,6 +1,6 @@
 // Estimates what the plan of a query takes while it runs. The parser limits one query, but only the edge sees all that run together.
-import { limits } from '../../base/limits.ts'
-import { expansionBytes } from '../../base/memory/regex-size.ts'
+import { limits } from '../limits.ts'
+import { expansionBytes } from './regex-size.ts'
 
 /** An operator with the selector that may follow it, in the syntax tree, the plan and the orders for the shards. */
 const operandBytes = 6_000
