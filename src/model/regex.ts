@@ -2,8 +2,10 @@
 // and replacement templates. Used by matchers, relabelling, label_replace and templates.
 
 import { RE2JS } from 're2js'
+import { compileLimit, memoryExcess } from '../base/memory/client-memory.ts'
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
+import { regexBytes } from '../base/memory/regex-size.ts'
 
 /** Longest pattern in UTF-16 units. It is as long as a query or rule file may be, so every pattern in them is accepted. */
 const regexLengthMax = 1 << 20
@@ -29,23 +31,29 @@ export interface Regex {
   replaceAll(text: string, template: string): string
 }
 
+type RegexOptions = Readonly<{ anchored?: boolean; isTrusted?: boolean }>
+
 /**
  * Checks a pattern, and compiles it at the latest when it is used.
  * Small patterns are cached, so that repeated queries do not compile them again.
  * @param options.anchored the whole text must match, and `.` also matches line ends: `^(?s:…)$`, as in matchers,
  *   relabelling and label_replace.
+ * @param options.isTrusted the pattern is from the configuration, and may take any memory.
  * @throws PromhiveError BAD_REQUEST with Go's message: error parsing regexp: missing closing ): `(a`
  * @see Go regexp.Compile, RE2's syntax page
  */
-export function compileRegex(source: string, options: Readonly<{ anchored?: boolean }> = {}): Regex {
+export function compileRegex(source: string, options: RegexOptions = {}): Regex {
   const anchored = options.anchored === true
   const known = remembered.get(keyOf(source, anchored))
   // Many patterns of a large configuration never see a text, and would only push others out of the cache
-  return known ?? (isCertainlyValid(source) ? new Re2Regex(source, anchored, null) : compiledRegex(source, anchored))
+  if (known !== undefined || isCertainlyValid(source)) return known ?? new Re2Regex(source, anchored, null)
+  if (options.isTrusted !== true && regexBytes(source) > compileLimit.bytesMax)
+    throw new PromhiveError('BAD_REQUEST', `error parsing regexp: ${memoryExcess('the expression', compileLimit.bytesMax)}`)
+  return compiledRegex(source, anchored)
 }
 
 /** The error message that `compileRegex` throws for a pattern, or null. */
-export function regexProblem(source: string, options: Readonly<{ anchored?: boolean }> = {}): string | null {
+export function regexProblem(source: string, options: RegexOptions = {}): string | null {
   try {
     compileRegex(source, options)
     return null
@@ -63,15 +71,15 @@ const isCertainlyValid = (source: string): boolean => source.length <= 500 && us
 
 const remembered = new Map<string, Re2Regex>()
 const keyOf = (source: string, anchored: boolean): string => (anchored ? '^' : ' ') + source
-/** The memory of a compiled pattern after some use. */
-const compiledBytes = { fixed: 20_000, perCharacter: 80 }
+/** The memory of a compiled pattern after some use. The rest of what compiling takes is garbage. */
+const keptBytes = { fixed: 20_000, share: 0.2 }
 
 function compiledRegex(source: string, anchored: boolean): Re2Regex {
   const key = keyOf(source, anchored)
   const known = remembered.get(key)
   if (known !== undefined) return known
   const made = new Re2Regex(source, anchored, compilePattern(anchored ? `^(?s:${source})$` : source, source))
-  return threadCaches.compiled.keep(remembered, key, made, compiledBytes.fixed + source.length * compiledBytes.perCharacter)
+  return threadCaches.compiled.keep(remembered, key, made, keptBytes.fixed + regexBytes(source) * keptBytes.share)
 }
 
 function compilePattern(pattern: string, source: string): RE2JS {

@@ -176,11 +176,11 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
 
   function begin(request: QueryRequest, context: RequestContext, view: ReadView | null): Coordinated {
     const timing = { startedMs: context.monotonicMs(), preparedMs: 0, evaluatedMs: 0 }
-    const planned = planOf(request)
+    const planned = planOf(request, () => checkPlanning(request, context, timing))
     timing.preparedMs = context.monotonicMs()
     const id = context.reservation
     const memory = queryMemory.open(id)
-    const budget = budgetOf(request, memory, view, context, () => query.context)
+    const budget = budgetOf(afterPlanning(request, timing), memory, view, context, () => query.context)
     const evaluation = new Evaluation(planned, budget)
     const explanation = request.form === 'plan' ? new Explanation(planned, request.query) : null
     const query: Coordinated = { id, request, planned, evaluation, budget, memory, pages, schedule: null, explanation, timing, context, hidden: [], writer: null, continues: false, staged: 0 } // prettier-ignore
@@ -334,6 +334,16 @@ function costResponse(request: QueryRequest, evaluation: Evaluation, timing: Tim
     sortMs: 0,
     samples,
   }
+}
+
+/** The time of planning counts towards the timeout. */
+function afterPlanning(request: QueryRequest, { startedMs, preparedMs }: Timing): QueryRequest {
+  return { ...request, timeoutMs: request.timeoutMs - (preparedMs - startedMs) }
+}
+
+function checkPlanning({ timeoutMs }: QueryRequest, context: RequestContext, { startedMs }: Timing): void {
+  if (context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in query preparation')
+  if (context.monotonicMs() - startedMs >= timeoutMs) throw new PromhiveError('QUERY_TIMEOUT', 'query timed out in query preparation')
 }
 
 /** Evaluates the rest of a query whose leaves have been provided, and returns its response or the first piece of it. */

@@ -48,6 +48,7 @@ export const faultTests = [
   'test/e2e/many-senders.test.ts',
   'test/{sim,e2e}/passing-failures.test.ts',
   'test/e2e/no-access.test.ts',
+  'test/e2e/{nginx,request-memory}.test.ts',
   'test/e2e/page-{faults,gaps}.test.ts',
   'test/e2e/hive-pushgateway.test.ts',
   'test/{sim,e2e}/secrets.test.ts',

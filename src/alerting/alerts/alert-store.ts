@@ -2,7 +2,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Labels } from '../../model/labels.ts'
 import { labelsEqual, labelsKey, labelValue } from '../../model/labels.ts'
-import { limitForTenant } from '../tenant-reserve.ts'
+import { limitForTenant } from '../../base/memory/tenant-reserve.ts'
 import { AlertIdentity, isResolved, mergeAlert, type Alert } from './alert.ts'
 
 export type AlertLimits = Readonly<{
@@ -23,7 +23,9 @@ const sweepEveryMs = 10_000
 
 /** The texts of an alert, and what the store, its groups and their timers keep for it. */
 function bytesOf({ identity, annotations, generatorUrl }: Alert): number {
-  return annotations.reduce((bytes, text) => bytes + 32 + text.length, 2_048 + 2 * identity.key.length + generatorUrl.length)
+  // The fixed part includes the strings of 16 labels
+  const fixedBytes = 1_024 + 32 * Math.max(32, identity.labels.length)
+  return annotations.reduce((bytes, text) => bytes + 32 + text.length, fixedBytes + 2 * identity.key.length + generatorUrl.length)
 }
 
 /** Most updates only repeat an alert, so unchanged annotations and links are shared with its previous version. */

@@ -3,11 +3,13 @@ import type { Backtest } from '../../../protocols/http/backtest.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { backtestLimits } from '../../base/limits.ts'
+import { parsingCosts } from '../../base/memory/text-cost.ts'
 import type { Scope } from '../../model/scope.ts'
 import { success } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import { invalidParameter, timeOf, timeOr } from './parameters.ts'
 import { type EdgeOf, originOf, type RequestOrigin } from './prometheus-edge.ts'
+import { expansionBytes } from '../../base/memory/regex-size.ts'
 
 export type BacktestRequest = Readonly<{
   /** The text of a rule file. */
@@ -34,6 +36,8 @@ export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBacken
     const { rulesBytesMax } = backtestLimits
     if (Buffer.byteLength(rules) > rulesBytesMax)
       throw new PromhiveError('TOO_LARGE', `cannot backtest more than ${rulesBytesMax >> 10} KiB of rules: use promhive tool backtest`)
+    request.memory.reserveParsed(Buffer.from(rules), parsingCosts.yaml)
+    request.memory.reserve(expansionBytes(rules))
     return { rules, origin: originOf(edge, request) }
   }
   return [

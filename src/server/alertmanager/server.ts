@@ -52,6 +52,7 @@ import { SavedRoutes } from './saved-routes.ts'
 import type { AlertmanagerSettings } from './settings.ts'
 import type { Notices } from './storage-problems.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
+import { requestLimits } from '../request-limits.ts'
 
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
@@ -192,6 +193,7 @@ export class AlertmanagerServer {
         readTimeoutMs: 6 * 60_000,
         connectionsMax: 0,
         responseBytesMax: 0,
+        ...requestLimits(this.#settings.limitBytes),
         http2WithoutTls: true,
       },
       (closing) =>
