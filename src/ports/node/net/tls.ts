@@ -17,9 +17,9 @@ const versions: Readonly<Record<TlsVersion, SecureVersion>> = { TLS10: 'TLSv1', 
 
 /**
  * As in Go, clients never renegotiate, and connect to old devices that lack secure renegotiation (RFC 5746). The second option alone would
- * also allow insecure renegotiation.
+ * also allow insecure renegotiation. A function, so that a start does not load cryptography.
  */
-const secureOptions = constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_LEGACY_SERVER_CONNECT
+const secureOptions = (): number => constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_LEGACY_SERVER_CONNECT
 
 /**
  * The trusted authorities for clients that do not specify any: those of the system, or else those of Node.
@@ -52,7 +52,7 @@ export class Roots {
   }
   /** The context for all clients without TLS options. */
   context(): SecureContext {
-    return (this.#context ??= createSecureContext({ ...this.options(), secureOptions }))
+    return (this.#context ??= createSecureContext({ ...this.options(), secureOptions: secureOptions() }))
   }
 }
 
@@ -126,7 +126,7 @@ export class TlsSource {
 
 function make(options: SecureContextOptions, failure: string): SecureContext {
   try {
-    return createSecureContext({ ...options, secureOptions })
+    return createSecureContext({ ...options, secureOptions: secureOptions() })
   } catch (thrown) {
     throw invalid(`${failure}: ${messageOf(thrown)}`, thrown)
   }
