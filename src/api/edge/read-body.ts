@@ -1,7 +1,7 @@
 // Reads bodies of requests from the socket into reusable buffers.
 import type { IncomingMessage } from 'node:http'
 import { createGunzip, createZstdDecompress } from 'node:zlib'
-import { readZstdFrame } from '../../../protocols/http/zstd-frame.ts'
+import { readZstdFrame } from '../../model/net/zstd-frame.ts'
 import { ByteReader } from '../../base/bytes.ts'
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { PromhiveError } from '../../base/errors.ts'

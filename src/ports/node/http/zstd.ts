@@ -2,7 +2,7 @@
 import { constants, createZstdDecompress } from 'node:zlib'
 import { ByteReader } from '../../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
-import { readZstdFrame } from '../../../../protocols/http/zstd-frame.ts'
+import { readZstdFrame } from '../../../model/net/zstd-frame.ts'
 import { BodyBuffer } from '../../body-buffer.ts'
 import type { Deadline } from './exchange.ts'
 import { tooLarge } from '../net/errors.ts'

@@ -1,6 +1,6 @@
 // Finds the ends of Zstandard frames, without decompressing them.
-import type { ByteReader } from '../../src/base/bytes.ts'
-import { PromhiveError } from '../../src/base/errors.ts'
+import type { ByteReader } from '../../base/bytes.ts'
+import { PromhiveError } from '../../base/errors.ts'
 
 const frameMagic = 0xfd2fb528
 /** Its lowest four bits may have any value. */
