@@ -16,7 +16,7 @@ const names = Array.from({ length: 20 }, (_, i) => `series_${i}`)
 const demand = { priority: priorities.client, signal: new Cancel(), timeoutMs: 60_000, advice: '' }
 
 /** `control.delayMs` delays the messages to workers, and `control.onStart` may replace the program of the next one. */
-async function begin() {
+async function begin(more = {}) {
   const inner = simulatedCompute(8)
   const control = { delayMs: 0, onStart: (entry) => entry, starts: 0 }
   const compute = {
@@ -31,7 +31,7 @@ async function begin() {
     },
   }
   const options = { ...smallWorld, chunkRangeMs: 7_200_000, snapshotTailUs: 1e9, shards: 8, workers: 8, scaling: {}, compute }
-  const world = new StorageWorld(simulatedDisk(seededRng(1)), 1_800_000_000_000, options)
+  const world = new StorageWorld(simulatedDisk(seededRng(1)), 1_800_000_000_000, { ...options, ...more })
   const storage = await world.open()
   const [model, handles] = [new StorageModel(), openSeries(storage, names)]
   const append = async () => {
@@ -69,6 +69,30 @@ it('keeps losses without finding them again, and which metrics were read', async
   for (const count of [8, 2]) expect(await world.run(resize(world, storage, count))).toBeNull()
   expect([workers.losses.all, workers.losses.found]).toEqual([all, found])
   expect(await world.run(workers.requestAll(operations.queriedMetrics, names))).toEqual([queried, queried])
+})
+
+it('a full store of exemplars goes on dropping the oldest', async () => {
+  const { world, storage, workers } = await begin({ exemplarsMax: 10 * names.length })
+  const handles = [...openSeries(storage, names).values()]
+  const timesMs = []
+  const addRounds = async (rounds) => {
+    for (let round = 0; round < rounds; round++) {
+      await world.clock.advance(1_000)
+      const timeMs = world.clock.nowMs()
+      timesMs.push(timeMs)
+      const exemplars = handles.map((handle) => ({ handle, labels: ['id', 'a'], value: 1, timeMs, hasTime: true }))
+      const columns = { length: handles.length, handles: Uint32Array.from(handles), values: new Float64Array(handles.length) }
+      await world.run(storage.appender.append({ ...columns, times: null, timeMs, exemplars }))
+    }
+  }
+  await addRounds(10)
+  for (const count of [4, 1]) {
+    expect(await world.run(resize(world, storage, count))).toBeNull()
+    await addRounds(2)
+    const query = { matchers: [[{ name: 'job', kind: '=', value: 'test' }]], startMs: timesMs.at(-4), endMs: Infinity, limit: 0 }
+    const found = (await world.run(workers.requestAll(operations.exemplars, query))).flat()
+    expect(found.map(({ exemplars }) => exemplars.length)).toEqual(names.map(() => 4))
+  }
 })
 
 it('a running query starts again with the new workers', async () => {

@@ -5,6 +5,7 @@ import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { ExemplarRing } from '../../tsdb/head/exemplars.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import { headBytes } from '../../tsdb/head/series-usage.ts'
+import type { ShardState } from '../../tsdb/head/snapshot.ts'
 import { publisherEpochs } from '../shared/publishers.ts'
 import { DecisionJournal } from './ingest/decision-journal.ts'
 import { Shard } from './shard.ts'
@@ -38,21 +39,23 @@ export class ShardLoader {
   /** Loads the shards that the worker starts with. */
   loadFirst(): void {
     const loaded = this.#deps.setup.shards.map((id) => this.#load(id, 1))
+    this.#deps.exemplars.restore(loaded.flatMap(({ exemplars }) => exemplars))
     this.#deps.head.index()
-    for (const shard of loaded) this.#narrow(shard, 1)
+    for (const { shard } of loaded) this.#narrow(shard, 1)
   }
 
   /** Loads one more shard, which gets at least this modulus. */
   add(id: number, modulus: number): Shard {
     const { head } = this.#deps
     const first = head.count
-    const shard = this.#load(id, modulus)
+    const { shard, exemplars } = this.#load(id, modulus)
+    this.#deps.exemplars.restore(exemplars)
     head.indexFrom(first)
     this.#narrow(shard, modulus)
     return shard
   }
 
-  #load(id: number, least: number): Shard {
+  #load(id: number, least: number): Readonly<{ shard: Shard } & Pick<ShardState, 'exemplars'>> {
     const { disk, setup, log, head, exemplars, shards, manifests, schedule, send } = this.#deps
     manifests.open(id)
     const shard = new Shard(id, head, exemplars, log)
@@ -68,7 +71,7 @@ export class ShardLoader {
     const modulus = this.#modulusOf(shard, least)
     const size = { headBytes: headBytes(head), series: head.live }
     send({ kind: 'opened', shard: id, applied: shard.applied, log: shard.log, modulus, publisher, ...size })
-    return shard
+    return { shard, exemplars: found?.state.exemplars ?? [] }
   }
 
   /** A new shard starts from its parent's snapshot, which has the series of both. The head must be indexed. */

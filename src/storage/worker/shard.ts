@@ -247,7 +247,7 @@ export class Shard {
     this.skip(last)
   }
 
-  /** Restores the shard from the state in a snapshot, whose series are in the head already. */
+  /** Restores the shard from the state in a snapshot, whose series are in the head already. The caller restores its exemplars. */
   restore(state: ShardState): void {
     this.applied = state.applied
     this.#lastRecord = state.applied
@@ -262,8 +262,6 @@ export class Shard {
     this.totals.set(state.totals)
     this.limiter.restore(state.limiter, state.maxTime)
     for (const { id, ...publisher } of state.publishers) this.publishers.set(id, publisher)
-    for (const { series, exemplar } of state.exemplars)
-      this.#exemplars.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs, Infinity)
   }
 
   /** The state of the shard, as a snapshot keeps it. */

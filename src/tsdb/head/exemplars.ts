@@ -80,6 +80,12 @@ export class ExemplarRing {
     return true
   }
 
+  /** Adds exemplars from snapshots by time. Otherwise a full ring would first drop those of the first shard, however new. */
+  restore(entries: readonly Entry[]): void {
+    for (const { series, exemplar } of entries.toSorted((a, b) => a.exemplar.timeMs - b.exemplar.timeMs))
+      this.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs, Infinity)
+  }
+
   #push(entry: Entry, hasTime = false): void {
     const { series, exemplar } = entry
     this.#entries[this.#next] = entry
