@@ -135,6 +135,29 @@ it('changes nothing if a snapshot cannot be written', async () => {
   await expectWhole()
 })
 
+it('a slow query does not start again and again while snapshots cannot be written', async () => {
+  const { world, storage, workers } = await begin()
+  storage.startScaling(async () => ({ isolation: [] }))
+  world.disk.onOperation = (kind, path) => {
+    if (kind === 'create' && path.includes('/snapshot')) throw new Error('no space left')
+  }
+  let attempts = 0
+  const query = workers.queryMemory.run({ ...demand, timeoutMs: 600_000 }, async (reservation) => {
+    attempts++
+    const endTask = workers.load.begin(0, 'query')
+    await new Promise((resolve, reject) => {
+      world.clock.after(40_000, resolve)
+      reservation.addEventListener('abort', () => reject(new Error('canceled')))
+    }).finally(endTask)
+  })
+  await world.run(query)
+  expect([attempts, workers.count]).toEqual([2, 1])
+
+  world.disk.onOperation = () => {}
+  await world.clock.advance(400_000)
+  expect(workers.count).toBe(8)
+})
+
 it('a new worker that fails to start is restarted', async () => {
   const { world, storage, workers, control, append, expectWhole } = await begin()
   control.onStart = (entry) => (control.starts === 3 ? { ...entry, inline: () => Promise.reject(new Error('out of memory')) } : entry)

@@ -14,6 +14,8 @@ export type ResizeDependencies = Readonly<{
   appender: Readonly<{ activeDeletions: number }>
   clock: Clock
   isolation: () => Promise<Visibility>
+  /** Called when queries are paused, so that running ones start again. */
+  onPause?: () => void
 }>
 
 /** The longest wait for requests and responses to end. */
@@ -30,6 +32,7 @@ export async function resizeWorkers(count: number, deps: ResizeDependencies): Pr
   if (obstacle !== null) return obstacle
   const discardThreads = await workers.prepare(count)
   const resume = workers.queryMemory.pause()
+  deps.onPause?.()
   try {
     // Until the first shard has applied a deletion, the other workers hide its samples in foreign blocks only in their memory
     const isPending = (): boolean => workers.unrepeatable().length > 0 || appender.activeDeletions > 0

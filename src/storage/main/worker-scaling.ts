@@ -33,9 +33,11 @@ export function scaleWorkers(deps: ScalingDependencies): () => void {
     if (demand.wanted !== remembered) deps.remember((remembered = demand.wanted))
     if (demand.wanted === workers.count || clock.monotonicMs() < retryAtMs) return
     state = 'resizing'
-    const isDone = await resize(demand.wanted, demand.reason, deps)
+    let waitMs = Math.min(retryMs.max, retryMs.first * 2 ** failures)
+    // Attempts in quick succession would keep a long query from finishing
+    const isDone = await resize(demand.wanted, demand.reason, { ...deps, onPause: () => (waitMs = retryMs.max) })
     failures = isDone ? 0 : failures + 1
-    retryAtMs = isDone ? -Infinity : clock.monotonicMs() + Math.min(retryMs.max, retryMs.first * 2 ** (failures - 1))
+    retryAtMs = isDone ? -Infinity : clock.monotonicMs() + waitMs
     workers.load.reset()
     if (state === 'resizing') state = 'ready'
   }
