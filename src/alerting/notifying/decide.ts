@@ -7,8 +7,11 @@ import { reasonToNotify, type LastNotification } from './reason.ts'
 /** The result of a flush for an integration. `earlier`: settled as of the first snapshot; later changes wait for the next flush. */
 export type Outcome = 'settled' | 'earlier' | 'failed'
 
-/** Firing alerts that a receiver may have accepted although its response was lost. Their resolution must be sent too. */
-export type Unsure = Readonly<{ hashes: ReadonlySet<bigint>; monotonicMs: number }>
+/**
+ * Alerts that a receiver may have been told of, although the notification has failed: its response was lost, or it has reached only some
+ * recipients. The receiver must also be told if the firing ones end, and if the resolved ones fire again.
+ */
+export type Unsure = Readonly<{ firing: ReadonlySet<bigint>; resolved: ReadonlySet<bigint>; monotonicMs: number }>
 
 export type DecisionView = Readonly<{
   /** The state of the group before this peer waited for its turn; the same as `snapshot` if it did not wait. */
@@ -61,7 +64,8 @@ function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionVie
   const reason = isHeldBack ? 'held' : 'none'
   // a later notification has replaced the one whose response was lost
   if (unsure === undefined || (entry !== null && entry.sentMonotonicMs >= unsure.monotonicMs)) return reason
-  if (!resolved.some((hash) => unsure.hashes.has(hash))) return reason
+  if (firing.some((hash) => unsure.resolved.has(hash))) return 'new alerts added'
+  if (!resolved.some((hash) => unsure.firing.has(hash))) return reason
   return firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'
 }
 

@@ -300,13 +300,16 @@ export class IntegrationNotifier {
     return 'settled'
   }
 
-  /** Notes that the response was lost, so that the receiver may have accepted these firing alerts. */
+  /** Notes that the receiver may have accepted these alerts, although the attempt has failed. */
   #markUnsure(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot): void {
-    const { firing } = hashesOf(snapshot)
+    const { firing, resolved } = hashesOf(snapshot)
     const key = sendKey(group, name)
-    const before = this.#unsure.get(key)?.hashes ?? []
-    const monotonicMs = Math.floor(this.#deps.clock.monotonicMs())
-    if (firing.length > 0) this.#unsure.set(key, { hashes: new Set([...before, ...firing]), monotonicMs })
+    const before = this.#unsure.get(key)
+    this.#unsure.set(key, {
+      firing: new Set([...(before?.firing ?? []), ...firing]),
+      resolved: new Set([...(before?.resolved ?? []), ...resolved]),
+      monotonicMs: Math.floor(this.#deps.clock.monotonicMs()),
+    })
   }
 
   #notification(

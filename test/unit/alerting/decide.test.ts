@@ -14,6 +14,7 @@ const log = (alerts, sentMonotonicMs = 0) => ({
   resolved: BigUint64Array.from(alerts.filter((alert) => alert < 0).map((alert) => BigInt(-alert))),
   sentMonotonicMs,
 })
+const unsure = (firing, resolved) => ({ firing: new Set(firing.map(BigInt)), resolved: new Set(resolved.map(BigInt)), monotonicMs: 10 })
 const later = atMs + 5
 
 it.each([
@@ -32,9 +33,12 @@ it.each([
   [[1], [-1], { sendResolved: false }, 'record: all alerts resolved'],
   [[1], [1], { repeatIntervalMs: 10 }, 'send: repeat interval elapsed'],
   // the answer to a notification of alert 2 was lost
-  [[1], [1, -2], { unsure: { hashes: new Set([2n]), monotonicMs: 10 } }, 'send: some alerts resolved'],
-  [null, [-2], { unsure: { hashes: new Set([2n]), monotonicMs: 10 } }, 'send: all alerts resolved'],
-  [null, [-3], { unsure: { hashes: new Set([2n]), monotonicMs: 10 } }, 'settled'],
+  [[1], [1, -2], { unsure: unsure([2], []) }, 'send: some alerts resolved'],
+  [null, [-2], { unsure: unsure([2], []) }, 'send: all alerts resolved'],
+  [null, [-3], { unsure: unsure([2], []) }, 'settled'],
+  // the answer to the resolution of alert 2 was lost
+  [[1, 2], [1, 2], { unsure: unsure([1], [2]) }, 'send: new alerts added'],
+  [[1, 2], [1], { unsure: unsure([1], [2]) }, 'settled'],
 ])('log %j, alerts %j, %o: %s', (entry, alerts, differences, expected) => {
   const now = snapshot(alerts)
   const view = { first: now, snapshot: now, entry: entry && log(entry), attempts: 0, sendResolved: true, repeatIntervalMs: 10 * atMs }

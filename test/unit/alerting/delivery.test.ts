@@ -343,6 +343,16 @@ describe('mail', () => {
     expect(rig.got.slice(3)).toEqual(['archive@x FIRING:1', 'archive@x RESOLVED'])
   })
 
+  it('those who have the resolution are told if the alert fires again while another recipient is deferred', async () => {
+    let isFull = false
+    const rig = await mailRig((to) => (isFull ? fullMailbox(to) : 250))
+    await rig.fire(web1)
+    isFull = true
+    await rig.resolve(web1)
+    await rig.fire(web1, {}, 300)
+    expect(rig.got.slice(2)).toEqual(['archive@x RESOLVED', 'archive@x FIRING:1'])
+  })
+
   it('a recipient that is deferred for an hour is given up', async () => {
     const rig = await mailRig(fullMailbox, {}, { group_interval: '10m' })
     await rig.fire({}, {}, 4000)
