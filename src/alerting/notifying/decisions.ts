@@ -30,6 +30,18 @@ export type Decision = Readonly<{
   why: string
 }>
 
+const fallbackMark = ', as plain text'
+
+/** The reason of a decision `sent` whose full message has failed with this error. */
+export const afterFallback = (reason: string, error: string): string => `${reason}${fallbackMark} after: ${error}`
+
+/** The reason of a decision without the error of a receiver or template, which may quote any alert of the notification. */
+export function reasonWithoutError({ kind, why }: Decision): string {
+  if (kind === 'failed') return ''
+  const at = kind === 'sent' ? why.indexOf(fallbackMark) : -1
+  return at < 0 ? why : why.slice(0, at + fallbackMark.length)
+}
+
 const groupsMax = 10_000
 const decisionsMax = 32
 

@@ -22,7 +22,7 @@ import type {
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { LoggedNotification, NotifiedReceiver } from '../shared-state.ts'
 import { decide, hashesOf, type Outcome, type Unsure } from './decide.ts'
-import type { DecisionKind } from './decisions.ts'
+import { afterFallback, type DecisionKind } from './decisions.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
 import { mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
@@ -282,7 +282,7 @@ export class IntegrationNotifier {
     const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
     this.#unsure.delete(sendKey(group, name))
     await this.#recordInLog(group, name, snapshot, data)
-    this.#note(group, name, snapshot, 'sent', fallback === undefined ? reason : `${reason}, as plain text after: ${fallback.message}`)
+    this.#note(group, name, snapshot, 'sent', fallback === undefined ? reason : afterFallback(reason, fallback.message))
     if (fallback !== undefined) metrics.fellBack(receiver, name.groupName, fallback)
     events?.record(
       notified({

@@ -1,6 +1,6 @@
 // An Alertmanager as a tenant sees it. Restricted requests get only this backend (src/api/edge/access/scoped-routes.ts).
 import type { Alert } from '../../alerting/alerts/alert.ts'
-import type { Decision } from '../../alerting/notifying/decisions.ts'
+import { reasonWithoutError, type Decision } from '../../alerting/notifying/decisions.ts'
 import { AlertGroup } from '../../alerting/routing/alert-group.ts'
 import { restrictedMark } from '../../alerting/routing/outline.ts'
 import { isSavedRoute } from '../../alerting/routing/tenancy.ts'
@@ -74,12 +74,11 @@ function closed(): never {
   throw new PromhiveError('FORBIDDEN', 'this concerns the whole Alertmanager, but the request is restricted to tenants')
 }
 
-function* scopedDecisions(all: Iterable<readonly [string, readonly Decision[]]>, scope: Scope): Generator<[string, Decision[]]> {
+export function* scopedDecisions(all: Iterable<readonly [string, readonly Decision[]]>, scope: Scope): Generator<[string, Decision[]]> {
   for (const [group, decisions] of all) {
     const own = decisions.flatMap((decision) => {
       const alerts = decision.alerts.filter(({ labels }) => scope.includes(labels))
-      // The error of a receiver may quote the notification.
-      const why = decision.kind === 'failed' && alerts.length < decision.alerts.length ? '' : decision.why
+      const why = alerts.length < decision.alerts.length ? reasonWithoutError(decision) : decision.why
       return alerts.length === 0 ? [] : [{ ...decision, alerts, why }]
     })
     if (own.length > 0) yield [group, own]

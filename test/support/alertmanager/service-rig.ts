@@ -63,6 +63,7 @@ export async function serviceRig(name: ServiceName | 'email' | 'webhook', entry:
   return {
     ...seen,
     metrics,
+    allDecisions: () => alertmanager.decisions.groups(),
     decisions: () => alertmanager.decisions.ofGroup('{}:{alertname="Down"}').map(({ kind, why }) => `${kind}: ${why}`),
     wait: (seconds: number) => clock.advance(seconds * 1000),
     /** Fires an alert for a day, and lets `seconds` pass. */

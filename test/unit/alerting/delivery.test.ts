@@ -1,8 +1,10 @@
 // A page gets through: whole Alertmanagers notify mocks that apply the rules of their services.
 import { describe, expect, it } from 'vitest'
 import { integrationNames } from '../../../src/alerting/receivers/open.ts'
+import { scopedDecisions } from '../../../src/api/alertmanager/scoped-backend.ts'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
+import { Scope } from '../../../src/model/scope.ts'
 import type { Mail, OutgoingMail } from '../../../src/ports/mail.ts'
 import { notification, notifiedAlert } from '../../support/alertmanager/notification.ts'
 import { receiversOf, serviceWorld, settled } from '../../support/alertmanager/receiver.ts'
@@ -377,4 +379,19 @@ describe('mail', () => {
     expect(rig.mails[0]!.headers.map(([name]) => name)).toEqual(['Subject', 'To', 'From', 'References', 'In-Reply-To'])
     expect(rig.decisions()).toContainEqual(plainDecision)
   })
+})
+
+it.each([
+  [1, 'sent', 'first notification, as plain text'],
+  [2, 'failed', ''],
+])('after %d refusals, only those who may see all alerts get the error in the decision "%s"', async (length, kind, shown) => {
+  const rig = await serviceRig('googlechat')
+  rig.next.push(...Array.from({ length }, () => ({ status: 400, text: 'invalid text: zebra' })))
+  await rig.fire({ team: 'shop' }, {}, 0)
+  await rig.fire({ team: 'bank', customer: 'zebra' }, {}, 5)
+  const seenBy = (teams: string): string[] =>
+    [...scopedDecisions(rig.allDecisions(), new Scope([{ name: 'team', kind: '=~', value: teams }]))].flatMap(([, decisions]) =>
+      decisions.flatMap((decision) => (decision.kind === kind ? decision.why : [])),
+    )
+  expect([seenBy('shop'), seenBy('shop|bank')]).toEqual([[shown], [expect.stringContaining('zebra')]])
 })
