@@ -368,3 +368,16 @@ it.each(['copy', 'same'])('a restored hive beside its original with %s labels ch
   expect(await copy.problems()).toEqual(labels === 'same' ? [refused] : [])
   expect(await original.countOf(`a[30d] @ ${original.startMs / 1000 + 170}`)).toEqual([12])
 })
+
+it('a start that fails after it has taken the claim gives it up', async () => {
+  const server = await Scraped.server()
+  const { disk } = server.node
+  await server.system.stop()
+  const { exists } = server.system.world.disk
+  server.system.world.disk.exists = (path) => {
+    if (path.endsWith('/history/coverage.json')) throw Object.assign(new Error('too many open files'), { code: 'EMFILE' })
+    return exists.call(disk, path)
+  }
+  await expect(server.system.start()).rejects.toThrow('too many open files')
+  expect((await server.catalog()).claims.map(({ isStopped }) => isStopped)).toEqual([true])
+})

@@ -160,21 +160,55 @@ export async function openHistory(
   const { flags, dataDirectory } = settings
   const renewEveryMs = (listEveryMs * renewEveryMsUsual) / listEveryMsUsual
   const membership = member?.hive.membership ?? null
-  const identityOf = (labels: Labels): HistoryIdentity => ({ externalLabels: labels, replicaLabels: flags['query.replica-label'] })
   // Other nodes of a hive may have samples of any time
   const newestMs = member === null ? await newestSampleMs(storage) : Infinity
   const downtime = downtimeOf(newestMs, storage.chunkRangeMs, clock.nowMs())
   const directory = `${dataDirectory}/promhive/history`
   makeDurableDirectory(disk, directory)
   const origin = readOrigin(disk, dataDirectory, logger)
-  const options = { directory, listEveryMs, identity: identityOf(externalLabels), ...(membership && { node: String(membership.number) }) }
+  const options = {
+    directory,
+    listEveryMs,
+    identity: identityOf(flags, externalLabels),
+    ...(membership && { node: String(membership.number) }),
+  }
   const writer = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0 }
   const claim = { ...writer, renewEveryMs, origin, isEmpty: newestMs === -Infinity }
   const ledger = await readLedgers(storage.workers)
   // The first check of the claim must know which deletions are the storage's own
   const deletions = requestsOf(ledger).map((one) => ({ ...one, owner: one.owner ?? externalLabels, isInherited: one.isInherited === true }))
   const client = new HistoryClient({ entry: historyWorker, ...ports, setup: { ...setupOf(settings, storage, options), claim, deletions } })
-  await firstList(client, directory, ports).catch((thrown: Error) => client.close().then(() => Promise.reject(thrown)))
+  try {
+    await firstList(client, directory, ports)
+    const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin }
+    return await startParts(settings, storage, ports, member, opened)
+  } catch (thrown) {
+    // This gives up the claim. Otherwise the next start would wait for minutes, to rule out that this server is still running
+    await client.close()
+    throw thrown
+  }
+}
+
+type Opened = Readonly<{
+  client: HistoryClient
+  directory: string
+  listEveryMs: number
+  renewEveryMs: number
+  downtime: ReturnType<typeof downtimeOf>
+  ledger: Awaited<ReturnType<typeof readLedgers>>
+  origin: ReturnType<typeof readOrigin>
+}>
+
+/** Starts the parts of the main thread that upload, delete, repair and query. */
+async function startParts(
+  { flags, dataDirectory }: Settings,
+  storage: Storage,
+  ports: HistoryPorts,
+  member: HistoryOfHive | null,
+  { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin }: Opened,
+): Promise<ServerHistory> {
+  const { disk, clock, logger } = ports
+  const membership = member?.hive.membership ?? null
   const status = (): HistoryStatus => client.status!
   const state = new HistoryState({
     ...ports,
@@ -259,13 +293,17 @@ export async function openHistory(
       const { problems } = await client.call('overview', null)
       return [{ node, waiting: shipping.waiting(), problems: withTrouble(problems) }]
     },
-    identify: (labels) => client.identify(identityOf(labels)),
+    identify: (labels) => client.identify(identityOf(flags, labels)),
     close() {
       uploads.stop()
       hive?.exchange.close()
       return client.close()
     },
   }
+}
+
+function identityOf(flags: Settings['flags'], externalLabels: Labels): HistoryIdentity {
+  return { externalLabels, replicaLabels: flags['query.replica-label'] }
 }
 
 function targetOf({ bucket, identity }: HistoryStatus, labels = identity.externalLabels): string {
