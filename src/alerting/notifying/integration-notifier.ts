@@ -22,7 +22,7 @@ import type {
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { LoggedNotification, NotifiedReceiver } from '../shared-state.ts'
 import { decide, hashesOf, type Outcome, type Unsure } from './decide.ts'
-import type { DecisionKind } from './decisions.ts'
+import { afterFallback, type DecisionKind } from './decisions.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
 import { mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
@@ -282,7 +282,7 @@ export class IntegrationNotifier {
     const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
     this.#unsure.delete(sendKey(group, name))
     await this.#recordInLog(group, name, snapshot, data)
-    this.#note(group, name, snapshot, 'sent', fallback === undefined ? reason : `${reason}, as plain text after: ${fallback.message}`)
+    this.#note(group, name, snapshot, 'sent', fallback === undefined ? reason : afterFallback(reason, fallback.message))
     if (fallback !== undefined) metrics.fellBack(receiver, name.groupName, fallback)
     events?.record(
       notified({
@@ -300,13 +300,16 @@ export class IntegrationNotifier {
     return 'settled'
   }
 
-  /** Notes that the response was lost, so that the receiver may have accepted these firing alerts. */
+  /** Notes that the receiver may have accepted these alerts, although the attempt has failed. */
   #markUnsure(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot): void {
-    const { firing } = hashesOf(snapshot)
+    const { firing, resolved } = hashesOf(snapshot)
     const key = sendKey(group, name)
-    const before = this.#unsure.get(key)?.hashes ?? []
-    const monotonicMs = Math.floor(this.#deps.clock.monotonicMs())
-    if (firing.length > 0) this.#unsure.set(key, { hashes: new Set([...before, ...firing]), monotonicMs })
+    const before = this.#unsure.get(key)
+    this.#unsure.set(key, {
+      firing: new Set([...(before?.firing ?? []), ...firing]),
+      resolved: new Set([...(before?.resolved ?? []), ...resolved]),
+      monotonicMs: Math.floor(this.#deps.clock.monotonicMs()),
+    })
   }
 
   #notification(
