@@ -71,7 +71,7 @@ function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | strin
   if (shards.keys().some((id) => cuts.isCutting(id))) return 'a block is being cut'
   if (!deletions.areWritten) return 'a deletion is not stored yet'
   if (!isTrial && !shards.values().every(state.snapshot)) return 'a snapshot cannot be written'
-  return { status: status(state), queried: queried.state() }
+  return { status: status(state), queried: queried.state(), scrub: state.scrub.state() }
 }
 
 type SeriesOperation = 'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'

@@ -116,7 +116,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     log,
     pages: new SharedPages(responsePagesMax, () => dispatcher.tasks.tookPage()),
     queryMemory: new ThreadMemory(queryPool, ports.collectGarbage, ports.bufferBytes),
-    queried: new QueriedMetrics(clock, setup.queried),
+    queried: new QueriedMetrics(clock, setup.inherited?.queried),
     manifests,
     damage,
     scrub,

@@ -2,7 +2,7 @@
 // A metric is stored as the bytes of its protobuf message without the labels, so that fields of newer clients are kept.
 import protobuf from 'protobufjs/minimal.js'
 import type { Writer } from 'protobufjs'
-import { utf8Bytes } from '../../src/base/bytes.ts'
+import { ByteWriter } from '../../src/base/bytes.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import {
   isLegacyLabelName,
@@ -20,6 +20,7 @@ import { nameText, seriesText } from './metric-format.ts'
 import { escapeName, type NameEscaping } from './names.ts'
 import { broken, messageEnd, readMetricMessage, skip, text, uvarint, type MetricMessage } from './protobuf-messages.ts'
 import { checkText } from './text-strict.ts'
+import { putText } from './text-writer.ts'
 
 export const familyTypes = ['COUNTER', 'GAUGE', 'SUMMARY', 'UNTYPED', 'HISTOGRAM', 'GAUGE_HISTOGRAM'] as const
 export type FamilyType = (typeof familyTypes)[number]
@@ -242,36 +243,52 @@ function putCount(out: Writer, count: number, type: FamilyType): Writer {
 
 /** Writes one MetricFamily message. */
 export function writePushedFamily(family: PushedFamily): Uint8Array {
-  return putFamily(protobuf.Writer.create(), family).finish()
+  const out = new ByteWriter()
+  putFamily(out, family)
+  return out.written().slice()
 }
 
 /** Writes delimited messages, the format that Prometheus scrapes. */
 export function writePushedProtobuf(families: readonly PushedFamily[]): Uint8Array {
-  const out = protobuf.Writer.create()
-  for (const family of families) putFamily(out.fork(), family).ldelim()
-  return out.finish()
+  const [out, message] = [new ByteWriter(), new ByteWriter()]
+  for (const family of families) {
+    putFamily(message, family)
+    moveDelimited(out, message)
+  }
+  return out.written()
 }
 
-function putFamily(out: Writer, { name, help, unit, type, metrics }: PushedFamily): Writer {
-  out.uint32(10).string(name)
-  if (help !== '') out.uint32(18).string(help)
-  out.uint32(24).int32(familyTypes.indexOf(type))
+/** Not with protobufjs, whose writer keeps an object for each field until the end. For a scrape, that is more than the metrics take. */
+function putFamily(out: ByteWriter, { name, help, unit, type, metrics }: PushedFamily): void {
+  putString(out, 10, name)
+  if (help !== '') putString(out, 18, help)
+  out.u8(24)
+  out.uvarint(familyTypes.indexOf(type))
+  const [metric, pair] = [new ByteWriter(), new ByteWriter()]
   for (const { labels, rest } of metrics) {
-    const pairs = protobuf.Writer.create()
     for (let i = 0; i < labels.length; i += 2) {
-      pairs
-        .uint32(10)
-        .fork()
-        .uint32(10)
-        .string(labels[i]!)
-        .uint32(18)
-        .string(labels[i + 1]!)
-        .ldelim()
+      putString(pair, 10, labels[i]!)
+      putString(pair, 18, labels[i + 1]!)
+      metric.u8(10)
+      moveDelimited(metric, pair)
     }
-    out.uint32(34).bytes(Buffer.concat([pairs.finish(), rest]))
+    metric.raw(rest)
+    out.u8(34)
+    moveDelimited(out, metric)
   }
-  if (unit !== '') out.uint32(42).string(unit)
-  return out
+  if (unit !== '') putString(out, 42, unit)
+}
+
+function putString(out: ByteWriter, tag: number, value: string): void {
+  out.u8(tag)
+  out.text(value)
+}
+
+/** Appends a message with its length, and empties it. */
+function moveDelimited(out: ByteWriter, message: ByteWriter): void {
+  out.uvarint(message.length)
+  out.part(message.bytes, 0, message.length)
+  message.length = 0
 }
 
 /**
@@ -294,21 +311,21 @@ export function escapeFamily(family: PushedFamily, escaping: NameEscaping): Push
 
 /** Writes the text format, which shows only the sum and count of native histograms. */
 export function writePushedText(families: readonly PushedFamily[]): Uint8Array {
-  const lines: string[] = []
+  const out = new ByteWriter()
   for (const { name, help, type, metrics } of families) {
     const shown = nameText(name)
-    if (help !== '') lines.push(`# HELP ${shown} ${help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}`)
-    lines.push(`# TYPE ${shown} ${type === 'GAUGE_HISTOGRAM' ? 'histogram' : type.toLowerCase()}`)
-    for (const metric of metrics) writeMetric(lines, name, type, metric)
+    if (help !== '') putText(out, `# HELP ${shown} ${help.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}\n`)
+    putText(out, `# TYPE ${shown} ${type === 'GAUGE_HISTOGRAM' ? 'histogram' : type.toLowerCase()}\n`)
+    for (const metric of metrics) writeMetric(out, name, type, metric)
   }
-  return utf8Bytes(lines.length === 0 ? '' : lines.join('\n') + '\n')
+  return out.written()
 }
 
-function writeMetric(lines: string[], name: string, type: FamilyType, metric: PushedMetric): void {
+function writeMetric(out: ByteWriter, name: string, type: FamilyType, metric: PushedMetric): void {
   const { values, summary, histogram, timeMs } = valuesOf(metric)
   const time = timeMs === 0 ? '' : ` ${timeMs}`
   const line = (suffix: string, value: number, more: readonly string[] = []): void =>
-    void lines.push(`${seriesText(name + suffix, [...metric.labels, ...more])} ${formatFloatG(value)}${time}`)
+    putText(out, `${seriesText(name + suffix, [...metric.labels, ...more])} ${formatFloatG(value)}${time}\n`)
   if (type === 'SUMMARY') {
     const { quantiles, sum, count } = summary ?? { quantiles: [], sum: 0, count: 0 }
     for (let i = 0; i < quantiles.length; i += 2) line('', quantiles[i + 1]!, ['quantile', formatFloatG(quantiles[i]!)])

@@ -10,6 +10,9 @@ const bytesPerCharacter = 5
 /** The encoded values of a histogram become a line for each bucket. */
 const bytesPerValueByte = 16
 
+/** The same series take more bytes when their counts are higher, so a known group may grow by this share, a little beyond the bound. */
+const slackShare = 1 / 16
+
 const textBytes = (text: string): number => fixedBytes.text + bytesPerCharacter * text.length
 
 /** A group with these families. It does not matter whether their series already have the labels that the store adds. */
@@ -46,8 +49,10 @@ export class PushMemory {
 
   /** Whether a group may have this size. One that does not grow always may, so that known jobs continue. */
   fits(key: string, owner: string, bytes: number): boolean {
-    const growth = bytes - (this.#groups.get(key)?.bytes ?? 0)
-    return growth <= 0 || this.#bytes + growth <= limitForTenant(this.#bytesMax, (this.#bytesByOwner.get(owner) ?? 0) + growth)
+    const before = this.#groups.get(key)?.bytes ?? 0
+    const growth = bytes - before
+    if (growth <= 0 || (growth <= before * slackShare && this.#bytes + growth <= this.#bytesMax * (1 + slackShare))) return true
+    return this.#bytes + growth <= limitForTenant(this.#bytesMax, (this.#bytesByOwner.get(owner) ?? 0) + growth)
   }
 
   refusal(): PromhiveError {

@@ -3,6 +3,8 @@ import { expect, it } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
 import { priorities } from '../../src/base/query-memory/pool.ts'
 import { seededRng } from '../../src/base/rng.ts'
+import { replaceFile } from '../../src/ports/disk.ts'
+import { firstScrubMs } from '../../src/storage/worker/repair/scrub.ts'
 import { simulatedCompute } from '../../src/ports/simulated/compute.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
@@ -93,6 +95,19 @@ it('a full store of exemplars goes on dropping the oldest', async () => {
     const found = (await world.run(workers.requestAll(operations.exemplars, query))).flat()
     expect(found.map(({ exemplars }) => exemplars.length)).toEqual(names.map(() => 4))
   }
+})
+
+it('does not put off the scrub', async () => {
+  const { world, storage, workers, append } = await begin({ chunkRangeMs: 10_000 })
+  for (let round = 0; round < 20; round++) await append()
+  await world.clock.advance(firstScrubMs - 60_000)
+  expect(await world.run(resize(world, storage, 4))).toBeNull()
+  const path = world.files().find((one) => one.endsWith('/chunks/000001'))
+  const bytes = world.disk.read(path).slice()
+  bytes[bytes.length - 1] ^= 1
+  replaceFile(world.disk, path, bytes)
+  await world.clock.advance(60_000)
+  expect(workers.losses.all).toHaveLength(1)
 })
 
 it('a running query starts again with the new workers', async () => {

@@ -3,14 +3,14 @@
 import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { noteWork } from '../../base/work.ts'
-import type { RunningWorker } from '../../ports/compute.ts'
 import { backOffMs, restartDefault } from '../../base/back-off.ts'
-import { close, newShard, noteApplied, unfollow, type HeldShard } from './held-shard.ts'
+import { close, newShard, noteApplied, unfollow } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
 import { closeWorker, handOver, operations, type HandedOver, type Operation, type SeriesHolders } from '../shared/operations.ts'
 import type { DecisionRange } from '../shared/decisions.ts'
 import type { ReplicaPosition } from './other-replicas.ts'
-import { WorkerOutbox } from './worker-outbox.ts'
+import { isSteady, newWorkers, type Running } from './running-worker.ts'
+import { combinedState, type InheritedState } from '../shared/inherited-state.ts'
 import { foreignBlocksWorker, type FromWorker, type WorkerSetup, type WorkerStatus, type ToWorker } from '../shared/worker-protocol.ts'
 import { memoryBudget } from '../../base/memory/memory-budget.ts'
 import { ThreadMemory } from '../../base/query-memory/account.ts'
@@ -25,26 +25,6 @@ import type { ReplayProgress, WorkersOptions } from './workers-options.ts'
 export type { ReadableLog }
 
 const unsteady = 'a shard is being opened, split or removed'
-
-interface Running {
-  readonly index: number
-  readonly shards: Map<number, HeldShard>
-  /** For each shard that is being removed: called when the worker has removed it. */
-  readonly leaving: Map<number, () => void>
-  readonly outbox: WorkerOutbox
-  worker: RunningWorker | null
-  /** After a crash, the worker is `waiting` for its restart, and then `recovering` until its shards have caught up. */
-  restart: 'waiting' | 'recovering' | null
-  startedMs: number
-  /** The number of consecutive crashes, for the back-off. */
-  failures: number
-  headBytes: number
-  series: number
-  /** For each message with records that the worker has yet to apply: ends its task in `load`. */
-  readonly applying: (() => void)[]
-  /** Set when other workers have taken its place. */
-  isRetired: boolean
-}
 
 export class StorageWorkers {
   #options: WorkersOptions
@@ -81,30 +61,8 @@ export class StorageWorkers {
     this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock, freeBytes)
     this.#stamps = new SharedArrayBuffer(workersMax * 4)
     this.#labelStamps = new Int32Array(this.#stamps)
-    this.#running = this.#divide(new Map(held.map((shard) => [shard, newShard(shard, setup.shardsTotal)])), workers)
-  }
-
-  #divide(shards: ReadonlyMap<number, HeldShard>, workers: number): Running[] {
-    return Array.from({ length: workers }, (_, index) => {
-      const running: Running = {
-        index,
-        shards: new Map([...shards].filter(([shard]) => shard % workers === index)),
-        leaving: new Map(),
-        outbox: new WorkerOutbox(this.#options.clock, (records, transfer) => {
-          if (running.worker !== null) running.applying.push(this.load.begin(index, 'records'))
-          this.#send(running, { kind: 'records', records }, transfer)
-        }),
-        worker: null,
-        restart: null,
-        startedMs: 0,
-        failures: 0,
-        headBytes: 0,
-        series: 0,
-        applying: [],
-        isRetired: false,
-      }
-      return running
-    })
+    const shards = new Map(held.map((shard) => [shard, newShard(shard, setup.shardsTotal)]))
+    this.#running = newWorkers(shards, workers, options.clock, this.load)
   }
 
   get count(): number {
@@ -155,7 +113,7 @@ export class StorageWorkers {
   }
 
   /** Resolves with a promise for each shard, which resolves when the shard is open; null if the worker has been ended again. */
-  async #startThread(running: Running, queried?: HandedOver['queried']): Promise<Map<number, Promise<void>> | null> {
+  async #startThread(running: Running, inherited?: InheritedState): Promise<Map<number, Promise<void>> | null> {
     const { compute, entry, setup } = this.#options
     running.startedMs = this.#options.clock.monotonicMs()
     const shards = [...running.shards.keys()]
@@ -172,7 +130,7 @@ export class StorageWorkers {
         cancelFlags: this.#requests.flags,
         labelStamps: this.#stamps,
         queryPool: this.queryMemory.pool.setup,
-        queried,
+        inherited,
       } satisfies WorkerSetup,
       (why) => this.#exited(running, why),
     )
@@ -204,16 +162,8 @@ export class StorageWorkers {
     return (await this.requestAll(handOver, { isTrial: true })).find((response) => typeof response === 'string') ?? null
   }
 
-  /** Whether every shard follows its log, in a running worker. */
   #isSteady(): boolean {
-    if (this.#stopping || this.#replacing !== null || this.#feeder.splits.running > 0) return false
-    return this.#running.every(
-      ({ worker, restart, leaving, shards }) =>
-        worker !== null &&
-        restart === null &&
-        leaving.size === 0 &&
-        shards.values().every(({ cancelFollow, replay }) => cancelFollow !== null && replay === null),
-    )
+    return !this.#stopping && this.#replacing === null && this.#feeder.splits.running === 0 && this.#running.every(isSteady)
   }
 
   /** Loads the code for so many workers. Resolves with a function that ends the threads that were not used. */
@@ -260,18 +210,18 @@ export class StorageWorkers {
     for (const { index } of old) this.queryMemory.pool.setHeadBytes(index, 0)
     const shards = new Map(old.flatMap((running) => [...running.shards]).sort(([a], [b]) => a - b))
     const { headBytes, series } = this
-    this.#running = this.#divide(shards, count)
+    this.#running = newWorkers(shards, count, this.#options.clock, this.load)
     // Estimates until the new workers report their own, so that limits do not see empty heads
     for (const running of this.#running) Object.assign(running, { headBytes: headBytes / count, series: series / count })
-    // Every query reads from all workers, so each has the same list of queried metrics
-    const after = await Promise.all(this.#running.map((running) => this.#continue(running, handed[0]!.queried).catch(() => [])))
+    const inherited = combinedState(handed)
+    const after = await Promise.all(this.#running.map((running) => this.#continue(running, inherited).catch(() => [])))
     this.replacements.push({ before: handed.map(({ status }) => status), after: after.flat() })
   }
 
   /** Starts a worker whose shards have just been saved. Resolves with its first status. If it fails, `#exited` restarts the worker. */
-  async #continue(running: Running, queried: HandedOver['queried']): Promise<WorkerStatus[]> {
+  async #continue(running: Running, inherited: InheritedState): Promise<WorkerStatus[]> {
     const applied = new Map(Array.from(running.shards, ([shard, held]) => [shard, held.applied]))
-    const opened = await this.#startThread(running, queried)
+    const opened = await this.#startThread(running, inherited)
     const { worker } = running
     // The response follows all messages about the shards that the worker has loaded
     const status = await this.#request(running.index, operations.status, null)

@@ -24,8 +24,9 @@ import type {
 } from './query-protocol.ts'
 import type { Base } from './announced.ts'
 import type { DecisionRange } from './decisions.ts'
+import type { InheritedState } from './inherited-state.ts'
 import type { Gaps } from './gaps.ts'
-import type { BlockOptions, MaintainResponse, QueriedState, WorkerStatus } from './worker-protocol.ts'
+import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
 import type { ReadIndex, ShardProgress } from './isolation.ts'
 
 export type SelectRequest = Readonly<{ matchers: readonly (readonly Matcher[])[]; startMs: number; endMs: number; limit: number }>
@@ -195,8 +196,7 @@ export const operations = {
 /** Makes the worker stop working, after a last snapshot of each shard unless `isSaved` is set. */
 export const closeWorker = operation<Readonly<{ isSaved: boolean }>, null>('close')
 
-/** What the next workers need and cannot find on the disk. */
-export type HandedOver = Readonly<{ status: WorkerStatus; queried: QueriedState }>
+export type HandedOver = InheritedState & Readonly<{ status: WorkerStatus }>
 /** Saves all shards for other workers, or returns why that cannot be done now. A trial only checks for such a reason. */
 export const handOver = operation<Readonly<{ isTrial: boolean }>, HandedOver | string>('handOver')
 

@@ -4,12 +4,12 @@ import type { ErrorCode } from '../../base/errors.ts'
 import type { FloatEncoding } from '../../tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
 import type { MemoryBudget } from '../../base/memory/memory-budget.ts'
-import type { Matcher } from '../../model/matcher.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import type { HeadMemory } from '../../tsdb/head/head.ts'
 import type { PoolSetup } from '../../base/query-memory/pool.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { InheritedState } from './inherited-state.ts'
 import type { LedgerEntry } from './manifest-file.ts'
 
 /** The worker that writes to foreign blocks, compacts and removes them. Other workers only read them. */
@@ -58,18 +58,10 @@ export type WorkerSetup = Readonly<{
   labelStamps: SharedArrayBuffer
   /** The memory that queries share; default: no limit. */
   queryPool?: PoolSetup
-  /** From the worker that this one replaces. */
-  queried?: QueriedState | undefined
+  /** Set if this worker replaces others. */
+  inherited?: InheritedState | undefined
   blocks: BlockOptions
 }>
-
-/** The metrics and selectors that have been read, with the time of the last read; see ../worker/queried-metrics.ts. */
-export type QueriedState = Readonly<{
-  sinceMs: number
-  names: readonly (readonly [string, MetricRead])[]
-  selectors: readonly (readonly [string, MetricRead])[]
-}>
-export type MetricRead = Readonly<{ matchers: readonly Matcher[]; atMs: number }>
 
 export type BlockOptions = Readonly<{
   /** 0 = none. */

@@ -7,7 +7,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import { selectSeries } from '../../tsdb/head/select.ts'
 import type { QueriedResponse } from '../shared/operations.ts'
-import type { MetricRead, QueriedState } from '../shared/worker-protocol.ts'
+import type { MetricRead, QueriedState } from '../shared/inherited-state.ts'
 
 /** How many metric names are remembered, how many selectors without a fixed name, and how many characters each may have. */
 const namesMax = 20_000

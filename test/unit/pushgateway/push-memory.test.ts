@@ -28,6 +28,15 @@ it('replaces a restored group that is over the limit by one of the same size', (
   expect(() => push(store, group('a'), 2_001)).toThrow('memory limit')
 })
 
+it('replaces a histogram whose counts have risen, in a store that is full', () => {
+  const store = open()
+  const histogram = (count) => readPushedText(Buffer.from(`# TYPE h histogram\nh_bucket{le="+Inf"} ${count}\nh_count ${count}\nh_sum 1\n`))
+  store.push(group('a', 'first'), histogram(1), false, 1)
+  fill(store, () => 'a')
+  store.restore(push(open(), group('a', 'restored'), 10))
+  expect(store.push(group('a', 'first'), histogram(1e9), false, 2).pushedMs).toBe(2)
+})
+
 it('leaves room for a small job when another has invented too many groups', () => {
   const store = open()
   fill(store, () => 'careless')

@@ -7,6 +7,7 @@ import type { Clock, Timer } from '../../../ports/clock.ts'
 import type { Disk } from '../../../ports/disk.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import { verifyBlock } from '../../../tsdb/block/verify.ts'
+import type { ScrubState } from '../../shared/inherited-state.ts'
 import type { WorkerSetup } from '../../shared/worker-protocol.ts'
 import type { BlockDamage } from './block-damage.ts'
 import type { WorkerBlocks } from '../blocks.ts'
@@ -17,7 +18,7 @@ import type { Shard } from '../shard.ts'
 export type ScrubDependencies = Readonly<{
   disk: Disk
   clock: Clock
-  setup: Pick<WorkerSetup, 'sliceMs' | 'workers'>
+  setup: Pick<WorkerSetup, 'sliceMs' | 'workers' | 'inherited'>
   log: Logger
   shards: ReadonlyMap<number, Shard>
   blocks: WorkerBlocks
@@ -37,13 +38,26 @@ export class Scrub {
   #started = 0
   #timer: Timer
   #pass: Steps | null = null
+  /** When the timer is due, on the monotonic clock. */
+  #dueMs: number
+  /** The blocks that the current or last pass has read, and those that the next one may leave out. */
+  #verified = new Set<string>()
+  #inherited: readonly string[]
   /** For each damaged block, the sizes and times of its files when it was last checked. */
   readonly #checked = new WeakMap<BlockReader, string>()
 
   constructor(deps: ScrubDependencies) {
     this.#deps = deps
     this.#jobs = new WorkerJobs(deps.clock, deps.setup.sliceMs)
-    this.#timer = deps.clock.after(firstScrubMs, this.#step)
+    const { waitMs = firstScrubMs, verified = [] } = deps.setup.inherited?.scrub ?? {}
+    this.#inherited = verified
+    this.#dueMs = deps.clock.monotonicMs() + waitMs
+    this.#timer = deps.clock.after(waitMs, this.#step)
+  }
+
+  state(): ScrubState {
+    const waitMs = this.#pass === null ? Math.max(0, this.#dueMs - this.#deps.clock.monotonicMs()) : 0
+    return { waitMs, verified: [...this.#inherited, ...this.#verified] }
   }
 
   /** Runs a part of a verification or repair. */
@@ -53,7 +67,7 @@ export class Scrub {
 
   /** Checks the files of a shard now; null: all files. */
   now(shard: number | null): Promise<void> {
-    return this.run(this.#steps(shard))
+    return this.run(this.#steps(shard, new Set()))
   }
 
   /** Checks the damaged blocks whose files have changed. */
@@ -80,7 +94,8 @@ export class Scrub {
     const startMs = clock.monotonicMs()
     let waitMs = scrubEveryMs
     try {
-      this.#pass ??= this.#steps(null)
+      this.#pass ??= this.#steps(null, (this.#verified = new Set(this.#inherited)))
+      this.#inherited = []
       if (this.#pass.next().done === true) this.#pass = null
       else waitMs = (Math.max(1, clock.monotonicMs() - startMs) * (setup.workers ?? 1)) / timeShare
     } catch (thrown) {
@@ -88,10 +103,12 @@ export class Scrub {
       waitMs = firstScrubMs
       log.warn({ err: messageOf(thrown) }, 'cannot finish a scrub: it is tried again')
     }
+    this.#dueMs = clock.monotonicMs() + waitMs
     this.#timer = clock.after(waitMs, this.#step)
   };
 
-  *#steps(only: number | null): Steps {
+  /** @param verified blocks to leave out. Gets those that have been read. */
+  *#steps(only: number | null, verified: Set<string>): Steps {
     const { shards, blocks, manifests } = this.#deps
     blocks.reload()
     for (const { id, head } of shards.values()) {
@@ -100,7 +117,10 @@ export class Scrub {
       for (const _ of head.chunks.verify(id)) yield
     }
     // A block that replaces one of these meanwhile needs no check, because the compaction has read all samples.
-    for (const block of only === null ? blocks.inOrder() : [...blocks.of(only)]) yield* this.#blockSteps(block)
+    for (const block of only === null ? blocks.inOrder() : [...blocks.of(only)]) {
+      if (!verified.has(block.meta.ulid)) yield* this.#blockSteps(block)
+      verified.add(block.meta.ulid)
+    }
   }
 
   *#blockSteps(block: BlockReader): Steps {
