@@ -4,7 +4,7 @@
 //   ROWS    comma-separated: itself, 5 machines, 80 machines, 400 machines, hive (all)
 //   CORES   the numbers of cores that Promhive is made to see (2,8,64). A hive has the second, and is compared with that lone node
 //   OTHERS  more programs that take Promhive's flags, such as an earlier release: NAME=LAUNCHER, comma-separated
-//   WARM_UP, MEASURED  in seconds (300 each)          ALERTMANAGER  the program that runs beside Prometheus
+//   WARM_UP, MEASURED  in seconds (270, 300)          ALERTMANAGER  the program that runs beside Prometheus
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -17,7 +17,7 @@ import { freePort, Process, temporaryDirectory, until } from '../support/process
 import { node, root } from '../support/server.ts'
 import { cpuOf, mebibytesOf } from '../support/usage.ts'
 
-const { BENCH, CORES = '2,8,64', OTHERS = '', WARM_UP = 300, MEASURED = 300, ALERTMANAGER = 'prometheus-alertmanager' } = process.env
+const { BENCH, CORES = '2,8,64', OTHERS = '', WARM_UP = 270, MEASURED = 300, ALERTMANAGER = 'prometheus-alertmanager' } = process.env
 const rows = process.env['ROWS']?.split(',') ?? [...Object.keys(installations), 'hive']
 const [own, ...peers] = comparedServers
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0)

@@ -1,4 +1,5 @@
 // The edge itself: life cycle, readiness, CORS, compression, clients that go away, metrics, pages, bodies that are meant to hurt.
+import { once } from 'node:events'
 import { Agent, request, type IncomingMessage } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { gunzipSync, gzipSync, inflateSync } from 'node:zlib'
@@ -89,6 +90,16 @@ describe('life cycle', () => {
     expect(await waiting).toBe('cut')
     await until(() => rig.backend.cancelled === 1)
     await expect(fetch(`${rig.url}/-/healthy`)).rejects.toThrow()
+  })
+
+  it('closes a connection as soon as its last request has been served', async () => {
+    const rig = await startRig()
+    const socket = connect(Number(new URL(rig.url).port), '127.0.0.1').resume()
+    socket.write('POST /api/v1/query HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n')
+    await once(socket, 'data')
+    const closing = rig.api.close(3_600_000)
+    socket.write('x')
+    await Promise.all([closing, once(socket, 'close')])
   })
 
   it('says which address it cannot have', async () => {
