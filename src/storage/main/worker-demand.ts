@@ -27,9 +27,7 @@ export function usefulWorkers(wanted: number, { workersMax, shards }: WorkerLimi
 }
 
 export function workersForSeries(series: number, limits: WorkerLimits): number {
-  // Many series keep the main thread busy, so they need a third core for a second worker
-  if (series <= seriesOfOneWorker || limits.cores < 3) return 1
-  return usefulWorkers(powerOfTwo(series / seriesPerWorker), limits)
+  return series <= seriesOfOneWorker ? 1 : usefulWorkers(powerOfTwo(series / seriesPerWorker), limits)
 }
 
 /** The workers that a load of so many cores keeps: enough to be busy for a quarter of the time. */

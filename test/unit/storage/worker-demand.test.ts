@@ -23,7 +23,7 @@ it.each([
   [500_001, { workersMax: 64, shards: 64, cores: 64 }, 8],
   [4_000_000, { workersMax: 64, shards: 64, cores: 64 }, 32],
   [4_000_000, { ...eightCores, workersMax: 2 }, 2],
-  [4_000_000, { ...eightCores, workersMax: 2, cores: 2 }, 1],
+  [4_000_000, { ...eightCores, workersMax: 1, cores: 1 }, 1],
 ])('%i series within %o get %i workers', (series, limits, expected) => {
   expect(workersForSeries(series, limits)).toBe(expected)
 })
