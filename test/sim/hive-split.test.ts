@@ -168,7 +168,7 @@ it('waits for a member that is down, which returns with spooled records after it
   world.startNode('c')
   await world.clock.advance(30_000)
   for (const name of ['a', 'b']) {
-    await world.restartNode(name, () => {})
+    await world.run(world.restartNode(name, () => {}))
     await world.clock.advance(5_000)
   }
   expect(await stored(world, world.node('c'))).toEqual(ids.map((id) => [id, '1,2']))
