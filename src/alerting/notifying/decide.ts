@@ -8,8 +8,8 @@ import { reasonToNotify, type LastNotification } from './reason.ts'
 export type Outcome = 'settled' | 'earlier' | 'failed'
 
 /**
- * Alerts that a receiver may have been told of, although the notification has failed: its response was lost, or it has reached only some
- * recipients. The receiver must also be told if the firing ones end, and if the resolved ones fire again.
+ * Alerts that may have reached a receiver, although the notification has failed: its response was lost, or it has reached only some
+ * recipients. The receiver must also be notified if the firing ones end, and if the resolved ones fire again.
  */
 export type Unsure = Readonly<{ firing: ReadonlySet<bigint>; resolved: ReadonlySet<bigint>; monotonicMs: number }>
 

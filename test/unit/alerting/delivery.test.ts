@@ -345,7 +345,7 @@ describe('mail', () => {
     expect(rig.got.slice(3)).toEqual(['archive@x FIRING:1', 'archive@x RESOLVED'])
   })
 
-  it('those who have the resolution are told if the alert fires again while another recipient is deferred', async () => {
+  it('those who have the resolution are notified if the alert fires again while another recipient is deferred', async () => {
     let isFull = false
     const rig = await mailRig((to) => (isFull ? fullMailbox(to) : 250))
     await rig.fire(web1)
