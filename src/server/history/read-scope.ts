@@ -1,7 +1,7 @@
 // Works out for which times queries need this server's blocks in the bucket, by checking the recorded coverage against the present blocks.
 import type { HistoryState } from '../../history-thread/state.ts'
 import { Gaps } from '../../storage/shared/gaps.ts'
-import { operations } from '../../storage/shared/operations.ts'
+import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import type { TimeRange } from '../../history/cover.ts'
 import { uncoveredBy, type Coverage, type LocalBlock } from '../../history/coverage.ts'
@@ -10,11 +10,11 @@ import { before, difference, intersection } from '../../history/ranges.ts'
 import type { ReadScope } from '../../history/reading.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { blockHints } from '../../tsdb/block/meta.ts'
-import type { Storage } from '../storage/storage.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { uploadDelayMs } from '../../history/unlisted.ts'
 
 export type ReadScopeDependencies = Readonly<{
-  storage: Pick<Storage, 'workers' | 'holders' | 'leavingUntilMs'>
+  storage: Readonly<{ workers: StorageWorkers; holders: SeriesHolders; leavingUntilMs(): number }>
   clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
   state: Pick<HistoryState, 'coverage'>
   status: () => HistoryStatus
@@ -40,7 +40,7 @@ export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope
 }
 
 /** −∞ if there is none. */
-export async function newestSampleMs({ workers }: Pick<Storage, 'workers'>): Promise<number> {
+export async function newestSampleMs({ workers }: Readonly<{ workers: StorageWorkers }>): Promise<number> {
   const [blocks, heads] = await Promise.all([workers.requestAll(operations.blocks, null), workers.requestAll(operations.status, null)])
   return largest([...(blocks.flat() as ListedBlock[]), ...heads].map(({ maxTime }) => maxTime))
 }

@@ -3,13 +3,9 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { HistoryClient } from '../../history-thread/client.ts'
-import type { HiveShipping } from '../../../cluster/replication/bucket/hive-shipping.ts'
-import type { Membership } from '../../../actors/membership/membership.ts'
 import { ClockJump, trustAfterMs } from '../storage/clock-jump.ts'
 import type { Deleting } from '../../history-thread/deleting.ts'
 import type { Shipping } from '../../history-thread/shipping.ts'
-import type { StateExchange } from '../../../cluster/replication/bucket/state-exchange.ts'
-import type { BucketRepair } from '../../../cluster/replication/repair/bucket-repair.ts'
 
 /** How often new blocks are looked for, to upload them. */
 const uploadEveryMsUsual = 30_000
@@ -24,13 +20,20 @@ export type UploadLoop = Readonly<{
   stop(): void
 }>
 
+/** What uploads need from a hive, in which one node uploads for all. */
+export type UploadingHive = Readonly<{
+  membership: Readonly<{ clocks: Readonly<{ isDoubted: boolean }>; work: Readonly<{ onChange(listener: () => void): () => void }> }>
+  turns: Readonly<{ isAtWork(): Promise<boolean> }>
+  exchange: Readonly<{ pull(): Promise<void>; announce(): Promise<void> }>
+}>
+
 export type UploadLoopDependencies = Readonly<{
   client: HistoryClient
   shipping: Shipping
   deleting: Deleting
-  repair: BucketRepair
+  repair: Readonly<{ run(isUrgent: boolean): Promise<void>; stop(): void }>
   /** Null on a single server. */
-  hive: Readonly<{ membership: Pick<Membership, 'work' | 'clocks'>; turns: HiveShipping; exchange: StateExchange }> | null
+  hive: UploadingHive | null
   clock: Clock
   logger: Logger
   uploadEveryMs?: number

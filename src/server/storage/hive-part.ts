@@ -1,7 +1,7 @@
 // The functions of a hive that a node's storage needs.
 import type { Accounting } from '../../model/series-limits.ts'
 import type { HiveRemoteWriteDependencies } from '../../../cluster/replication/sending/remote-write.ts'
-import type { RetentionHorizon } from '../../../cluster/replication/disk/retention-horizon.ts'
+import type { RetentionInHive } from './maintenance.ts'
 import type { RemoteWrite } from '../../remote-write/manager.ts'
 import type { LogAppender, RecordLog } from '../../storage/main/appender.ts'
 import type { SeriesHolders } from '../../storage/shared/operations.ts'
@@ -14,7 +14,7 @@ import type { Layout } from './layout.ts'
  * The functions that differ in a hive: all nodes share the log, this node has replicas of some shards,
  * and other nodes answer for the others.
  */
-export interface HivePart extends OtherReplicas {
+export interface HivePart extends OtherReplicas, RetentionInHive {
   readonly id: string
   /** Called before any block is opened. @param previous the layout of the last run. */
   prepareBlocks(previous: Pick<Layout, 'hive' | 'needs'>): void
@@ -39,24 +39,14 @@ export interface HivePart extends OtherReplicas {
   beforeUnacked(shard: ShardId): Promise<void>
   /** Why scrapes, or other writes, are refused at present; null if they are taken. */
   refusal(isScrape: boolean): string | null
-  /** Whether this node's clock disagrees with the hive, so that nothing may be deleted or count as complete by it. */
-  readonly isClockDoubted: boolean
   /** The memory for the series of one shard; null while a member runs a release without series limits. */
   shardHeadBytes(shard: ShardId): number | null
   /** The newest accounting of memory that all members know. */
   accounting(): Accounting
-  /** Whether foreign blocks are divided into shards, and then removed. */
-  readonly importsBlocks: boolean
   /** The log rejects larger records. */
   readonly recordBytesMax: number
   /** Called when a replica on this node has applied a record. */
   applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void
-  /** Whether this node is the leader of a shard, which triggers work that must be done once. */
-  isLeader(shard: ShardId): boolean
-  /** Whether the table lists this node with an in-sync or partial replica of a shard. */
-  serves(shard: ShardId): boolean
-  /** The time from which all nodes have enough disk space for blocks. */
-  readonly horizon: Pick<RetentionHorizon, 'fromMs' | 'publish'>
   /**
    * Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all series.
    * @param hasEnded whether the last run ended cleanly.

@@ -6,16 +6,14 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { planRetention, retentionBytes } from '../../tsdb/compact/plan.ts'
 import { planWholeBlocks, wholeBlockNames, type WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
-import type { LogFiles } from '../../../cluster/embedded/log.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { operations } from '../../storage/shared/operations.ts'
-import type { MaintainResponse } from '../../storage/shared/worker-protocol.ts'
+import type { BlockOptions, MaintainResponse } from '../../storage/shared/worker-protocol.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { ClockJump, trustAfterMs } from './clock-jump.ts'
 import { EndedHeads } from './ended-heads.ts'
-import type { HivePart } from './hive-part.ts'
+import type { ShardId } from '../../model/ids.ts'
 import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
-import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { uploadRoomBytes } from './upload-room.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
@@ -44,15 +42,32 @@ export interface Shipping {
   readonly noticeMs: number
 }
 
+/** What retention needs to know on a node of a hive. */
+export interface RetentionInHive {
+  /** Whether this node's clock disagrees with the hive, so that nothing may be deleted or count as complete by this clock. */
+  readonly isClockDoubted: boolean
+  /** Whether foreign blocks are divided into shards, and then removed. */
+  readonly importsBlocks: boolean
+  /** The time from which all nodes with the same size limit have enough disk space for blocks. */
+  readonly horizon: Readonly<{ fromMs(limit: string): number; publish(limit: string, fromMs: number): void }>
+  /** Whether this node is the leader of a shard, which triggers work that must be done once. */
+  isLeader(shard: ShardId): boolean
+  /** Whether the table lists this node with an in-sync or partial replica of a shard. */
+  serves(shard: ShardId): boolean
+}
+
+/** The options of the storage that a new configuration may change. */
+type Settings = Readonly<{ blocks: BlockOptions; staleSeriesCompactionThreshold: number; owner?: string }>
+
 export type MaintenanceDependencies = Readonly<{
-  options: Pick<StorageOptions, 'dataDirectory' | 'chunkRangeMs' | 'wholeBlocksDirectory'>
+  options: Readonly<{ dataDirectory: string; chunkRangeMs: number; wholeBlocksDirectory?: string }>
   disk: Disk
   clock: Clock
   logger: Logger
   workers: StorageWorkers
   appender: LogAppender
-  logFiles: LogFiles
-  hive: HivePart | undefined
+  logFiles: Readonly<{ size(): Readonly<{ bytes: number }> }>
+  hive: RetentionInHive | undefined
 }>
 
 export class Maintenance {
@@ -83,7 +98,7 @@ export class Maintenance {
   }
 
   /** Samples before this time may soon be removed, on this or another node, because the bucket contains them. */
-  leavingUntilMs({ blocks: { retentionMs } }: StorageSettings): number {
+  leavingUntilMs({ blocks: { retentionMs } }: Settings): number {
     const { clock, hive } = this.#deps
     // other nodes may have shorter blocks, which are removed earlier
     const byTimeMs = retentionMs > 0 ? clock.nowMs() - retentionMs + 2 * noticeMsMin : -Infinity
@@ -92,7 +107,7 @@ export class Maintenance {
   }
 
   /** The size above which retention deletes history; 0 if there is no limit, or if a bucket keeps what is deleted. */
-  historyBytesMax(settings: StorageSettings): number {
+  historyBytesMax(settings: Settings): number {
     return this.shipping === null ? this.#bytesMax(settings) : 0
   }
 
@@ -112,12 +127,12 @@ export class Maintenance {
     return this.#deps.hive?.isClockDoubted ?? false
   }
 
-  #bytesMax({ blocks: { retentionBytes: bytes, retentionPercentage } }: StorageSettings): number {
+  #bytesMax({ blocks: { retentionBytes: bytes, retentionPercentage } }: Settings): number {
     const { disk, options } = this.#deps
     return retentionPercentage > 0 ? retentionBytes(bytes, retentionPercentage, disk.space(options.dataDirectory).totalBytes) : bytes
   }
 
-  async run(settings: StorageSettings): Promise<void> {
+  async run(settings: Settings): Promise<void> {
     const { workers, options } = this.#deps
     const responses = await workers.requestAll(operations.maintain, null)
     const removed = await this.#retain(settings, responses)
@@ -129,7 +144,7 @@ export class Maintenance {
   }
 
   /** Finds the complete windows, for the bucket, and begins to write their missing copies for other programs. */
-  async #copy({ owner = '' }: StorageSettings, responses: readonly MaintainResponse[], removed: ReadonlySet<string>): Promise<void> {
+  async #copy({ owner = '' }: Settings, responses: readonly MaintainResponse[], removed: ReadonlySet<string>): Promise<void> {
     const { workers, disk, options } = this.#deps
     const heads = responses.flatMap((response) => response.heads)
     const written = await this.#ended.write(heads)
@@ -155,7 +170,7 @@ export class Maintenance {
   }
 
   /** Removes blocks according to the retention. @returns their names. */
-  async #retain(settings: StorageSettings, responses: readonly MaintainResponse[]): Promise<ReadonlySet<string>> {
+  async #retain(settings: Settings, responses: readonly MaintainResponse[]): Promise<ReadonlySet<string>> {
     const { clock, logger, workers, logFiles, hive } = this.#deps
     const { retentionMs, retentionBytes: bytes, retentionPercentage } = settings.blocks
     const maxBytes = this.#bytesMax(settings)
@@ -234,7 +249,7 @@ export class Maintenance {
   }
 
   async #cutStaleSeries(
-    { staleSeriesCompactionThreshold: threshold }: StorageSettings,
+    { staleSeriesCompactionThreshold: threshold }: Settings,
     responses: readonly MaintainResponse[],
   ): Promise<void> {
     const { appender, hive } = this.#deps
