@@ -15,3 +15,11 @@ export function concurrencyLimit(max: number): <T>(work: () => Promise<T>) => Pr
       }
     })
 }
+
+/** Works through a list within such a limit. Rejects only when the running tasks have ended, so that the caller may clean up. */
+export async function inParallel<T>(items: readonly T[], max: number, work: (item: T) => Promise<unknown>): Promise<void> {
+  const limited = concurrencyLimit(max)
+  const ended = await Promise.allSettled(items.map((item) => limited(() => work(item))))
+  const failed = ended.find((task) => task.status === 'rejected')
+  if (failed !== undefined) throw failed.reason
+}

@@ -55,15 +55,6 @@ function digestWords(bytes: Uint8Array, out: Int32Array): void {
   out[3] = d0
 }
 
-/** The 16 bytes of the digest. */
-export function md5(bytes: Uint8Array): Uint8Array {
-  const words = new Int32Array(4)
-  digestWords(bytes, words)
-  const out = new Uint8Array(16)
-  for (let i = 0; i < 16; i++) out[i] = words[i >> 2]! >>> ((i & 3) << 3)
-  return out
-}
-
 const scratch = new Int32Array(4)
 const encoder = new TextEncoder()
 

@@ -7,7 +7,7 @@ import { isLegacyLabelName, quote } from '../model/labels.ts'
 import { Reader, bool, field, list, optional, struct, text, type ValueOf } from '../schema/schema.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
-import { directoryOf } from './config-files.ts'
+import { baseDirectoryOf } from './config-files.ts'
 import { jwtConfig, oidcConfig } from './provider-config.ts'
 
 const name = text({ check: (value) => (value === '' ? 'a name must not be empty' : null) })
@@ -76,7 +76,7 @@ const accessConfig = struct('access.Config', {
 export function parseAccessConfig(source: string, path: string, replicaLabels: readonly string[] = []) {
   const tree = parseYaml(source, path)
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
-  const reader = new Reader(tree, { file: path, directory: directoryOf(path) })
+  const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
   const value = isNull(tree.root) ? accessConfig.defaults() : accessConfig.read(tree.root, reader, '')
   if (value !== undefined && reader.problems.length === 0) check(value, reader, replicaLabels)
   if (value === undefined || reader.problems.length > 0) return { config: null, problems: reader.problems }

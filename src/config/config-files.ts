@@ -21,8 +21,8 @@ export function readText(path: string, { readFile }: Pick<ConfigFiles, 'readFile
   }
 }
 
-/** Returns '' for a name without a directory, so that joining the two gives the same name. */
-export function directoryOf(path: string): string {
+/** The directory to which the paths in a file are relative. It is '' for a name without a directory, so that such paths stay unchanged. */
+export function baseDirectoryOf(path: string): string {
   const slash = path.lastIndexOf('/')
   return slash < 0 ? '' : slash === 0 ? '/' : path.slice(0, slash)
 }

@@ -4,7 +4,7 @@ import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
 import { httpClientConfig, toHttpClientOptions } from '../schema/http-client.ts'
 import type { ConfigProblem } from '../schema/problem.ts'
-import { directoryOf, readText } from './config-files.ts'
+import { baseDirectoryOf, readText } from './config-files.ts'
 import type { ConfigFiles } from './config-files.ts'
 import { Reader } from '../schema/schema.ts'
 
@@ -17,7 +17,7 @@ export function parseHttpClientConfig(
   const source = readText(path, files, problems)
   if (source === null) return { options: null, problems }
   const tree = parseYaml(source, path)
-  const reader = new Reader(tree, { file: path, directory: directoryOf(path) })
+  const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
   if (tree.problems.length > 0) return { options: null, problems: tree.problems }
   const value = isNull(tree.root) ? httpClientConfig.defaults() : httpClientConfig.read(tree.root, reader, '')
   if (value === undefined || reader.problems.length > 0) return { options: null, problems: reader.problems }

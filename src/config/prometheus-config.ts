@@ -17,7 +17,7 @@ import type { NameValidation, RelabelRule } from '../relabel/rule.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { finishAlerting } from './alerting-config.ts'
 import type { AlertmanagerDiscovery } from './alerting-config.ts'
-import { type ConfigFiles, directoryOf, readText } from './config-files.ts'
+import { type ConfigFiles, baseDirectoryOf, readText } from './config-files.ts'
 import { DumpMap, printYamlSteps } from '../schema/dump.ts'
 import { finishGlobal } from './global-config.ts'
 import type { ConfigFeatures, GlobalDefaults } from './global-config.ts'
@@ -114,7 +114,7 @@ export function parseConfig(source: string, path: string, options: LoadOptions):
 function* parseConfigSteps(source: string, path: string, options: LoadOptions, jobs: JobLoader): Steps<LoadResult> {
   const tree = yield* jobs.parse(source, path)
   const ignoreUnknown = options.ignoreUnknownFields ?? false
-  const reader = new Reader(tree, { file: path, directory: directoryOf(path), ignoreUnknown })
+  const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path), ignoreUnknown })
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const value = isNull(tree.root) ? prometheusConfig.defaults() : yield* readSteps(prometheusConfig, tree.root, reader, '')
   if (value === undefined) return { config: null, problems: reader.problems }
@@ -224,7 +224,7 @@ function* includeScrapeConfigs(
       if (text === null) continue
       const tree = yield* loader.parse(text, file)
       appendAll(problems, tree.problems)
-      const reader = new Reader(tree, { file, directory: directoryOf(file), ignoreUnknown: options.ignoreUnknownFields ?? false })
+      const reader = new Reader(tree, { file, directory: baseDirectoryOf(file), ignoreUnknown: options.ignoreUnknownFields ?? false })
       const value = tree.problems.length > 0 ? undefined : yield* readSteps(scrapeConfigFile, tree.root, reader, '')
       appendAll(jobs, yield* loader.finish(value?.scrape_configs ?? [], global, reader, 'included'))
       appendAll(problems, reader.problems)

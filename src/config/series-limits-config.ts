@@ -7,7 +7,7 @@ import type { ConfigProblem } from '../schema/problem.ts'
 import { bool, duration, field, list, map, optional, Reader, struct, text, uint, type Schema, type ValueOf } from '../schema/schema.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
-import { directoryOf, readText, type ConfigFiles } from './config-files.ts'
+import { baseDirectoryOf, readText, type ConfigFiles } from './config-files.ts'
 import { defaultTenantLimit, type TenantLimit, type TenantLimits } from './tenant-limits.ts'
 
 const advice = 'write a whole number without separators or leading zeros, such as 200000'
@@ -93,7 +93,7 @@ export function loadSeriesLimits(
   const source = readText(path, files, problems)
   if (source === null) return null
   const tree = parseYaml(source, path)
-  const reader = new Reader(tree, { file: path, directory: directoryOf(path) })
+  const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
   const file = tree.problems.length > 0 ? undefined : limitsFile.read(tree.root, reader, '')
   for (const problem of [...tree.problems, ...reader.problems]) problems.push(problem)
   if (file === undefined || reader.problems.length > 0) return null

@@ -2,7 +2,7 @@
 import { quote } from '../model/labels.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
-import { directoryOf } from './config-files.ts'
+import { baseDirectoryOf } from './config-files.ts'
 import { plainOptions } from '../schema/plain-options.ts'
 import { Reader, bool, field, filePath, goDuration, int, list, map, nullableList, oneOf, secret, struct, text } from '../schema/schema.ts'
 import type { Report, ValueOf } from '../schema/schema.ts'
@@ -86,7 +86,7 @@ export type WebConfigChecks = Readonly<{
 /** Parses the text of a web configuration file and finds all its problems at once. `config` is null if there are any. */
 export function parseWebConfig(source: string, path: string, checks: WebConfigChecks = {}) {
   const tree = parseYaml(source, path)
-  const reader = new Reader(tree, { file: path, directory: directoryOf(path) })
+  const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const value = isNull(tree.root) ? webConfig.defaults() : webConfig.read(tree.root, reader, '')
   if (value === undefined) return { config: null, problems: reader.problems }

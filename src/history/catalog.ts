@@ -12,7 +12,7 @@ import type { Bucket } from './buckets/bucket.ts'
 import type { KnownBlock } from './catalog-file.ts'
 import { claimsPrefix, decodeClaim, type Claim } from './identity/claims.ts'
 import { withoutDuplicates } from './duplicates.ts'
-import { inParallel } from './in-parallel.ts'
+import { inParallel } from '../base/concurrency-limit.ts'
 import { decodeDeletion, deletionsPrefix, type Deletion } from './deletions.ts'
 import { decodeRename, renameKey, renamesPrefix, type Rename } from './identity/renames.ts'
 

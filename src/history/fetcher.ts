@@ -4,7 +4,7 @@ import { PromhiveError } from '../base/errors.ts'
 import { Semaphore } from '../base/semaphore.ts'
 import type { Bucket, ByteRange } from './buckets/bucket.ts'
 import { type FetchedFile, type FetchedFiles, MissingBytes } from './fetched-files.ts'
-import { inParallel } from './in-parallel.ts'
+import { inParallel } from '../base/concurrency-limit.ts'
 
 /** A request takes about as long as fetching this many bytes, so ranges with smaller gaps are fetched together. */
 const gapBytesMax = 512 << 10

@@ -8,7 +8,7 @@ import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
 import { coverRange, overlap, type TimeRange } from './cover.ts'
-import { inParallel } from './in-parallel.ts'
+import { inParallel } from '../base/concurrency-limit.ts'
 import { listPart, noteFailure, Selection, type SelectedPart } from './selection.ts'
 import {
   isReadByRule,

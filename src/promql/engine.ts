@@ -25,7 +25,7 @@ import { Evaluation } from './evaluate.ts'
 import { leafSteps } from './leaf/leaf.ts'
 import type { Plan } from './plan/node.ts'
 import type { QueryResult } from './result.ts'
-import { finished, type Steps } from './steps.ts'
+import { finishSteps, type Steps } from '../base/steps.ts'
 
 export { Annotations } from './annotations.ts'
 export { Budget, type BudgetOptions } from './budget.ts'
@@ -36,7 +36,6 @@ export { sampledLeaves } from './cost.ts'
 export { withoutSteps, type HiddenSteps } from './hidden-steps.ts'
 export { leafSteps, runLeaf, type Leaf, type LeafResult } from './leaf/leaf.ts'
 export { columnBuffers, packLeafResult, unpackedBytes, unpackLeafResult, type PackedLeafResult } from './leaf/pack.ts'
-export { finished, type Steps } from './steps.ts'
 export { plan, type PlanOptions } from './plan/plan.ts'
 export type { Plan } from './plan/node.ts'
 export { matrixSeries, vectorSamplesOf, type QueryResult, type QueryStats, type QueryValue, type VectorSample } from './result.ts'
@@ -44,7 +43,7 @@ export { matrixSeries, vectorSamplesOf, type QueryResult, type QueryStats, type 
 /** Runs a whole query in this thread over one source. */
 export function runQuery(plan: Plan, source: SeriesSource, budget: Budget): QueryResult {
   const evaluation = new Evaluation(plan, budget)
-  finished(leavesSteps(plan, evaluation, source, budget))
+  finishSteps(leavesSteps(plan, evaluation, source, budget))
   return evaluation.result()
 }
 

@@ -30,7 +30,7 @@ import type { Chain } from './plan/chains.ts'
 import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { countValues, groupQuantile, keepExtremes, keepFirst, keepRatio } from './ranking.ts'
 import { applyOperation, seriesOperationOf, withDistinctSeries, type Operand, type SeriesOperation } from './series-operations.ts'
-import { finished, type Steps } from './steps.ts'
+import { finishSteps, type Steps } from '../base/steps.ts'
 import { columnsOfRow, mergeSubqueryRead, rowBytesPerStep } from './subquery.ts'
 import { rowSeries, sortedRows, type QueryResult, type QueryValue } from './result.ts'
 import {
@@ -182,7 +182,7 @@ export class Evaluation {
   }
 
   result(): QueryResult {
-    return finished(this.resultSteps())
+    return finishSteps(this.resultSteps())
   }
 
   /** Like `result`, but with pauses between nodes. */

@@ -16,7 +16,7 @@ import { LiveMemory } from './memory.ts'
 import { chainsOf, isJoin, joinedLabels, type Chain, type Link } from './plan/chains.ts'
 import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { checkFunctions } from './series-operations.ts'
-import type { Steps } from './steps.ts'
+import type { Steps } from '../base/steps.ts'
 import { settleNames } from './vector.ts'
 
 export type ScheduleOptions = Readonly<{

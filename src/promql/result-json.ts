@@ -16,7 +16,7 @@ import { formatFloatF } from '../model/number-text.ts'
 import type { Budget } from './budget.ts'
 import type { QueryValue } from './result.ts'
 import type { RawSeries } from './leaf/leaf.ts'
-import type { Steps } from './steps.ts'
+import type { Steps } from '../base/steps.ts'
 import { absent, floatSample, histogramSample, type Vector } from './vector.ts'
 
 /** How much work a series and a value count for in the budget. */

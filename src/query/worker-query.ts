@@ -26,10 +26,10 @@ import {
   type Plan,
   type QueryResult,
   type QueryValue,
-  type Steps,
 } from '../promql/engine.ts'
 import { overlaid } from '../promql/leaf/overlay.ts'
 import { notingCoverage } from '../promql/leaf/windows.ts'
+import type { Steps } from '../base/steps.ts'
 import { queryValueSteps } from '../promql/result-json.ts'
 import { freeVector } from '../promql/vector.ts'
 import type { ReadView } from '../tsdb/head/read-view.ts'

@@ -7,7 +7,7 @@ import type { TemplateFile } from '../../alerting/templates/templates.ts'
 import { labelsKey, quote } from '../../model/labels.ts'
 import { printYaml } from '../../schema/dump.ts'
 import type { ConfigProblem } from '../../schema/problem.ts'
-import { directoryOf, readText } from '../config-files.ts'
+import { baseDirectoryOf, readText } from '../config-files.ts'
 import { checkReceiverGlobals, receiverGlobalFields } from '../../alerting/receivers/global.ts'
 import { inheritReceiver, receiverConfig, type ReceiverOptions } from '../../alerting/receivers/receiver.ts'
 import { always, duration, field, filePath, list, optional, Reader, struct, type ValueOf } from '../../schema/schema.ts'
@@ -88,7 +88,7 @@ export function parseAlertmanagerConfig(
 ): AlertmanagerLoadResult {
   const tree = parseYaml(source, path)
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
-  const reader = new Reader(tree, { file: path, directory: directoryOf(path) })
+  const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
   const warnings: string[] = []
   const schema = schemaOf({ mode, warn: (message) => warnings.push(message) })
   const fail = (): AlertmanagerLoadResult => {

@@ -3,7 +3,7 @@ import type { TlsOptions } from '../../model/http-options.ts'
 import { parseYaml } from '../../yaml/tree.ts'
 import { tlsConfig, toTlsOptions } from '../../schema/http-client.ts'
 import type { ConfigProblem } from '../../schema/problem.ts'
-import { directoryOf } from '../config-files.ts'
+import { baseDirectoryOf } from '../config-files.ts'
 import { field, optional, Reader, struct } from '../../schema/schema.ts'
 import { checkTls, tlsServerConfig, type WebConfigChecks } from '../web-config.ts'
 
@@ -21,7 +21,7 @@ export function parseClusterTls(
 ): Readonly<{ tls: ClusterTls; problems: readonly [] }> | Readonly<{ tls: null; problems: readonly ConfigProblem[] }> {
   const tree = parseYaml(source, path)
   if (tree.problems.length > 0) return { tls: null, problems: tree.problems }
-  const reader = new Reader(tree, { file: path, directory: directoryOf(path) })
+  const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
   const value = clusterTlsConfig.read(tree.root, reader, '')
   if (value === undefined) return { tls: null, problems: reader.problems }
   const missing = (['tls_server_config', 'tls_client_config'] as const).filter((key) => value[key] === null)

@@ -3,7 +3,7 @@
 import { quote } from '../../model/labels.ts'
 import { isNull } from '../../yaml/scalar.ts'
 import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
-import { directoryOf } from '../config-files.ts'
+import { baseDirectoryOf } from '../config-files.ts'
 import { azureConfig, azureOptions, checkAzure, checkGcs, gcsConfig, gcsOptions, type AzureOptions, type GcsOptions } from './clouds.ts'
 import { checkOci, checkSwift, ociConfig, ociOptions, swiftConfig, swiftOptions, type OciOptions, type SwiftOptions } from './oci-swift.ts'
 import {
@@ -85,7 +85,7 @@ export function parseObjstoreConfig(source: string, path: string): Parsed {
   const type = root.kind === 'map' ? root.pairs.find(({ key }) => key.text === 'type')?.value : undefined
   const kind = type?.kind === 'scalar' && !isNull(type) ? type.text.toUpperCase() : ''
   const readWith = (ignoreUnknown: boolean): Parsed =>
-    read(kind, root, type ?? root, new Reader(tree, { file: path, directory: directoryOf(path), ignoreUnknown }))
+    read(kind, root, type ?? root, new Reader(tree, { file: path, directory: baseDirectoryOf(path), ignoreUnknown }))
   const strict = readWith(false)
   const mayBeIgnored = lenientTypes.includes(kind) && strict.problems.every((problem) => problem.path.startsWith('config.'))
   return strict.config === null && mayBeIgnored ? { config: readWith(true).config, problems: strict.problems } : strict

@@ -12,7 +12,7 @@ import type { SeriesEntry } from '../../tsdb/index/reader.ts'
 import type { TimeRange } from '../cover.ts'
 import { decodeDownsampled, downsampledEncoding, type Aggregate } from '../downsampling/downsampled.ts'
 import { type Fetcher, gapBytesMin, joinedSparingly } from '../fetcher.ts'
-import { inParallel } from '../in-parallel.ts'
+import { inParallel } from '../../base/concurrency-limit.ts'
 import type { HistoryBlock } from './description.ts'
 
 /** Longer than most chunks; the length of the last one of a series is known only when it is read. */

@@ -12,7 +12,7 @@ import type { HttpResponse } from '../../ports/http.ts'
 import { BucketClient } from './client.ts'
 import { queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
-import { inParallel } from '../in-parallel.ts'
+import { inParallel } from '../../base/concurrency-limit.ts'
 import { below, pagesOf, type Page } from './listing.ts'
 import { swiftLogin, type SwiftLogin } from './swift-login.ts'
 

@@ -2,7 +2,7 @@
 // fail before it has done the work. The number of selected series alone says little, because many may have no samples in the range.
 import type { SeriesSet } from '../../model/samples.ts'
 import { LiveMemory } from '../memory.ts'
-import type { Steps } from '../steps.ts'
+import type { Steps } from '../../base/steps.ts'
 import type { LeafResult } from './leaf-result.ts'
 
 export type LeafEstimate = Readonly<{ rows: number; bytes: number }>

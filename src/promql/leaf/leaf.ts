@@ -24,7 +24,7 @@ import { RangeRunner, type RangeCall, type WindowTimes } from '../functions/rang
 import { traitsOf } from '../functions/signatures.ts'
 import { stripBuckets } from '../histogram-stats.ts'
 import { isSequential, withNativeAsClassic } from '../native-as-classic.ts'
-import { finished, type Steps } from '../steps.ts'
+import { finishSteps, type Steps } from '../../base/steps.ts'
 import { keepExtremes } from '../ranking.ts'
 import {
   cellBytes,
@@ -102,7 +102,7 @@ export type LeafAggregate = Readonly<{
 
 /** Runs a leaf over the series of one source, such as a shard. Throws the errors of Budget, and PROMQL_EXECUTION. */
 export function runLeaf(leaf: Leaf, source: SeriesSource, budget: Budget): LeafResult {
-  return finished(leafSteps(leaf, source, budget))
+  return finishSteps(leafSteps(leaf, source, budget))
 }
 
 /**

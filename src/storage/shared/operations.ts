@@ -1,5 +1,5 @@
 // The operations that storage workers serve, with their request and response types. These are plain data, because they cross threads and
-// nodes. The handlers are in ../worker/requests.ts and src/query/worker-query.ts.
+// nodes. The handlers are in actors/storage-shard/requests.ts and src/query/worker-query.ts.
 import type { ReplicaSize } from '../../../cluster/placement/disk-space.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Histogram } from '../../model/histogram.ts'

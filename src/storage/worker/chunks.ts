@@ -3,7 +3,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { compareLabels } from '../../model/labels.ts'
 import { SampleColumns } from '../../model/samples.ts'
-import type { Steps } from '../../promql/steps.ts'
+import type { Steps } from '../../base/steps.ts'
 import { encodeChunks } from '../../tsdb/chunks/encode.ts'
 import { storedSeries } from './stored-series.ts'
 import type { ChunksRequest, SeriesChunks } from '../shared/operations.ts'

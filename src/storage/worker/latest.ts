@@ -1,7 +1,7 @@
 // Reads the newest sample of each series, for /federate. That may be all series of the head, so it pauses for other requests.
 import type { MemoryAccount } from '../../base/query-memory/account.ts'
 import { copiedBytes, labelSetBytes } from '../../base/query-memory/estimate.ts'
-import type { Steps } from '../../promql/steps.ts'
+import type { Steps } from '../../base/steps.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { labelsKey, type Labels } from '../../model/labels.ts'
 import { SampleColumns, type SeriesSource } from '../../model/samples.ts'

@@ -1,6 +1,6 @@
 // The types that the parts of a storage worker share: its state, and the signature and context of request handlers.
 import type { MetricFamily } from '../../base/metrics.ts'
-import type { Steps } from '../../promql/steps.ts'
+import type { Steps } from '../../base/steps.ts'
 import type { ResponseOf, Operations, RequestOf } from '../shared/operations.ts'
 import type { WorkerSetup, WorkerStatus } from '../shared/worker-protocol.ts'
 import type { Logger } from '../../base/logger.ts'

@@ -10,7 +10,7 @@
 // it cannot pause calls `serveOthers`, which runs a slice of a new request and one of a lower-level task, and then returns to it.
 import type { Clock } from '../../ports/clock.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import type { Steps } from '../../promql/steps.ts'
+import type { Steps } from '../../base/steps.ts'
 
 /** For each level, the total run time in ms after which a task moves on to the next level. */
 const levelMs = [32, 128, 1_000, Infinity]
@@ -111,7 +111,7 @@ export class WorkerTasks {
     const outerEndMs = this.#sliceEndMs
     this.#sliceEndMs = task.startedMs + this.#sliceMs
     this.#running.push(task)
-    let step: IteratorResult<void, unknown>
+    let step: IteratorResult<unknown, unknown>
     try {
       step = task.steps.next()
     } catch (thrown) {

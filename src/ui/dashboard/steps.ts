@@ -25,9 +25,9 @@ export type StepInput = Readonly<{
   factor: number
   scrapeMs: number
 }>
-export type Steps = Readonly<{ stepMs: number; interval: string; rateMs: number }>
+export type Intervals = Readonly<{ stepMs: number; interval: string; rateMs: number }>
 
-export function stepsOf({ rangeMs, points, panelInterval, queryInterval, factor, scrapeMs }: StepInput): Steps {
+export function stepsOf({ rangeMs, points, panelInterval, queryInterval, factor, scrapeMs }: StepInput): Intervals {
   const fitting = roundStep(rangeMs / Math.max(1, points))
   const intervalMs = Math.max(fitting, durationMs(panelInterval) || scrapeMs)
   const queryMs = durationMs(queryInterval) || null
@@ -39,7 +39,7 @@ export function stepsOf({ rangeMs, points, panelInterval, queryInterval, factor,
 }
 
 /** The values by the names that expressions use. */
-export function stepVariables({ stepMs, interval, rateMs }: Steps, rangeMs: number): Readonly<Record<string, string>> {
+export function stepVariables({ stepMs, interval, rateMs }: Intervals, rangeMs: number): Readonly<Record<string, string>> {
   const seconds = Math.round(rangeMs / 1000)
   return {
     __interval: interval,

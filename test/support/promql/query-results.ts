@@ -2,7 +2,7 @@
 import { JsonBytes } from '../../../src/model/json-bytes.ts'
 import { Evaluation, packLeafResult, runLeaf, unpackLeafResult } from '../../../src/promql/engine.ts'
 import { queryValueSteps } from '../../../src/promql/result-json.ts'
-import { finished } from '../../../src/promql/steps.ts'
+import { finishSteps } from '../../../src/base/steps.ts'
 
 /** What a coordinator does with shards: each source has its own series, and leaf results are packed as for another thread. */
 export function runQuerySharded(plan, sources, budget) {
@@ -21,6 +21,6 @@ export function runQuerySharded(plan, sources, budget) {
 /** `{"resultType":…,"result":…}`. */
 export function encodeQueryValue(value, asColumns = false) {
   const out = new JsonBytes()
-  finished(queryValueSteps(value, out, null, asColumns))
+  finishSteps(queryValueSteps(value, out, null, asColumns))
   return out.copy()
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { finishSteps } from '../../../src/base/steps.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
@@ -7,7 +8,6 @@ import type { Expr } from '../../../src/promql/ast.ts'
 import {
   Budget,
   Evaluation,
-  finished,
   leavesSteps,
   matrixSeries,
   plan,
@@ -97,8 +97,8 @@ function runInterrupted(planned: Plan, source: MemoryStorage, between: () => voi
     },
   })
   const evaluation = new Evaluation(planned, budget)
-  finished(leavesSteps(planned, evaluation, source, budget))
-  return finished(evaluation.resultSteps())
+  finishSteps(leavesSteps(planned, evaluation, source, budget))
+  return finishSteps(evaluation.resultSteps())
 }
 
 type Outcome = SimpleResult | Error

@@ -1,5 +1,6 @@
 // Label functions and joins give the same series, annotations and errors on the shards as in the coordinator, and move fewer bytes.
 import { expect, it } from 'vitest'
+import { finishSteps } from '../../../src/base/steps.ts'
 import { Explanation } from '../../../src/query/explanation.ts'
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -8,7 +9,7 @@ import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { parseSeriesDescription } from '../../../src/promql/promqltest/series-description.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
 
-const { Budget, Evaluation, LeafSchedule, finished, packLeafResult, pushdownSteps, runLeaf, unpackLeafResult } = engine
+const { Budget, Evaluation, LeafSchedule, packLeafResult, pushdownSteps, runLeaf, unpackLeafResult } = engine
 const budget = () => new Budget({ samplesMax: 1e7 })
 const range = { startMs: 0, endMs: 900_000, stepMs: 90_000, lookbackMs: 100_000, defaultSubqueryStepMs: 60_000 }
 const overTheWire = (message) => decodePeerMessage(encodePeerMessage(message).slice())
@@ -41,13 +42,13 @@ function run(text: string, shards, { pushdownFromMs = -Infinity, fewSeriesMax, o
   const schedule = new LeafSchedule(planned, evaluation, own, { pushdownFromMs, fewSeriesMax })
   const explanation = new Explanation(planned, text)
   try {
-    while (finished(schedule.nextSteps()).length > 0) {
+    while (finishSteps(schedule.nextSteps()).length > 0) {
       explanation.noteStage(shards.length)
       for (const [i, staged] of schedule.stage.entries()) {
         const packed = shards.map((source, shard) => {
           const leaf = overTheWire(staged.leaf)
           const plain = runLeaf(leaf, source, budget())
-          return overTheWire(packLeafResult(older.includes(shard) ? plain : finished(pushdownSteps(leaf, plain, budget()))).message)
+          return overTheWire(packLeafResult(older.includes(shard) ? plain : finishSteps(pushdownSteps(leaf, plain, budget()))).message)
         })
         explanation.noteRun(staged, shards.length, packed)
         schedule.provide(i, packed.map(unpackLeafResult))
